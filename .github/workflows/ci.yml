@@ -54,3 +54,32 @@ jobs:
           path: |
             artifacts/test-results
             artifacts/simulation
+
+  # Untried: no SQL Server was at hand when this job and its tests were written.
+  sql-server:
+    name: SQL Server
+    runs-on: ubuntu-latest
+    timeout-minutes: 30
+    services:
+      sql-server:
+        image: mcr.microsoft.com/mssql/server:2022-latest
+        env:
+          ACCEPT_EULA: "Y"
+          MSSQL_SA_PASSWORD: Only-for-this-job-1
+        ports:
+          - 1433:1433
+        options: >-
+          --health-cmd "/opt/mssql-tools18/bin/sqlcmd -C -S localhost -U sa -P Only-for-this-job-1 -Q 'SELECT 1'"
+          --health-interval 5s --health-timeout 10s --health-retries 30
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - uses: actions/setup-dotnet@v5
+        with:
+          global-json-file: global.json
+      - name: Test
+        run: dotnet test tests/RaftActors.Persistence.Tests -c Release --filter FullyQualifiedName~SqlServer
+        env:
+          RAFT_SQLSERVER: Server=127.0.0.1,1433;User ID=sa;Password=Only-for-this-job-1;TrustServerCertificate=true
+          DOTNET_SYSTEM_GLOBALIZATION_INVARIANT: "false" # The SQL plugin runs in the tests' process, and its driver needs cultures.

@@ -9,11 +9,11 @@ using RaftActors.Persistence;
 
 namespace RaftActors.Node.Commands;
 
-/// <summary><c>raftactors persistence</c>: copies events and snapshots from and to Akka.Persistence.Sql.</summary>
+/// <summary><c>raftactors persistence</c>: its subcommands, and those that copy from and to Akka.Persistence.Sql.</summary>
 internal sealed class PersistenceCommand
 {
     private readonly Option<string?> _sql = new("--sql") { Description = "HOCON file with the settings of Akka.Persistence.Sql." };
-    private readonly Option<string?> _provider = new("--provider") { Description = "Its provider-name, such as PostgreSQL or MySql." };
+    private readonly Option<string?> _provider = new("--provider") { Description = "Its provider-name, such as SqlServer or MySql." };
     private readonly Option<string?> _connection = new("--connection") { Description = "Its connection-string. Overrides the file's." };
     private readonly Option<string> _stream = StreamOption.Create(required: false, "The name or id of the journal's stream.");
     private readonly Option<bool> _live = new("--live")
@@ -46,7 +46,7 @@ internal sealed class PersistenceCommand
         Verify,
     }
 
-    public static Command Create() => new("persistence", "Copy events and snapshots from or to Akka.Persistence.Sql.")
+    public static Command Create() => new("persistence", "Show and repair events and snapshots, or copy them from or to SQL.")
     {
         new PersistenceCommand(Verb.Import, "Copy from the database into an empty journal, and verify. Run it again to resume.")._command,
         new PersistenceCommand(Verb.Export, "Copy from the journal into an empty database, and verify. Run it again to resume.")._command,
@@ -71,6 +71,11 @@ internal sealed class PersistenceCommand
         catch (Exception e) when (e is HoconFileException or MigrationException)
         {
             return await FailAsync(e.Message, ExitCode.Configuration).ConfigureAwait(false);
+        }
+
+        if (settings.NeedsCultures && await Cultures.RunAgainIfMissingAsync().ConfigureAwait(false) is { } code)
+        {
+            return code;
         }
 
         if (settings.Snapshots is null)

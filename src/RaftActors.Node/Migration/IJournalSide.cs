@@ -45,6 +45,9 @@ internal interface IJournalSide
     /// <summary>Deletes their events up to <see cref="StoredId.DeletedTo"/>, and keeps that number. Idempotent.</summary>
     Task DeleteEventsAsync(IReadOnlyList<StoredId> ids);
 
+    /// <summary>Keeps their highest numbers where these are higher than its own, and deletes nothing. Idempotent.</summary>
+    Task RaiseHighestAsync(IReadOnlyList<StoredId> ids);
+
     /// <summary>None of them exists yet.</summary>
     Task AddSnapshotsAsync(IReadOnlyList<SnapshotRecord> snapshots);
 

@@ -33,7 +33,7 @@ internal sealed class JournalCopy(IJournalSide source, IJournalSide destination,
         }
 
         await CopyEventsAsync(last).ConfigureAwait(false);
-        await CopyDeletionsAsync().ConfigureAwait(false);
+        await CopyDeletionsAsync(head).ConfigureAwait(false);
         await CopySnapshotsAsync().ConfigureAwait(false);
         Verification verification = new(source, destination, progress);
         string? difference = await verification.RunAsync().ConfigureAwait(false);
@@ -153,17 +153,39 @@ internal sealed class JournalCopy(IJournalSide source, IJournalSide destination,
         }
     }
 
-    private async Task CopyDeletionsAsync()
+    private async Task CopyDeletionsAsync(long head)
     {
         progress.Begin("copying deletions");
-        await foreach (IReadOnlyList<StoredId> page in source.ReadIdsAsync().ReadAheadAsync().ConfigureAwait(false))
+        SetDifference difference = await SetDifference.OfAsync(
+            DeleteAsync().SelectMany(static page => page).Select(SetDifference.EntryOf),
+            destination.ReadIdsAsync().ItemsAsync().Select(SetDifference.EntryOf),
+            progress).ConfigureAwait(false);
+        if (difference.FirstBucket < 0)
         {
-            if (page.Where(static id => id.DeletedTo > 0).ToList() is [_, ..] deleted)
-            {
-                await destination.DeleteEventsAsync(deleted).ConfigureAwait(false);
-            }
+            return;
+        }
 
-            progress.Advance(page.Count);
+        // An ID whose last event was removed keeps its number. That of a new event must not be taken for one.
+        await foreach (IReadOnlyList<StoredId> page in source.ReadIdsAsync().ConfigureAwait(false))
+        {
+            if (page.Where(id => difference.MayDiffer(id.Id, 0)).ToList() is [_, ..] differing)
+            {
+                await RequireUnchangedAsync(head).ConfigureAwait(false);
+                await destination.RaiseHighestAsync(differing).ConfigureAwait(false);
+            }
+        }
+
+        async IAsyncEnumerable<IReadOnlyList<StoredId>> DeleteAsync()
+        {
+            await foreach (IReadOnlyList<StoredId> page in source.ReadIdsAsync().ReadAheadAsync().ConfigureAwait(false))
+            {
+                if (page.Where(static id => id.DeletedTo > 0).ToList() is [_, ..] deleted)
+                {
+                    await destination.DeleteEventsAsync(deleted).ConfigureAwait(false);
+                }
+
+                yield return page;
+            }
         }
     }
 

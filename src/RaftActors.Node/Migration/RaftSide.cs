@@ -9,7 +9,10 @@ using RaftActors.Protocol;
 namespace RaftActors.Node.Migration;
 
 /// <summary>The replicated journal, through the client that its plugins use.</summary>
-internal sealed class RaftSide(JournalClient journal, string stream) : IJournalSide
+/// <param name="journal">The client.</param>
+/// <param name="stream">The stream's name.</param>
+/// <param name="repair">Makes a change as an operator.</param>
+internal sealed class RaftSide(JournalClient journal, string stream, Func<Repair, Task> repair) : IJournalSide
 {
     public string Name => $"stream {stream}";
 
@@ -34,7 +37,8 @@ internal sealed class RaftSide(JournalClient journal, string stream) : IJournalS
                 Timeout = nodes.Timeout < PersistenceSettings.MaxTimeout ? nodes.Timeout : PersistenceSettings.MaxTimeout,
             });
             await client.ReadStatusAsync(limit.Token).ConfigureAwait(false);
-            return new RaftSide(client, name);
+            RemoteState state = new TargetNode(nodes.Admin, node, nodes.SystemName, nodes.Timeout, null).StateOf(id.ToString());
+            return new RaftSide(client, name, change => state.ChangeAsync(change.Encode(), CancellationToken.None));
         }
         catch (Exception e) when (e is OperationCanceledException or ActorNotFoundException)
         {
@@ -109,6 +113,14 @@ internal sealed class RaftSide(JournalClient journal, string stream) : IJournalS
         }
 
         return ProposeAsync([.. ids.Select(static id => new Operation.ImportDeletion(id.Id, id.DeletedTo))]);
+    }
+
+    public async Task RaiseHighestAsync(IReadOnlyList<StoredId> ids)
+    {
+        foreach (StoredId[] some in ids.Chunk(Limits.OperationsInCommand))
+        {
+            await repair(new Repair.RaiseHighest(some)).ConfigureAwait(false);
+        }
     }
 
     public Task AddSnapshotsAsync(IReadOnlyList<SnapshotRecord> snapshots)

@@ -2,6 +2,7 @@ using System.Data.Common;
 using System.Linq.Expressions;
 using Akka.Persistence.Sql.Config;
 using Akka.Persistence.Sql.Db;
+using Akka.Persistence.Sql.Journal.Types;
 using LinqToDB;
 using LinqToDB.Async;
 using LinqToDB.Data;
@@ -23,6 +24,7 @@ internal sealed class SqlDatabase(DataConnection connection, SqlDialect dialect,
     public static bool IsFailure(Exception e) => e is DbException or LinqToDBException or System.Net.Sockets.SocketException;
 
     /// <summary>The size of a value, which the database knows without sending it.</summary>
+    [Sql.Function(ProviderName.SqlServer, "DataLength", ServerSideOnly = true)]
     [Sql.Function("Length", ServerSideOnly = true)]
     public static long? SizeOf(byte[] value) => value.Length;
 
@@ -33,6 +35,7 @@ internal sealed class SqlDatabase(DataConnection connection, SqlDialect dialect,
         IProviderConfig<T> config, Func<DataOptions, AkkaPersistenceDataConnectionFactory> map, bool mayCreate)
     {
         SqlDialect dialect = SqlDialect.Of(config.ProviderName);
+        string kind = config.ProviderName.Split('.')[0];
         try
         {
             if (!mayCreate)
@@ -41,7 +44,7 @@ internal sealed class SqlDatabase(DataConnection connection, SqlDialect dialect,
             }
 
             // The plugin's wrapper has no bulk copy, and no plain SQL.
-            DataOptions options = new DataOptions().UseConnectionString(dialect.Provider, config.ConnectionString);
+            DataOptions options = dialect.Adjust(new DataOptions().UseConnectionString(dialect.Provider, config.ConnectionString));
             DataConnection connection = (DataConnection)map(options).GetConnection().GetTable<object>().DataContext;
             DbConnection open = await connection.OpenDbConnectionAsync(CancellationToken.None).ConfigureAwait(false);
             if (mayCreate && open is SqliteConnection { DataSource: [_, ..] file } && new FileInfo(file) is { Exists: true, Length: 0 })
@@ -56,12 +59,12 @@ internal sealed class SqlDatabase(DataConnection connection, SqlDialect dialect,
         {
             // The driver's message may quote a part of the password.
             throw new MigrationException(
-                $"The connection string is not valid for {config.ProviderName}. Check its keywords, and quote values that contain ';'.",
+                $"The connection string is not valid for {kind}. Check its keywords, and quote values that contain ';'.",
                 ExitCode.Configuration);
         }
         catch (Exception e) when (e is not MigrationException)
         {
-            throw new MigrationException($"Cannot connect to the {config.ProviderName} database: {e.Message}", ExitCode.Storage, e);
+            throw new MigrationException($"Cannot connect to the {kind} database: {e.Message}", ExitCode.Storage, e);
         }
     }
 
@@ -96,8 +99,11 @@ internal sealed class SqlDatabase(DataConnection connection, SqlDialect dialect,
         }
     }
 
+    // SQL Server refuses to keep the identity of a table that has none.
     public Task InsertAsync<T>(IReadOnlyCollection<T> rows)
-        where T : class => rows.Count == 0 ? Task.CompletedTask : Table<T>().BulkCopyAsync(dialect.Insertion, rows);
+        where T : class => rows.Count == 0
+            ? Task.CompletedTask
+            : Table<T>().BulkCopyAsync(dialect.Insertion with { KeepIdentity = typeof(T) == typeof(JournalRow) }, rows);
 
     public async Task InTransactionAsync(Func<Task> work)
     {

@@ -2,6 +2,7 @@ using System.Data.Common;
 using Akka.Persistence.Sql.Config;
 using LinqToDB;
 using LinqToDB.Data;
+using LinqToDB.Data.RetryPolicy;
 using Microsoft.Data.Sqlite;
 
 namespace RaftActors.Node.Migration;
@@ -14,6 +15,15 @@ internal abstract class SqlDialect
 
     public virtual bool CommitsOutOfOrder => true;
 
+    /// <summary>With its default collation.</summary>
+    public virtual bool IgnoresCase => false;
+
+    /// <summary>Its driver cannot connect from a process with invariant globalization.</summary>
+    public virtual bool NeedsCultures => false;
+
+    /// <summary>The plugin keeps the time of a snapshot as a date there, and elsewhere in ticks.</summary>
+    public virtual bool HasSnapshotDates => false;
+
     /// <summary>How rows are inserted with their own offsets.</summary>
     public virtual BulkCopyOptions Insertion =>
         new() { KeepIdentity = true, BulkCopyType = BulkCopyType.MultipleRows, UseParameters = true };
@@ -22,13 +32,17 @@ internal abstract class SqlDialect
     public static SqlDialect Of(string provider) =>
         provider.StartsWith(ProviderName.PostgreSQL, StringComparison.Ordinal) ? new PostgreSql()
         : provider.StartsWith(ProviderName.MySql, StringComparison.Ordinal) ? new MySql()
+        : provider.StartsWith(ProviderName.SqlServer, StringComparison.OrdinalIgnoreCase) ? new SqlServer()
         : provider is ProviderName.SQLiteMS or ProviderName.SQLite ? new Sqlite()
         : throw new MigrationException(
-            "The tool has no driver for this provider. It knows PostgreSQL, MySql and SQLite.MS, also with versions such as PostgreSQL.15.",
+            "The tool has no driver for this provider. It knows SqlServer, PostgreSQL, MySql and SQLite.MS, also with versions such as "
+            + "SqlServer.2022 or PostgreSQL.15.",
             ExitCode.Configuration);
 
     /// <summary>The provider with which the plugin creates its tables.</summary>
     public virtual string CreatorFor(string provider) => Provider;
+
+    public virtual DataOptions Adjust(DataOptions options) => options;
 
     /// <summary>Throws if opening the database would create it.</summary>
     public virtual void RequireExisting(string connectionString)
@@ -73,6 +87,8 @@ internal abstract class SqlDialect
     {
         public override string Provider => "MySqlConnector";
 
+        public override bool IgnoresCase => true;
+
         // Since version 8, the server answers from a cache unless it is told not to.
         public override Task<long?> ReadCounterAsync(DataConnection database, JournalTableConfig tables) => database.ExecuteAsync<long?>(
             """
@@ -81,6 +97,46 @@ internal abstract class SqlDialect
             WHERE table_schema = database() AND table_name = @table
             """,
             new DataParameter("table", tables.EventJournalTable.Name));
+    }
+
+    // Inserted offsets raise its counter.
+    private sealed class SqlServer : SqlDialect
+    {
+        public override string Provider => ProviderName.SqlServer2012;
+
+        public override bool IgnoresCase => true;
+
+        public override bool NeedsCultures => true;
+
+        public override bool HasSnapshotDates => true;
+
+        // A request has at most 2,100 parameters. linq2db would take 2,099, and the driver adds two.
+        public override BulkCopyOptions Insertion => base.Insertion with { MaxParametersForBatch = 2000 };
+
+        // The plugin would repeat a failed statement, although the failure may have rolled back our transaction.
+        public override DataOptions Adjust(DataOptions options) => options.UseRetryPolicy(new NoRetries());
+
+        // IDENT_CURRENT would be 1 for a table that has never had a row.
+        public override Task<long?> ReadCounterAsync(DataConnection database, JournalTableConfig tables) => database.ExecuteAsync<long?>(
+            "SELECT CAST(max(last_value) AS bigint) FROM sys.identity_columns WHERE object_id = OBJECT_ID(@table)",
+            new DataParameter(
+                "table", (tables.SchemaName is [_, ..] schema ? $"{Quote(schema)}." : "") + Quote(tables.EventJournalTable.Name)));
+
+        private static string Quote(string name) => $"[{name.Replace("]", "]]", StringComparison.Ordinal)}]";
+    }
+
+    private sealed class NoRetries : IRetryPolicy
+    {
+        public TResult Execute<TResult>(Func<TResult> operation) => operation();
+
+        public void Execute(Action operation) => operation();
+
+        public Task<TResult> ExecuteAsync<TResult>(
+            Func<CancellationToken, Task<TResult>> operation, CancellationToken cancellationToken = default) =>
+            operation(cancellationToken);
+
+        public Task ExecuteAsync(Func<CancellationToken, Task> operation, CancellationToken cancellationToken = default) =>
+            operation(cancellationToken);
     }
 
     private sealed class Sqlite : SqlDialect

@@ -11,6 +11,9 @@ namespace RaftActors.Node.Migration;
 /// <param name="Snapshots">The snapshot store's section; null if the application has another kind of store.</param>
 internal sealed record SqlSettings(JournalConfig Journal, SnapshotConfig? Snapshots)
 {
+    public bool NeedsCultures =>
+        SqlDialect.Of(Journal.ProviderName).NeedsCultures || (Snapshots is not null && SqlDialect.Of(Snapshots.ProviderName).NeedsCultures);
+
     /// <param name="file">The application's configuration, or an empty one.</param>
     /// <param name="provider">Replaces <c>provider-name</c>.</param>
     /// <param name="connection">Replaces <c>connection-string</c>.</param>

@@ -14,7 +14,8 @@ namespace RaftActors.Node.Migration;
 /// <summary>The tables of Akka.Persistence.Sql.</summary>
 /// <remarks>
 /// That plugin remembers the highest number of an ID in a row that is marked as deleted, and never delivers such rows. An export writes
-/// them too: at negative offsets one for each fully deleted ID and its own mark, one at the highest offset, and some in a restore's gap.
+/// them too: at negative offsets one for each ID whose last event is gone and its own mark, one at the highest offset, and some in a
+/// restore's gap.
 /// </remarks>
 internal sealed class SqlSide(JournalConfig config, SqlDatabase journal, SqlDatabase? snapshots) : IJournalSide, IAsyncDisposable
 {
@@ -120,11 +121,22 @@ internal sealed class SqlSide(JournalConfig config, SqlDatabase journal, SqlData
 
     public async IAsyncEnumerable<IReadOnlyList<SnapshotRecord>> ReadSnapshotsAsync()
     {
-        if (snapshots?.Table<LongSnapshotRow>() is not { } all)
+        if (snapshots is null)
         {
             yield break;
         }
 
+        IQueryable<LongSnapshotRow> all = !snapshots.Dialect.HasSnapshotDates
+            ? snapshots.Table<LongSnapshotRow>()
+            : snapshots.Table<DateTimeSnapshotRow>().Select(static s => new LongSnapshotRow
+            {
+                PersistenceId = s.PersistenceId,
+                SequenceNumber = s.SequenceNumber,
+                Created = TicksOf(s.Created),
+                SerializerId = s.SerializerId,
+                Manifest = s.Manifest,
+                Payload = s.Payload,
+            });
         IQueryable<LongSnapshotRow> rest = all;
         while (await SqlDatabase.ReadPageAsync(
             rest.OrderBy(static s => s.PersistenceId).ThenBy(static s => s.SequenceNumber),
@@ -170,8 +182,11 @@ internal sealed class SqlSide(JournalConfig config, SqlDatabase journal, SqlData
         }
         catch (Exception e) when (SqlDatabase.IsFailure(e))
         {
+            string advice = journal.Dialect.IgnoresCase && e.Message.Contains("duplicate", StringComparison.OrdinalIgnoreCase)
+                ? " If IDs or tags differ only in case or accents, start over in a database with a binary collation."
+                : "";
             throw new MigrationException(
-                $"The database did not take the events from {events[0]} to {events[^1]}: {e.Message}", ExitCode.Storage, e);
+                $"The database did not take the events from {events[0]} to {events[^1]}: {e.Message}{advice}", ExitCode.Storage, e);
         }
     }
 
@@ -184,16 +199,30 @@ internal sealed class SqlSide(JournalConfig config, SqlDatabase journal, SqlData
         }
     }
 
+    public async Task RaiseHighestAsync(IReadOnlyList<StoredId> ids)
+    {
+        foreach (StoredId[] page in ids.Chunk(Pages.MaxItems))
+        {
+            Dictionary<string, StoredId> stored = await FindAsync(page).ConfigureAwait(false);
+            StoredId[] higher = Array.FindAll(page, id => stored.GetValueOrDefault(id.Id).Highest < id.Highest);
+            await journal.InTransactionAsync(() => KeepHighestAsync(higher)).ConfigureAwait(false);
+        }
+    }
+
     public Task AddSnapshotsAsync(IReadOnlyList<SnapshotRecord> added) =>
         (snapshots ?? throw new MigrationException(
             "The journal has snapshots, but snapshot-store.plugin is not of Akka.Persistence.Sql.", ExitCode.Configuration))
-        .InTransactionAsync(() => snapshots.InsertAsync([.. added.Select(RowOf)]));
+        .InTransactionAsync(() => snapshots.Dialect.HasSnapshotDates
+            ? snapshots.InsertAsync([.. added.Select(DatedRowOf)])
+            : snapshots.InsertAsync([.. added.Select(RowOf)]));
 
     public Task DeleteSnapshotsAsync(IReadOnlyList<SnapshotRecord> deleted) => snapshots!.InTransactionAsync(async () =>
     {
         foreach ((string id, long number, _, _) in deleted)
         {
-            await snapshots.Table<LongSnapshotRow>().DeleteAsync(s => s.PersistenceId == id && s.SequenceNumber == number)
+            await (snapshots.Dialect.HasSnapshotDates
+                ? snapshots.Table<DateTimeSnapshotRow>().DeleteAsync(s => s.PersistenceId == id && s.SequenceNumber == number)
+                : snapshots.Table<LongSnapshotRow>().DeleteAsync(s => s.PersistenceId == id && s.SequenceNumber == number))
                 .ConfigureAwait(false);
         }
     });
@@ -235,7 +264,10 @@ internal sealed class SqlSide(JournalConfig config, SqlDatabase journal, SqlData
             await plugin.InitializeTables().ConfigureAwait(false);
         }
 
-        await database.CheckAsync<LongSnapshotRow>("snapshot-store.plugin and its table-mapping").ConfigureAwait(false);
+        const string Settings = "snapshot-store.plugin and its table-mapping";
+        await (database.Dialect.HasSnapshotDates
+            ? database.CheckAsync<DateTimeSnapshotRow>(Settings)
+            : database.CheckAsync<LongSnapshotRow>(Settings)).ConfigureAwait(false);
         return database;
     }
 
@@ -256,6 +288,19 @@ internal sealed class SqlSide(JournalConfig config, SqlDatabase journal, SqlData
         Manifest = snapshot.Payload.Manifest,
         Payload = snapshot.Payload.Content.Inline,
     };
+
+    private static DateTimeSnapshotRow DatedRowOf(SnapshotRecord snapshot) => new()
+    {
+        PersistenceId = snapshot.Id,
+        SequenceNumber = snapshot.SequenceNr,
+        Created = new DateTime(snapshot.Timestamp, DateTimeKind.Utc),
+        SerializerId = SerializerOf(snapshot.Payload),
+        Manifest = snapshot.Payload.Manifest,
+        Payload = snapshot.Payload.Content.Inline,
+    };
+
+    // A method of ours, so that linq2db does not have the server compute it.
+    private static long TicksOf(DateTime time) => time.Ticks;
 
     private static async Task<List<StoredId>> IdsOfAsync(IQueryable<JournalMetaData> rows) =>
         (await rows.GroupBy(static m => m.PersistenceId).OrderBy(static id => id.Key).Take(Pages.MaxItems)
@@ -299,24 +344,30 @@ internal sealed class SqlSide(JournalConfig config, SqlDatabase journal, SqlData
         }
     }
 
-    private Task DeletePageAsync(StoredId[] ids) => journal.InTransactionAsync(async () =>
+    private async Task<Dictionary<string, StoredId>> FindAsync(StoredId[] ids)
     {
         string[] names = [.. ids.Select(static id => id.Id)];
-        Dictionary<string, long> stored = (await IdsOfAsync(Rows.Where(r => names.Contains(r.PersistenceId))).ConfigureAwait(false))
-            .ToDictionary(static id => id.Id, static id => id.DeletedTo, StringComparer.Ordinal);
-        long offset = Math.Min(MarkOffset, await Rows.MinAsync(static r => (long?)r.Ordering).ConfigureAwait(false) ?? 0);
-        List<JournalRow> highest = [];
-        foreach (StoredId id in ids.Where(id => stored.GetValueOrDefault(id.Id) < id.DeletedTo))
+        return (await IdsOfAsync(Rows.Where(r => names.Contains(r.PersistenceId))).ConfigureAwait(false))
+            .ToDictionary(static id => id.Id, StringComparer.Ordinal);
+    }
+
+    private Task DeletePageAsync(StoredId[] ids) => journal.InTransactionAsync(async () =>
+    {
+        Dictionary<string, StoredId> stored = await FindAsync(ids).ConfigureAwait(false);
+        StoredId[] changed = Array.FindAll(ids, id => stored.GetValueOrDefault(id.Id).DeletedTo < id.DeletedTo);
+        foreach (StoredId id in changed.Where(id => stored.ContainsKey(id.Id)))
         {
-            await (stored.ContainsKey(id.Id) ? DeleteRowsAsync(id.Id, id.DeletedTo) : Task.CompletedTask).ConfigureAwait(false);
-            if (id.DeletedTo == id.Highest)
-            {
-                highest.Add(DeletedRow(--offset, id.Id, id.Highest));
-            }
+            await DeleteRowsAsync(id.Id, id.DeletedTo).ConfigureAwait(false);
         }
 
-        await journal.InsertAsync(highest).ConfigureAwait(false);
+        await KeepHighestAsync(Array.FindAll(changed, static id => id.DeletedTo == id.Highest)).ConfigureAwait(false);
     });
+
+    private async Task KeepHighestAsync(StoredId[] ids)
+    {
+        long offset = Math.Min(MarkOffset, await Rows.MinAsync(static r => (long?)r.Ordering).ConfigureAwait(false) ?? 0);
+        await journal.InsertAsync([.. ids.Select((id, i) => DeletedRow(offset - 1 - i, id.Id, id.Highest))]).ConfigureAwait(false);
+    }
 
     private async Task DeleteRowsAsync(string id, long to)
     {

@@ -65,12 +65,21 @@ internal sealed class Verification(IJournalSide source, IJournalSide destination
     private async Task<string?> CompareIdsAsync()
     {
         progress.Begin("verifying persistence IDs");
+        string? differing = null;
         (Ids, string? difference) = await CompareAsync(
             side => side.ReadIdsAsync().ItemsAsync().Select(SetDifference.EntryOf),
-            static entry => $"persistence ID '{entry.Id}'",
+            entry => $"persistence ID '{differing = entry.Id}'",
             "highest sequence number").ConfigureAwait(false);
-        return difference;
+        return differing is not null && await FindTwinAsync(differing).ConfigureAwait(false) is { } twin
+            ? $"{difference}. The database may take it for '{twin}', as many collations ignore case and trailing spaces. Give the rows "
+                + "of one actor one spelling, and different actors a binary collation"
+            : difference;
     }
+
+    private async Task<string?> FindTwinAsync(string id) =>
+        await source.ReadIdsAsync().Concat(destination.ReadIdsAsync()).ItemsAsync().Select(static other => other.Id)
+            .FirstOrDefaultAsync(other => other != id && other.TrimEnd(' ').Equals(id.TrimEnd(' '), StringComparison.OrdinalIgnoreCase))
+            .ConfigureAwait(false);
 
     private async Task<string?> CompareSnapshotsAsync()
     {

@@ -4,7 +4,9 @@ using System.Runtime.CompilerServices;
 using Akka.Configuration;
 using Microsoft.Data.Sqlite;
 using Node::RaftActors.Node.Migration;
+using RaftActors.Administration;
 using RaftActors.Persistence.Format;
+using RaftActors.Tests.Shared;
 
 namespace RaftActors.Persistence.Tests.Migration;
 
@@ -26,7 +28,9 @@ public sealed class JournalCopySpec : IAsyncLifetime, IDisposable
         await _old.WriteAsync("c", "one");
         await _old.CompactAsync("c");
         _sql = await OpenAsync("old");
-        _raft = new RaftSide(RaftPersistence.Get(_cluster.System(1)).Client, "raft-persistence");
+        RemoteState state = new(new AdminChannel(_cluster.System(1)), _cluster.Address(1), _cluster.Name, "raft-persistence", Poll.Limit);
+        _raft = new RaftSide(
+            RaftPersistence.Get(_cluster.System(1)).Client, "raft-persistence", repair => state.ChangeAsync(repair.Encode(), default));
     }
 
     public async Task DisposeAsync()
@@ -245,6 +249,8 @@ public sealed class JournalCopySpec : IAsyncLifetime, IDisposable
         public Task AppendAsync(IReadOnlyList<CopiedEvent> events) => WatchAsync(side.AppendAsync(events));
 
         public Task DeleteEventsAsync(IReadOnlyList<StoredId> ids) => WatchAsync(side.DeleteEventsAsync(ids));
+
+        public Task RaiseHighestAsync(IReadOnlyList<StoredId> ids) => side.RaiseHighestAsync(ids);
 
         public Task AddSnapshotsAsync(IReadOnlyList<SnapshotRecord> snapshots) => WatchAsync(side.AddSnapshotsAsync(snapshots));
 

@@ -61,8 +61,10 @@ internal sealed class MovingCluster(int voters) : HostCluster(voters, streams: a
         return Service.OnSql(system);
     }
 
+    // Tests of SQL Server set this variable for their own process. Users do not.
     public TestProgram Command(string verb, params string[] options) =>
-        Tool.Program(["persistence", verb, "--nodes", string.Join(',', Founders.Select(Address)), .. options]);
+        Tool.Program(["persistence", verb, "--nodes", string.Join(',', Founders.Select(Address)), .. options])
+            .With("DOTNET_SYSTEM_GLOBALIZATION_INVARIANT", null);
 
     public Task<ProcessResult> RunAsync(string verb, params string[] options) => Command(verb, options).RunAsync();
 }
