@@ -4,6 +4,7 @@ using Akka.Actor;
 using Akka.Configuration;
 using RaftActors.Configuration;
 using RaftActors.Node.Migration;
+using RaftActors.Node.Records;
 using RaftActors.Node.Watching;
 using RaftActors.Persistence;
 
@@ -48,6 +49,11 @@ internal sealed class PersistenceCommand
 
     public static Command Create() => new("persistence", "Show and repair events and snapshots, or copy them from or to SQL.")
     {
+        IdsCommand.Create(),
+        ShowCommand.Create(ofEvents: true),
+        ShowCommand.Create(ofEvents: false),
+        RepairCommand.Create(isRemoval: false),
+        RepairCommand.Create(isRemoval: true),
         new PersistenceCommand(Verb.Import, "Copy from the database into an empty journal, and verify. Run it again to resume.")._command,
         new PersistenceCommand(Verb.Export, "Copy from the journal into an empty database, and verify. Run it again to resume.")._command,
         new PersistenceCommand(Verb.Verify, "Compare the journal with the database. Changes nothing.")._command,

@@ -14,7 +14,7 @@ namespace RaftActors.Persistence.Tests.Migration;
 public sealed class MoveRefusalsSpec
 {
     [Fact]
-    public async Task With_TLS_roles_the_tool_must_work_as_an_operator_and_client_and_otherwise_say_so()
+    public async Task With_TLS_roles_a_copy_must_need_an_operator_and_client_and_a_repair_only_an_operator()
     {
         await using MovingCluster cluster = new(1);
         using TestAuthority authority = new("journal");
@@ -27,6 +27,9 @@ public sealed class MoveRefusalsSpec
 
         (await Tool.RunAsync([.. export, "--config", SettingsOf("ops")])).MustBe(1, "both their Operators and their Clients");
         (await Tool.RunAsync([.. export, "--config", SettingsOf("mover")])).MustBe(0, "\"copied_events\":1");
+        string[] remove = ["persistence", "remove", "--offset", "1", "--config"];
+        Assert.Contains("operator", (await Tool.RunAsync([.. remove, SettingsOf("app")])).MustBe(1).Errors, StringComparison.Ordinal);
+        await Records.RepairCommandSpec.ConfirmAsync([.. remove, SettingsOf("ops")], "one");
 
         string SettingsOf(string name)
         {
@@ -38,7 +41,7 @@ public sealed class MoveRefusalsSpec
                     "Certificate": {{JsonSerializer.Serialize(cluster.Folder.File($"{name}.pfx"))}},
                     "Password": "{{TestAuthority.Password}}",
                     "Authority": {{JsonSerializer.Serialize(cluster.Folder.File("authority.pem"))}},
-                    "Members": { "1": "node1" }, "Operators": [ "ops", "mover" ], "Clients": [ "mover" ] } } }
+                    "Members": { "1": "node1" }, "Operators": [ "ops", "mover" ], "Clients": [ "mover", "app" ] } } }
                 """);
             return cluster.Folder.File($"{name}.json");
         }
@@ -66,6 +69,7 @@ public sealed class MoveRefusalsSpec
         await ExpectAsync(3, "no driver", "Oracle", "Password=secret");
         await ExpectAsync(3, "connection string is not valid", "PostgreSQL", "Password=top;secret=1");
         await ExpectAsync(3, "connection string is not valid", "MySql", "Password=top;secret=1");
+        await ExpectAsync(3, "connection string is not valid", "SqlServer.2019", "Password=top;secret=1");
         await ExpectAsync(5, "does not exist", "SQLite.MS", $"Data Source={missing}");
         await ExpectAsync(5, "Table journal of empty.db cannot be read", "SQLite.MS", $"Data Source={empty}");
         string nobody = $"Host=127.0.0.1;Port={cluster.NewPort()};Username=u;Password=secret";
