@@ -94,26 +94,15 @@ public abstract class DbContextStateMachine<TContext> : SqliteStateMachine, IGen
             $"{typeof(TContext).Name} needs a constructor that takes only DbContextOptions<{typeof(TContext).Name}> and passes them to "
             + $"its base class. If it needs further arguments, override {nameof(CreateContext)}.");
 
-    private protected override IStateStore Open(Func<IStateStore> open)
+    internal override void Check(IStateStore store)
     {
         // This builds the model, so that no command has to wait for that.
         MigrationPlan plan = Plan;
-        IStateStore store = open();
-        try
+        if (store.Get([RecordKeys.Rules]) is { } rules && LogRules.Decode(rules) is { Version: > 0 and var version })
         {
-            if (store.Get([RecordKeys.Rules]) is { } rules && LogRules.Decode(rules) is { Version: > 0 and var version })
-            {
-                Action<int, int> raise = OnVersionRaised;
-                plan.CheckDatabase(version, hasOwnSteps: raise.Method.DeclaringType != typeof(DbContextStateMachine<TContext>), Create);
-                _ = plan.OlderSchemaOf(State, Create);
-            }
-
-            return store;
-        }
-        catch
-        {
-            store.Dispose();
-            throw;
+            Action<int, int> raise = OnVersionRaised;
+            plan.CheckDatabase(version, hasOwnSteps: raise.Method.DeclaringType != typeof(DbContextStateMachine<TContext>), Create);
+            _ = plan.OlderSchemaOf(State, Create);
         }
     }
 

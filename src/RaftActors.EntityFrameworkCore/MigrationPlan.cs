@@ -101,7 +101,7 @@ internal sealed class MigrationPlan
             throw Mistake(
                 $"Version {version} is in effect without the migration {missing}, so that would never run. Name it for a new version in "
                 + $"{_machine}.Migrations, and leave the deployed versions as they were. If it is older than a deployed migration, as "
-                + "after a merge, generate it again.");
+                + "after a merge, generate it again. If the database was just imported, import it again as version 0.");
         }
 
         if (_ids.Length == 0 && !hasOwnSteps)
@@ -227,8 +227,7 @@ internal sealed class MigrationPlan
                     _named.First(named => IdOrder.Compare(named.Id, id) > 0).Version - 1,
                     latest.GetService<IModelRuntimeInitializer>().Initialize(MigrationOf(latest, id).TargetModel),
                     _ids.Where(later => IdOrder.Compare(later, id) > 0).SelectMany(later => MigrationOf(latest, later).UpOperations));
-                using DbContext older = create(schema);
-                _older[id] = schema.WhyUnfit(older) is not { } why ? schema : throw Mistake(
+                _older[id] = schema.WhyUnfit(create) is not { } why ? schema : throw Mistake(
                     $"This build must still work on the schema of version {schema.Version} ({id}), until the deployment is finalized "
                     + $"and when a log is replayed, but {why}. Override {_machine}.CreateContext to return, up to that version, a "
                     + "derived context that maps that schema.");

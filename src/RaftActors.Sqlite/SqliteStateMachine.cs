@@ -60,9 +60,25 @@ public abstract class SqliteStateMachine : IStateOnDisk
 
     /// <inheritdoc/>
     IStateStore IStateOnDisk.OpenStore(string directory) => MaxCommandSteps is > 0 and var steps
-        ? Open(() => new SqliteStore(directory, _connection, StoreOptions.Default with { MaxCommandSteps = steps }) { Machine = this })
+        ? Checked(new SqliteStore(directory, _connection, StoreOptions.Default with { MaxCommandSteps = steps }) { Machine = this })
         : throw new InvalidOperationException($"{nameof(MaxCommandSteps)} must be positive.");
 
-    /// <summary>Lets a base class of ours refuse to start, before or after the store is opened.</summary>
-    private protected virtual IStateStore Open(Func<IStateStore> open) => open();
+    /// <summary>The store was opened, or filled with a copy. A base class of ours throws if it cannot run on it.</summary>
+    internal virtual void Check(IStateStore store)
+    {
+    }
+
+    private SqliteStore Checked(SqliteStore store)
+    {
+        try
+        {
+            Check(store);
+            return store;
+        }
+        catch
+        {
+            store.Dispose();
+            throw;
+        }
+    }
 }

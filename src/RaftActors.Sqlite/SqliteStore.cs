@@ -170,7 +170,13 @@ internal sealed class SqliteStore : IStateStore, IQueryStore, IMigrationStore, I
             await Transfer.ImportAsync(source, file, ending.Token).ConfigureAwait(false);
         }
 
-        await OwnThread.Run(Open).ConfigureAwait(false);
+        await OwnThread.Run(OpenAndCheck).ConfigureAwait(false);
+
+        void OpenAndCheck()
+        {
+            Open();
+            Machine?.Check(this);
+        }
     }
 
     public string? BeginPurge() => Call(0, static (store, open, _) =>

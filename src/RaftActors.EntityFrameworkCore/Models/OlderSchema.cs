@@ -49,11 +49,12 @@ internal sealed class OlderSchema
     }
 
     /// <summary>Null if the context's model would store what the build of that version has stored.</summary>
-    public string? WhyUnfit(DbContext context)
+    public string? WhyUnfit(Func<OlderSchema, DbContext> create)
     {
         (IReadOnlyProperty Property, Place Place)[] mapped;
         try
         {
+            using DbContext context = create(this);
             mapped = [.. Place.AllOf(context.Model)];
         }
         catch (InvalidOperationException e)

@@ -1,6 +1,7 @@
 using System.Net;
 using System.Net.Http.Json;
 using Microsoft.EntityFrameworkCore;
+using Microsoft.Extensions.DependencyInjection;
 using RaftActors.EntityFrameworkCore;
 using RaftActors.Hosting;
 using RaftActors.Internal.Queries;
@@ -41,6 +42,49 @@ public sealed class HostedSpec(ITestOutputHelper output)
         Assert.Equal(1, slow.Runs);
         Assert.Equal([3], await library.QueryAsync(new Recount(quick.Id)));
         Assert.Equal($"{(await cluster.System(1).GetRaftStream("library").GetStatusAsync()).Stream}", stream);
+    }
+
+    [Fact]
+    public async Task Tenants_must_keep_their_rows_in_a_restore_and_never_repeat_a_key()
+    {
+        await using HostCluster old = Libraries(4), restored = Libraries(1);
+        await old.StartAllAsync();
+        foreach (int node in old.Founders)
+        {
+            await (await Catalog(old, 1).CreateAsync($"t{node}")).ProposeAsync(new Run("graph"));
+            await (await Catalog(old, node).GetAsync("t1")).ProposeAsync(new Run("generated values"));
+        }
+
+        string[] before = await RowsAsync(old);
+        string file = old.Folder.File("libraries.backup");
+        await RaftBackup.WriteAsync(old.System(1), file);
+        await old.StopAllAsync();
+        await restored.StartHostAsync(1, null, (akka, _) => akka.WithRaft(raft =>
+        {
+            (raft.NodeId, raft.DataPath) = (1, restored.DataOf(1));
+            raft.Nodes = new Dictionary<string, string> { ["1"] = restored.Address(1) };
+        }));
+        await RaftBackup.RestoreAsync(restored.System(1), [file]);
+        await restored.StopAsync(1);
+        await restored.StartAllAsync();
+
+        Assert.Equal(before, await RowsAsync(restored));
+        await (await Catalog(restored, 1).GetAsync("t1")).ProposeAsync(new Run("generated values"));
+        string[] keyed = [.. (await RowsAsync(restored)).Where(row => row.Split(':')[0] is "Authors" or "Loans")];
+        Assert.Equal(4 + 15, keyed.Select(row => row.Split('|')[0]).Distinct().Count());
+
+        static HostCluster Libraries(int nodes) => new(nodes, builder => builder.Services.AddRaftCatalog<Librarian, Run>("libraries"))
+        {
+            Timeouts = $"{InProcessCluster.QuickElections}\nraft-actors.stream-defaults.client-timeout = 30s",
+        };
+
+        static RaftCatalog<Run> Catalog(HostCluster cluster, int node) => cluster[node].GetRequiredService<RaftCatalog<Run>>();
+
+        static async Task<string[]> RowsAsync(HostCluster cluster) =>
+        [
+            .. (await Task.WhenAll(Enumerable.Range(1, 4).Select(
+                async n => await (await Catalog(cluster, 1).GetAsync($"t{n}")).QueryAsync(new Dump())))).SelectMany(rows => rows),
+        ];
     }
 
     [Fact]
