@@ -259,6 +259,11 @@ public sealed record RaftOptions
     public bool WaitsForAllFounders { get; init; }
 
     /// <summary>
+    /// An empty member never founds the stream. It joins one that a listed node holds, or reports <see cref="Effect.FoundingDue"/>.
+    /// </summary>
+    public bool DefersFounding { get; init; }
+
+    /// <summary>
     /// The seed of the core's only randomness: the election timeouts, identities of streams, and the number at which the contexts of
     /// forwarded reads begin. Must differ from one run of the node to the next, or an answer to a former run could be mistaken for a new
     /// one.

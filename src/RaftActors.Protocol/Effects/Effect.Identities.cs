@@ -28,6 +28,9 @@ public abstract partial record Effect
         public IReadOnlyList<NodeId> Absent { get; internal init; } = [];
     }
 
+    /// <summary>All listed nodes are empty, and the member has <see cref="RaftOptions.DefersFounding"/>. It may be repeated.</summary>
+    public sealed record FoundingDue : Effect;
+
     /// <summary>
     /// A peer would overwrite a committed entry. This member has changed nothing, and has persisted its commit index: stop permanently. The
     /// core does nothing any more.

@@ -28,7 +28,9 @@ internal sealed class FoundingSurvey(RaftState state)
                 !_lists.TryGetValue(id, out StreamMembership? list) ? $"node {id} has not answered"
                 : list.Members.IsEmpty ? $"node {id} waits to join"
                 : $"node {id} lists {list}");
-            string needed = state.Options.WaitsForAllFounders ? "all (wait-for-all-founders)" : "a quorum";
+            string needed = state.Options.DefersFounding ? "all"
+                : state.Options.WaitsForAllFounders ? "all (wait-for-all-founders)"
+                : "a quorum";
             return $"no leader is known: founding the stream needs {needed} of {Listed}; {string.Join(", ", open)}";
         }
     }
@@ -53,14 +55,20 @@ internal sealed class FoundingSurvey(RaftState state)
 #endif
         if (Listed.Members.All(m => Agrees(m.Id)))
         {
-            return founder;
+            if (!state.Options.DefersFounding)
+            {
+                return founder;
+            }
+
+            state.Emit(new Effect.FoundingDue());
+            return null;
         }
 
         // A node that has not answered may hold the stream, so a mere quorum gives it time.
         bool isQuorum = Listed.Voters.Count(Agrees) >= Listed.Quorum.ElectionSize(Listed.Voters.Length);
         _quorumSince = isQuorum ? _quorumSince ?? state.Now : null;
         bool hasWaited = IsUrged || state.Now - _quorumSince >= state.Options.ElectionTimeoutMax;
-        if (!isQuorum || !hasWaited || state.Options.WaitsForAllFounders)
+        if (!isQuorum || !hasWaited || state.Options.WaitsForAllFounders || state.Options.DefersFounding)
         {
             return null;
         }
