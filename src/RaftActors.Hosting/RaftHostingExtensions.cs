@@ -8,6 +8,7 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using RaftActors.Hosting.Health;
 using RaftActors.Hosting.Watchers;
+using RaftActors.Internal.Stores;
 using RaftActors.Remoting;
 
 namespace RaftActors.Hosting;
@@ -71,6 +72,12 @@ public static class RaftHostingExtensions
         ArgumentException.ThrowIfNullOrWhiteSpace(name);
         RaftStreamOptions options = new();
         configure?.Invoke(options);
+        if (options.Import is { } import && !typeof(TStateMachine).IsAssignableTo(typeof(IImportsFiles)))
+        {
+            throw new RaftConfigurationException(
+                $"{nameof(options.ImportFrom)} of stream {name}", import.Path, "needs a SqliteStateMachine");
+        }
+
         TaskCompletionSource<RaftStream> started = DeclaredStreams.Declare(builder, name);
         return HostShutdown.AddTo(builder).AddStartup(async (system, _) =>
         {

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using RaftActors.Configuration;
+using RaftActors.Internal.Stores;
 
 namespace RaftActors.Hosting;
 
@@ -27,12 +28,30 @@ public sealed class RaftStreamOptions
     /// <inheritdoc cref="StreamDefinition.StopsLast"/>
     public bool StopsLast { get; set; }
 
+    internal (string Path, int Version)? Import { get; private set; }
+
     /// <summary>The default ID of a stream: the FNV-1a hash of its name. It is part of the stored format.</summary>
     /// <param name="name">The stream's name.</param>
     public static StreamId IdOf(string name)
     {
         ArgumentException.ThrowIfNullOrWhiteSpace(name);
         return RaftSettings.IdOf(name);
+    }
+
+    /// <summary>
+    /// Founds the stream with an existing SQLite database. The call can stay: the file is read only when all members have answered
+    /// that they are empty, and is not needed afterwards. A node without the file never founds an empty stream.
+    /// </summary>
+    /// <param name="path">A database file, or the output of <c>.dump</c>. It is not changed.</param>
+    /// <param name="version">
+    /// The <c>StateMachineVersion</c> that the file's schema stands for. <c>OnVersionRaised</c> runs only for later versions; with 0, for
+    /// all of them.
+    /// </param>
+    public void ImportFrom(string path, int version)
+    {
+        ArgumentException.ThrowIfNullOrWhiteSpace(path);
+        ArgumentOutOfRangeException.ThrowIfNegative(version);
+        Import = (Path.GetFullPath(path), version);
     }
 
     internal StreamDefinition Define(string name, RaftSettings node, Func<IStateMachine> stateMachine) => new()
@@ -46,5 +65,6 @@ public sealed class RaftStreamOptions
         Observer = Observer,
         StopsLast = StopsLast,
         StateMachine = stateMachine,
+        Import = Import is var (path, version) ? new FileImport(path, version, File.Exists(path)) : null,
     };
 }

@@ -37,6 +37,10 @@ internal static class Program
             PurgeCommand.Create(),
             BackupCommand.Create(),
             RestoreCommand.Create(),
+            new Command("sqlite", "Move a SQLite database into a new stream, or out of one.")
+            {
+                SqliteImportCommand.Create(), SqliteExportCommand.Create(),
+            },
             PersistenceCommand.Create(),
             SqlCommand.Create(),
         };

@@ -1,6 +1,8 @@
 using System.Data.Common;
+using RaftActors.Internal.Stores;
 using RaftActors.Sqlite.Ado;
 using RaftActors.Sqlite.Files;
+using RaftActors.Sqlite.Plain;
 using RaftActors.Sqlite.Sql;
 
 namespace RaftActors.Sqlite;
@@ -13,7 +15,7 @@ namespace RaftActors.Sqlite;
 /// A rejected command leaves no change. A statement that violates a constraint, or that is refused because it could differ between members,
 /// throws a <see cref="Microsoft.Data.Sqlite.SqliteException"/>, which rejects the command unless it is caught.
 /// </remarks>
-public abstract class SqliteStateMachine : IStateOnDisk
+public abstract class SqliteStateMachine : IStateOnDisk, IImportsFiles
 {
     private readonly StateConnection _connection = new();
 
@@ -57,6 +59,10 @@ public abstract class SqliteStateMachine : IStateOnDisk
     internal virtual bool IsDeleting() => false;
 
     private static CommandRejectedException NoJournal() => new("The stream is not a journal of RaftActors.Persistence.");
+
+    /// <inheritdoc/>
+    LoadedFile IImportsFiles.Load(string path, string folder, bool mustRepeat, Action<string> onProgress, CancellationToken cancellation) =>
+        PlainImport.Load(path, folder, mustRepeat, onProgress, cancellation);
 
     /// <inheritdoc/>
     IStateStore IStateOnDisk.OpenStore(string directory) => MaxCommandSteps is > 0 and var steps

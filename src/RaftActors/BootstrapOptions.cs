@@ -20,13 +20,13 @@ public sealed record BootstrapOptions
 
     /// <summary>
     /// The last log index that the state of <see cref="StateMachine"/> covers; the log starts after it. The default, 0, means an empty
-    /// state machine.
+    /// state machine, or 1 if that keeps its state on disk.
     /// </summary>
     public LogIndex LastLogIndex { get; init; }
 
     /// <summary>
-    /// Creates the state machine whose state becomes the first snapshot. It is called only when <see cref="LastLogIndex"/> is above 0, and
-    /// then it must be given and support snapshots. Members that are prepared with the same index must be given the same state.
+    /// Creates the state machine whose state becomes the first snapshot. When <see cref="LastLogIndex"/> is above 0,
+    /// it must be given and support snapshots. Members that are prepared with the same index must be given the same state.
     /// <see cref="IStateMachine.OnShutdown"/> is called at the end.
     /// </summary>
     /// <remarks>

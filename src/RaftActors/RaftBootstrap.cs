@@ -27,6 +27,7 @@ public static class RaftBootstrap
 {
     /// <summary>
     /// Writes the journal and, if requested, a snapshot through the plugins that <c>raft-actors.journal</c> names in the actor system.
+    /// For a state on disk it only logs a warning if the stream exists already, so the call can stay in a program.
     /// </summary>
     /// <param name="system">An actor system whose configuration names the member's journal and snapshot store. The stream must not run in it.</param>
     /// <param name="options">What to write.</param>
@@ -42,7 +43,6 @@ public static class RaftBootstrap
     {
         ArgumentNullException.ThrowIfNull(system);
         ArgumentNullException.ThrowIfNull(options);
-        ExtendedActorSystem extended = (ExtendedActorSystem)system;
         SystemDefaults.AddTo(system);
         RaftSettings settings = new(system.Settings.Config);
         StreamMembership membership = Check(options);
@@ -52,20 +52,8 @@ public static class RaftBootstrap
             throw new BootstrapException(options.Id, options.NodeId, "the stream runs in this actor system");
         }
 
-        ExtensionSetup.CheckReplayFilter(extended, settings, Logging.GetLogger(system, typeof(RaftBootstrap)));
-        StreamDatabases databases = new(system, settings);
-        try
-        {
-            await databases.PrepareAsync(cancellationToken).ConfigureAwait(false);
-        }
-        catch (DatabaseUnusableException e)
-        {
-            throw new BootstrapException(options.Id, options.NodeId, e.Message, e);
-        }
-
-        // The streams of this actor system may come long after this.
-        system.ActorOf(DispatcherKeeper.Props(NodeEnvironment.Consensus));
-        await new MemberBootstrap(system, options, membership, stream, databases).RunAsync(cancellationToken).ConfigureAwait(false);
+        (string, string) plugins = await OpenAsync(system, options.Id, options.NodeId, cancellationToken).ConfigureAwait(false);
+        await new MemberBootstrap(system, options, membership, stream, plugins).RunAsync(cancellationToken).ConfigureAwait(false);
     }
 
     /// <summary>
@@ -126,6 +114,28 @@ public static class RaftBootstrap
             cancellationToken).ConfigureAwait(false);
     }
 
+    /// <summary>Makes the storage of an actor system usable without the extension, and returns its plugins.</summary>
+    internal static async Task<(string Journal, string Snapshots)> OpenAsync(
+        ActorSystem system, StreamId id, NodeId node, CancellationToken cancellationToken)
+    {
+        SystemDefaults.AddTo(system);
+        RaftSettings settings = new(system.Settings.Config);
+        ExtensionSetup.CheckReplayFilter((ExtendedActorSystem)system, settings, Logging.GetLogger(system, typeof(RaftBootstrap)));
+        StreamDatabases databases = new(system, settings);
+        try
+        {
+            await databases.PrepareAsync(cancellationToken).ConfigureAwait(false);
+        }
+        catch (DatabaseUnusableException e)
+        {
+            throw new BootstrapException(id, node, e.Message, e);
+        }
+
+        // The streams of this actor system may come long after this.
+        system.ActorOf(DispatcherKeeper.Props(NodeEnvironment.Consensus));
+        return (databases.JournalPlugin, databases.SnapshotPlugin);
+    }
+
     private static async Task<IStateMachine> LoadAsync(StreamDefinition definition, string name, Stream state, CancellationToken cancellationToken)
     {
         IStateMachine machine = definition.StateMachine();
@@ -135,8 +145,8 @@ public static class RaftBootstrap
             throw new RaftConfigurationException(
                 key,
                 null,
-                $"cannot be read from a file, because {name} keeps its state on disk. Call RaftBootstrap.RunAsync with a state machine "
-                + "that copies the data in OnVersionRaised");
+                $"cannot be read from a file, because {name} keeps its state on disk. Use 'raftactors sqlite import', or call "
+                + "RaftBootstrap.RunAsync with a state machine that copies the data in OnVersionRaised");
         }
 
         try

@@ -66,6 +66,9 @@ public sealed record StreamDefinition
     /// <summary>It is founded in a new epoch, because its id does not put it above earlier streams of its name.</summary>
     internal bool StartsAtDate { get; init; }
 
+    /// <summary>The file that founds the stream if no listed node holds it yet; null to found it empty.</summary>
+    internal Internal.Stores.FileImport? Import { get; init; }
+
     /// <summary>The stream is a catalog. In a deployment, it stands for the streams that it places.</summary>
     internal bool IsCatalog { get; init; }
 

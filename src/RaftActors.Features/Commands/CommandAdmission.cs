@@ -40,6 +40,12 @@ internal sealed class CommandAdmission(FeatureContext member)
             return Intake.Wait;
         }
 
+        // An import as version 0 has data, so its first raise is a migration, and no founding.
+        if (member.Leads && conditions.IsOnDisk && Rules.Version == 0 && member.Raft.Snapshot is not null && member.Failure is null)
+        {
+            return Intake.Wait;
+        }
+
         if (!member.Machine.IsTyped)
         {
             return Intake.Pass;

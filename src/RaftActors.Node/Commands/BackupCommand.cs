@@ -1,5 +1,4 @@
 using System.CommandLine;
-using System.Runtime.InteropServices;
 using RaftActors.Protocol;
 
 namespace RaftActors.Node.Commands;
@@ -68,11 +67,8 @@ internal sealed class BackupCommand
         }
 
         // A signal removes the partial file and releases the node's snapshot.
-        using CancellationTokenSource interrupted = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        using PosixSignalRegistration term = PosixSignalRegistration.Create(PosixSignal.SIGTERM, Interrupt);
-        using PosixSignalRegistration interrupt = PosixSignalRegistration.Create(PosixSignal.SIGINT, Interrupt);
-        config = Akka.Configuration.ConfigurationFactory.ParseString("akka.coordinated-shutdown.run-by-clr-shutdown-hook = off")
-            .WithFallback(config);
+        using Interruption interrupted = new(cancellationToken);
+        config = Interruption.OwnSignals.WithFallback(config);
         string system = parsed.GetValue(_system)!;
         return await AskingSystem.AskAsync(config, WriteAsync, cancellationToken).ConfigureAwait(false);
 
@@ -100,12 +96,6 @@ internal sealed class BackupCommand
             {
                 return await ExitCode.FailAsync($"Interrupted; {path} was not written.", ExitCode.Failure).ConfigureAwait(false);
             }
-        }
-
-        void Interrupt(PosixSignalContext context)
-        {
-            context.Cancel = true;
-            interrupted.Cancel();
         }
     }
 }

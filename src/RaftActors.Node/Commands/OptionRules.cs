@@ -34,6 +34,9 @@ internal static class OptionRules
         }
     });
 
+    public static void MustBePaths(params Option[] options) => Array.ForEach(
+        options, path => path.Validators.Add(r => Require(r, r.Tokens.All(t => t.Value.Length > 0), $"{path.Name} must be a path.")));
+
     /// <summary>An option in seconds, up to a day.</summary>
     public static Option<double> Seconds(string name, string description, double byDefault, bool mayBeNone = false)
     {

@@ -42,11 +42,7 @@ internal static class RestoreCommand
         {
             from, config, nodeId, dataPath, label, members, confirm,
         };
-        foreach (Option path in (Option[])[from, config, dataPath])
-        {
-            path.Validators.Add(r => OptionRules.Require(r, r.Tokens.All(t => t.Value.Length > 0), $"{path.Name} must be a path."));
-        }
-
+        OptionRules.MustBePaths(from, config, dataPath);
         command.SetAction(async (parsed, token) =>
         {
             try
@@ -54,7 +50,7 @@ internal static class RestoreCommand
                 Config node = await LoadAsync(parsed.GetValue(config)!, parsed.GetValue(nodeId), parsed.GetValue(dataPath), token)
                     .ConfigureAwait(false);
                 Request request = new(parsed.GetValue(from)!, parsed.GetValue(label), parsed.GetValue(members)!, parsed.GetValue(confirm));
-                return await RunAsync(Offline.WithFallback(node), request, token).ConfigureAwait(false);
+                return await RunAsync(node, request, token).ConfigureAwait(false);
             }
             catch (BackupException e)
             {
@@ -68,7 +64,42 @@ internal static class RestoreCommand
         return command;
     }
 
-    private static async Task<Config> LoadAsync(string path, uint? nodeId, string? dataPath, CancellationToken cancellationToken)
+    /// <summary>The configuration of a stopped node, for a command that fills its storage.</summary>
+    public static async Task<Config> LoadAsync(string path, uint? nodeId, string? dataPath, CancellationToken cancellationToken)
+    {
+        Config config = Offline.WithFallback(await ReadAsync(path, nodeId, dataPath, cancellationToken).ConfigureAwait(false));
+        return PluginSettings.Journal(config) is "" or "akka.persistence.journal.inmem"
+            ? throw new ConfigFileException("The journal of this node is in memory (akka.persistence.journal.plugin), so its data is lost.")
+            : config;
+    }
+
+    /// <summary>Checks the storage, which may create files. The caller terminates the result.</summary>
+    public static async Task<ActorSystem> OpenStorageAsync(Config config, RaftSettings settings, CancellationToken cancellationToken)
+    {
+        PluginSettings.Check(config);
+        await DatabaseCheck.RunAsync(config, cancellationToken).ConfigureAwait(false);
+        await SqliteJournal.PrepareAsync(config, settings.NodeId, cancellationToken).ConfigureAwait(false);
+        await WalFiles.CheckAsync(config, settings.NodeId, cancellationToken).ConfigureAwait(false);
+        return await Task.Run(() => ActorSystem.Create("restore", config), cancellationToken).ConfigureAwait(false);
+    }
+
+    public static string PlaceOf(Config config) => PluginSettings.Journal(config) is var journal && journal == RaftJournal.JournalPluginId
+        ? Path.GetFullPath(config.GetString($"{journal}.directory"))
+        : journal;
+
+    /// <param name="ids">Node ids with commas between them.</param>
+    /// <param name="value">The value of <c>--members</c> that holds them.</param>
+    /// <param name="settings">Lists the nodes.</param>
+    public static ImmutableArray<Member> ReadVoters(string ids, string value, RaftSettings settings) =>
+    [
+        .. ids.Split(',').Select(word =>
+            uint.TryParse(word, CultureInfo.InvariantCulture, out uint id) && settings.Nodes.TryGetValue(new(id), out string? address)
+                ? new Member(new NodeId(id), MemberKind.Voter, address)
+                : throw new RaftConfigurationException(
+                    "--members", value, $"'{word}' is not one of the nodes {string.Join(", ", settings.Nodes.Keys)}")),
+    ];
+
+    private static async Task<Config> ReadAsync(string path, uint? nodeId, string? dataPath, CancellationToken cancellationToken)
     {
         if (AppSettingsFile.TryRead(path) is not { } options)
         {
@@ -93,11 +124,6 @@ internal static class RestoreCommand
     private static async Task<int> RunAsync(Config config, Request request, CancellationToken cancellationToken)
     {
         RaftSettings settings = new(config);
-        string journal = PluginSettings.Journal(config);
-        if (journal is "" or "akka.persistence.journal.inmem")
-        {
-            throw new ConfigFileException("The journal of this node is in memory (akka.persistence.journal.plugin), so a restore is lost.");
-        }
 
         // Before the storage checks, which may create files.
         RestorePlan plan = await VerifyAsync(request.Files, cancellationToken).ConfigureAwait(false);
@@ -114,11 +140,7 @@ internal static class RestoreCommand
             StreamMembers = ReadMembers(request.Members, plan.Streams, settings),
         };
         using BackupOutput output = new("restoring", "checking the storage");
-        PluginSettings.Check(config);
-        await DatabaseCheck.RunAsync(config, cancellationToken).ConfigureAwait(false);
-        await SqliteJournal.PrepareAsync(config, settings.NodeId, cancellationToken).ConfigureAwait(false);
-        await WalFiles.CheckAsync(config, settings.NodeId, cancellationToken).ConfigureAwait(false);
-        ActorSystem system = await Task.Run(() => ActorSystem.Create("restore", config), cancellationToken).ConfigureAwait(false);
+        ActorSystem system = await OpenStorageAsync(config, settings, cancellationToken).ConfigureAwait(false);
         IReadOnlyList<StreamBackup> streams;
         try
         {
@@ -130,8 +152,7 @@ internal static class RestoreCommand
             await system.Terminate().ConfigureAwait(false);
         }
 
-        string place = journal == RaftJournal.JournalPluginId ? Path.GetFullPath(config.GetString($"{journal}.directory")) : journal;
-        await Console.Error.WriteLineAsync($"Node {settings.NodeId} is restored, with its journal in {place}.").ConfigureAwait(false);
+        await Console.Error.WriteLineAsync($"Node {settings.NodeId} is restored, with its journal in {PlaceOf(config)}.").ConfigureAwait(false);
         foreach (StreamBackup unused in streams.Where(s => !settings.Streams.IsEmpty && !settings.Streams.Any(c => c.Id == s.Id)))
         {
             await Console.Error.WriteLineAsync($"Stream {unused.Id} is not in raft-actors.streams, so the node will not start it.")
@@ -175,12 +196,7 @@ internal static class RestoreCommand
 
             StreamId stream = StreamOption.Find(value[..equals], [.. held.Select(s => (s.Id, s.Name))], out string problem)
                 ?? throw Wrong($"the backup {problem}");
-            members[stream] = [.. value[(equals + 1)..].Split(',').Select(Voter)];
-
-            Member Voter(string word) =>
-                uint.TryParse(word, CultureInfo.InvariantCulture, out uint id) && settings.Nodes.TryGetValue(new(id), out string? address)
-                    ? new Member(new NodeId(id), MemberKind.Voter, address)
-                    : throw Wrong($"'{word}' is not one of the nodes {string.Join(", ", settings.Nodes.Keys)}");
+            members[stream] = ReadVoters(value[(equals + 1)..], value, settings);
 
             RaftConfigurationException Wrong(string why) => new("--members", value, why);
         }

@@ -12,8 +12,8 @@ namespace RaftActors.Sqlite.Files;
 internal static class DatabaseFile
 {
     public const string Name = "state.db";
+    public const int ApplicationId = 0x52414654;
 
-    private const int ApplicationId = 0x52414654;
     private const int Format = 1;
 
     // The page that holds the lock bytes is in neither file. SQLite allows the same slack when it makes this check in a checkpoint.

@@ -14,6 +14,10 @@ internal static unsafe class ClockVfs
     [field: ThreadStatic]
     public static DateTimeOffset? Now { get; set; }
 
+    /// <summary>How often the statements of this thread have asked for the time.</summary>
+    [field: ThreadStatic]
+    public static long Reads { get; private set; }
+
     /// <summary>Returns the name to open databases with.</summary>
     /// <param name="original">The file system that does everything else; null for the operating system's.</param>
     public static string Over(string? original)
@@ -36,6 +40,7 @@ internal static unsafe class ClockVfs
     [UnmanagedCallersOnly(CallConvs = [typeof(CallConvCdecl)])]
     private static int CurrentTime(Vfs* vfs, long* time)
     {
+        Reads++;
         *time = (Now ?? DateTimeOffset.UtcNow).ToUnixTimeMilliseconds() + UnixEpochInJulianMilliseconds;
         return ResultCodes.Ok;
     }

@@ -31,8 +31,10 @@ internal static unsafe class Sqlite3
     /// <summary>The bytes of a text or a blob, valid until the statement continues.</summary>
     public static ReadOnlySpan<byte> BytesOf(nint value)
     {
+        // The length first: asking for it converts a text in UTF-16, and so moves its bytes.
+        int length = sqlite3_value_bytes(value);
         byte* bytes = sqlite3_value_blob(value);
-        return bytes is null ? default : new(bytes, sqlite3_value_bytes(value));
+        return bytes is null ? default : new(bytes, length);
     }
 
     public static int Configure(nint db, int option, int value) =>

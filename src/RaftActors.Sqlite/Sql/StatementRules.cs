@@ -66,6 +66,15 @@ internal sealed unsafe class StatementRules
     public static bool IsLocalTime(string? modifier) =>
         "localtime".Equals(modifier, StringComparison.OrdinalIgnoreCase) || "utc".Equals(modifier, StringComparison.OrdinalIgnoreCase);
 
+    /// <summary>Every rule that a definition breaks, whereas <see cref="Prepare"/> stops at the first.</summary>
+    public static IEnumerable<string> WhyNotInSchema(string sql)
+    {
+        (List<string> tokens, Statement statement) = (SqlTokens.Of(Utf8(sql)), new Statement(0, "CREATE"));
+        FindDateModifiers(tokens, statement);
+        return tokens.Select((_, i) => WhyRefused(tokens.GetRange(i, Math.Min(3, tokens.Count - i)), statement))
+            .Append(statement.WhyLocal).OfType<string>().Distinct(StringComparer.Ordinal);
+    }
+
     /// <summary>Prepares the first statement of a zero-terminated text; null if there is none.</summary>
     public Statement? Prepare(ReadOnlySpan<byte> sql, Phase phase, out int length)
     {

@@ -29,6 +29,24 @@ internal sealed class BackupDownload(ActorSystem system, Address node, TimeSpan 
             return;
         }
 
+        await ReceiveAsync(begun, to, cancellationToken).ConfigureAwait(false);
+    }
+
+    /// <summary>One stream by its name or id, wherever it runs. False if the node's release is 0.4.0 or earlier.</summary>
+    public async Task<bool> TryRunNamedAsync(string stream, PipeWriter to, CancellationToken cancellationToken)
+    {
+        AdminReply begun = await AskAsync(BackupRequests.BeginNamed(stream), cancellationToken).ConfigureAwait(false);
+        if (begun is { Accepted: false, Lines: [var usage] } && usage.StartsWith("allowed: ", StringComparison.Ordinal))
+        {
+            return false;
+        }
+
+        await ReceiveAsync(begun, to, cancellationToken).ConfigureAwait(false);
+        return true;
+    }
+
+    private async Task ReceiveAsync(AdminReply begun, PipeWriter to, CancellationToken cancellationToken)
+    {
         if (begun is not { Accepted: true, Lines: [var id, ..] })
         {
             string reason = await HasBackupsAsync(cancellationToken).ConfigureAwait(false)

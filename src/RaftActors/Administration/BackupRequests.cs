@@ -13,6 +13,7 @@ namespace RaftActors.Administration;
 /// Such a reply may have a third line, which tells the operator how the copy of a state on disk proceeds.
 /// <c>backup end ID</c> releases the backup, complete or not. Listed streams must run on this node. <c>cluster</c> in place of <c>all</c>
 /// also stands for all streams of the cluster, but lets the file lack some, which tools of release 0.3.0 would not notice.
+/// <c>backup begin named NAME</c> takes one stream from wherever it runs; the name or id is escaped as in a URL.
 /// </remarks>
 internal sealed class BackupRequests(ActorSystem system, RaftStreams streams)
 {
@@ -25,6 +26,7 @@ internal sealed class BackupRequests(ActorSystem system, RaftStreams streams)
     private const int MaxOpen = 4;
     private const string All = "all";
     private const string Cluster = "cluster";
+    private const string Named = "named";
 
     /// <summary>Room in a frame for the reply's own fields.</summary>
     private const int ReplyBytes = 256;
@@ -37,6 +39,8 @@ internal sealed class BackupRequests(ActorSystem system, RaftStreams streams)
     public SnapshotPins Pins { get; } = new();
 
     public static string Begin(StreamId[]? chosen) => $"{Verb} begin {(chosen is null ? Cluster : string.Join(',', chosen))}";
+
+    public static string BeginNamed(string stream) => $"{Verb} begin {Named} {Uri.EscapeDataString(stream)}";
 
     /// <summary>The refusal of release 0.3.0, whose nodes back up only their own streams.</summary>
     public static bool KnowsNoCluster(AdminReply reply) =>
@@ -65,6 +69,12 @@ internal sealed class BackupRequests(ActorSystem system, RaftStreams streams)
             {
                 ["begin", All or Cluster] => Open(onCopying =>
                     new ClusterBackup(system, streams) { MayHaveGaps = words[1] == Cluster, OnCopying = onCopying }.WriteAsync),
+                ["begin", Named, var name] => Open(onCopying => new ClusterBackup(system, streams)
+                {
+                    Only = Uri.UnescapeDataString(name),
+                    MayHaveGaps = false,
+                    OnCopying = onCopying,
+                }.WriteAsync),
                 ["begin", var list] when TryReadIds(list) is { } ids => Open(onCopying => Source(ids, onCopying).WriteAsync),
                 ["read", var id, var size] when int.TryParse(size, CultureInfo.InvariantCulture, out int bytes) && bytes > 0 =>
                     await ReadAsync(id, bytes).ConfigureAwait(false),

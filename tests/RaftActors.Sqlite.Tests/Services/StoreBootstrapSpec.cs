@@ -41,6 +41,28 @@ public sealed class StoreBootstrapSpec
     }
 
     [Fact]
+    public async Task Bootstrap_must_import_without_an_index_and_may_stay_in_the_program()
+    {
+        await using ShopCluster cluster = ShopCluster.Of<Shop>(1);
+        string file = Plain.Music.Create(cluster.Folder.File("existing.db"), "CREATE TABLE orders (total); INSERT INTO orders VALUES (10)");
+        cluster.Prepare = system => RaftBootstrap.RunAsync(system, new BootstrapOptions
+        {
+            Id = RaftStreamOptions.IdOf(ShopCluster.Stream),
+            NodeId = new NodeId(1),
+            Members = cluster.Members,
+            StateMachine = TypedStreams.StateMachineOf(system, () => new ShopImport($"Data Source={file};Pooling=false")),
+        });
+        await cluster.StartAllAsync();
+        await cluster.SellAsync(1, 100);
+
+        File.Delete(file);
+        await cluster.RestartAsync(1);
+
+        Assert.Equal(110, await cluster.SoldAsync(1));
+        await cluster.WarnedAsync("because the stream exists already");
+    }
+
+    [Fact]
     public async Task Bootstrap_must_leave_nothing_behind_when_the_copy_fails()
     {
         await using ShopCluster cluster = ShopCluster.Of<Shop>(1);

@@ -59,6 +59,9 @@ internal sealed class ClusterBackup
     /// <summary>False to fail if a stream is missing, for a reader that would not notice.</summary>
     public bool MayHaveGaps { get; init; } = true;
 
+    /// <summary>The name or id of the one stream to back up, with the catalog that says where it runs. Null for all.</summary>
+    public string? Only { get; init; }
+
     /// <inheritdoc cref="BackupSource.OnCopying"/>
     public Action<string?>? OnCopying { get; init; }
 
@@ -85,7 +88,7 @@ internal sealed class ClusterBackup
         {
             throw new BackupException(missing is [var one, ..]
                 ? $"Stream {one.Name ?? one.Id.ToString()} cannot be backed up. {one.Reason}"
-                : "There is no stream to back up.");
+                : Only is null ? "There is no stream to back up." : $"No node that answers runs a stream '{Only}'.");
         }
 
         await writer.EndAsync(new BackupGaps(missing, [.. With(Outcome.Deleted).Select(s => s.Id)])).ConfigureAwait(false);
@@ -93,13 +96,21 @@ internal sealed class ClusterBackup
 
     private IEnumerable<Wanted> With(Outcome outcome) => _wanted.Values.Where(s => s.Outcome == outcome);
 
+    private void Want(Wanted stream)
+    {
+        if (Only is null || Only == stream.Id.ToString() || $"{Only}/".StartsWith($"{stream.Name}/", StringComparison.Ordinal))
+        {
+            _wanted.TryAdd(stream.Id, stream);
+        }
+    }
+
     /// <summary>A catalog that this node does not know still comes before its streams, because their names have one more slash.</summary>
     private List<Wanted> NextGroup()
     {
         foreach (SurveyedReplica found in _survey.Streams.Where(s => !_copiedCatalogs.Keys.Any(c => c.Owns(s.Stream, s.Name))))
         {
             CatalogKey? catalog = _localCatalogs.FirstOrDefault(c => c.Owns(found.Stream, found.Name));
-            _wanted.TryAdd(found.Stream, new Wanted(found.Stream, found.Name, catalog));
+            Want(new Wanted(found.Stream, found.Name, catalog));
         }
 
         return [.. With(Outcome.Open).GroupBy(s => s.Catalog is null ? s.Name.AsSpan().Count('/') : int.MaxValue).MinBy(g => g.Key)
@@ -156,7 +167,7 @@ internal sealed class ClusterBackup
 
         foreach ((StreamId id, string name) in listing.Streams)
         {
-            _wanted.TryAdd(id, new Wanted(id, name, listing.Key));
+            Want(new Wanted(id, name, listing.Key));
         }
 
         if (_survey.Learn(listing.Nodes))

@@ -23,9 +23,14 @@ internal sealed class OfflineJournal(Props log, Func<string, Exception?, Excepti
     private bool _isRecovered;
 
     public static Props Props(
-        StreamId id, NodeId node, StreamDatabases databases, StreamSettings settings, Func<string, Exception?, Exception> error)
+        StreamId id, NodeId node, StreamDatabases databases, StreamSettings settings, Func<string, Exception?, Exception> error) =>
+        Props(id, node, (databases.JournalPlugin, databases.SnapshotPlugin), settings, error);
+
+    public static Props Props(
+        StreamId id, NodeId node, (string Journal, string Snapshots) plugins, StreamSettings settings,
+        Func<string, Exception?, Exception> error)
     {
-        Props log = ActorProps.Of(() => new LogActor(id, node, databases.JournalPlugin, databases.SnapshotPlugin, settings, new()))
+        Props log = ActorProps.Of(() => new LogActor(id, node, plugins.Journal, plugins.Snapshots, settings, new()))
             .WithDispatcher(NodeEnvironment.Consensus);
         return ActorProps.Of(() => new OfflineJournal(log, error)).WithDispatcher(NodeEnvironment.Consensus);
     }
@@ -56,7 +61,11 @@ internal sealed class OfflineJournal(Props log, Func<string, Exception?, Excepti
             case RecoveredEvents recovered:
                 Founding? founding = recovered.Events
                     .Select(e => (e as IncarnationTaken)?.Founding ?? (e as LogCompacted)?.Founding).LastOrDefault(f => f is not null);
-                _contents = new Contents(IsEmpty: false, founding ?? _contents.Founding);
+                _contents = new Contents(IsEmpty: false, founding ?? _contents.Founding)
+                {
+                    IsUnused = _contents.IsUnused && recovered.Events.All(static e => e is IncarnationTaken { Founding: null }),
+                    Incarnation = recovered.Events.OfType<IncarnationTaken>().LastOrDefault()?.Incarnation ?? _contents.Incarnation,
+                };
                 break;
             case RecoveryFinished:
                 _isRecovered = true;
@@ -102,5 +111,12 @@ internal sealed class OfflineJournal(Props log, Func<string, Exception?, Excepti
 
     /// <param name="IsEmpty">The journal has no events.</param>
     /// <param name="Founding">Its last founding record.</param>
-    public sealed record Contents(bool IsEmpty, Founding? Founding) : INoSerializationVerificationNeeded;
+    public sealed record Contents(bool IsEmpty, Founding? Founding) : INoSerializationVerificationNeeded
+    {
+        /// <summary>At most, a member has started on it and waited for the other founders.</summary>
+        public bool IsUnused { get; init; } = true;
+
+        /// <summary>That member's; 0 if there was none.</summary>
+        public ulong Incarnation { get; init; }
+    }
 }

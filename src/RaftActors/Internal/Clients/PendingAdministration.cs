@@ -25,7 +25,7 @@ internal sealed class PendingStatus(StreamLink link) : PendingRequest<StreamStat
         Node = link.Self,
         Membership = link.Definition.Join ? StreamMembership.Empty : link.Definition.InitialMembership,
         Health = health,
-        HealthReason = link.CurrentCall is { IsHung: true } call ? call.ToString() : null,
+        HealthReason = link.CurrentCall is { IsHung: true } call ? call.ToString() : link.Status.ImportProgress,
         FailureReason = failure,
         HoldsNode = health == StreamHealth.Starting && link.Status.HoldsNode,
         IsReadOnly = link.Status.IsReadOnly,

@@ -10,4 +10,4 @@ internal sealed record TimerTick(RaftInput.TimerElapsed Elapsed, TimeSpan Deadli
 internal sealed record VoteAnswered(NodeId From, Term RequestTerm, bool PreVote, bool IsCounted = true);
 
 /// <summary>To the election actor: the ways to the peers are other ones now.</summary>
-internal sealed record ChannelsChanged(FrozenDictionary<NodeId, IActorRef> Channels);
+internal sealed record ChannelsChanged(FrozenDictionary<NodeId, IActorRef> Channels) : Akka.Event.IDeadLetterSuppression;

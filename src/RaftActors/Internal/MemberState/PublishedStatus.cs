@@ -78,6 +78,12 @@ internal sealed class PublishedStatus(StreamContext stream)
     /// <summary>The stream lacks its quorum because a deployment adds or removes it. That holds until it, or its catalog, serves.</summary>
     public bool AwaitsRollout { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
 
+    /// <summary>The node has ended, so that the stream's file is imported before its next run.</summary>
+    public bool IsImportDue { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
+
+    /// <summary>What the running import does; null if there is none.</summary>
+    public string? ImportProgress { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
+
     /// <summary>Only for the node's actor.</summary>
     public MigrationHistory Migrations { get; } = new();
 

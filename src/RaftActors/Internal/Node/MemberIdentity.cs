@@ -1,6 +1,7 @@
 using RaftActors.Internal.Clients;
 using RaftActors.Internal.Diagnostics;
 using RaftActors.Internal.Peers;
+using RaftActors.Internal.Stores;
 
 namespace RaftActors.Internal.Node;
 
@@ -25,6 +26,17 @@ internal sealed class MemberIdentity(INode node, MemberChannels channels)
             Generation = core.Generation,
         };
         CompareWithConfiguration();
+        if (core.Founding is not null && !node.Link.Gate.HasRun && !node.Link.Status.IsImportDue)
+        {
+            NoteUnusedFile();
+        }
+
+        if (core.Founding is null && node.Link.Definition is { Import: { Exists: false } import, Join: false, Members.Length: > 1 })
+        {
+            ImportLogLines.LacksFile(node.Log, Id, Me, import.WhyMissing);
+        }
+
+        node.Link.Status.IsImportDue = false;
     }
 
     /// <summary>Carries out an effect if it is about identities.</summary>
@@ -50,6 +62,9 @@ internal sealed class MemberIdentity(INode node, MemberChannels channels)
                 return true;
             case Effect.FoundingStored stored:
                 OnFounded(stored.Founding, stored.Absent);
+                return true;
+            case Effect.FoundingDue:
+                OnFoundingDue(node.Link.Definition.Import!);
                 return true;
             case Effect.CommittedEntryDisputed disputed:
                 node.Fail(disputed.Reason, new CommittedEntryDisputedException(disputed.Reason));
@@ -85,6 +100,7 @@ internal sealed class MemberIdentity(INode node, MemberChannels channels)
     private void OnFounded(Founding founding, IReadOnlyList<NodeId> absent)
     {
         channels.Adopt(node.Core.Membership);
+        NoteUnusedFile();
         if (founding is { IsExact: true, Joins: false })
         {
             FoundingLogLines.Founded(node.Log, Id, Me, MembershipText.Describe(founding.Membership));
@@ -100,6 +116,32 @@ internal sealed class MemberIdentity(INode node, MemberChannels channels)
         if (node.Core.Term == Term.Zero)
         {
             CompareWithConfiguration();
+        }
+    }
+
+    private void OnFoundingDue(FileImport import)
+    {
+        if (node.IsEnding)
+        {
+            return;
+        }
+
+        if (import.Exists)
+        {
+            node.Link.Status.IsImportDue = true;
+            node.Restart($"the stream is new, so {import.Path} is imported");
+        }
+        else if (node.Link.Definition.Members.Length == 1)
+        {
+            node.Fail($"{import.WhyMissing}. Provide the file, or remove ImportFrom to start empty", null);
+        }
+    }
+
+    private void NoteUnusedFile()
+    {
+        if (node.Link.Definition is { Import: { Exists: true } import, Join: false })
+        {
+            ImportLogLines.NotImported(node.Log, Id, Me, import.Path);
         }
     }
 

@@ -256,6 +256,12 @@ internal sealed class NodeActor : UntypedActor, IWithTimers, INode
         _environment.Watcher?.OnStarted(core);
         _features.Start(start.Verdict);
         Step(new RaftInput.Start());
+        if (IsEnding && Link.Definition.Import is not null)
+        {
+            // The only founder imports at once, so its start can wait for that, and fail with it.
+            return;
+        }
+
         _features.Step(start.Verdict);
         if (start.Paused is { } paused)
         {

@@ -274,6 +274,7 @@ internal sealed class NodeStart(
             FirstLeader = definition.FirstLeader,
             EpochTerm = Epochs.Begin(environment.Clock.Date, Term.Zero, definition.CatalogIndex),
             FoundsInEpoch = definition.StartsAtDate,
+            DefersFounding = definition.Import is not null,
             ElectionOrder = node.Link.Id.Value + 1UL,
         };
 

@@ -40,7 +40,7 @@ internal sealed class MemberChannels(INode node, IChannelHost host, IPeerTranspo
     public NotLeader WhoLeads() => new(node.Core.Leader, AddressOf(node.Core.Leader))
     {
         Reason = MembershipText.WhyItTakesNoPart(node.Core) ?? MembershipText.WhyNotDeployed(node.Core, node.Link)
-            ?? node.Core.WhyNotFounded ?? MembershipText.WhyNotAdded(node.Core, node.Link),
+            ?? MembershipText.WhyNotFounded(node.Core, node.Link) ?? MembershipText.WhyNotAdded(node.Core, node.Link),
     };
 
     /// <summary>Opens the channels to the members that the stream's definition names.</summary>

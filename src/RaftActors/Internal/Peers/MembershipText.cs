@@ -22,8 +22,14 @@ internal static class MembershipText
 
     /// <summary>Why a member knows no leader.</summary>
     public static string WhyNoLeader(RaftCore core, StreamLink link) =>
-        WhyNotDeployed(core, link) ?? core.WhyNotFounded ?? WhyNotAdded(core, link)
+        WhyNotDeployed(core, link) ?? WhyNotFounded(core, link) ?? WhyNotAdded(core, link)
         ?? (core.IsJoining ? "this member waits to be added to the stream" : "no leader is known");
+
+    /// <summary>Null unless the member is empty, and waits for the listed nodes.</summary>
+    public static string? WhyNotFounded(RaftCore core, StreamLink link) =>
+        core.WhyNotFounded is not null && link.Definition.Import is { Exists: false } import
+            ? $"the stream waits for a node that has its data: {import.WhyMissing}"
+            : core.WhyNotFounded;
 
     /// <summary>Null unless the stream waits for a deployment, which takes longer than any caller should wait.</summary>
     public static string? WhyNotDeployed(RaftCore core, StreamLink link) =>

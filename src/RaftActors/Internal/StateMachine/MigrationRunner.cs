@@ -52,7 +52,7 @@ internal sealed class MigrationRunner(
             return;
         }
 
-        _standIn = StandIn.Prepare(context, machine, LeavesMemoryAlone);
+        _standIn = stored.LacksSchema ? null : StandIn.Prepare(context, machine, LeavesMemoryAlone);
         context.Node.Tell(new StandInChanged(_standIn));
         Witness? before = TryHash(machine.Store);
         if (Run(attempt) is not { } failure)

@@ -23,6 +23,8 @@ internal sealed class MemberStore(IStateOnDisk machine) : IRecordStore, IDisposa
     /// <summary>Opens the engine. A simulation, in which nothing may finish on another thread, puts a wrapper here.</summary>
     public Func<string, IStateStore> OpenEngine { get; set; } = machine.OpenStore;
 
+    public IStateOnDisk Machine => machine;
+
     /// <summary>Null while it works.</summary>
     public StoreFailedException? Failure => (_failure ?? _engine?.Failure) is { } cause ? new(cause) : null;
 
@@ -73,6 +75,12 @@ internal sealed class MemberStore(IStateOnDisk machine) : IRecordStore, IDisposa
         Open(_folder.Store);
         StorePosition? found = Get(PositionKey) is { } bytes ? Call(bytes, static (_, b) => StorePosition.Decode(b)) : null;
         whyNot = found is null && Digest != 0 ? "it holds data, but no applied index" : found?.WhyForeign(journal);
+        if (whyNot is not null && found?.Applied == EntryId.Zero && Digest == 0)
+        {
+            // A member that has ended before its journal got its first record leaves such a store. There is nothing to keep.
+            (found, whyNot) = (null, null);
+        }
+
         _isForeign = whyNot is not null;
         LogIndex snapshot = journal.Snapshot?.Last.Index ?? LogIndex.Zero;
         if (!_isForeign && found?.Applied.Index >= snapshot)

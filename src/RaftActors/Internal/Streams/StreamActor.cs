@@ -158,8 +158,14 @@ internal sealed partial class StreamActor : UntypedActor, IWithTimers
                 // Hundreds of replicas may wait, and each attempt would read a journal and log an error.
                 Timers.StartSingleTimer(RestartKey, message, _wait = Longer(_wait));
                 break;
+            case RestartNode when _link.Status.IsImportDue:
+                BeginImport();
+                break;
             case RestartNode:
                 MakeNode();
+                break;
+            case ImportEnded ended:
+                EndImport(ended.Failure);
                 break;
             case Terminated terminated when terminated.ActorRef.Equals(_node):
                 NodeEnded();
@@ -284,7 +290,7 @@ internal sealed partial class StreamActor : UntypedActor, IWithTimers
         _link.Gate.IsShuttingDown = _link.Gate.IsStopping = true;
         _link.Gate.Finish(null);
         Timers.Cancel(RestartKey);
-        if (_machine is null)
+        if (_machine is null && !_isImporting)
         {
             End();
         }
@@ -333,7 +339,7 @@ internal sealed partial class StreamActor : UntypedActor, IWithTimers
             return;
         }
 
-        if (!_hasRun && !_retries)
+        if (!_hasRun && !_retries && !_restartsOnPurpose)
         {
             OnNodeFailed($"the node crashed while it started: {_crash?.Message ?? "it was stopped"}", _crash);
             return;

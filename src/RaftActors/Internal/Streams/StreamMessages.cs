@@ -27,5 +27,8 @@ internal sealed record RebuildDue;
 /// <summary>To the stream's actor itself: the wait after a crash is over.</summary>
 internal sealed record RestartNode;
 
+/// <summary>To the stream's actor itself: the import of its file has ended.</summary>
+internal sealed record ImportEnded(Exception? Failure);
+
 /// <summary>To the stream's actor itself: see whether the state machine of a node that has ended has had its last calls.</summary>
 internal sealed record MachineEndDue;

@@ -1,0 +1,108 @@
+using System.CommandLine;
+using System.IO.Pipelines;
+using Akka.Actor;
+using RaftActors.Node.Watching;
+using RaftActors.Protocol;
+using RaftActors.Sqlite.Plain;
+
+namespace RaftActors.Node.Commands;
+
+/// <summary><c>raftactors sqlite export</c>: writes a stream's state as a plain database, from a running cluster or a backup.</summary>
+internal sealed class SqliteExportCommand
+{
+    private readonly Option<string?> _node = new("--node") { Description = "Any node of a running cluster, host:port." };
+    private readonly Option<string?> _from = new("--from") { Description = "A backup, in place of --node." };
+    private readonly Option<string> _stream = StreamOption.Create(description: "The name or id of a stream, or catalog/tenant.");
+    private readonly Option<string> _out = new("--out") { Description = "The database file to write. It must not exist.", Required = true };
+    private readonly Option<string?> _config = OptionRules.TlsConfig();
+    private readonly Option<double> _timeout = OptionRules.Timeout("Seconds that the node may be silent.", 30);
+    private readonly Option<string> _system = OptionRules.SystemName();
+
+    public static Command Create() => new SqliteExportCommand().Build();
+
+    private Command Build()
+    {
+        OptionRules.MustBeAddresses(_node);
+        OptionRules.MustBePaths(_from, _out);
+        Command command = new("export", "Write the state of a stream as a plain SQLite file, from a running cluster or from a backup.")
+        {
+            _node, _from, _stream, _out, _config, _system, _timeout,
+        };
+        command.Validators.Add(result =>
+        {
+            bool Has(Option option) => result.GetResult(option) is { Tokens: [{ Value.Length: > 0 }] };
+            if (Has(_node) == Has(_from))
+            {
+                result.AddError("Give either --node for a running cluster, or --from for a backup.");
+            }
+        });
+        command.SetAction(RunAsync);
+        return command;
+    }
+
+    private async Task<int> RunAsync(ParseResult parsed, CancellationToken cancellationToken)
+    {
+        using Interruption interruption = new(cancellationToken);
+        if (parsed.GetValue(_from) is { Length: > 0 })
+        {
+            return await ExportAsync(parsed, null, interruption.Token).ConfigureAwait(false);
+        }
+
+        return await AskingSystem.LoadAsync(parsed.GetValue(_config), cancellationToken).ConfigureAwait(false) is { } config
+            ? await AskingSystem.AskAsync(
+                Interruption.OwnSignals.WithFallback(config), admin => ExportAsync(parsed, admin, interruption.Token), cancellationToken)
+                .ConfigureAwait(false)
+            : ExitCode.Configuration;
+    }
+
+    private async Task<int> ExportAsync(ParseResult parsed, RaftAdmin? admin, CancellationToken cancellation)
+    {
+        string path = Path.GetFullPath(parsed.GetValue(_out)!);
+        try
+        {
+            using BackupOutput output = new("reading", "waiting for the node to prepare the stream, or for the disk");
+            using PlainExport export = new(path);
+            BackedUpStore store = new(parsed.GetValue(_stream)!, export, output);
+            StreamBackup found = await (admin is null
+                ? store.ReadAsync(parsed.GetValue(_from)!, cancellation)
+                : store.DownloadAsync((to, token) => DownloadAsync(parsed, admin, output, to, token), cancellation)).ConfigureAwait(false);
+            (int tables, long rows) =
+                await export.WriteAsync(found.EffectiveVersion, output.ShowCopying, cancellation).ConfigureAwait(false);
+            await Console.Out.WriteLineAsync(OperatorJson.Write(new
+            {
+                Outcome = "done",
+                StreamId = found.Id,
+                Stream = found.Name,
+                Tables = tables,
+                Rows = rows,
+                LastIndex = found.LastIndex.Value,
+                found.EffectiveVersion,
+                TakenAt = found.TakenAt.UtcDateTime,
+            })).ConfigureAwait(false);
+            return ExitCode.Ok;
+        }
+        catch (OperationCanceledException)
+        {
+            return await ExitCode.FailAsync($"Interrupted; {path} was not written.", ExitCode.Failure).ConfigureAwait(false);
+        }
+        catch (Exception e) when (e is BackupException or IOException or UnauthorizedAccessException or System.Data.Common.DbException)
+        {
+            string message = TerminalText.Clean($"{path} was not written: {e.Message}");
+            return await ExitCode.FailAsync(message, ExitCode.Failure).ConfigureAwait(false);
+        }
+    }
+
+    private async Task DownloadAsync(ParseResult parsed, RaftAdmin admin, BackupOutput output, PipeWriter to, CancellationToken token)
+    {
+        (string node, string system, string stream) = (parsed.GetValue(_node)!, parsed.GetValue(_system)!, parsed.GetValue(_stream)!);
+        TimeSpan timeout = TimeSpan.FromSeconds(parsed.GetValue(_timeout));
+        Address address = await admin.Channel.ReachAsync(node, system, timeout, "", token).ConfigureAwait(false);
+        BackupDownload download = new(admin.Channel.System, address, timeout, output.ShowCopying);
+        if (!await download.TryRunNamedAsync(stream, to, token).ConfigureAwait(false))
+        {
+            // A node of release 0.4.0 backs up one stream only if it runs that itself.
+            StreamId id = await StreamOption.ResolveAsync(stream, admin, node, system, timeout, token).ConfigureAwait(false);
+            await download.RunAsync([id], to, token).ConfigureAwait(false);
+        }
+    }
+}
