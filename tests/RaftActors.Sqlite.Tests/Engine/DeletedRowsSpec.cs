@@ -1,14 +1,16 @@
+using System.Diagnostics;
 using System.Text;
 using System.Text.RegularExpressions;
 using Dapper;
 using Microsoft.Data.Sqlite;
+using RaftActors.Sqlite.Files;
 using RaftActors.Tests.Shared;
+using Xunit.Abstractions;
 
 namespace RaftActors.Sqlite.Tests.Engine;
 
 /// <summary>Each value repeats a token of its own, so that any piece of it can be recognized in the bytes of a file.</summary>
-[Trait("Tier", "Quick")]
-public sealed partial class DeletedRowsSpec
+public sealed partial class DeletedRowsSpec(ITestOutputHelper output)
 {
     private const string Schema = """
         CREATE TABLE plain (id INTEGER, text TEXT);
@@ -63,6 +65,54 @@ public sealed partial class DeletedRowsSpec
             Assert.Empty(TokensInFiles(store).Intersect(deleted));
             store.Reopen();
             AssertIntact(store);
+        }
+    }
+
+    /// <summary>SQLite leaves the page at 1 GiB empty, and its pointer map steps around it.</summary>
+    [Fact]
+    [Trait("Tier", "Extended")]
+    public async Task A_store_beyond_one_gibibyte_must_be_copied_and_purged()
+    {
+        const string Rows = """
+            WITH RECURSIVE n(i) AS (SELECT @first UNION ALL SELECT i + 1 FROM n WHERE i < @first + 9999)
+            INSERT INTO large SELECT i, replace(hex(zeroblob(iif(i % 10, 30, 600))), '00', iif(i % 7, 'abcdefghijk', 'tok00000001')) FROM n
+            """;
+        StoreOptions options = TestStore.Options with { Vfs = null };
+        using TestStore store = new("CREATE TABLE large (id INTEGER PRIMARY KEY, text TEXT)", options), copy = new(null, options);
+        for (int first = 0; first < 1_200_000; first += 10_000)
+        {
+            Assert.Null(store.Apply(Rows, new { first }));
+        }
+
+        Assert.Null(store.Apply("DELETE FROM large WHERE id % 7 = 0"));
+        Stopwatch watch = Stopwatch.StartNew();
+        await using (FileStream export = File.Create(Path.Combine(copy.Folder, "export")))
+        {
+            await store.Engine.ExportAsync(export, CancellationToken.None);
+            Measured("copy");
+            export.Position = 0;
+            await copy.Engine.ImportAsync(export, CancellationToken.None);
+            Measured("import");
+        }
+
+        Assert.Null(store.Engine.BeginPurge());
+        Measured("begin of the purge, between batches");
+        store.Engine.RunPurge();
+        Measured("purge, beside the batches");
+        Assert.Null(store.Apply(Rows.Replace("tok", "new", StringComparison.Ordinal), new { first = 2_000_000 }));
+        watch.Restart();
+        Assert.Null(store.Engine.EndPurge());
+        Measured("end of the purge after 10,000 rows, between batches");
+
+        Assert.InRange(new FileInfo(store.File).Length, 1L << 30, int.MaxValue);
+        Assert.Empty(ByteSearch.FilesWith(store.Folder, "tok0").Concat(ByteSearch.FilesWith(copy.Folder, "tok0")));
+        AssertIntact(store);
+        AssertIntact(copy);
+
+        void Measured(string what)
+        {
+            output.WriteLine($"{new FileInfo(store.File).Length >> 20} MiB, {what}: {watch.Elapsed.TotalSeconds:0.00} s");
+            watch.Restart();
         }
     }
 
