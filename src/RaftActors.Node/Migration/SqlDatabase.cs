@@ -74,7 +74,9 @@ internal sealed class SqlDatabase(DataConnection connection, SqlDialect dialect,
         List<long?> sizes = await rows.Select(size).Take(Pages.MaxItems).ToListAsync().ConfigureAwait(false);
         long room = Pages.MaxBytes;
         int count = sizes.TakeWhile(bytes => (room -= bytes ?? 0) >= 0).Count();
-        return await rows.Take(Math.Max(1, count)).ToListAsync().ConfigureAwait(false);
+
+        // When it reads asynchronously, SQL Server's driver parses a large value again for each of its packets.
+        return await Task.Run(() => rows.Take(Math.Max(1, count)).ToList()).ConfigureAwait(false);
     }
 
     public ITable<T> Table<T>()
