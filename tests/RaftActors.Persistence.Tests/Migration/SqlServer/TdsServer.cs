@@ -11,7 +11,9 @@ namespace RaftActors.Persistence.Tests.Migration.SqlServer;
 internal sealed class TdsServer : IDisposable
 {
     private const byte Int = 0x26, Date = 0x2A, LongText = 0x63, Bit = 0x68, Bytes = 0xA5, Text = 0xE7;
-    private const int PacketBytes = 4000;
+
+    // All packets but the last must have the size of the login's, with their header.
+    private const int PacketBytes = 4096 - 8;
 
     private static readonly byte[] Collation = [0x09, 0x04, 0xD0, 0x00, 0x34];
 
@@ -110,7 +112,7 @@ internal sealed class TdsServer : IDisposable
         List<byte> answer = types.Length == 0 ? [] : [0x81, (byte)types.Length, 0];
         foreach (byte type in types)
         {
-            byte[] info = type switch { Text => [0xFF, 0xFF, .. Collation], Bytes => [0xFF, 0xFF], Date => [7], Bit => [1], _ => [8] };
+            byte[] info = type switch { Text => [0x40, 0x1F, .. Collation], Bytes => [0xFF, 0xFF], Date => [7], Bit => [1], _ => [8] };
             answer.AddRange([0, 0, 0, 0, 1, 0, type, .. info, .. Short("")]);
         }
 
@@ -119,8 +121,8 @@ internal sealed class TdsServer : IDisposable
 
         static byte[] Value(object value, byte type) => value switch
         {
-            DBNull => type is Text or Bytes ? BitConverter.GetBytes(-1L) : [0],
-            string text => Value(Encoding.Unicode.GetBytes(text), type),
+            DBNull => type == Text ? [0xFF, 0xFF] : type == Bytes ? BitConverter.GetBytes(-1L) : [0],
+            string text => [.. BitConverter.GetBytes((ushort)(2 * text.Length)), .. Encoding.Unicode.GetBytes(text)],
             byte[] { Length: 0 } => new byte[12],
             byte[] bytes => [.. BitConverter.GetBytes(bytes.LongLength), .. BitConverter.GetBytes(bytes.Length), .. bytes, 0, 0, 0, 0],
             long ticks when type == Date && Math.DivRem(ticks, TimeSpan.TicksPerDay) is var (days, time) =>
