@@ -49,8 +49,8 @@ public sealed class LifeCycleSpec(LifeProcess lives) : IClassFixture<LifeProcess
 
     [Fact]
     public Task A_state_on_disk_gets_through_deployments_repairs_and_the_loss_of_its_stores() => lives.RunAsync(
-        "16 4 manual 25 disk Deploy:3+Churn CorrectSql:1 Backup RollBack:0 FinishDeployment Skip:0 Replace:0 Rebuild Restore:4 "
-        + "CorrectSql:0 LoseStores:0 LoseStores:5+Crash LoseStores:10 LoseStores:15+Churn");
+        "16 4 manual 25 disk Deploy:3+Churn CorrectSql:1 RepairJournal:2 Backup RollBack:0 FinishDeployment Skip:0 Replace:0 "
+        + "Rebuild Restore:4 CorrectSql:0 LoseStores:0 LoseStores:5+Crash LoseStores:10 LoseStores:15+Churn");
 
     [Fact]
     public Task A_purge_costs_no_write_and_no_reader_a_command() => lives.RunAsync("52 3 automatic 100000 Purge+Churn");

@@ -149,6 +149,7 @@ internal sealed class Life
             Procedure.DeleteTenant => _additions.DeleteTenantAsync(),
             Procedure.FillKeys => _additions.FillKeysAsync(),
             Procedure.CorrectSql => _repairs.CorrectAsync(pick),
+            Procedure.RepairJournal => _repairs.RepairJournalAsync(pick),
             Procedure.FailMigration => _migrations.FailAsync(),
             Procedure.SlowMigration => _migrations.DelayAsync(),
             >= Procedure.KillNode => _failures.InjectAsync(procedure, pick),

@@ -58,6 +58,7 @@ internal enum Procedure
     FillKeys,
     Purge,
     CorrectSql,
+    RepairJournal,
 }
 
 /// <summary>What else happens while a procedure runs.</summary>

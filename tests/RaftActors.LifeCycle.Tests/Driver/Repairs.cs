@@ -27,6 +27,16 @@ internal sealed partial class Repairs(
         _latest = () => new Backup(file, before.Permitting(cluster.Model), deployments.Finalized, cluster.History, new LogIndex(last));
     }
 
+    /// <summary>Replaces the last checked event of the persistent actor, in a field that no adapter reads.</summary>
+    public async Task RepairJournalAsync(int pick)
+    {
+        ServiceNode node = cluster.Nodes[pick % cluster.Nodes.Count];
+        string record = $"--node {node.Address} --id account --event {cluster.Model.Account.Verified.Length}";
+        await tool.DoAsync($"persistence replace {record} --adapter-manifest repair-{pick}", confirms: true);
+        string found = (await tool.DoAsync($"persistence events {record} --table")).Output;
+        ViolationException.ThrowUnless(found.Contains($"repair-{pick}", StringComparison.Ordinal), "a repair is lost", () => found);
+    }
+
     /// <summary>Only when the step's creations and deletions have ended is it known which tenants the backup may hold.</summary>
     public void OnStepEnded()
     {
