@@ -11,7 +11,7 @@ namespace RaftActors.Sqlite.Tests.EntityFramework;
 internal sealed record Enroll(string Name, decimal Total) : ICommand<decimal>;
 
 /// <summary>The build before there were migrations, or with <see cref="MigratedContext"/> the one with the first.</summary>
-internal class PreviousCrm<TContext>
+internal sealed class PreviousCrm<TContext>
     : DbContextStateMachine<TContext>, IStateMachine<Enroll>, IApply<Enroll, decimal>, IAnswer<Dump, string[]>
     where TContext : Previous.CrmContext
 {
