@@ -124,6 +124,21 @@ public sealed class EraseSpec
         Assert.Equal(new Enrolled("Bob"), (await people.SubscribeAsync(position).FirstAsync()).Events.Single());
     }
 
+    [Fact]
+    public async Task A_backup_must_lack_expired_keys_however_many_have_expired_at_once()
+    {
+        await using HostCluster cluster = new(1, streams: akka => akka.WithRaftStream<PeopleOnDisk>("people")) { Settings = Quick };
+        await cluster.StartAllAsync();
+        RaftStream<IPersonCommand> people = cluster.System(1).GetRaftStream<IPersonCommand>("people");
+        await Task.WhenAll(Enumerable.Range(1, 500).Select(n => people.ProposeOnceAsync($"{Name} {n}", new Forget("nobody"))));
+        await people.ProposeOnceAsync("last", new Forget("nobody"));
+
+        // The key is taken for another command once it has expired, and all earlier ones with it.
+        await Poll.RetryAsync(() => people.ProposeOnceAsync("last", new Enrol("Bob")), e => e is ProposalFailedException);
+
+        await BackUpWithoutNameAsync(cluster);
+    }
+
     private static async Task PurgeAsync(HostCluster cluster)
     {
         (int code, string output) = await RunAsync(cluster, "purge", "--confirm", Confirmed);

@@ -3,6 +3,7 @@ using Akka.Actor;
 using RaftActors.Features.Readers;
 using RaftActors.Features.Tables;
 using RaftActors.Features.Versions;
+using RaftActors.Internal.Clients;
 using RaftActors.Internal.Diagnostics;
 using RaftActors.Internal.MemberState;
 using RaftActors.Internal.NodeServices;
@@ -137,7 +138,11 @@ internal sealed class BackupSource(ActorSystem system, NodeEnvironment environme
                 PurgeLogLines.BackupHasDeletedData(StreamLog.Of(system, this, stream.Definition), stream.Id, stream.NodeId);
             }
 
-            // A copy from before the last of those steps is not shared.
+            // Batches delete expired results and old events only as they add others.
+            PendingStatePurge records = new(LogIndex.Zero) { IsOfRecordsOnly = true };
+            await stream.AskAsync(records, stream.Link.Settings.ClientTimeout, cancellation).ConfigureAwait(false);
+
+            // A copy from before the last deletion is not shared.
             needed = LogIndex.Max(needed, (await stream.ProbeAsync(cancellation).ConfigureAwait(false)).AppliedIndex);
             return await StoreCopy.TakeAsync(stream, needed, OnCopying, cancellation).ConfigureAwait(false);
         }

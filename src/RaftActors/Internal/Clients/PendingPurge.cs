@@ -25,6 +25,9 @@ internal sealed class PendingStatePurge(LogIndex upTo) : PendingRequest<string?>
 
     public LogIndex UpTo => upTo;
 
+    /// <summary>For a copy, which leaves out the free space of the files anyway.</summary>
+    public bool IsOfRecordsOnly { get; init; }
+
     /// <summary>From now on it takes as long as the store is large.</summary>
     public void Begin() => _hasBegun = true;
 

@@ -45,7 +45,7 @@ internal sealed class StatePurge(CallerContext context, GuardedMachine machine, 
         {
             context.Self.Tell(request);
         }
-        else if (Store is not { } store)
+        else if (request.IsOfRecordsOnly || Store is not { } store)
         {
             request.Answer(null);
         }
