@@ -1,5 +1,6 @@
 using Microsoft.EntityFrameworkCore;
 using Microsoft.EntityFrameworkCore.ChangeTracking;
+using Microsoft.EntityFrameworkCore.Diagnostics;
 using Microsoft.EntityFrameworkCore.ValueGeneration;
 using RaftActors.EntityFrameworkCore;
 using RaftActors.Internal.Queries;
@@ -8,6 +9,7 @@ using RaftActors.Tests.Shared;
 namespace RaftActors.Sqlite.Tests.EntityFramework;
 
 /// <summary>What is decided from the classes alone, before the first command.</summary>
+[Trait("Tier", "Extended")]
 public sealed class ModelSpec
 {
     private interface IAudited
@@ -19,6 +21,8 @@ public sealed class ModelSpec
     [InlineData(typeof(Of<Initialized>), "Initialized sets Initialized.Id from Guid.NewGuid")]
     [InlineData(typeof(Of<Derived>), "Base`1.Touch sets Derived.Changed from DateTimeOffset.UtcNow")]
     [InlineData(typeof(Auditing), "sets Harmless.Changed from DateTime.UtcNow")]
+    [InlineData(typeof(Of<Made>), "Made.Create sets Made.Changed from TimeProvider.System")]
+    [InlineData(typeof(Intercepted), "Stamps.SavingChanges sets an entry's CurrentValue from DateTime.UtcNow")]
     [InlineData(typeof(Generating), "Codes.Next sets Harmless.Code from Guid.NewGuid")]
     [InlineData(typeof(WithoutOptions), "needs a constructor that takes only DbContextOptions<WithoutOptions>")]
     [InlineData(typeof(IgnoringOptions), "does not use the member's database")]
@@ -78,6 +82,25 @@ public sealed class ModelSpec
 
             return await base.SaveChangesAsync(cancellationToken);
         }
+    }
+
+    private sealed class Intercepted(DbContextOptions options) : Of<Harmless>(options)
+    {
+        protected override void OnConfiguring(DbContextOptionsBuilder optionsBuilder) => optionsBuilder.AddInterceptors(new Stamps());
+    }
+
+    private sealed class Stamps : SaveChangesInterceptor
+    {
+        public override InterceptionResult<int> SavingChanges(DbContextEventData eventData, InterceptionResult<int> result)
+        {
+            eventData.Context!.ChangeTracker.Entries().First().Property("Changed").CurrentValue = DateTime.UtcNow;
+            return result;
+        }
+    }
+
+    private sealed record Made(int Id, DateTimeOffset Changed, string Code)
+    {
+        public static Made Create(string? code) => new(0, TimeProvider.System.GetUtcNow(), code is null ? "none" : code.Trim());
     }
 
     private sealed class Generating(DbContextOptions options) : DbContext(options)
