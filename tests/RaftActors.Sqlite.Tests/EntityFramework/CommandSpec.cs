@@ -10,6 +10,7 @@ using RaftActors.Tests.Shared;
 namespace RaftActors.Sqlite.Tests.EntityFramework;
 
 /// <summary>The life of a context within a command, on a store that is called as the runtime calls it.</summary>
+[Trait("Tier", "Extended")]
 public sealed class CommandSpec : IDisposable
 {
     private readonly TemporaryFolder _folder = new();

@@ -7,6 +7,7 @@ using RaftActors.Tests.Shared;
 namespace RaftActors.Sqlite.Tests.EntityFramework;
 
 /// <summary>Deployments with migrations that <c>dotnet ef</c> has generated, in virtual time.</summary>
+[Trait("Tier", "Extended")]
 public sealed partial class MigrationSpec
 {
     [Theory]

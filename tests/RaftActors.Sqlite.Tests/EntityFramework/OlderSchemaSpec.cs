@@ -8,6 +8,7 @@ using RaftActors.EntityFrameworkCore.Services;
 namespace RaftActors.Sqlite.Tests.EntityFramework;
 
 /// <summary>Further changes of a model than the generated migrations have, each on the schema before it.</summary>
+[Trait("Tier", "Extended")]
 public sealed class OlderSchemaSpec
 {
     [Fact]
