@@ -65,7 +65,7 @@ internal sealed class BackedUpStore(string name, PlainExport export, IProgress<B
             await export.UnpackAsync(snapshot, cancellation).ConfigureAwait(false);
             return stream;
         }
-        catch (Exception e) when (e is SnapshotUnusableException or InvalidDataException or NotSupportedException)
+        catch (Exception e) when (e is SnapshotUnusableException or InvalidDataException or NotSupportedException or IOException)
         {
             throw new BackupException($"Stream {stream.Label} cannot be exported: {e.Message.TrimEnd('.')}.", e);
         }

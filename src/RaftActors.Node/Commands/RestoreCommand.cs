@@ -152,7 +152,8 @@ internal static class RestoreCommand
             await system.Terminate().ConfigureAwait(false);
         }
 
-        await Console.Error.WriteLineAsync($"Node {settings.NodeId} is restored, with its journal in {PlaceOf(config)}.").ConfigureAwait(false);
+        await Console.Error.WriteLineAsync($"Node {settings.NodeId} is restored, with its journal in {PlaceOf(config)}.")
+            .ConfigureAwait(false);
         foreach (StreamBackup unused in streams.Where(s => !settings.Streams.IsEmpty && !settings.Streams.Any(c => c.Id == s.Id)))
         {
             await Console.Error.WriteLineAsync($"Stream {unused.Id} is not in raft-actors.streams, so the node will not start it.")

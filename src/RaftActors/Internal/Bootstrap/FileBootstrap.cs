@@ -16,7 +16,6 @@ namespace RaftActors.Internal.Bootstrap;
 internal sealed class FileBootstrap(string memberFolder) : IDisposable
 {
     private readonly StoreFolder _member = new(memberFolder);
-    private readonly string _folder = Path.Combine(memberFolder, "import");
 
     // Innermost first. A file that is refused leaves none of them behind.
     private readonly List<string> _created = [];
@@ -42,9 +41,8 @@ internal sealed class FileBootstrap(string memberFolder) : IDisposable
         }
 
         Lock();
-        DeleteStore();
-        DiskSync.CreateFolder(_folder);
-        File = engine.Load(path, _folder, mustRepeat: founders.Members.Length > 1, OnProgress, token);
+        DiskSync.CreateFolder(_member.Import);
+        File = engine.Load(path, _member.Import, mustRepeat: founders.Members.Length > 1, OnProgress, token);
         Version = GivenVersion ?? File.Version ?? 1;
     });
 
@@ -74,7 +72,7 @@ internal sealed class FileBootstrap(string memberFolder) : IDisposable
     {
         try
         {
-            DeleteStore();
+            _member.DeleteImport();
         }
         finally
         {
@@ -101,14 +99,6 @@ internal sealed class FileBootstrap(string memberFolder) : IDisposable
         catch (IOException e) when (e.InnerException is IOException held && StorageTrouble.IsHeldByAnother(held))
         {
             throw new IOException($"A node runs this stream in {memberFolder}, or another import does. An import needs a new stream.", e);
-        }
-    }
-
-    private void DeleteStore()
-    {
-        if (_isLocked && Directory.Exists(_folder))
-        {
-            StoreFolder.Delete(_folder);
         }
     }
 }

@@ -19,6 +19,9 @@ internal sealed class StoreFolder(string path) : IDisposable
 
     public string Store => Path.Combine(path, "store");
 
+    /// <summary>The temporary store of an import.</summary>
+    public string Import => Path.Combine(path, "import");
+
     /// <summary>Why the store was marked; null if it is not.</summary>
     public string? WhyUnusable => !File.Exists(Mark) ? null
         : $"{(File.ReadAllText(Mark) is { Length: > 0 } reason ? reason : "it is marked as unusable")} (see {Mark})";
@@ -64,6 +67,17 @@ internal sealed class StoreFolder(string path) : IDisposable
         catch (IOException e) when (StorageTrouble.IsHeldByAnother(e))
         {
             throw new IOException($"another node uses {path}. Give each node its own raft-actors.state-directory", e);
+        }
+
+        // A crash has left it, and the member may get its state from the others this time.
+        DeleteImport();
+    }
+
+    public void DeleteImport()
+    {
+        if (_lock is not null && Directory.Exists(Import))
+        {
+            Delete(Import);
         }
     }
 
