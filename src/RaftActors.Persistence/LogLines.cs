@@ -21,4 +21,6 @@ internal static class LogLines
         "Shards recover through the journal plugin of their entities, so they wait behind them, and are restarted if there are many. "
         + "Set {Setting}, or JournalPluginId of their options, to {Plugin}: the same journal with a queue of its own.",
         setting, plugin);
+
+    public static void Unreadable(ILoggingAdapter log, string what) => log.Event(928).Error("A recovery fails. {What}", what);
 }

@@ -45,7 +45,7 @@ public sealed class RaftPersistence : IExtension
                 e);
         }
 
-        Unreadable = new UnreadableRecords(voters, settings.Stream);
+        Unreadable = new UnreadableRecords(voters, settings.Stream, Logging.GetLogger(system, typeof(RaftPersistence)));
         Readiness = new JournalReadiness(system, Client, settings.StreamId, role);
         Started = isVoter ? StartMemberAsync(system, RaftStreams.Get(system), settings) : Task.CompletedTask;
         OnlyVoterStarted = voters.Count == 1 ? Started : Task.CompletedTask;

@@ -66,7 +66,7 @@ internal sealed class EnvelopeReader(
         catch (Exception e)
         {
             // The application's serializers and adapters may throw anything.
-            return unreadable.Of(stored.Id, stored, e);
+            return new RaftActorsException(unreadable.Describe(stored.Id, stored, e), e);
         }
     }
 }

@@ -80,7 +80,8 @@ internal sealed class ReplicatedJournal(Config config) : AsyncWriteJournal
                         catch (Exception e)
                         {
                             // It runs the application's event adapters, which may throw anything.
-                            throw _plugin.Unreadable.Of(persistenceId, page.Items[i], e);
+                            _plugin.Unreadable.Log(persistenceId, page.Items[i], e);
+                            throw;
                         }
                     }
                 }
@@ -160,7 +161,8 @@ internal sealed class ReplicatedJournal(Config config) : AsyncWriteJournal
         catch (Exception e)
         {
             // The application's serializers may throw anything.
-            throw _plugin.Unreadable.Of(id, stored, e);
+            _plugin.Unreadable.Log(id, stored, e);
+            throw;
         }
     }
 

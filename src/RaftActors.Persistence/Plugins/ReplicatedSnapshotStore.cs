@@ -38,7 +38,8 @@ internal sealed class ReplicatedSnapshotStore(Config config) : SnapshotStore
             catch (Exception e)
             {
                 // The application's serializers may throw anything.
-                throw _plugin.Unreadable.Of(record, e);
+                _plugin.Unreadable.Log(record, e);
+                throw;
             }
         }
 

@@ -1,19 +1,22 @@
+using Akka.Event;
 using RaftActors.Persistence.Format;
 
 namespace RaftActors.Persistence.Plugins;
 
-/// <summary>The errors for what the application's serializers or adapters cannot read. They name the command that shows it.</summary>
-internal sealed class UnreadableRecords(IReadOnlyList<string> voters, string stream)
+/// <summary>Names a record that the application's serializers or adapters cannot read, and the command that shows it.</summary>
+/// <remarks>A recovery only logs that, because actors may tell their own exceptions apart in <c>OnRecoveryFailure</c>.</remarks>
+internal sealed class UnreadableRecords(IReadOnlyList<string> voters, string stream, ILoggingAdapter log)
 {
-    public RaftActorsException Of(string id, StoredEvent stored, Exception cause) => new(
+    public string Describe(string id, StoredEvent stored, Exception cause) =>
         $"Event {stored.SequenceNr} of '{id}', at offset {stored.Offset}, cannot be read: {Reason(cause)} "
-        + Advice("events", $"--offset {stored.Offset}"),
-        cause);
+        + Advice("events", $"--offset {stored.Offset}");
 
-    public RaftActorsException Of(SnapshotRecord snapshot, Exception cause) => new(
+    public void Log(string id, StoredEvent stored, Exception cause) => LogLines.Unreadable(log, Describe(id, stored, cause));
+
+    public void Log(SnapshotRecord snapshot, Exception cause) => LogLines.Unreadable(
+        log,
         $"Snapshot {snapshot.SequenceNr} of '{snapshot.Id}' cannot be read: {Reason(cause)} "
-        + Advice("snapshots", $"--id {Quoted(snapshot.Id)} --snapshot {snapshot.SequenceNr}"),
-        cause);
+        + Advice("snapshots", $"--id {Quoted(snapshot.Id)} --snapshot {snapshot.SequenceNr}"));
 
     private static string Reason(Exception cause) => cause.Message.TrimEnd().TrimEnd('.') + ".";
 

@@ -70,9 +70,7 @@ public sealed class SnapshotSpec(JournalCluster cluster)
         await actor.SaveAsync(1, "older");
         await actor.SaveAsync(2, Coin.Unreadable);
 
-        RaftActorsException failure = await Assert.ThrowsAsync<RaftActorsException>(() => actor.LoadAsync());
-        Assert.IsType<FormatException>(failure.InnerException);
-        Assert.Contains($"persistence snapshots --id '{actor.Id}' --snapshot 2 --nodes", failure.Message, StringComparison.Ordinal);
+        await Assert.ThrowsAsync<FormatException>(() => actor.LoadAsync());
     }
 
     [Fact]

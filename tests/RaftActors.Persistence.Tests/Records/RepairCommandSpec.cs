@@ -27,7 +27,8 @@ public sealed class RepairCommandSpec
         string[] show = await AdviceAsync(actor.RecoverAsync);
         (await Tool.RunAsync([.. show, "--table"])).MustBe(0, "manifest          unreadable");
         await ConfirmAsync(["persistence", "replace", .. show[2..], "--manifest", "euro"], "manifest          euro");
-        show = await AdviceAsync(() => readers.EventsAsync(readers.Journal.CurrentEventsByTag("basket")));
+        Task Query() => readers.EventsAsync(readers.Journal.CurrentEventsByTag("basket"));
+        show = CommandIn((await Assert.ThrowsAsync<RaftActorsException>(Query)).Message);
         Assert.Equal(show.Take(4), (await AdviceAsync(actor.RecoverAsync)).Take(4));
         await ConfirmAsync(["persistence", "remove", .. show[2..]], "tags              basket");
 
@@ -44,8 +45,16 @@ public sealed class RepairCommandSpec
         await ConfirmAsync(["persistence", "remove", .. show[2..]], "the events up to 5 are deleted, and no other snapshot has them");
         Assert.Null(await actor.LoadAsync());
 
-        static async Task<string[]> AdviceAsync(Func<Task> read) =>
-            (await Assert.ThrowsAsync<RaftActorsException>(read)).Message.Split("raftactors ")[^1].Split(' ');
+        static string[] CommandIn(string message) => message.Split("raftactors ")[^1].Split(' ');
+
+        async Task<string[]> AdviceAsync(Func<Task> recover)
+        {
+            cluster.Log.Clear();
+            await Assert.ThrowsAsync<FormatException>(recover);
+            await cluster.LoggedAsync("A recovery fails.");
+            return CommandIn(cluster.Log.Select(line => $"{line.Message}")
+                .First(line => line.Contains("A recovery fails.", StringComparison.Ordinal)));
+        }
     }
 
     [Fact]
