@@ -96,6 +96,9 @@ internal static unsafe class Sqlite3
     public static extern int sqlite3_busy_timeout(nint db, int milliseconds);
 
     [DllImport(Library, CallingConvention = Cdecl)]
+    public static extern int sqlite3_limit(nint db, int limit, int value);
+
+    [DllImport(Library, CallingConvention = Cdecl)]
     public static extern int sqlite3_file_control(nint db, byte* schema, int operation, void* argument);
 
     [DllImport(Library, CallingConvention = Cdecl)]

@@ -9,9 +9,14 @@ namespace RaftActors.Sqlite.Operators;
 /// <summary>Runs an operator's statements as those of the application, except that a mistake in them is only a rejection.</summary>
 internal static class OperatorSql
 {
+    private const int LengthLimit = 0;
+
     /// <summary>Returns a <see cref="SqlAnswer"/>.</summary>
     public static byte[] Query(DbConnection connection, SqlRequest request)
     {
+        // A value that cannot be returned is not even built. The connection of the commands keeps its limit, on which members agree.
+        Session? view = QueryView.SessionOf(connection);
+        int usual = LimitValues(view, SqlAnswer.MaxBytes);
         try
         {
             using MemoryStream results = new();
@@ -21,6 +26,10 @@ internal static class OperatorSql
         catch (CommandRejectedException e) when (e.Message == StatementRules.OnlyInCommand)
         {
             return [];
+        }
+        finally
+        {
+            LimitValues(view, usual);
         }
     }
 
@@ -48,6 +57,20 @@ internal static class OperatorSql
             : throw new CommandRejectedException($"The data has changed since the preview, and the change would now affect {summary}.");
     }
 
+    /// <summary>Returns the previous limit.</summary>
+    private static int LimitValues(Session? view, int bytes)
+    {
+        if (view is null)
+        {
+            return 0;
+        }
+
+        lock (view.Gate)
+        {
+            return view.Database.Handle == 0 ? 0 : Sqlite3.sqlite3_limit(view.Database.Handle, LengthLimit, bytes);
+        }
+    }
+
     private static int Run(DbConnection connection, SqlRequest request, MemoryStream? results)
     {
         using DbCommand command = connection.CreateCommand();
@@ -70,6 +93,8 @@ internal static class OperatorSql
         {
             throw new CommandRejectedException(e.Message == StatementRules.OwnTransaction
                 ? "All statements together are one transaction. Leave out BEGIN, COMMIT and savepoints."
+                : e.SqliteErrorCode == ResultCodes.TooBig && QueryView.SessionOf(connection) is not null
+                    ? $"{e.Message} A query's values may have up to {SqlAnswer.MaxBytes >> 20} MiB."
                 : e.Message);
         }
         catch (InvalidOperationException e) when (e.Message.StartsWith("The parameter ", StringComparison.Ordinal))

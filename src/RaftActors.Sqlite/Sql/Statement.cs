@@ -12,7 +12,7 @@ internal sealed unsafe class Statement(nint handle, string verb)
     /// <summary>Its first keyword.</summary>
     public string Verb { get; } = verb;
 
-    public bool Writes { get; } = sqlite3_stmt_readonly(handle) == 0;
+    public bool Writes { get; } = sqlite3_stmt_readonly(handle) == 0 && verb != "EXPLAIN";
 
     public bool ChangesSchema { get; } = verb is "CREATE" or "DROP" or "ALTER" or "REINDEX";
 

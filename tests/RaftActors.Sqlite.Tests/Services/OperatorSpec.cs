@@ -34,8 +34,12 @@ public sealed class OperatorSpec
         await interrupt.CancelAsync();
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => running);
 
-        Task tooLarge = State(leader, Poll.Limit).ReadAsync(Sql("SELECT zeroblob(68000000)"), default);
+        Task tooLarge = State(leader, Poll.Limit).ReadAsync(Sql($"{Numbers} SELECT zeroblob(4000000) FROM n"), default);
         Assert.Contains("exceeds 64 MiB", (await Assert.ThrowsAsync<StateRequestException>(() => tooLarge)).Message);
+        tooLarge = State(leader, Poll.Limit).ReadAsync(Sql("SELECT zeroblob(900000000)"), default);
+        Assert.Contains("too big", (await Assert.ThrowsAsync<StateRequestException>(() => tooLarge)).Message);
+        SqlAnswer plan = new(await State(leader, Poll.Limit).ReadAsync(Sql("EXPLAIN QUERY PLAN DELETE FROM sales WHERE id = 1"), default));
+        Assert.Contains("SEARCH sales", (string)plan.Results().Single().Rows.Single()[^1]!);
 
         long sold = await cluster.SoldAsync(leader);
         string key = StateRequest.NewKey(DateTimeOffset.UtcNow);
