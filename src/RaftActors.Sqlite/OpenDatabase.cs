@@ -103,12 +103,18 @@ internal sealed class OpenDatabase
         }
     }
 
+    /// <summary>Between batches.</summary>
+    public bool MergeIndexes(bool isFirstStep)
+    {
+        Begin();
+        bool hasMore = FullTextMerge.Step(_db, isFirstStep);
+        Commit();
+        return hasMore;
+    }
+
     /// <summary>Between batches. Null if it cannot begin now.</summary>
     public FilePurge? BeginPurge(string file, StoreOptions options, FailureLatch failure, out string? whyNot)
     {
-        Begin();
-        FilePurge.MergeFullTextIndexes(_db);
-        Commit();
         UnusedBytes? unused = UnusedBytes.Of(_db);
         whyNot = unused is null ? "it was created without auto_vacuum" : Checkpointer.EmptyWal();
         if (whyNot is not null)

@@ -179,6 +179,8 @@ internal sealed class SqliteStore : IStateStore, IQueryStore, IMigrationStore, I
         }
     }
 
+    public bool MergeIndexes(bool isFirstStep) => Call(isFirstStep, static (_, open, isFirst) => open.MergeIndexes(isFirst));
+
     public string? BeginPurge() => Call(0, static (store, open, _) =>
     {
         store._purge?.Dispose();

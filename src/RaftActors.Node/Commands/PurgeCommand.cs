@@ -11,8 +11,7 @@ internal sealed class PurgeCommand(TargetNode target, string? stream, Cancellati
 {
     private const string Words = "purge deleted data";
 
-    private const string NotCovered =
-        "Not covered: existing backups, and the results that idempotency keys and sessions store until they expire.";
+    private const string NotCovered = "Not covered: existing backups, and the results that open sessions store.";
 
     private readonly string _run = Guid.NewGuid().ToString("N");
     private readonly SortedDictionary<uint, string> _addresses = [];

@@ -13,19 +13,6 @@ internal sealed class FilePurge(Database writer, Checkpointer checkpointer, Read
 
     private readonly byte[] _page = new byte[unused.PageBytes];
 
-    /// <summary>A full-text index only marks the words of deleted rows, until it is merged. Its layout is not part of the digest.</summary>
-    public static void MergeFullTextIndexes(Database writer)
-    {
-        const string Indexes = """
-            SELECT name FROM pragma_table_list AS fts WHERE schema = 'main' AND type = 'virtual' AND EXISTS (
-                SELECT 1 FROM pragma_table_list WHERE type = 'shadow' AND name IN (fts.name || '_idx', fts.name || '_segdir'))
-            """;
-        foreach (string table in writer.Query(Indexes).Select(static row => Database.Quote((string)row[0])))
-        {
-            writer.Execute($"INSERT INTO {table} ({table}) VALUES ('optimize')");
-        }
-    }
-
     /// <summary>On any thread, beside the batches.</summary>
     public void Run()
     {

@@ -77,6 +77,9 @@ internal static unsafe class Sqlite3
     [DllImport(Library, CallingConvention = Cdecl), SuppressGCTransition]
     public static extern int sqlite3_changes(nint db);
 
+    [DllImport(Library, CallingConvention = Cdecl)]
+    public static extern long sqlite3_total_changes64(nint db);
+
     [DllImport(Library, CallingConvention = Cdecl), SuppressGCTransition]
     public static extern void sqlite3_set_last_insert_rowid(nint db, long rowid);
 

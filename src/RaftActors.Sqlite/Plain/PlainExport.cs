@@ -83,7 +83,11 @@ internal sealed class PlainExport : IDisposable
         FileWork.Unprotect(source);
         List<SchemaObject> all = SchemaObject.AllOf(source).FindAll(static item => !item.IsOfRuntime);
         work.Show("merging full-text indexes");
-        FilePurge.MergeFullTextIndexes(source);
+        for (bool isFirst = true; FullTextMerge.Step(source, isFirst);)
+        {
+            isFirst = false;
+        }
+
         if (all.Exists(static item => item.Name == Schema.Statistics))
         {
             source.Execute($"DELETE FROM {Schema.Statistics} WHERE tbl = '{TableSum.Records}'");

@@ -32,6 +32,7 @@ internal sealed class Purges(Cluster cluster, Tool tool, Clients clients)
         .. result.Output.Split('\n').Where(line => line.StartsWith("raftactors:", StringComparison.Ordinal)
             || (line.StartsWith("  node ", StringComparison.Ordinal)
                 && !line.Contains(": reader '", StringComparison.Ordinal)
+                && !line.Contains(", stored results: ", StringComparison.Ordinal)
                 && !line.Contains("it is no member", StringComparison.Ordinal)
                 && !line.Contains("their bytes are up to", StringComparison.Ordinal))),
     ];

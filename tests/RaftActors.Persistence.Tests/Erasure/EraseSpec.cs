@@ -139,6 +139,20 @@ public sealed class EraseSpec
         await BackUpWithoutNameAsync(cluster);
     }
 
+    [Fact]
+    public async Task A_purge_must_pass_a_stream_that_a_node_has_never_joined_and_name_the_keys_that_keep_results()
+    {
+        await using HostCluster cluster = new(1, streams: akka => akka.WithRaftStream<PeopleInMemory>("people"));
+        await cluster.StartAllAsync();
+        await cluster.StartAsync(2);
+        await cluster.System(1).GetRaftStream<IPersonCommand>("people").ProposeOnceAsync("key", new Enrol(Name));
+
+        (int code, string output) = await RunAsync(cluster, 2, "purge", "--confirm", Confirmed);
+
+        Assert.True(code == 0 && output.Contains("node 1, stored results: keys keep them for", StringComparison.Ordinal), output);
+        Assert.Contains("Purged 2 nodes.", output, StringComparison.Ordinal);
+    }
+
     private static async Task PurgeAsync(HostCluster cluster)
     {
         (int code, string output) = await RunAsync(cluster, "purge", "--confirm", Confirmed);
@@ -153,10 +167,12 @@ public sealed class EraseSpec
         Assert.Empty(ByteSearch.FilesWith(file, Name));
     }
 
-    private static async Task<(int Code, string Output)> RunAsync(HostCluster cluster, params string[] words)
+    private static Task<(int Code, string Output)> RunAsync(HostCluster cluster, params string[] words) => RunAsync(cluster, 1, words);
+
+    private static async Task<(int Code, string Output)> RunAsync(HostCluster cluster, int node, params string[] words)
     {
         StringBuilder output = new();
-        string[] arguments = [.. words, "--node", cluster.Address(1)];
+        string[] arguments = [.. words, "--node", cluster.Address(node)];
         int code = await ConsoleCapture.RunAsync(() => Node::RaftActors.Node.Program.Main(arguments), output);
         return (code, output.ToString());
     }

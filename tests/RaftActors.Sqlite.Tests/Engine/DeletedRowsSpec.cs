@@ -119,13 +119,23 @@ public sealed partial class DeletedRowsSpec(ITestOutputHelper output)
     [Theory]
     [InlineData("fts5")]
     [InlineData("fts4")]
-    public void A_purge_must_remove_deleted_words_from_a_full_text_index(string module)
+    public async Task A_merge_must_remove_deleted_words_from_a_full_text_index(string module)
     {
+        const string Many = "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 50000)";
         using TestStore store = new($"CREATE VIRTUAL TABLE \"my notes\" USING {module}(text)");
         store.Apply("INSERT INTO \"my notes\" VALUES ('call mustermann'), ('call bob')");
         store.Apply("DELETE FROM \"my notes\" WHERE text MATCH 'mustermann'");
+        store.Apply($"{Many} INSERT INTO \"my notes\" SELECT 'word' || i || hex(randomblob(20)) FROM n");
         ulong digest = store.Engine.Digest;
 
+        int steps = 1;
+        while (store.Engine.MergeIndexes(isFirstStep: steps == 1))
+        {
+            Assert.InRange(++steps, 2, 20);
+        }
+
+        Assert.Equal(module == "fts5", steps > 2);
+        Assert.False(ByteSearch.Holds(await store.ExportAsync(), "mustermann"));
         Assert.Null(store.Engine.BeginPurge());
         store.Engine.RunPurge();
         Assert.Null(store.Engine.EndPurge());

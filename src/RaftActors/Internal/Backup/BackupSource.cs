@@ -138,7 +138,7 @@ internal sealed class BackupSource(ActorSystem system, NodeEnvironment environme
                 PurgeLogLines.BackupHasDeletedData(StreamLog.Of(system, this, stream.Definition), stream.Id, stream.NodeId);
             }
 
-            // Batches delete expired results and old events only as they add others.
+            // Batches remove expired results, old events and the words of deleted rows only as they add others.
             PendingStatePurge records = new(LogIndex.Zero) { IsOfRecordsOnly = true };
             await stream.AskAsync(records, stream.Link.Settings.ClientTimeout, cancellation).ConfigureAwait(false);
 

@@ -29,7 +29,8 @@ internal sealed class PendingStatePurge(LogIndex upTo) : PendingRequest<string?>
     public bool IsOfRecordsOnly { get; init; }
 
     /// <summary>From now on it takes as long as the store is large.</summary>
-    public void Begin() => _hasBegun = true;
+    /// <returns>True the first time.</returns>
+    public bool Begin() => !_hasBegun && (_hasBegun = true);
 
     public override void Sweep(TimeSpan now)
     {

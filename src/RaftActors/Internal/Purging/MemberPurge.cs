@@ -61,6 +61,15 @@ internal sealed class MemberPurge(RaftStream stream, Lazy<SnapshotStorage> snaps
             Note("its IStateStore is not SQLite, so its files are left as they are", isOutOfReach: true);
         }
 
+        if (store is { HasKeys: true })
+        {
+            string retention = $"idempotency-key-retention ({stream.Link.Settings.IdempotencyKeyRetention})";
+            _findings.Add(new("stored results", $"keys keep them for {retention}. If they hold the data, purge again after that")
+            {
+                IsOutOfReach = true,
+            });
+        }
+
         LogIndex end = await ReadIndexAsync().ConfigureAwait(false);
         bool isHeld = await AwaitReadersAsync(end).ConfigureAwait(false);
         string? why = await RepeatAsync(Patience, () => stream.AskAsync(new PendingStatePurge(end), Timeout, default))
@@ -77,7 +86,16 @@ internal sealed class MemberPurge(RaftStream stream, Lazy<SnapshotStorage> snaps
     {
         try
         {
-            await work().ConfigureAwait(false);
+            // A node may declare a stream that it has never been added to.
+            StreamStatus status = await stream.ProbeAsync().ConfigureAwait(false);
+            if (status.Health == StreamHealth.Removed)
+            {
+                Note("this node was removed from it, and keeps its old data. Stop it here, and call RaftStreams.DeleteDataAsync");
+            }
+            else if (status.LastEntry.Index > LogIndex.Zero || !status.Leader.IsNone || !IsWaiting(status.Health))
+            {
+                await work().ConfigureAwait(false);
+            }
         }
         catch (Exception e) when (e is RaftActorsException or SnapshotUnusableException)
         {
@@ -85,6 +103,9 @@ internal sealed class MemberPurge(RaftStream stream, Lazy<SnapshotStorage> snaps
         }
 
         return [.. _findings];
+
+        // The status of a member that starts or has failed says nothing about its files.
+        static bool IsWaiting(StreamHealth health) => health is StreamHealth.NoLeader or StreamHealth.CatchingUp;
     }
 
     private async Task ShortenLogAsync(bool isHeld)

@@ -76,7 +76,7 @@ internal sealed class NodePurge(RaftStreams node, NodePurge.Step step, string on
     {
         lock (_gate)
         {
-            Finding[] all = isRunning ? [] : [.. _members.SelectMany(member => _done[member]), .. _ofNode!];
+            Finding[] all = isRunning ? [] : [.. _members.SelectMany(member => _done[member]).Distinct(), .. _ofNode!];
             Finding[] shown = [.. all.OrderBy(f => f.IsOutOfReach).Take(MaxFindings)
                 .Select(f => f with { Reason = f.Reason[..Math.Min(f.Reason.Length, MaxReasonLength)] })];
             int done = _members.Count(_done.ContainsKey);
@@ -137,7 +137,8 @@ internal sealed class NodePurge(RaftStreams node, NodePurge.Step step, string on
         found.AddRange(
             from id in await (journal?.ReadAsync() ?? Task.FromResult<string[]>([])).ConfigureAwait(false)
             where !PersistenceIds.NodeOf(id).IsNone && !running.Contains(id) && (only is "" || only == $"{PersistenceIds.StreamOf(id)}")
-            select new Finding($"stream {PersistenceIds.StreamOf(id)}", "the node has its data, but does not run it. Start or delete it"));
+            select new Finding(
+                $"stream {PersistenceIds.StreamOf(id)}", "the node has its data, but does not run it. Start it, or call DeleteDataAsync"));
         found.AddRange(await Task.Run(() => FoldersIn(node.Environment.StateDirectory, "*-state")
             .SelectMany(state => FoldersIn(state, "foreign-*")).Concat(FoldersIn(journal?.Place, "damaged-*"))
             .Select(folder => new Finding($"folder {folder}", "it was set aside, and is never changed. Delete it if nobody needs it"))

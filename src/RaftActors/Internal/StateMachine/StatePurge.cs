@@ -37,11 +37,20 @@ internal sealed class StatePurge(CallerContext context, GuardedMachine machine, 
             return;
         }
 
-        request.Begin();
+        bool isFirstStep = request.Begin();
         features.State.Tables?.Get<ReaderTable>().Events.ForgetUpTo(request.UpTo);
         bool hasMore = stored.DeleteGarbage(RecordsInStep);
         features.Publish();
-        if (hasMore || machine.HasFailed)
+        string? failure = machine.HasFailed ? null : Try(() =>
+        {
+            hasMore |= Store?.MergeIndexes(isFirstStep) == true;
+            return null;
+        });
+        if (failure is not null)
+        {
+            request.Answer(failure);
+        }
+        else if (hasMore || machine.HasFailed)
         {
             context.Self.Tell(request);
         }

@@ -6,6 +6,9 @@ internal interface IPurgeableStore
     /// <summary>The state machine has acknowledged deletions whose rows its timers are still removing.</summary>
     bool IsDeleting { get; }
 
+    /// <summary>Between batches: one step in removing deleted rows from indexes that only mark them. True if more are needed.</summary>
+    bool MergeIndexes(bool isFirstStep);
+
     /// <summary>Between batches. Returns why it cannot begin now; null if it has begun.</summary>
     string? BeginPurge();
 
