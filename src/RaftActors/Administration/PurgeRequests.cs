@@ -47,36 +47,26 @@ internal sealed class PurgeRequests(RaftStreams node)
     }
 
     private async Task<AdminReply> ListAsync() =>
-        new(true, [.. (await FindNodesAsync().ConfigureAwait(false)).Select(found => $"{found.Key} {found.First()}")]);
+        new(true, [.. (await FindNodesAsync().ConfigureAwait(false)).Select(found => $"{found.Key} {found.Value}")]);
 
-    /// <summary>As for a stream's own peers, the configured address comes before the one in the log.</summary>
-    private async Task<ILookup<NodeId, string>> FindNodesAsync() => node.Settings.Nodes.Select(n => (Id: n.Key, Address: n.Value))
+    /// <summary>An address in the log counts only if none is configured: it may have passed to a node of another cluster.</summary>
+    private async Task<Dictionary<NodeId, string>> FindNodesAsync() => node.Settings.Nodes.Select(n => (Id: n.Key, Address: n.Value))
         .Concat((await AdminVerbs.MembersAsync(node).ConfigureAwait(false)).Select(m => (m.Id, m.Address)))
-        .Distinct().ToLookup(n => n.Id, n => n.Address);
+        .DistinctBy(n => n.Id).ToDictionary();
 
     private async Task<AdminReply> ForwardAsync(NodeId to, string request)
     {
-        AdminReply? failure = null;
-        foreach (string address in (await FindNodesAsync().ConfigureAwait(false))[to])
+        try
         {
-            try
-            {
-                AdminReply reply = await new AdminChannel(node.ActorSystem)
-                    .SendAsync(address, node.ActorSystem.Name, request, NodeTimeout, CancellationToken.None).ConfigureAwait(false);
-                if (reply.Accepted)
-                {
-                    return reply;
-                }
-
-                failure ??= reply;
-            }
-            catch (NodeUnreachableException e)
-            {
-                failure ??= new AdminReply(false, [e.Message]);
-            }
+            return (await FindNodesAsync().ConfigureAwait(false)).TryGetValue(to, out string? address)
+                ? await new AdminChannel(node.ActorSystem)
+                    .SendAsync(address, node.ActorSystem.Name, request, NodeTimeout, CancellationToken.None).ConfigureAwait(false)
+                : new AdminReply(false, [$"node {node.NodeId} does not know it any more"]);
         }
-
-        return failure ?? new AdminReply(false, [$"node {node.NodeId} does not know it any more"]);
+        catch (NodeUnreachableException e)
+        {
+            return new AdminReply(false, [e.Message]);
+        }
     }
 
     private async Task<AdminReply> PollAsync(string run, NodePurge.Step step, string stream)

@@ -52,11 +52,11 @@ internal sealed class MemberPurge(RaftStream stream, Lazy<SnapshotStorage> snaps
     {
         await ReadIndexAsync().ConfigureAwait(false);
         PendingStoreSurvey.Found? store = await Deletions.AwaitAsync(stream, CancellationToken.None).ConfigureAwait(false);
-        if (store is { IsDeleting: true })
+        if (store is null or { IsDeleting: true })
         {
-            Note("deleted rows are still being removed from it, which needs a stream that takes writes");
+            Note(store is null ? "its state machine does not answer" : "deleted rows are still being removed, which needs writes");
         }
-        else if (store is { HasOtherEngine: true })
+        else if (store.HasOtherEngine)
         {
             Note("its IStateStore is not SQLite, so its files are left as they are", isOutOfReach: true);
         }
