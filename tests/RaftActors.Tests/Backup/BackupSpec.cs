@@ -116,8 +116,8 @@ public sealed class BackupSpec
         ActorSystem system = site.Node(1);
         RaftStreams streams = RaftStreams.Get(system);
         IActorRef journal = system.ActorOf(OfflineJournal.Props(
-            BackupSite.Stream, new NodeId(1), new(system, streams.Settings), streams.Settings.StreamDefaults,
-            (reason, cause) => new IOException(reason, cause)));
+            BackupSite.Stream, new NodeId(1), (streams.Environment.JournalPlugin, streams.Environment.SnapshotPlugin),
+            streams.Settings.StreamDefaults, (reason, cause) => new IOException(reason, cause)));
         RaftEvent[] events = [Batch(1, 1, "abXX"), Batch(2, 4, "YY"), Batch(3, 3, "cdZ"), Batch(4, 5, "ef"), Batch(5, 6, "GH")];
         await journal.Ask<OfflineJournal.Contents>(new OfflineJournal.Inspect());
         await journal.Ask<Akka.Done>(new OfflineJournal.Write(events));

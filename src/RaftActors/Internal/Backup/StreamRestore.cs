@@ -158,7 +158,8 @@ internal sealed class StreamRestore(
 
     private Task<OfflineJournal.Contents> OpenAsync(CancellationToken cancellation)
     {
-        _journal = system.ActorOf(OfflineJournal.Props(backup.Id, node, databases, settings, Failure));
+        (string, string) plugins = (databases.JournalPlugin, databases.SnapshotPlugin);
+        _journal = system.ActorOf(OfflineJournal.Props(backup.Id, node, plugins, settings, Failure));
         return AskAsync<OfflineJournal.Contents>(new OfflineJournal.Inspect(), cancellation);
     }
 

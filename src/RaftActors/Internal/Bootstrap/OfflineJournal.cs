@@ -1,6 +1,5 @@
 using Akka.Actor;
 using RaftActors.Configuration;
-using RaftActors.Internal.Databases;
 using RaftActors.Internal.Dispatch;
 using RaftActors.Internal.Log;
 using RaftActors.Internal.Node;
@@ -21,10 +20,6 @@ internal sealed class OfflineJournal(Props log, Func<string, Exception?, Excepti
     private JournalMark _last;
     private Status.Failure? _failure;
     private bool _isRecovered;
-
-    public static Props Props(
-        StreamId id, NodeId node, StreamDatabases databases, StreamSettings settings, Func<string, Exception?, Exception> error) =>
-        Props(id, node, (databases.JournalPlugin, databases.SnapshotPlugin), settings, error);
 
     public static Props Props(
         StreamId id, NodeId node, (string Journal, string Snapshots) plugins, StreamSettings settings,
