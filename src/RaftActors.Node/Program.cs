@@ -6,13 +6,10 @@ namespace RaftActors.Node;
 
 internal static class Program
 {
-    public static async Task<int> Main(string[] args)
-    {
-        if (LoadGenerator.Has(args))
-        {
-            return await LoadGenerator.RunAsync(args).ConfigureAwait(false);
-        }
+    public static Task<int> Main(string[] args) => LoadGenerator.Has(args) ? LoadGenerator.RunAsync(args) : RunAsync(args);
 
+    private static async Task<int> RunAsync(string[] args)
+    {
         // Not a RootCommand: that takes its name, which usage lines show, from the assembly.
         Command root = new("raftactors", "Runs and operates RaftActors nodes.")
         {
