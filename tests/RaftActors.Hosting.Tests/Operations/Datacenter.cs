@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using RaftActors.Tests.Shared.Processes;
 
 namespace RaftActors.Hosting.Tests.Operations;
 

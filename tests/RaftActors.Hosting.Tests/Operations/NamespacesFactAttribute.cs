@@ -1,3 +1,5 @@
+using RaftActors.Tests.Shared.Processes;
+
 namespace RaftActors.Hosting.Tests.Operations;
 
 /// <summary>A test that needs network namespaces and NAT. Where they are not available, it is skipped and says why.</summary>

@@ -1,6 +1,4 @@
-using RaftActors.Tests.Shared.Processes;
-
-namespace RaftActors.Hosting.Tests.Operations;
+namespace RaftActors.Tests.Shared.Processes;
 
 /// <summary>
 /// A Linux network namespace: a host with interfaces, routes and a firewall of its own. It has no name and lives as long as its
@@ -28,7 +26,10 @@ internal sealed class NetworkNamespace : IDisposable
 
     public Task<NetworkNamespace> CreateInnerAsync() => CreateAsync([.. Enter, "unshare", "--net"]);
 
-    public TestProcess Start(string folder, string[] command) => new TestProgram([.. Enter, .. command]).In(folder).Start();
+    /// <summary>The same program, to be run in this namespace.</summary>
+    public TestProgram Inside(TestProgram program) => program with { Words = [.. Enter, .. program.Words] };
+
+    public TestProcess Start(string folder, string[] command) => Inside(new TestProgram(command)).In(folder).Start();
 
     /// <summary>Runs shell commands inside, which must all succeed.</summary>
     public async Task RunAsync(string script) =>
