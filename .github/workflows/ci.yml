@@ -35,9 +35,6 @@ jobs:
           - os: windows-latest
             command: ./build.cmd test
     steps:
-      # Tests compare files of the repository with what programs write.
-      - name: Keep line endings
-        run: git config --global core.autocrlf false
       - uses: actions/checkout@v5
         with:
           fetch-depth: 0 # The upgrade tests build earlier releases from the history.
@@ -54,6 +51,25 @@ jobs:
           path: |
             artifacts/test-results
             artifacts/simulation
+
+  # The other jobs use the lowest versions that our packages accept.
+  newest-packages:
+    name: Newest Akka.NET and SQLite
+    if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
+    runs-on: ubuntu-latest
+    timeout-minutes: 60
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          fetch-depth: 0
+          persist-credentials: false
+      - uses: actions/setup-dotnet@v5
+        with:
+          global-json-file: global.json
+      - name: Test
+        run: sudo --preserve-env env "PATH=$PATH" .ci/run
+        env:
+          RAFT_NEWEST_PACKAGES: "true"
 
   # Untried: no SQL Server was at hand when this job and its tests were written.
   sql-server:

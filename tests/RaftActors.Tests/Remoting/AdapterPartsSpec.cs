@@ -20,6 +20,15 @@ public sealed class AdapterPartsSpec
     private static readonly Endpoint Peer = new("s", "peer", 2);
     private static readonly MemberRoute Route = new(ActorRefs.Nobody, new FrameReceiver(ActorRefs.Nobody, Address.AllSystems));
 
+    [Theory]
+    [InlineData("1.6.0")]
+    [InlineData("2.5.0")]
+    public void Akka_with_other_frames_must_be_refused(string version)
+    {
+        Exception refusal = Assert.Throws<RaftActorsException>(() => AkkaRelease.Check(new Version(version)));
+        Assert.Contains(version, refusal.Message, StringComparison.Ordinal);
+    }
+
     [Fact]
     public void Envelope_must_have_the_bytes_of_Akka_Remote()
     {

@@ -63,6 +63,7 @@ internal sealed class TransportAdapter(Transport inner, ExtendedActorSystem syst
     {
         // Here, because the port is still closed, and Akka.Remote reports a failure of this task but not one of the constructor.
         Config config = system.Settings.Config;
+        AkkaRelease.Check(typeof(AssociationHandle).Assembly.GetName().Version!);
         TlsCheck.Check(config);
         Policy = AccessPolicy.Read(config, system.Name);
         MayBypassAkka = config.GetStringList($"{TlsCheck.SectionOf(config)}.applied-adapters", []) is [AdapterProvider.Name];
