@@ -10,11 +10,19 @@ namespace RaftActors;
 /// </summary>
 /// <param name="builder">The actor system's builder.</param>
 /// <param name="path">The setting.</param>
-/// <param name="akkaDefault">If Akka.Cluster.Hosting mixes it into the application's configuration, where only its spelling tells.</param>
+/// <param name="akkaDefault">For a setting of sharding, whose defaults Akka.Cluster.Hosting mixes into the application's HOCON.</param>
 /// <param name="instead">Our default, given the whole configuration.</param>
 internal sealed class LateDefault(AkkaConfigurationBuilder builder, string path, string? akkaDefault, Func<Config, string> instead)
     : IHoconElement
 {
+    // Sharding's reference.conf sets it, and an application has no reason to.
+    private const string OfSharding = "akka.actor.serializers.akka-sharding";
+
+    /// <summary>Whether the value in this configuration comes from sharding's own defaults, and not from the application.</summary>
+    public static bool IsOfSharding(Config config, string path, string? akkaDefault) =>
+        config.GetString(path, null) == akkaDefault && Source(config, path) is var source && Source(source, OfSharding) == source
+        && source.HasPath(OfSharding);
+
     public void Add()
     {
         Config setting = ConfigurationFactory.ParseString($"{path} = late");
@@ -32,7 +40,7 @@ internal sealed class LateDefault(AkkaConfigurationBuilder builder, string path,
             if (layer.GetValue(path) is { } value
                 && !value.Values.Exists(static element => element is LateDefault)
                 && value.GetString() is { } text
-                && text != akkaDefault)
+                && !IsOfSharding(layer, path, akkaDefault))
             {
                 return text;
             }
@@ -44,4 +52,19 @@ internal sealed class LateDefault(AkkaConfigurationBuilder builder, string path,
     public bool IsArray() => false;
 
     public IList<HoconValue> GetArray() => [];
+
+    /// <summary>A layer also shows the values of its fallbacks. The last one with the same element is where that was written.</summary>
+    private static Config Source(Config config, string path)
+    {
+        IHoconElement? element = config.GetValue(path)?.Values.FirstOrDefault();
+        for (Config? layer = config.Fallback; element is not null && layer is not null; layer = layer.Fallback)
+        {
+            if (ReferenceEquals(layer.GetValue(path)?.Values.FirstOrDefault(), element))
+            {
+                config = layer;
+            }
+        }
+
+        return config;
+    }
 }

@@ -15,9 +15,13 @@ namespace RaftActors.Persistence.Tests.Sharding;
 [Trait("Tier", "Quick")]
 public sealed class ShardingTimeoutsSpec
 {
-    private const string Own = "akka.cluster.sharding.updating-state-timeout = 5s";
+    // Spelled as Akka's default is.
+    private const string Own = "akka.cluster.sharding.updating-state-timeout = 5 s";
 
-    /// <param name="calls">P is persistence, C is clustering, and the application's own value is in front (F) or behind (B).</param>
+    /// <param name="calls">
+    /// P is persistence, and C is clustering. The application's own value is in front (F), behind (B), or has sharding's defaults as its
+    /// fallback (D).
+    /// </param>
     /// <param name="updating">The resulting timeout in seconds.</param>
     [Theory]
     [InlineData("PC", 10)]
@@ -29,6 +33,7 @@ public sealed class ShardingTimeoutsSpec
     [InlineData("BCP", 5)]
     [InlineData("PBC", 5)]
     [InlineData("CPB", 5)]
+    [InlineData("DCP", 5)]
     public async Task Hosting_must_raise_those_that_the_application_has_not_set(string calls, int updating)
     {
         await using HostCluster cluster = new(1, streams: akka =>
@@ -39,6 +44,7 @@ public sealed class ShardingTimeoutsSpec
                 {
                     'P' => akka.WithRaftPersistence(),
                     'C' => akka.WithClustering(),
+                    'D' => akka.AddHocon(((Config)Own).WithFallback(ClusterSharding.DefaultConfig()), HoconAddMode.Prepend),
                     _ => akka.AddHocon(Own, call == 'F' ? HoconAddMode.Prepend : HoconAddMode.Append),
                 };
             }
