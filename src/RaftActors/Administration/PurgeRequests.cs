@@ -10,7 +10,7 @@ namespace RaftActors.Administration;
 /// <remarks>
 /// <c>purge nodes</c> is answered with a line <c>NODE ADDRESS</c> for each node that this one knows, and <c>purge at NODE RUN STEP
 /// [STREAM]</c> with a <see cref="PurgeReport"/>, within a second. The request is repeated until that step has ended. It goes on to another
-/// node with <c>here</c> in place of <c>at</c>.
+/// node with <c>here,IDENTITY,...</c> in place of <c>at</c>, which names the <see cref="ClusterIdentities"/> of the first.
 /// </remarks>
 internal sealed class PurgeRequests(RaftStreams node)
 {
@@ -30,19 +30,24 @@ internal sealed class PurgeRequests(RaftStreams node)
 
     public Task<AdminReply> RunAsync(string[] words, Address? sender)
     {
-        if (words is not ["at" or "here", var id, var run, var name, .. var stream] || !MembershipWords.TryNode(id, out NodeId at)
-            || !Enum.TryParse(name, out NodePurge.Step step) || !Enum.IsDefined(step))
+        if (words is not [var way, var id, var run, var name, .. var stream] || way.Split(',') is not ["at" or "here", .. var identities]
+            || !MembershipWords.TryNode(id, out NodeId at) || !Enum.TryParse(name, out NodePurge.Step step) || !Enum.IsDefined(step))
         {
             return words is [Nodes] ? ListAsync() : AdminVerbs.Malformed;
         }
 
-        if (words[0] == "at" && step != NodePurge.Step.Preview && Interlocked.Exchange(ref _loggedRun, run) != run)
+        if (ClusterIdentities.Conflict(ClusterIdentities.Of(node), identities))
+        {
+            return Task.FromResult(new AdminReply(false, ["its address is that of a node of another cluster"]));
+        }
+
+        if (way == "at" && step != NodePurge.Step.Preview && Interlocked.Exchange(ref _loggedRun, run) != run)
         {
             PurgeLogLines.Requested(Logging.GetLogger(node.ActorSystem, typeof(RaftStreams)), AdminVerbs.Identify(node, sender));
         }
 
         return at == node.NodeId || node.All.Any(member => member.NodeId == at) ? PollAsync(run, step, string.Join(' ', stream))
-            : words[0] == "at" ? ForwardAsync(at, $"{Verb} here {string.Join(' ', words[1..])}")
+            : way == "at" ? ForwardAsync(at, words[1..])
             : Task.FromResult(new AdminReply(false, [$"its address is that of node {node.NodeId}"]));
     }
 
@@ -54,8 +59,9 @@ internal sealed class PurgeRequests(RaftStreams node)
         .Concat((await AdminVerbs.MembersAsync(node).ConfigureAwait(false)).Select(m => (m.Id, m.Address)))
         .DistinctBy(n => n.Id).ToDictionary();
 
-    private async Task<AdminReply> ForwardAsync(NodeId to, string request)
+    private async Task<AdminReply> ForwardAsync(NodeId to, string[] words)
     {
+        string request = $"{Verb} {string.Join(',', ["here", .. ClusterIdentities.Of(node)])} {string.Join(' ', words)}";
         try
         {
             return (await FindNodesAsync().ConfigureAwait(false)).TryGetValue(to, out string? address)

@@ -31,7 +31,8 @@ internal sealed class StateRouter(RaftStreams node, StateRequest request)
 
     /// <summary>No line if the stream does not run here; otherwise its id, its label, whether this member leads, and identities.</summary>
     public static AdminReply Describe(RaftStreams node, string stream) => new(true, Find(node, stream) is { } found
-        ? [$"{found.Id}", found.Definition.Label, found.LeadingTerm == Term.Zero ? "" : Leads, string.Join(' ', Identities(node, found))]
+        ? [$"{found.Id}", found.Definition.Label, found.LeadingTerm == Term.Zero ? "" : Leads,
+            string.Join(' ', ClusterIdentities.Of(node, found))]
         : []);
 
     public async Task<StateOutcome> RunAsync(ReadOnlyMemory<byte> bytes, CancellationToken ending)
@@ -61,20 +62,11 @@ internal sealed class StateRouter(RaftStreams node, StateRequest request)
         uint.TryParse(stream, NumberStyles.None, CultureInfo.InvariantCulture, out uint id)
         && node.TryGetStream(new StreamId(id), out RaftStream? found) ? found : node.All.FirstOrDefault(s => s.Definition.Name == stream);
 
-    /// <summary>As <c>ID:IDENTITY</c>: those of the node's declared streams, and of one more.</summary>
-    private static IEnumerable<string> Identities(RaftStreams node, RaftStream? also) => node.All
-        .Where(s => (s.Definition.IsDeclared || s == also) && s.Link.Status.Identity.Stream != StreamIdentity.Unknown)
-        .Select(s => $"{s.Id}:{s.Link.Status.Identity.Stream}");
-
-    /// <summary>An address may have passed to another cluster with the same streams, such as the one that this was restored from.</summary>
     private bool IsForeign(Place place)
     {
-        string[] own = [.. Identities(node, Find(node, _request.Stream))];
+        string[] own = ClusterIdentities.Of(node, Find(node, _request.Stream));
         string[] theirs = place.Lines[3].Split(' ');
-        return !own.Intersect(theirs).Any() && (!node.Settings.Nodes.Values.Contains(place.Address)
-            || own.IntersectBy(theirs.Select(IdOf), IdOf).Any());
-
-        static string IdOf(string identity) => identity.Split(':')[0];
+        return node.Settings.Nodes.Values.Contains(place.Address) ? ClusterIdentities.Conflict(own, theirs) : !own.Intersect(theirs).Any();
     }
 
     private async Task<StateOutcome> RouteAsync(ReadOnlyMemory<byte> bytes, CancellationToken ending)

@@ -162,6 +162,8 @@ public sealed class SqlToolSpec
         await SqlAsync(cluster, 3, 0, "SELECT 1");
 
         await SqlAsync(cluster, 1, 1, "SELECT 1", "--timeout", "20");
+        (_, string purge) = await cluster.RunToolAsync(["purge", "--node", cluster.Address(1)]);
+        Assert.Contains("a node of another cluster", purge, StringComparison.Ordinal);
     }
 
     private static RaftStream Member(VirtualHosts cluster, int node) => cluster.System(node).GetRaftStream("library");
