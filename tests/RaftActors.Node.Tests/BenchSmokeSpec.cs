@@ -30,14 +30,20 @@ public sealed class BenchSmokeSpec : IDisposable
     [Fact]
     public async Task Outside_of_the_repository_the_tool_must_say_where_the_load_generator_is()
     {
+        // Whoever may write to a folder above the program must not get to run code in it.
+        DirectoryInfo installed = Directory.CreateDirectory(_folder.File("tools/Release/net10.0"));
+        DirectoryInfo planted = Directory.CreateDirectory(_folder.File("tests/Benchmarks/Cluster/bin/Release/net10.0"));
+        await File.WriteAllTextAsync(Path.Combine(planted.FullName, "RaftActors.Bench.dll"), "not a program");
+
         // As much of the program as it needs to say so. Without its deps.json it looks for nothing else.
         string commandLine = typeof(System.CommandLine.Command).Assembly.Location;
         foreach (string file in new[] { Tool.Assembly, Path.ChangeExtension(Tool.Assembly, "runtimeconfig.json"), commandLine })
         {
-            File.Copy(file, _folder.File(Path.GetFileName(file)));
+            File.Copy(file, Path.Combine(installed.FullName, Path.GetFileName(file)));
         }
 
-        ProcessResult run = await TestProgram.Dotnet(_folder.File(Path.GetFileName(Tool.Assembly)), "bench", "--limits").RunAsync();
+        string tool = Path.Combine(installed.FullName, Path.GetFileName(Tool.Assembly));
+        ProcessResult run = await TestProgram.Dotnet(tool, "bench", "--limits").RunAsync();
 
         Assert.Equal(ExitCode.Usage, run.Code);
         Assert.Contains("dotnet run --project tests/Benchmarks/Cluster -c Release -- bench --limits", run.Errors, StringComparison.Ordinal);

@@ -18,7 +18,7 @@ internal static class LoadGenerator
     /// <summary>Runs the load generator in this process: anyone who kills or measures the process means what it does.</summary>
     public static async Task<int> RunAsync(string[] args)
     {
-        if (Find(AppContext.BaseDirectory) is { } program)
+        if (Find() is { } program)
         {
             MethodInfo main = AssemblyLoadContext.Default.LoadFromAssemblyPath(program).EntryPoint!;
             return (int)main.Invoke(null, BindingFlags.DoNotWrapExceptions, null, [args], null)!;
@@ -30,20 +30,10 @@ internal static class LoadGenerator
         return ExitCode.Usage;
     }
 
-    /// <summary>The built load generator, when a folder is inside of the repository; else null.</summary>
-    public static string? Find(string folder)
+    /// <summary>A build in the repository leaves its path beside this program. A published or packed program has none.</summary>
+    private static string? Find()
     {
-        // bin/CONFIGURATION/FRAMEWORK/, the same for all projects.
-        DirectoryInfo output = new(Path.TrimEndingDirectorySeparator(folder));
-        for (DirectoryInfo? above = output.Parent; above is not null; above = above.Parent)
-        {
-            string program = Path.Combine(above.FullName, Project, "bin", output.Parent!.Name, output.Name, "RaftActors.Bench.dll");
-            if (File.Exists(program))
-            {
-                return program;
-            }
-        }
-
-        return null;
+        string note = Path.Combine(AppContext.BaseDirectory, "load-generator.txt");
+        return File.Exists(note) && File.ReadAllText(note).Trim() is var program && File.Exists(program) ? program : null;
     }
 }
