@@ -38,4 +38,9 @@ internal static class LogLines
 
     public static void DownsItself(ILoggingAdapter log, string reason) =>
         log.Event(834).Warning("The split brain resolver downs this node: {Reason}.", reason);
+
+    public static void RoleUnknown(ILoggingAdapter log, string name) => log.Event(835).Warning(
+        "The role of the singleton or shard with the lease {Name} cannot be read from its Props in this version of Akka.NET. "
+        + "If others have the same name and another role, only one of them runs: give them different names.",
+        name);
 }

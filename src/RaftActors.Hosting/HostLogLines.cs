@@ -10,10 +10,9 @@ internal static class HostLogLines
             "The hosted services {Services} stop after the actor system, and cannot use streams then. Register them after AddAkka.",
             string.Join(", ", services));
 
-    public static void DataFolderWatched(ILoggingAdapter log, string root, string reason) =>
+    public static void DataFolderWatched(ILoggingAdapter log, string root) =>
         log.Event(910).Info(
-            "The file watcher of {Root} also covers the data folder, which costs processor time for each write. "
-            + "The folder could not be excluded: {Reason}",
-            root,
-            reason);
+            "The host's file watcher of {Root} also covers the data folder, which costs processor time for each write. To save it, stop "
+            + "the node, move the folder out of there, and set DataPath.",
+            root);
 }

@@ -1,3 +1,5 @@
+using System.Diagnostics;
+using Akka;
 using Akka.Actor;
 using Akka.DependencyInjection;
 using Akka.Event;
@@ -28,6 +30,8 @@ internal sealed class HostShutdown : IExtension
 
     private readonly ActorSystem _system;
     private readonly IServiceProvider _services;
+    private readonly HostOptions _options;
+    private readonly Stopwatch _sinceStop = new();
     private bool _isOrdered;
 
     private HostShutdown(ActorSystem system)
@@ -37,8 +41,8 @@ internal sealed class HostShutdown : IExtension
         IHostApplicationLifetime? lifetime = _services.GetService<IHostApplicationLifetime>();
         Stopping = lifetime?.ApplicationStopping ?? CancellationToken.None;
         Start = new InterruptedStart(system, Stopping, lifetime?.ApplicationStarted ?? CancellationToken.None);
-        TimeSpan timeout = (_services.GetService<IOptions<HostOptions>>()?.Value ?? new HostOptions()).ShutdownTimeout;
-        Stopping.Register(() => _ = StopAsync(timeout));
+        _options = _services.GetService<IOptions<HostOptions>>()?.Value ?? new HostOptions();
+        Stopping.Register(() => _ = StopAsync(_options.ShutdownTimeout));
         if (_services.GetService<IHostEnvironment>()?.IsDevelopment() == true)
         {
             DevelopmentMode.Enable(system);
@@ -49,6 +53,10 @@ internal sealed class HostShutdown : IExtension
     public CancellationToken Stopping { get; }
 
     public InterruptedStart Start { get; }
+
+    // After its timeout, the host no longer waits for a service.
+    private bool IsStopOrdered => !_options.ServicesStopConcurrently
+        && (_options.ShutdownTimeout == Timeout.InfiniteTimeSpan || _sinceStop.Elapsed < _options.ShutdownTimeout / 2);
 
     public static HostShutdown Of(ActorSystem system) => system.WithExtension<HostShutdown, Provider>();
 
@@ -73,6 +81,7 @@ internal sealed class HostShutdown : IExtension
         {
             IHostedService[] reordered = [services[akka], .. services[..akka]];
             reordered.CopyTo(services, 0);
+            CheckOrderOfStop(reordered[1..]);
         }
         else if (akka > 0)
         {
@@ -84,8 +93,26 @@ internal sealed class HostShutdown : IExtension
             : [.. all];
     }
 
+    /// <summary>For a host that does not follow the array. Only a background service shows whether it has been stopped.</summary>
+    private void CheckOrderOfStop(IHostedService[] earlier)
+    {
+        CoordinatedShutdown shutdown = CoordinatedShutdown.Get(_system);
+        shutdown.AddTask(CoordinatedShutdown.PhaseBeforeServiceUnbind, "raft-check-order-of-stop", () =>
+        {
+            if (Stopping.IsCancellationRequested && shutdown.ShutdownReason is CoordinatedShutdown.ClrExitReason && IsStopOrdered
+                && Array.FindAll(earlier, service => service is BackgroundService { ExecuteTask.IsCompleted: false }) is [_, ..] running)
+            {
+                HostLogLines.StopTooLate(Logging.GetLogger(_system, this), running.Select(service => service.GetType().Name));
+            }
+
+            return Task.FromResult(Done.Instance);
+        });
+    }
+
     private async Task StopAsync(TimeSpan timeout)
     {
+        _sinceStop.Start();
+
         // A process with only clients has no streams.
         if (_system.TryGetExtension(out RaftStreams streams))
         {

@@ -7,7 +7,6 @@ using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using RaftActors.Hosting.Health;
-using RaftActors.Hosting.Watchers;
 using RaftActors.Internal.Stores;
 using RaftActors.Remoting;
 
@@ -31,7 +30,7 @@ public static class RaftHostingExtensions
         configure(options);
         builder.AddHocon(options.ToConfig(), HoconAddMode.Append).WithRaftHealthChecks();
         builder.WithActors((system, _) => NodeConfiguration.CheckAddress((ExtendedActorSystem)system));
-        builder.WithActors((system, _) => DataFolderExclusion.Start(system));
+        builder.WithActors((system, _) => WatchedDataFolder.Report(system));
 
         // The application's own filter stays: only one can be there.
         return builder.Setups.Any(s => s is LogFilterSetup) ? builder : builder.AddSetup(new LogFilterSetup([new PeerLogFilter()]));

@@ -46,6 +46,21 @@ public sealed class HostLogSpec(ITestOutputHelper output)
         Assert.Contains(printed, line => line.StartsWith("[INFO]", StringComparison.Ordinal) && line.Contains("[EventId=1]"));
     }
 
+    [Theory]
+    [InlineData(BareHost.NoProvider, "[ERROR]")]
+    [InlineData(BareHost.OwnFactory, "fail: Akka")]
+    [InlineData(BareHost.SwitchedOff, null)]
+    public async Task Host_must_lose_Akka_s_errors_only_if_it_says_so(string logging, string? expected)
+    {
+        using ProcessGroup node = new(output);
+        TestProgram program = TestProgram.Dotnet("RaftActors.Hosting.Tests.dll", nameof(BareHost), logging, node.AddressOf(1));
+
+        string[] printed = (await program.In(node.Folder.Path).RunAsync()).MustBe(0).Lines;
+
+        Assert.Equal(expected is null ? 0 : 1, printed.Count(line => line.Contains(BareHost.Error, StringComparison.Ordinal)));
+        Assert.True(expected is null || printed.Any(line => line.Contains(expected, StringComparison.Ordinal)), string.Join('\n', printed));
+    }
+
     [Fact]
     public async Task Starting_nodes_creating_streams_and_stopping_must_log_no_warning()
     {

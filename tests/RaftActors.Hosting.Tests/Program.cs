@@ -9,6 +9,7 @@ internal static class Program
 {
     public static Task Main(string[] args) => args switch
     {
+        [nameof(BareHost), var variant, var address] => BareHost.RunAsync(variant, address),
         [nameof(ShopProgram)] => ShopProgram.RunAsync(),
         [nameof(StalledApplication), .. var rest] => StalledApplication.RunAsync(rest),
         [nameof(StockApplication), .. var rest] => StockApplication.RunAsync(rest),

@@ -1,5 +1,6 @@
 using System.Globalization;
 using Akka.Actor;
+using Akka.Event;
 
 namespace RaftActors.Coordination.Holder;
 
@@ -46,8 +47,14 @@ internal static class ClusterLeaseNames
         bool isAmbiguous = IsShard(system, name) && (TypeOf(caller) + Uri.UnescapeDataString(caller.Name)).Contains('-');
         string type = isAmbiguous ? string.Create(CultureInfo.InvariantCulture, $"{TypeOf(caller).Length}/") : "";
 
+        string? role = RunningActor.Role;
+        if (role is null)
+        {
+            LogLines.RoleUnknown(Logging.GetLogger(system, typeof(RaftLease)), name);
+        }
+
         // Last, so that a singleton or shard that is given a role still excludes its predecessor without one.
-        string scope = RunningActor.Role is { Length: > 0 } role ? $"{type}{Uri.EscapeDataString(role)}/" : type;
+        string scope = role is { Length: > 0 } ? $"{type}{Uri.EscapeDataString(role)}/" : type;
         return LockClient.WhyInvalid(scope) is null ? scope : type;
     }
 
@@ -69,11 +76,14 @@ internal static class ClusterLeaseNames
     {
         public static ActorCell? Cell => Context as ActorCell;
 
-        // By name, because this package depends neither on Akka.Cluster.Tools nor on sharding.
+        /// <summary>Empty if it has none, and null if its settings cannot be found.</summary>
+        /// <remarks>By name, because this package depends neither on Akka.Cluster.Tools nor on sharding.</remarks>
         public static string? Role => Context?.Props.Arguments?.Select(argument => argument?.GetType() switch
         {
             { Name: "ClusterSingletonManagerSettings" or "ClusterShardingSettings" } settings =>
-                settings.GetProperty("Role")?.GetValue(argument) ?? settings.GetField("Role")?.GetValue(argument),
+                settings.GetProperty("Role") is { } property ? $"{property.GetValue(argument)}"
+                : settings.GetField("Role") is { } member ? $"{member.GetValue(argument)}"
+                : null,
             _ => null,
         }).OfType<string>().FirstOrDefault();
     }

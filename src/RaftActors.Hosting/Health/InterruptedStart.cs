@@ -1,4 +1,6 @@
+using System.Diagnostics;
 using Akka.Actor;
+using Microsoft.Extensions.Hosting;
 
 namespace RaftActors.Hosting.Health;
 
@@ -57,7 +59,7 @@ internal sealed class InterruptedStart
     {
         UnhandledExceptionEventHandler exit = (_, unhandled) =>
         {
-            if (stopping.IsCancellationRequested && IsCancellation(unhandled.ExceptionObject as Exception))
+            if (stopping.IsCancellationRequested && unhandled.ExceptionObject is Exception e && IsCancellation(e) && CameFromHost(e))
             {
                 Environment.Exit(Environment.ExitCode);
             }
@@ -65,6 +67,10 @@ internal sealed class InterruptedStart
         AppDomain.CurrentDomain.UnhandledException += exit;
         started.Register(() => AppDomain.CurrentDomain.UnhandledException -= exit);
     }
+
+    // Any other cancellation that nobody catches is a crash, and must look like one. The state machine of an async method is a nested type.
+    private static bool CameFromHost(Exception e) => new StackTrace(e).GetFrames()
+        .Any(static frame => frame.GetMethod()?.DeclaringType?.DeclaringType?.IsAssignableTo(typeof(IHost)) == true);
 
     private static bool IsCancellation(Exception? e) => e switch
     {

@@ -1,9 +1,11 @@
 using System.Collections.Concurrent;
 using Akka.Actor;
 using Akka.Configuration;
+using Akka.DependencyInjection;
 using Akka.Event;
 using Akka.Hosting;
 using Akka.Hosting.Logging;
+using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using AkkaLevel = Akka.Event.LogLevel;
 using LogLevel = Microsoft.Extensions.Logging.LogLevel;
@@ -14,7 +16,7 @@ namespace RaftActors.Hosting.Logs;
 /// <remarks>
 /// It replaces the console behind Akka's default logger, not that logger. So it also gets the lines of a stop, and leaves
 /// <c>akka.loggers</c> to the application, even in HOCON that is appended after ours. Akka.Hosting's own logger would keep Akka's format,
-/// with one category for all lines and no event ids.
+/// with one category for all lines and no event ids. In a host without any logging provider, the lines stay on Akka's console.
 /// </remarks>
 internal sealed class HostLogger : StandardOutLogger
 {
@@ -29,6 +31,7 @@ internal sealed class HostLogger : StandardOutLogger
 
     private readonly ConcurrentDictionary<Type, ILogger> _loggers = new();
     private volatile ILoggerFactory? _factory;
+    private volatile bool _hasProviders;
 
     /// <summary>May be called more than once.</summary>
     public static AkkaConfigurationBuilder AddTo(AkkaConfigurationBuilder builder) => builder.AddHocon(Fallback, HoconAddMode.Append);
@@ -42,6 +45,9 @@ internal sealed class HostLogger : StandardOutLogger
             return;
         }
 
+        _hasProviders = system.Settings.Setup.Get<DependencyResolverSetup>() is { HasValue: true } container
+            && container.Value.DependencyResolver is ServiceProviderDependencyResolver resolver
+            && resolver.ServiceProvider.GetServices<ILoggerProvider>().Any();
         ILoggerFactory factory = _factory = setup.Value.LoggerFactory;
         if (!own.HasPath("akka.loglevel") && ((string[])[OfAkka, Ours]).Any(name => factory.CreateLogger(name).IsEnabled(LogLevel.Debug)))
         {
@@ -62,7 +68,13 @@ internal sealed class HostLogger : StandardOutLogger
             Type source = line.LogClass ?? typeof(ActorSystem);
             ILogger logger = _loggers.GetOrAdd(source, static (type, f) => f.CreateLogger(CategoryOf(type)), factory);
             LogLevel level = LevelOf(line);
-            if (logger.IsEnabled(level) && Filter.ShouldTryKeepMessage(line, out _))
+
+            // Serilog replaces the factory, and AddProvider may be called at any time. The container knows of neither.
+            if (!_hasProviders && !logger.IsEnabled(LogLevel.Critical))
+            {
+                base.Log(message);
+            }
+            else if (logger.IsEnabled(level) && Filter.ShouldTryKeepMessage(line, out _))
             {
                 LogState state = new(line);
                 logger.Log(level, state.Id, state, line.Cause, static (s, _) => s.ToString());

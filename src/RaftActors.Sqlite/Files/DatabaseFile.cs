@@ -19,17 +19,10 @@ internal static class DatabaseFile
     // The page that holds the lock bytes is in neither file. SQLite allows the same slack when it makes this check in a checkpoint.
     private const int UnwrittenBytes = 65536;
 
-    private const int SavepointMemoryOption = 26;
-
-    // A savepoint copies each page before it is changed. By default, a command that changes 16 pages creates a temporary file for them.
-    // SQLite spills this buffer in one write, and on Unix reports a full disk for a write of 128 KiB or more.
-    private static readonly Lazy<int> SavepointsInMemory = new(static () => Sqlite3.ConfigureLibrary(SavepointMemoryOption, 127 << 10));
-
     /// <exception cref="InvalidDataException">The file is damaged.</exception>
     /// <exception cref="NotSupportedException">A later release has written it.</exception>
     public static Database Open(string file, StoreOptions options)
     {
-        _ = SavepointsInMemory.Value;
         Database db = new(file, Database.ReadWrite | Database.Create, ClockVfs.Over(options.Vfs));
         try
         {

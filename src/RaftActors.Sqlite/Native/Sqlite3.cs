@@ -40,10 +40,6 @@ internal static unsafe class Sqlite3
     public static int Configure(nint db, int option, int value) =>
         HasVariadicsOnStack ? sqlite3_db_config(db, option, 0, 0, 0, 0, 0, 0, value, 0) : sqlite3_db_config(db, option, value, 0);
 
-    /// <summary>For the whole process. It is refused once SQLite has been used.</summary>
-    public static int ConfigureLibrary(int option, int value) =>
-        HasVariadicsOnStack ? sqlite3_config(option, 0, 0, 0, 0, 0, 0, 0, value) : sqlite3_config(option, value);
-
     [DllImport(Library, CallingConvention = Cdecl)]
     public static extern int sqlite3_open_v2(byte* file, nint* db, int flags, byte* vfs);
 
@@ -235,10 +231,4 @@ internal static unsafe class Sqlite3
     [DllImport(Library, CallingConvention = Cdecl)]
     private static extern int sqlite3_db_config(
         nint db, int option, nint a, nint b, nint c, nint d, nint e, nint f, nint value, nint result);
-
-    [DllImport(Library, CallingConvention = Cdecl)]
-    private static extern int sqlite3_config(int option, int value);
-
-    [DllImport(Library, CallingConvention = Cdecl)]
-    private static extern int sqlite3_config(int option, nint a, nint b, nint c, nint d, nint e, nint f, nint g, nint value);
 }

@@ -39,6 +39,8 @@ public sealed class NamesakesSpec : IAsyncLifetime
         Dictionary<string, long> all = await actors.UntilRunningAsync("east singleton", "east entity", "west singleton", "west entity");
         Assert.All(east, actor => Assert.Equal(actor.Value, all[actor.Key]));
 
+        Assert.False(_cluster.HasLogged("cannot be read from its Props"));
+
         // A node of 0.3.0 asks for the whole name.
         Assert.False(await voter.Lease("namesakes-singleton-akka://namesakes/user/report").Acquire());
         Assert.False(await voter.Lease("namesakes-shard-orders-1").Acquire());
@@ -49,6 +51,18 @@ public sealed class NamesakesSpec : IAsyncLifetime
             "orders",
             "1",
             role));
+    }
+
+    [Fact]
+    public async Task Singleton_whose_role_cannot_be_read_must_get_its_lease_and_a_warning()
+    {
+        HostedNode voter = await HostedNode.StartVoterAsync(_cluster);
+        Func<Task<bool>> acquire = () => voter.Lease("namesakes-singleton-akka://namesakes/user/report").Acquire();
+
+        IActorRef manager = voter.System.ActorOf(Props.Create(() => new ManagerWithoutSettings(acquire)), "report");
+
+        Assert.True(await await manager.Ask<Task<bool>>("acquire", Poll.Limit));
+        await _cluster.WarnedAsync("cannot be read from its Props");
     }
 
     [Fact]
@@ -82,6 +96,11 @@ public sealed class NamesakesSpec : IAsyncLifetime
         "Raft:NodeId=1",
         $"Raft:DataPath={_cluster.DataOf(1)}",
         $"Raft:Nodes:1={_cluster.Address(1)}");
+
+    private sealed class ManagerWithoutSettings(Func<Task<bool>> acquire) : UntypedActor
+    {
+        protected override void OnReceive(object message) => Sender.Tell(acquire());
+    }
 
     /// <summary>The lock stream as release 0.3.0 declares it. <see cref="LockTableSpec"/> compares the bytes with that release's.</summary>
     private sealed class Version0(ActorSystem system) : IStateMachine<byte[], byte[]>, IStreamedSnapshots

@@ -44,13 +44,22 @@ public sealed class InterruptedStartSpec(ITestOutputHelper output) : IDisposable
         Assert.Empty((await application.TerminateAsync()).MustBe(0).Errors);
     }
 
-    private TestProgram Application(string option) => TestProgram.Dotnet(
+    [Fact]
+    public async Task Cancellation_that_does_not_come_from_the_host_must_stay_a_crash()
+    {
+        TestProcess application = _nodes.Start(1, Application($"--Stall={StalledApplication.InAkka}", "--Cleanup=the upload timed out"));
+        await application.PrintsAsync(StalledApplication.Waiting);
+
+        ProcessResult end = await application.TerminateAsync();
+
+        Assert.NotEqual(0, end.Code);
+        Assert.Contains("the upload timed out", end.Errors, StringComparison.Ordinal);
+    }
+
+    private TestProgram Application(params string[] options) => TestProgram.Dotnet(
         "RaftActors.Hosting.Tests.dll",
-        nameof(StalledApplication),
-        "--urls=http://127.0.0.1:0",
-        "--Raft:NodeId=1",
-        $"--Raft:Nodes:1={_nodes.AddressOf(1)}",
-        option).In(_nodes.Folder.Path);
+        [nameof(StalledApplication), "--urls=http://127.0.0.1:0", "--Raft:NodeId=1", $"--Raft:Nodes:1={_nodes.AddressOf(1)}", .. options])
+        .In(_nodes.Folder.Path);
 
     private async Task MustExitAsync(TestProgram program)
     {

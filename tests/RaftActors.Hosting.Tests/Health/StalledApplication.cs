@@ -16,7 +16,7 @@ internal static class StalledApplication
     public const string InAkka = "before the stream starts";
     public const string BeforeKestrel = "after the stream has started";
 
-    public static Task RunAsync(string[] args)
+    public static async Task RunAsync(string[] args)
     {
         WebApplicationBuilder builder = WebApplication.CreateBuilder(args);
         string? stall = builder.Configuration["Stall"];
@@ -28,7 +28,14 @@ internal static class StalledApplication
             .WithRaftStream<StalledStateMachine>("counter"));
         builder.Services.AddRaftStream<Add, long>("counter");
         builder.Services.AddSingleton<IHostedService>(services => new Starter(() => StallAt(BeforeKestrel, services)));
-        return builder.Build().RunAsync();
+        try
+        {
+            await builder.Build().RunAsync();
+        }
+        catch (OperationCanceledException) when (builder.Configuration["Cleanup"] is not null)
+        {
+            throw new TaskCanceledException(builder.Configuration["Cleanup"]);
+        }
 
         Task StallAt(string place, IServiceProvider services) => stall == place
             ? Say(Task.WhenAny(Task.Delay(Timeout.Infinite, services.GetRequiredService<IHostApplicationLifetime>().ApplicationStopping)))

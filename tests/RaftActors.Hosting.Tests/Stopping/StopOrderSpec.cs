@@ -84,6 +84,23 @@ public sealed class StopOrderSpec
         await cluster.WarnedAsync($"{nameof(LastWords)} stop after the actor system");
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task Host_that_stops_its_services_in_another_order_must_be_reported(bool ignoresOurOrder)
+    {
+        await using HostCluster cluster = new(1, host => host.Services.AddHostedService<Idler>());
+        await cluster.StartAllAsync();
+        if (ignoresOurOrder)
+        {
+            ((IHostedService[])cluster[1].GetServices<IHostedService>()).AsSpan().Reverse();
+        }
+
+        await cluster.StopAsync(1);
+
+        Assert.Equal(ignoresOurOrder, cluster.HasLogged($"{nameof(Idler)} stop after the actor system"));
+    }
+
     [Fact]
     public async Task Process_with_only_a_client_must_stop_its_actor_system_last()
     {
@@ -225,6 +242,11 @@ public sealed class StopOrderSpec
     private static void AddCatalog(IHostApplicationBuilder host) => host.Services.AddRaftCatalog<Account, Deposit>("accounts");
 
     private static RaftCatalog<Deposit> Accounts(IServiceProvider services) => services.GetRequiredService<RaftCatalog<Deposit>>();
+
+    private sealed class Idler : BackgroundService
+    {
+        protected override Task ExecuteAsync(CancellationToken stoppingToken) => Task.Delay(Timeout.Infinite, stoppingToken);
+    }
 
     private sealed class Broken : IStateMachine<Add, long>
     {

@@ -14,4 +14,14 @@ internal static class ResourceLogLines
 
     public static void FilesLow(ILoggingAdapter log, string reason) =>
         log.Event(973).Warning("This node takes no new replicas with a state on disk, because it has {Reason}.", reason);
+
+    public static void GcModeChanged(ILoggingAdapter log, string optOut) => log.Event(911).Info(
+        "A state in memory is large, so this process's GCSettings.LatencyMode is now SustainedLowLatency, which avoids long pauses. "
+        + "The runtime switch {Switch} prevents that.",
+        optOut);
+
+    public static void GcModeBlocks(ILoggingAdapter log, System.Runtime.GCLatencyMode mode, string optOut) => log.Event(912).Warning(
+        "A state in memory is large, and with GCSettings.LatencyMode {Mode} a collection can pause this node until another is elected. "
+        + "Enable concurrent garbage collection, or accept that with the runtime switch {Switch}.",
+        mode, optOut);
 }

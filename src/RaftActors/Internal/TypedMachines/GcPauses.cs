@@ -1,4 +1,7 @@
 using System.Runtime;
+using Akka.Actor;
+using Akka.Event;
+using RaftActors.Internal.Diagnostics;
 
 namespace RaftActors.Internal.TypedMachines;
 
@@ -14,12 +17,27 @@ internal static class GcPauses
     private static int _isDecided;
 
     /// <summary>Changes the process's mode at most once, and only from the default.</summary>
-    public static void OnSnapshotOf(long bytes)
+    public static void OnSnapshotOf(long bytes, ActorSystem system)
     {
-        if (bytes >= LargeBytes && Interlocked.Exchange(ref _isDecided, 1) == 0 && GCSettings.LatencyMode == GCLatencyMode.Interactive
-            && !(AppContext.TryGetSwitch(OptOut, out bool keeps) && keeps))
+        if (bytes < LargeBytes || Interlocked.Exchange(ref _isDecided, 1) != 0 || (AppContext.TryGetSwitch(OptOut, out bool keeps) && keeps)
+            || GCSettings.LatencyMode == GCLatencyMode.SustainedLowLatency)
+        {
+            return;
+        }
+
+        if (GCSettings.LatencyMode == GCLatencyMode.Interactive)
         {
             GCSettings.LatencyMode = GCLatencyMode.SustainedLowLatency;
+        }
+
+        ILoggingAdapter log = Logging.GetLogger(system, typeof(GcPauses));
+        if (GCSettings.LatencyMode == GCLatencyMode.SustainedLowLatency)
+        {
+            ResourceLogLines.GcModeChanged(log, OptOut);
+        }
+        else
+        {
+            ResourceLogLines.GcModeBlocks(log, GCSettings.LatencyMode, OptOut);
         }
     }
 }

@@ -22,7 +22,7 @@ internal static class SnapshotBytes
 
             void Write(ReadOnlyMemory<byte> bytes)
             {
-                GcPauses.OnSnapshotOf(written += bytes.Length);
+                GcPauses.OnSnapshotOf(written += bytes.Length, system);
                 WriteAsync(bytes, destination, cancellation).GetAwaiter().GetResult();
             }
         }
@@ -36,11 +36,11 @@ internal static class SnapshotBytes
         }
     }
 
-    public static async Task<ReadOnlyMemory<byte>> ReadAsync(Stream source, CancellationToken cancellation)
+    public static async Task<ReadOnlyMemory<byte>> ReadAsync(Stream source, ActorSystem system, CancellationToken cancellation)
     {
         // The runtime's stream knows its length, although it cannot seek. A buffer that doubles would take up to four times as much.
         long length = source.CanSeek || source is SnapshotReadStream ? source.Length - source.Position : 0;
-        GcPauses.OnSnapshotOf(length);
+        GcPauses.OnSnapshotOf(length, system);
         using MemoryStream bytes = new((int)Math.Min(length, Array.MaxLength));
         await source.CopyToAsync(bytes, cancellation).ConfigureAwait(false);
         return bytes.GetBuffer().AsMemory(0, (int)bytes.Length);

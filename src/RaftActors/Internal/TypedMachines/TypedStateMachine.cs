@@ -264,7 +264,8 @@ internal sealed class TypedStateMachine<TCommand, TResult> : IStateMachine, ITyp
         }
 
         Loads++;
-        Snapshots.LoadObject(_codec.DecodeState(await SnapshotBytes.ReadAsync(source, cancellationToken).ConfigureAwait(false)));
+        Snapshots.LoadObject(
+            _codec.DecodeState(await SnapshotBytes.ReadAsync(source, _codec.System, cancellationToken).ConfigureAwait(false)));
     }
 
     public void OnLeaderStart(Term term) => Machine.OnLeaderStart(term);
