@@ -1,12 +1,9 @@
-using System.ComponentModel;
-
 namespace RaftActors;
 
 /// <summary>
 /// A type or value of a typed stream cannot be stored or returned unchanged. For a command, it is thrown before the command is proposed.
 /// For a result, the command has been applied, and the message says so.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class RaftSerializationException : RaftActorsException
 {
     internal RaftSerializationException(string message, Exception? innerException = null)

@@ -1,9 +1,6 @@
-using System.ComponentModel;
-
 namespace RaftActors;
 
 /// <summary>A member's storage could not be prepared (<see cref="RaftBootstrap"/>).</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class BootstrapException : RaftActorsException
 {
     internal BootstrapException(StreamId stream, NodeId node, string reason, Exception? innerException = null)

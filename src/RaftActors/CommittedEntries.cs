@@ -1,5 +1,4 @@
 using System.Collections;
-using System.ComponentModel;
 using RaftActors.Internal.Clients;
 
 namespace RaftActors;
@@ -8,7 +7,6 @@ namespace RaftActors;
 /// Committed application entries, oldest first. Enumerating it with <c>foreach</c> allocates nothing. Indexes need not be consecutive:
 /// entries of the protocol itself (the first entry of a term, memberships) are left out, and so are duplicates of session commands.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class CommittedEntries : IEnumerable<CommittedEntry>
 {
     private readonly EntryBatch _batch;

@@ -1,10 +1,8 @@
-using System.ComponentModel;
 using RaftActors.Internal.Clients;
 
 namespace RaftActors;
 
 /// <summary>One committed entry, as the state machine and observers see it.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly struct CommittedEntry
 {
     private readonly IProposalResult? _waiter;

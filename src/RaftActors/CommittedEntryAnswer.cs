@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Text.Json.Serialization;
 
 namespace RaftActors;
@@ -8,7 +7,6 @@ namespace RaftActors;
 [JsonDerivedType(typeof(CommittedEntryNotYet), nameof(CommittedEntryNotYet))]
 [JsonDerivedType(typeof(CommittedEntryCompacted), nameof(CommittedEntryCompacted))]
 [JsonDerivedType(typeof(CommittedEntryUnavailable), nameof(CommittedEntryUnavailable))]
-[EditorBrowsable(EditorBrowsableState.Never)]
 public abstract record CommittedEntryAnswer
 {
     private protected CommittedEntryAnswer()
@@ -22,22 +20,18 @@ public abstract record CommittedEntryAnswer
 /// <param name="Kind">What it is for; <see cref="EntryKind.Normal"/> for users' entries.</param>
 /// <param name="Key">The proposer's <see cref="ProposeOptions.Key"/>.</param>
 /// <param name="Data">The proposer's bytes.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record CommittedEntryFound(LogIndex Index, Term Term, EntryKind Kind, ulong Key, ReadOnlyMemory<byte> Data) : CommittedEntryAnswer;
 
 /// <summary>No entry is known to be committed at that index yet.</summary>
 /// <param name="CommitIndex">The highest index known to be committed.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record CommittedEntryNotYet(LogIndex CommitIndex) : CommittedEntryAnswer;
 
 /// <summary>The entry has been compacted away.</summary>
 /// <param name="FirstIndex">The first index that the log still holds.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record CommittedEntryCompacted(LogIndex FirstIndex) : CommittedEntryAnswer;
 
 /// <summary>The stream could not answer.</summary>
 /// <param name="Reason">The reason.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record CommittedEntryUnavailable(string Reason) : CommittedEntryAnswer
 {
     /// <summary>The index of the next entry if a restore or a forced recovery has left this index out; otherwise null.</summary>

@@ -1,5 +1,3 @@
-using System.ComponentModel;
-
 namespace RaftActors;
 
 /// <summary>
@@ -7,7 +5,6 @@ namespace RaftActors;
 /// Its snapshots hold no state. They record from which index the application still needs the log, so they may cover less than was applied:
 /// the log keeps the rest, and the next start applies it again.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public interface ILogForwarder : IStateMachine
 {
     /// <summary>

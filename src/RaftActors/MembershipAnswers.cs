@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Text.Json.Serialization;
 
 namespace RaftActors;
@@ -7,7 +6,6 @@ namespace RaftActors;
 [JsonDerivedType(typeof(MembershipCommitted), nameof(MembershipCommitted))]
 [JsonDerivedType(typeof(MembershipNotChanged), nameof(MembershipNotChanged))]
 [JsonDerivedType(typeof(MembershipOutcomeUnknown), nameof(MembershipOutcomeUnknown))]
-[EditorBrowsable(EditorBrowsableState.Never)]
 public abstract record MembershipAnswer
 {
     private protected MembershipAnswer()
@@ -18,7 +16,6 @@ public abstract record MembershipAnswer
 /// <summary>The change is complete and committed.</summary>
 /// <param name="Membership">The new membership.</param>
 /// <param name="Index">The index of the membership entry.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record MembershipCommitted(StreamMembership Membership, LogIndex Index) : MembershipAnswer;
 
 /// <summary>The change did not take place.</summary>
@@ -26,7 +23,6 @@ public sealed record MembershipCommitted(StreamMembership Membership, LogIndex I
 /// <param name="Reason">The reason, as text.</param>
 /// <param name="Leader">The leader, if known.</param>
 /// <param name="LeaderAddress">Where the leader is; null when unknown.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record MembershipNotChanged(ChangeRefusal Refusal, string Reason, NodeId Leader, string? LeaderAddress) : MembershipAnswer;
 
 /// <summary>
@@ -34,13 +30,11 @@ public sealed record MembershipNotChanged(ChangeRefusal Refusal, string Reason, 
 /// safe.
 /// </summary>
 /// <param name="Reason">What happened.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record MembershipOutcomeUnknown(string Reason) : MembershipAnswer;
 
 /// <summary>The outcome of a leadership transfer. One of the two sealed records below.</summary>
 [JsonDerivedType(typeof(LeadershipTransferred), nameof(LeadershipTransferred))]
 [JsonDerivedType(typeof(LeadershipNotTransferred), nameof(LeadershipNotTransferred))]
-[EditorBrowsable(EditorBrowsableState.Never)]
 public abstract record TransferAnswer
 {
     private protected TransferAnswer()
@@ -51,7 +45,6 @@ public abstract record TransferAnswer
 /// <summary>Another member leads.</summary>
 /// <param name="Leader">The new leader; usually the requested one.</param>
 /// <param name="Term">Its term.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record LeadershipTransferred(NodeId Leader, Term Term) : TransferAnswer;
 
 /// <summary>Leadership was not transferred.</summary>
@@ -59,5 +52,4 @@ public sealed record LeadershipTransferred(NodeId Leader, Term Term) : TransferA
 /// <param name="Reason">The reason, as text.</param>
 /// <param name="Leader">The leader, if known.</param>
 /// <param name="LeaderAddress">Where the leader is; null when unknown.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record LeadershipNotTransferred(TransferOutcome Outcome, string Reason, NodeId Leader, string? LeaderAddress) : TransferAnswer;

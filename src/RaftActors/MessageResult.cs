@@ -1,9 +1,6 @@
-using System.ComponentModel;
-
 namespace RaftActors;
 
 /// <summary>The result of sending a message to another member (<see cref="RaftStream.SendMessage"/>).</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public enum MessageResult
 {
     /// <summary>Queued for at-most-once delivery: it may still be lost without notice.</summary>

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Text.Json.Serialization;
 
 namespace RaftActors;
@@ -6,7 +5,6 @@ namespace RaftActors;
 /// <summary>The outcome of a request to pause replication to a member. One of the two sealed records below.</summary>
 [JsonDerivedType(typeof(ReplicationPaused), nameof(ReplicationPaused))]
 [JsonDerivedType(typeof(ReplicationNotPaused), nameof(ReplicationNotPaused))]
-[EditorBrowsable(EditorBrowsableState.Never)]
 public abstract record PauseAnswer
 {
     private protected PauseAnswer()
@@ -17,7 +15,6 @@ public abstract record PauseAnswer
 /// <summary>The leader has paused or resumed replication as requested.</summary>
 /// <param name="Peer">The member.</param>
 /// <param name="Duration">How long it gets no entries; zero when it gets them again.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record ReplicationPaused(NodeId Peer, TimeSpan Duration) : PauseAnswer;
 
 /// <summary>Nothing has changed.</summary>
@@ -25,5 +22,4 @@ public sealed record ReplicationPaused(NodeId Peer, TimeSpan Duration) : PauseAn
 /// <param name="Reason">The reason, as text.</param>
 /// <param name="Leader">The leader, if known.</param>
 /// <param name="LeaderAddress">Where the leader is; null when unknown.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record ReplicationNotPaused(PauseOutcome Outcome, string Reason, NodeId Leader, string? LeaderAddress) : PauseAnswer;

@@ -1,9 +1,6 @@
-using System.ComponentModel;
-
 namespace RaftActors;
 
 /// <summary>The options of a proposal.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record ProposeOptions
 {
     /// <summary>No key, any term, forwarded, the stream's timeout.</summary>

@@ -1,9 +1,6 @@
-using System.ComponentModel;
-
 namespace RaftActors;
 
 /// <summary>A setting is unknown, invalid or contradicts another.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class RaftConfigurationException : RaftActorsException
 {
     /// <summary>Creates the exception.</summary>
@@ -45,7 +42,6 @@ public sealed class StreamNotFoundException : RaftActorsException
 }
 
 /// <summary>A stream could not be started.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class StreamStartException : RaftActorsException
 {
     /// <summary>Creates the exception.</summary>
@@ -63,7 +59,6 @@ public sealed class StreamStartException : RaftActorsException
 }
 
 /// <summary>The journal holds something that this version did not write or cannot have written.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class JournalCorruptException : RaftActorsException
 {
     /// <summary>Creates the exception.</summary>

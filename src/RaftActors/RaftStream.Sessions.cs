@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using RaftActors.Internal.Clients;
 using RaftActors.Internal.Sessions;
 
@@ -38,6 +39,7 @@ public sealed partial class RaftStream
     /// </summary>
     /// <param name="request">The request.</param>
     /// <param name="cancellationToken">Withdraws the request while it is queued; after that, only stops waiting.</param>
+    [EditorBrowsable(EditorBrowsableState.Never)]
     public Task<ProposalAnswer> RequestAsync(SessionRequest request, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(request);

@@ -232,6 +232,7 @@ public sealed partial class RaftStream : IStreamOperator
     /// <param name="reports">The log positions of the others. The recovery is refused if one is more up to date than this member.</param>
     /// <param name="acceptShorterLog">True to proceed although another survivor is more up to date.</param>
     /// <param name="cancellationToken">Stops waiting, not the recovery.</param>
+    [EditorBrowsable(EditorBrowsableState.Never)]
     public Task<RecoveryAnswer> ForceRecoveryAsync(
         IEnumerable<NodeId> survivors, IEnumerable<SurvivorReport>? reports = null, bool acceptShorterLog = false, CancellationToken cancellationToken = default)
     {

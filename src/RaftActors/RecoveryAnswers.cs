@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Text.Json.Serialization;
 
 namespace RaftActors;
@@ -7,7 +6,6 @@ namespace RaftActors;
 [JsonDerivedType(typeof(RecoveryForcedHere), nameof(RecoveryForcedHere))]
 [JsonDerivedType(typeof(RecoveryNotForced), nameof(RecoveryNotForced))]
 [JsonDerivedType(typeof(RecoveryOutcomeUnknown), nameof(RecoveryOutcomeUnknown))]
-[EditorBrowsable(EditorBrowsableState.Never)]
 public abstract record RecoveryAnswer
 {
     private protected RecoveryAnswer()
@@ -18,15 +16,12 @@ public abstract record RecoveryAnswer
 /// <summary>The recovery is durable on this member. It now campaigns, and adds the other survivors once it leads.</summary>
 /// <param name="Generation">The new history.</param>
 /// <param name="Base">The last entry that the new history keeps. What other members had after it, acknowledged or not, is lost.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record RecoveryForcedHere(Generation Generation, EntryId Base) : RecoveryAnswer;
 
 /// <summary>Nothing was changed.</summary>
 /// <param name="Reason">The reason.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record RecoveryNotForced(string Reason) : RecoveryAnswer;
 
 /// <summary>The recovery may or may not have taken place; check the generation in the status.</summary>
 /// <param name="Reason">What happened.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record RecoveryOutcomeUnknown(string Reason) : RecoveryAnswer;

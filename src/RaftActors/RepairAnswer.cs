@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Text.Json.Nodes;
 using RaftActors.Features;
 using RaftActors.Features.Skips;
@@ -8,7 +7,6 @@ namespace RaftActors;
 /// <summary>The answer to <see cref="IStreamOperator.SkipEntryAsync"/> and <see cref="IStreamOperator.RebuildAsync"/>.</summary>
 /// <param name="Outcome">What happened, as a code.</param>
 /// <param name="Reason">What happened, as text.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record RepairAnswer(RepairOutcome Outcome, string Reason)
 {
     /// <summary>The entry to skip in readable form; null when no member has stopped at it.</summary>
@@ -52,7 +50,6 @@ public sealed record RepairAnswer(RepairOutcome Outcome, string Reason)
 }
 
 /// <summary>How a repair ended.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public enum RepairOutcome
 {
     /// <summary>It may or may not take effect. Repeating the request is safe.</summary>

@@ -1,5 +1,4 @@
 using System.Buffers.Binary;
-using System.ComponentModel;
 
 namespace RaftActors;
 
@@ -13,7 +12,6 @@ namespace RaftActors;
 /// How many commands it remembers. Do not have more in flight, counted from the lowest serial whose answer is still wanted to the highest
 /// that was sent.
 /// </param>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record SessionGrant(ulong SessionId, TimeSpan Timeout, int MaxResults)
 {
     private const int Size = 16;

@@ -1,9 +1,6 @@
-using System.ComponentModel;
-
 namespace RaftActors;
 
 /// <summary>A session could not be opened, or no longer exists.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class SessionNotOpenedException : RaftActorsException
 {
     internal SessionNotOpenedException(StreamId stream, string reason, ProposalAnswer? answer)

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Text.Json.Serialization;
 
 namespace RaftActors;
@@ -6,7 +5,6 @@ namespace RaftActors;
 /// <summary>The answer to <see cref="RaftStream.TakeSnapshotAsync"/>.</summary>
 [JsonDerivedType(typeof(SnapshotCompleted), nameof(SnapshotCompleted))]
 [JsonDerivedType(typeof(SnapshotFailed), nameof(SnapshotFailed))]
-[EditorBrowsable(EditorBrowsableState.Never)]
 public abstract record SnapshotAnswer
 {
     private protected SnapshotAnswer()
@@ -16,12 +14,10 @@ public abstract record SnapshotAnswer
 
 /// <summary>A snapshot is on disk.</summary>
 /// <param name="Index">The last index that it covers.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record SnapshotCompleted(LogIndex Index) : SnapshotAnswer;
 
 /// <summary>No snapshot was taken, or the outcome is unknown; the log is unchanged.</summary>
 /// <param name="Reason">The reason, as text.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record SnapshotFailed(string Reason) : SnapshotAnswer
 {
     /// <summary>

@@ -1,5 +1,3 @@
-using System.ComponentModel;
-
 namespace RaftActors;
 
 /// <summary>Something happened to a stream on this member. Published on the actor system's event stream.</summary>
@@ -10,13 +8,11 @@ public abstract record StreamEvent(StreamId Stream, NodeId Node);
 /// <summary>The member has recovered and takes part.</summary>
 /// <param name="Stream">The stream.</param>
 /// <param name="Node">This member.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record StreamStarted(StreamId Stream, NodeId Node) : StreamEvent(Stream, Node);
 
 /// <summary>The member no longer takes part, as asked.</summary>
 /// <param name="Stream">The stream.</param>
 /// <param name="Node">This member.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record StreamStopped(StreamId Stream, NodeId Node) : StreamEvent(Stream, Node);
 
 /// <summary>The stream failed on this member, see <see cref="StreamHealth.Failed"/>.</summary>
@@ -24,7 +20,6 @@ public sealed record StreamStopped(StreamId Stream, NodeId Node) : StreamEvent(S
 /// <param name="Node">This member.</param>
 /// <param name="Reason">The reason.</param>
 /// <param name="Cause">The exception that caused it; null when there is none.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record StreamFailed(StreamId Stream, NodeId Node, string Reason, Exception? Cause) : StreamEvent(Stream, Node)
 {
     /// <summary>Whether the member restarts automatically, as it does when its disk was full and space is available again.</summary>
@@ -41,7 +36,6 @@ public sealed record StreamFailed(StreamId Stream, NodeId Node, string Reason, E
 /// <param name="Term">The term now.</param>
 /// <param name="Leader">The leader, if known.</param>
 /// <param name="Reason">The reason, as text.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record StreamRoleChanged(StreamId Stream, NodeId Node, Role Role, Term Term, NodeId Leader, string Reason) : StreamEvent(Stream, Node);
 
 /// <summary>The known leader has changed, or is no longer known.</summary>
@@ -49,7 +43,6 @@ public sealed record StreamRoleChanged(StreamId Stream, NodeId Node, Role Role, 
 /// <param name="Node">This member.</param>
 /// <param name="Leader">The leader; <see cref="NodeId.None"/> when there is none.</param>
 /// <param name="Term">The term now.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record StreamLeaderChanged(StreamId Stream, NodeId Node, NodeId Leader, Term Term) : StreamEvent(Stream, Node);
 
 /// <summary>
@@ -60,7 +53,6 @@ public sealed record StreamLeaderChanged(StreamId Stream, NodeId Node, NodeId Le
 /// <param name="Node">This member.</param>
 /// <param name="Membership">The new membership.</param>
 /// <param name="Index">The index of the membership entry.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record StreamMembershipChanged(StreamId Stream, NodeId Node, StreamMembership Membership, LogIndex Index) : StreamEvent(Stream, Node);
 
 /// <summary>A membership is committed, and will never be rolled back.</summary>
@@ -68,7 +60,6 @@ public sealed record StreamMembershipChanged(StreamId Stream, NodeId Node, Strea
 /// <param name="Node">This member.</param>
 /// <param name="Membership">The new membership.</param>
 /// <param name="Index">The index of the membership entry.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record StreamMembershipCommitted(StreamId Stream, NodeId Node, StreamMembership Membership, LogIndex Index) : StreamEvent(Stream, Node);
 
 /// <summary>
@@ -78,7 +69,6 @@ public sealed record StreamMembershipCommitted(StreamId Stream, NodeId Node, Str
 /// <param name="Stream">The stream.</param>
 /// <param name="Node">This member.</param>
 /// <param name="Member">The member that lost its journal, which may be this one.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record StreamMemberLostJournal(StreamId Stream, NodeId Node, NodeId Member) : StreamEvent(Stream, Node);
 
 /// <summary>A snapshot of the state machine is on disk, and the log that it covers is compacted, except for a reserve.</summary>
@@ -86,14 +76,12 @@ public sealed record StreamMemberLostJournal(StreamId Stream, NodeId Node, NodeI
 /// <param name="Node">This member.</param>
 /// <param name="Index">The last index that it covers.</param>
 /// <param name="Bytes">Its size.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record StreamSnapshotTaken(StreamId Stream, NodeId Node, LogIndex Index, long Bytes) : StreamEvent(Stream, Node);
 
 /// <summary>The leader's snapshot has replaced this member's log and state.</summary>
 /// <param name="Stream">The stream.</param>
 /// <param name="Node">This member.</param>
 /// <param name="Index">The last index that it covers.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record StreamSnapshotInstalled(StreamId Stream, NodeId Node, LogIndex Index) : StreamEvent(Stream, Node);
 
 /// <summary>A message from another member's application has arrived (<see cref="RaftStream.SendMessage"/>).</summary>
@@ -101,7 +89,6 @@ public sealed record StreamSnapshotInstalled(StreamId Stream, NodeId Node, LogIn
 /// <param name="Node">This member.</param>
 /// <param name="From">The member that sent it.</param>
 /// <param name="Data">Its bytes; not to be changed.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record StreamMessageReceived(StreamId Stream, NodeId Node, NodeId From, ReadOnlyMemory<byte> Data) : StreamEvent(Stream, Node);
 
 /// <summary>Entries are committed and applied here. Published only when <c>raft-actors.publish-commits</c> is on.</summary>
@@ -109,7 +96,6 @@ public sealed record StreamMessageReceived(StreamId Stream, NodeId Node, NodeId 
 /// <param name="Node">This member.</param>
 /// <param name="First">The first index.</param>
 /// <param name="Last">The last index.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record StreamEntriesCommitted(StreamId Stream, NodeId Node, LogIndex First, LogIndex Last) : StreamEvent(Stream, Node);
 
 /// <summary>A recovery was forced (<see cref="RaftStream.ForceRecoveryAsync"/>): this member belongs to a new history of the stream from now on. Acknowledged writes may be lost.</summary>
@@ -117,7 +103,6 @@ public sealed record StreamEntriesCommitted(StreamId Stream, NodeId Node, LogInd
 /// <param name="Node">This member.</param>
 /// <param name="Generation">The new history.</param>
 /// <param name="Origin">The member on which it was forced.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record StreamRecoveryForced(StreamId Stream, NodeId Node, Generation Generation, NodeId Origin) : StreamEvent(Stream, Node);
 
 /// <summary>
@@ -127,5 +112,4 @@ public sealed record StreamRecoveryForced(StreamId Stream, NodeId Node, Generati
 /// <param name="Stream">The stream.</param>
 /// <param name="Node">This member.</param>
 /// <param name="Generation">The history that it is excluded from.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record StreamMemberFenced(StreamId Stream, NodeId Node, Generation Generation) : StreamEvent(Stream, Node);

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Text.Json.Serialization;
 
 namespace RaftActors;
@@ -6,7 +5,6 @@ namespace RaftActors;
 /// <summary>The answer to <see cref="RaftStream.TruncateLogAsync"/>. One of the two sealed records below.</summary>
 [JsonDerivedType(typeof(LogTruncated), nameof(LogTruncated))]
 [JsonDerivedType(typeof(LogNotTruncated), nameof(LogNotTruncated))]
-[EditorBrowsable(EditorBrowsableState.Never)]
 public abstract record TruncateAnswer
 {
     private protected TruncateAnswer()
@@ -16,11 +14,9 @@ public abstract record TruncateAnswer
 
 /// <summary>The log was truncated as far as possible.</summary>
 /// <param name="FirstKept">The first entry that the log still has: at most the one that was asked for.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record LogTruncated(LogIndex FirstKept) : TruncateAnswer;
 
 /// <summary>Nothing was deleted.</summary>
 /// <param name="Reason">The reason, as text.</param>
 /// <param name="Highest">The highest entry that could be named as the first one to keep; 0 when it is not known.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record LogNotTruncated(string Reason, LogIndex Highest) : TruncateAnswer;

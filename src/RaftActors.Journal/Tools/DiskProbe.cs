@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using System.Diagnostics;
 using RaftActors.Journal.Wal;
 
@@ -15,6 +16,7 @@ namespace RaftActors.Journal;
 /// <param name="P99Ms">The 99th percentile, in ms.</param>
 /// <param name="MaxMs">The maximum, in ms.</param>
 /// <param name="SlowPerSecond">How many per second took longer than <see cref="DiskProbe.Slow"/>.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record DiskProbeResult(int Writers, int Bytes, bool PastTheCache, double SyncsPerSecond, double P50Ms, double P99Ms, double MaxMs, double SlowPerSecond);
 
 /// <summary>
@@ -25,6 +27,7 @@ public sealed record DiskProbeResult(int Writers, int Bytes, bool PastTheCache, 
 /// Several writers simulate several nodes on one disk. Each has a file of 16 MiB or of 64 writes, whichever is more, which is removed
 /// afterwards. Thread-safe; concurrent probes affect each other's results.
 /// </remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class DiskProbe
 {
     /// <summary>The size of a block; write sizes are rounded up to a multiple of it.</summary>

@@ -1,3 +1,5 @@
+using System.ComponentModel;
+
 namespace RaftActors.TestKit.Linearizability;
 
 /// <summary>
@@ -20,6 +22,7 @@ namespace RaftActors.TestKit.Linearizability;
 /// </list>
 /// Any other name, a duplicate name, and a value of another kind are errors. Empty lines are skipped.
 /// </remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class History
 {
     private readonly HistoryOperation[] _operations;

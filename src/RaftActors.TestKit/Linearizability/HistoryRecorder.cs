@@ -1,3 +1,5 @@
+using System.ComponentModel;
+
 namespace RaftActors.TestKit.Linearizability;
 
 /// <summary>
@@ -7,6 +9,7 @@ namespace RaftActors.TestKit.Linearizability;
 /// read.Complete(await client.GetAsync("x"));                  // after the answer has come; or Fail, or LeaveUnknown
 /// </code>
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class HistoryRecorder
 {
     private readonly Lock _gate = new();

@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using System.Globalization;
 
 namespace RaftActors.TestKit.Linearizability;
@@ -6,6 +7,7 @@ namespace RaftActors.TestKit.Linearizability;
 /// A key, argument or result in a history: null, a string, or a list of strings (for operations on several keys). Numbers are strings in
 /// invariant form, and Booleans are <c>1</c> and <c>0</c>; two values are equal when their strings are.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly struct HistoryValue : IEquatable<HistoryValue>
 {
     private readonly object? _value;

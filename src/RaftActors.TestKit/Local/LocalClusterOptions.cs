@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using Akka.Configuration;
 using RaftActors.TestKit.Simulation;
 
@@ -34,6 +35,7 @@ public sealed record LocalClusterOptions
     public Config? Settings { get; init; }
 
     /// <summary>Records what happens as values, for <see cref="SpaceTimeDiagram"/>; null for the text in <see cref="LocalCluster.Trace"/> alone.</summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
     public SimulationTrace? Recorder { get; init; }
 
     /// <summary>How many actor turns may run without time advancing before the run counts as a livelock.</summary>

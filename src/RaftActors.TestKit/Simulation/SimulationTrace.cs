@@ -1,9 +1,12 @@
+using System.ComponentModel;
+
 namespace RaftActors.TestKit.Simulation;
 
 /// <summary>
 /// What happened in a run, in order. Holds the values themselves and puts nothing into words before somebody reads it, so that
 /// recording costs little; a run without a trace costs nothing.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class SimulationTrace
 {
     private readonly List<TraceEvent> _events = [];

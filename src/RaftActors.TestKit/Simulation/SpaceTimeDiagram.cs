@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using System.Globalization;
 using System.Net;
 using System.Text;
@@ -8,6 +9,7 @@ namespace RaftActors.TestKit.Simulation;
 /// Draws a run as a space-time diagram: a lane for each member, time downwards, an arrow for each message. Shows what can have
 /// led to the end and nothing else. One HTML file that needs nothing else.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class SpaceTimeDiagram
 {
     private const int MaxRows = 250;

@@ -1,9 +1,6 @@
-using System.ComponentModel;
-
 namespace RaftActors;
 
 /// <summary>A node did not answer an administrative request, or refused it.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class NodeUnreachableException : RaftActorsException
 {
     /// <summary>Creates the exception.</summary>

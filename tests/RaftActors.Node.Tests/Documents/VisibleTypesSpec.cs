@@ -42,6 +42,37 @@ public sealed class VisibleTypesSpec
     }
 
     [Fact]
+    public void Types_that_an_application_passes_catches_or_matches_must_be_visible()
+    {
+        // The protocol's types are visible only so that tests can drop its messages.
+        Type[] all =
+        [
+            .. OneOfEachPackage.SelectMany(type => type.Assembly.GetExportedTypes())
+                .Where(type => type.Namespace is not ("RaftActors.Protocol" or "RaftActors.TestKit.Linearizability")),
+        ];
+        MethodBase[] offered =
+        [
+            .. all.Where(type => !IsHidden(type)).SelectMany(type => type.GetMembers()).Where(member => !IsHidden(member))
+                .OfType<MethodBase>().Where(method => method is ConstructorInfo || !method.IsSpecialName),
+        ];
+
+        IEnumerable<Type> passed = offered.SelectMany(method => method.GetParameters()).SelectMany(each => PartsOf(each.ParameterType));
+        IEnumerable<Type> caught = all.Where(type => type.IsSubclassOf(typeof(Exception)) && type.Namespace == nameof(RaftActors));
+        Type[] answers = [typeof(StreamEvent), .. offered.OfType<MethodInfo>().SelectMany(method => PartsOf(method.ReturnType))];
+        IEnumerable<Type> matched = all.Where(type => type.BaseType is { IsAbstract: true } kind && answers.Contains(kind));
+
+        Assert.Empty(passed.Concat(caught).Concat(matched).Intersect(all).Where(IsHidden).Select(type => type.Name));
+
+        static IEnumerable<Type> PartsOf(Type type) => type.GetElementType() is { } element
+            ? PartsOf(element)
+            : type.GenericTypeArguments.SelectMany(PartsOf).Append(type);
+
+        static bool IsHidden(MemberInfo? member) => member is not null
+            && (member.GetCustomAttribute<EditorBrowsableAttribute>(false)?.State == EditorBrowsableState.Never
+                || IsHidden(member.DeclaringType));
+    }
+
+    [Fact]
     public void Programs_of_the_manual_must_name_only_visible_types()
     {
         IEnumerable<string> hidden =

@@ -1,3 +1,5 @@
+using System.ComponentModel;
+
 namespace RaftActors.TestKit.Linearizability;
 
 /// <summary>
@@ -10,6 +12,7 @@ namespace RaftActors.TestKit.Linearizability;
 /// <item><term><c>dec</c>, <c>decr</c></term><description>Subtracts <c>value</c>, or 1.</description></item>
 /// </list>
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class CounterModel : ISequentialModel<long>
 {
     private const string Known = "get, read, inc, incr, add, dec, decr";

@@ -1,8 +1,10 @@
 using System.Collections.Immutable;
+using System.ComponentModel;
 
 namespace RaftActors.TestKit.Linearizability;
 
 /// <summary>All keys of a store and their values. Immutable, compares by value.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class KeyValueState : IEquatable<KeyValueState>
 {
     /// <summary>No keys.</summary>

@@ -1,3 +1,5 @@
+using System.ComponentModel;
+
 namespace RaftActors.TestKit.Linearizability;
 
 /// <summary>
@@ -8,6 +10,7 @@ namespace RaftActors.TestKit.Linearizability;
 /// </list>
 /// Nothing can be checked key by key then, which is much slower: use it for short histories.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class KeyValueStoreModel : ISequentialModel<KeyValueState>
 {
     /// <inheritdoc/>

@@ -1,7 +1,10 @@
+using System.ComponentModel;
+
 namespace RaftActors.TestKit.Linearizability;
 
 /// <summary>What a model says about an operation in a state.</summary>
 /// <typeparam name="TState">The model's state.</typeparam>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly struct ModelStep<TState>
 {
     private ModelStep(bool legal, TState next)

@@ -1,3 +1,5 @@
+using System.ComponentModel;
+
 namespace RaftActors.TestKit.Linearizability;
 
 /// <summary>
@@ -9,6 +11,7 @@ namespace RaftActors.TestKit.Linearizability;
 /// wrote, 0 (false) when it held something else, and nothing when the register was empty and something was expected.</description></item>
 /// </list>
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class RegisterModel : ISequentialModel<HistoryValue>
 {
     /// <summary>Creates the model.</summary>
