@@ -1,20 +1,18 @@
 using System.Text;
 using Akka.Hosting;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
 using RaftActors.Hosting;
 
 namespace StateMachineTests;
 
-/// <summary>The state machine as the application runs it: set up with Akka.Hosting, here with a log in memory.</summary>
+/// <summary>The state machine as the application runs it: set up with Akka.Hosting.</summary>
 public sealed class HostedBankSpec : Akka.Hosting.TestKit.TestKit
 {
-    private const string LogInMemory = """
-        raft-actors.journal.plugin = akka.persistence.journal.inmem
-        raft-actors.journal.snapshot-plugin = akka.persistence.snapshot-store.inmem
-        """;
+    protected override void ConfigureServices(HostBuilderContext context, IServiceCollection services) => services.AddRaftTestNode();
 
-    protected override void ConfigureAkka(AkkaConfigurationBuilder builder, IServiceProvider provider) => builder
-        .WithRaft(node => { node.NodeId = 1; node.Nodes["1"] = "localhost:24001"; node.Hocon = LogInMemory; })
-        .WithRaftStream<BankStateMachine>("bank");
+    protected override void ConfigureAkka(AkkaConfigurationBuilder builder, IServiceProvider provider) =>
+        builder.WithRaftStream<BankStateMachine>("bank");
 
     [Fact]
     public async Task A_transfer_must_be_answered()

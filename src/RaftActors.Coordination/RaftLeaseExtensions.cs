@@ -7,6 +7,7 @@ using RaftActors.Coordination.Downing;
 using RaftActors.Coordination.Holder;
 using RaftActors.Coordination.Table;
 using RaftActors.Hosting;
+using RaftActors.Hosting.Testing;
 
 namespace RaftActors.Coordination;
 
@@ -41,7 +42,7 @@ public static class RaftLeaseExtensions
         }
 
         builder.WithRaftRemoting(options.Tls).WithActors((system, _) => RaftLocks.Get(system).CheckVoters());
-        return options.Voters.Count == 0
+        return options.Voters.Count == 0 || TestNode.Current is not null
             ? builder.WithRaftStream<LockStateMachine>(LockStateMachine.StreamName, stream => stream.StopsLast = true)
             : builder;
     }

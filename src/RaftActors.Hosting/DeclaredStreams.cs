@@ -26,6 +26,9 @@ internal sealed class DeclaredStreams : Setup
         return declared._starts.GetOrAdd(name, static _ => new(TaskCreationOptions.RunContinuationsAsynchronously));
     }
 
+    public static bool Has(ActorSystem system, string name) =>
+        system.Settings.Setup.Get<DeclaredStreams>() is { HasValue: true } declared && declared.Value._starts.ContainsKey(name);
+
     /// <exception cref="StreamNotFoundException">No such stream is declared or running.</exception>
     public static RaftStream<TCommand, TResult> Resolve<TCommand, TResult>(ActorSystem system, string name)
         where TCommand : notnull =>

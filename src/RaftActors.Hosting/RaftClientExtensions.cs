@@ -1,6 +1,7 @@
 using Akka.Actor;
 using Akka.Hosting;
 using RaftActors.Configuration;
+using RaftActors.Hosting.Testing;
 using RaftActors.Transport;
 
 namespace RaftActors.Hosting;
@@ -34,7 +35,9 @@ public static class RaftClientExtensions
                 StreamClient.Props<TCommand>(system, new StreamClientOptions
                 {
                     Stream = options.Id is { } id ? new StreamId(id) : RaftStreamOptions.IdOf(name),
-                    Members = options.Members is { Count: > 0 } members ? members : [.. RaftStreams.Get(system).Settings.Nodes.Values],
+                    Members = options.Members is { Count: > 0 } members && !(TestNode.IsIn(system) && DeclaredStreams.Has(system, name))
+                        ? members
+                        : [.. RaftStreams.Get(system).Settings.Nodes.Values],
                     Timeout = options.Timeout,
                     MaxOpen = options.MaxOpen,
                 }),

@@ -7,6 +7,7 @@ using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using RaftActors.Hosting.Health;
+using RaftActors.Hosting.Testing;
 using RaftActors.Internal.Stores;
 using RaftActors.Remoting;
 
@@ -28,7 +29,12 @@ public static class RaftHostingExtensions
         ArgumentNullException.ThrowIfNull(configure);
         RaftNodeOptions options = new();
         configure(options);
-        builder.AddHocon(options.ToConfig(), HoconAddMode.Append).WithRaftHealthChecks();
+        if (TestNode.Current is null)
+        {
+            EphemeralPort.Bind(builder, options);
+        }
+
+        builder.AddHocon(TestNode.Current?.Replace(builder, options) ?? options.ToConfig(), HoconAddMode.Append).WithRaftHealthChecks();
         builder.WithActors((system, _) => NodeConfiguration.CheckAddress((ExtendedActorSystem)system));
         builder.WithActors((system, _) => WatchedDataFolder.Report(system));
 
@@ -77,6 +83,11 @@ public static class RaftHostingExtensions
                 $"{nameof(options.ImportFrom)} of stream {name}", import.Path, "needs a SqliteStateMachine");
         }
 
+        if (TestNode.Current is not null)
+        {
+            (options.Members, options.Join) = (null, false);
+        }
+
         TaskCompletionSource<RaftStream> started = DeclaredStreams.Declare(builder, name);
         return HostShutdown.AddTo(builder).AddStartup(async (system, _) =>
         {
@@ -85,6 +96,19 @@ public static class RaftHostingExtensions
             started.TrySetResult(await HostShutdown.Of(system).Start
                 .StartAsync(streams => options.Define(name, streams.Settings, machine)).ConfigureAwait(false));
         });
+    }
+
+    /// <summary>
+    /// For tests only: makes the host a single node on a free loopback port, without TLS, whose data is in a temporary folder and is
+    /// <b>deleted when the host stops</b>. It overrides the nodes, addresses and folders that the application configures, and the host's
+    /// start waits until the node is ready. The application need not call <c>WithRaft</c>.
+    /// </summary>
+    /// <param name="services">The services of a <c>WebApplicationFactory</c>, of Akka.Hosting.TestKit, or of any other host.</param>
+    public static IServiceCollection AddRaftTestNode(this IServiceCollection services)
+    {
+        ArgumentNullException.ThrowIfNull(services);
+        TestNodeService.AddTo(services);
+        return services;
     }
 
     /// <summary>The health checks alone, for applications that configure their node in another way.</summary>

@@ -17,7 +17,7 @@ public sealed class RaftNodeOptions
 
     /// <summary>
     /// All nodes, the same on each: id and <c>host:port</c>, where a host name is better than an IP address that may change. They are the
-    /// founding members of each new stream; for an existing stream they supply addresses only.
+    /// founding members of each new stream; for an existing stream they supply addresses only. A single node may have port 0.
     /// </summary>
     public Dictionary<string, string> Nodes { get; set; } = [];
 
@@ -36,8 +36,8 @@ public sealed class RaftNodeOptions
     public FinalizeMode Finalize { get; set; }
 
     /// <summary>
-    /// Where log and snapshots live: on a disk that survives a restart, one folder for each node. When null, <c>data/1</c> below the working
-    /// directory for node 1, and so on.
+    /// Where log and snapshots live: on a disk that survives a restart, one folder for each node, outside the host's content root.
+    /// <c>{NodeId}</c> in it stands for this node's ID. When null, <c>data/{NodeId}</c> below the working directory.
     /// </summary>
     public string? DataPath { get; set; }
 
@@ -52,11 +52,11 @@ public sealed class RaftNodeOptions
     /// </summary>
     public string? Hocon { get; set; }
 
+    private string Id => NodeId.ToString(CultureInfo.InvariantCulture);
+
     internal Config ToConfig()
     {
-        (string host, int port) = OwnAddress();
-        string data = DataPath ?? Path.Combine("data", NodeId.ToString(CultureInfo.InvariantCulture));
-        string nodes = string.Join('\n', Nodes.Select(n => $"{Quoted(n.Key)} = {Quoted(n.Value)}"));
+        Config placement = Placement();
         Config own = ConfigurationFactory.ParseString(
             $$"""
             akka.actor.provider = remote
@@ -65,18 +65,47 @@ public sealed class RaftNodeOptions
               retry-gate-closed-for = 200 ms
               transport-failure-detector.heartbeat-interval = 1 s
               dot-netty.tcp {
-                hostname = {{Quoted(ListenOn ?? host)}}
-                public-hostname = {{Quoted(host)}}
-                port = {{port}}
                 send-buffer-size = 0b
                 receive-buffer-size = 0b
               }
             }
             raft-actors {
-              node-id = {{NodeId}}
-              join = {{(Join ? "on" : "off")}}
               {{(Finalize == FinalizeMode.Automatic ? "" : $"finalize = {Finalize}")}}
               stream-defaults.wait-for-all-founders = {{(WaitForAllFounders ? "on" : "off")}}
+            }
+            """);
+        Config more = NodeConfiguration.Overrides(this);
+        return more.WithFallback(RaftTransport.Config).WithFallback(placement).WithFallback(own)
+            .WithFallback(RaftSettings.Serializers()).WithFallback(RaftJournal.DefaultConfig());
+    }
+
+    /// <summary>Which node this is, and where it listens and stores its data.</summary>
+    internal Config Placement()
+    {
+        (string host, int port) = OwnAddress();
+        if (port == 0)
+        {
+            throw new RaftConfigurationException(
+                $"{nameof(Nodes)}:{NodeId}",
+                Nodes[Id],
+                "must be host:port with a fixed port, at which others find this node. Port 0 is for a single node that joins no cluster");
+        }
+
+        // Releases up to 0.4.0 took the placeholder literally.
+        string data = DataPath is null ? Path.Combine("data", Id)
+            : Directory.Exists(DataPath) ? DataPath
+            : DataPath.Replace($"{{{nameof(NodeId)}}}", Id, StringComparison.OrdinalIgnoreCase);
+        string nodes = string.Join('\n', Nodes.Select(n => $"{Quoted(n.Key)} = {Quoted(n.Value)}"));
+        return ConfigurationFactory.ParseString(
+            $$"""
+            akka.remote.dot-netty.tcp {
+              hostname = {{Quoted(ListenOn ?? host)}}
+              public-hostname = {{Quoted(host)}}
+              port = {{port}}
+            }
+            raft-actors {
+              node-id = {{NodeId}}
+              join = {{(Join ? "on" : "off")}}
               nodes {
                 {{nodes}}
               }
@@ -86,13 +115,11 @@ public sealed class RaftNodeOptions
               state-directory = {{Quoted(Path.Combine(data, "state"))}}
             }
             """);
-        Config more = NodeConfiguration.Overrides(this);
-        return more.WithFallback(RaftTransport.Config).WithFallback(own).WithFallback(RaftSettings.Serializers()).WithFallback(RaftJournal.DefaultConfig());
     }
 
     private static string Quoted(string text) => $"\"{text.Replace("\\", "\\\\", StringComparison.Ordinal).Replace("\"", "\\\"", StringComparison.Ordinal)}\"";
 
-    private (string Host, int Port) OwnAddress()
+    internal (string Host, int Port) OwnAddress()
     {
         if (Nodes.Count == 0)
         {
@@ -103,17 +130,17 @@ public sealed class RaftNodeOptions
                 + $"the host has read that file: by default it looks in the working directory, {Environment.CurrentDirectory}");
         }
 
-        if (!Nodes.TryGetValue(NodeId.ToString(CultureInfo.InvariantCulture), out string? address))
+        if (!Nodes.TryGetValue(Id, out string? address))
         {
             throw new RaftConfigurationException(
                 nameof(NodeId),
-                NodeId.ToString(CultureInfo.InvariantCulture),
+                Id,
                 $"must be one of {nameof(Nodes)} ({string.Join(", ", Nodes.Keys)}). Say which node this process is, for instance with "
                 + $"--Raft:NodeId {Nodes.Keys.First()}");
         }
 
         int colon = address.LastIndexOf(':');
-        return colon > 0 && int.TryParse(address.AsSpan(colon + 1), NumberStyles.None, CultureInfo.InvariantCulture, out int port) && port is > 0 and <= 65535
+        return colon > 0 && int.TryParse(address.AsSpan(colon + 1), NumberStyles.None, CultureInfo.InvariantCulture, out int port) && port <= 65535
             ? (address[..colon].Trim('[', ']'), port)
             : throw new RaftConfigurationException($"{nameof(Nodes)}:{NodeId}", address, "must be host:port");
     }

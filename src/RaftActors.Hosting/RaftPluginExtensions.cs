@@ -3,6 +3,7 @@ using Akka.Hosting;
 using Microsoft.Extensions.Configuration;
 using RaftActors.Configuration;
 using RaftActors.Hosting.Health;
+using RaftActors.Hosting.Testing;
 using RaftActors.Internal.Network;
 using RaftActors.Transport;
 
@@ -30,7 +31,7 @@ public static class RaftPluginExtensions
         ArgumentNullException.ThrowIfNull(builder);
         builder.AddHocon(RaftTransport.Config.WithFallback(Adapter), HoconAddMode.Append)
             .WithHealthCheck("raft-clients", RaftHealth.AreClientsServedAsync, tags: ["raft", "ready"]);
-        if (tls is not null)
+        if (tls is not null && TestNode.Current is null)
         {
             // The transport adapter among these settings enforces the options.
             builder.AddHocon(tls.ToConfig([]).WithFallback(RaftSettings.Serializers()), HoconAddMode.Append);

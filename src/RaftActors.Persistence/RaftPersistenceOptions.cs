@@ -41,14 +41,17 @@ public sealed class RaftPersistenceOptions
         """));
 
     /// <summary>Other HOCON takes precedence, and the application would silently run on another journal than these name.</summary>
-    internal void CheckInForce(PersistenceSettings settings)
+    internal void CheckInForce(Config config)
     {
+        PersistenceSettings settings = PersistenceSettings.Read(config);
         if (Stream != DefaultStream && Stream != settings.Stream)
         {
             throw Overridden(nameof(Stream), Stream, $"'{settings.Stream}'");
         }
 
-        if (Voters is { Count: > 0 } && !Voters.ToHashSet(StringComparer.Ordinal).SetEquals(settings.Voters))
+        // AddRaftTestNode makes its node the only voter.
+        bool isTestNode = config.HasPath("raft-actors-test-node");
+        if (!isTestNode && Voters is { Count: > 0 } && !Voters.ToHashSet(StringComparer.Ordinal).SetEquals(settings.Voters))
         {
             throw Overridden(nameof(Voters), string.Join(", ", Voters), $"[{string.Join(", ", settings.Voters)}]");
         }

@@ -146,6 +146,13 @@ public sealed class TcpTransport : Akka.Remote.Transport.Transport
 
     private async Task<Socket> BindAsync()
     {
+        if (System.Settings.Setup.Get<ListenerSetup>() is { HasValue: true, Value.Socket: { LocalEndPoint: IPEndPoint bound } given }
+            && (_settings.Port == 0 || _settings.Port == bound.Port))
+        {
+            given.Listen(_settings.Backlog);
+            return given;
+        }
+
         Socket? socket = null;
         try
         {

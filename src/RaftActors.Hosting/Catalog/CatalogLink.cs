@@ -7,6 +7,7 @@ using RaftActors.Configuration;
 using RaftActors.Features.Versions;
 using RaftActors.Hosting.Leaders;
 using RaftActors.Hosting.Problems;
+using RaftActors.Hosting.Testing;
 using RaftActors.Internal.Catalogs;
 using RaftActors.Internal.Clients;
 using RaftActors.Internal.NodeServices;
@@ -111,7 +112,8 @@ internal sealed class CatalogLink(ActorSystem system, string name, RaftCatalogOp
 
     /// <summary>Its commands delete and move streams, so remote clients must not send any.</summary>
     public StreamDefinition DefineOwnStream(RaftSettings settings) =>
-        new RaftStreamOptions { Join = options.Join }.Define(name, settings, () => new CatalogStateMachine(View.Publish)) with
+        new RaftStreamOptions { Join = options.Join && !TestNode.IsIn(system) }
+            .Define(name, settings, () => new CatalogStateMachine(View.Publish)) with
         {
             IsCatalog = true,
             WhyClosedToClients = $"{name} is a catalog: clients cannot change it",

@@ -7,6 +7,7 @@ using Microsoft.AspNetCore.Routing;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using RaftActors.Hosting.Dashboard;
+using RaftActors.Hosting.Testing;
 
 namespace RaftActors.Hosting;
 
@@ -59,7 +60,10 @@ public static class RaftDashboardExtensions
     private static bool IsLocal(HttpContext context)
     {
         string host = context.Request.Host.Host.Trim('[', ']');
-        return context.Connection.RemoteIpAddress is { } remote && IPAddress.IsLoopback(remote)
+
+        // The requests of WebApplicationFactory have no address. Outside of tests, neither have those of a proxy on a Unix socket.
+        bool isTest = context.RequestServices.GetService<TestNode>() is not null;
+        return (context.Connection.RemoteIpAddress is { } remote ? IPAddress.IsLoopback(remote) : isTest)
             && !context.Request.Headers.ContainsKey("X-Forwarded-For") && !context.Request.Headers.ContainsKey("Forwarded")
             && (host.Equals("localhost", StringComparison.OrdinalIgnoreCase) || (IPAddress.TryParse(host, out IPAddress? address) && IPAddress.IsLoopback(address)));
     }
