@@ -4,6 +4,8 @@ using RaftActors;
 using RaftActors.Hosting;
 using Reservations;
 
+const string Data = "../data/reservations";
+
 WebApplicationBuilder builder = WebApplication.CreateBuilder(args);
 if (builder.Configuration["Raft:NodeId"] is not { } node)
 {
@@ -15,8 +17,8 @@ builder.Services.AddAkka("reservations", akka => akka.WithRaft(builder.Configura
 builder.Services.AddRaftCatalog<Venue, IVenueCommand>("venues");
 builder.Services.AddRaftLeaderService<SalesReport>("venues");
 builder.Services.AddHostedService<Projection>();
-builder.Services.AddKeyedSingleton("projection", (_, _) => new Database($"data/projection{node}.db", Projection.Schema));
-builder.Services.AddKeyedSingleton("report", (_, _) => new Database("data/report.db", SalesReport.Schema));
+builder.Services.AddKeyedSingleton("projection", (_, _) => new Database($"{Data}/projection{node}.db", Projection.Schema));
+builder.Services.AddKeyedSingleton("report", (_, _) => new Database($"{Data}/report.db", SalesReport.Schema));
 
 WebApplication app = builder.Build();
 RaftCatalog<IVenueCommand> venues = app.Services.GetRequiredService<RaftCatalog<IVenueCommand>>();

@@ -22,7 +22,7 @@ internal sealed class ReservationNodes : IAsyncDisposable
     {
         Processes = new WebProcesses(output);
         _raftPorts = All.ToDictionary(node => node, node => (Processes.PortOf(node), Processes.PortOf(node, "own")));
-        File.Copy(Path.Combine(Project, "appsettings.json"), Processes.Folder.File("appsettings.json"));
+        File.Copy(Path.Combine(Project, "appsettings.json"), Path.Combine(Processes.FolderOf(0), "appsettings.json"));
         Links = new PeerLinks(_raftPorts);
         Links.Open();
     }
@@ -56,7 +56,7 @@ internal sealed class ReservationNodes : IAsyncDisposable
     /// <summary>All rows of a node's projection, read from its file.</summary>
     public List<(string Venue, Seat Seat)> ProjectionOf(int node)
     {
-        string file = Processes.Folder.File($"data/projection{node}.db");
+        string file = Processes.Folder.File($"data/reservations/projection{node}.db");
         using SqliteConnection connection = new($"Data Source={file};Mode=ReadOnly;Pooling=False");
         connection.Open();
         using SqliteCommand command = connection.CreateCommand();
@@ -72,7 +72,7 @@ internal sealed class ReservationNodes : IAsyncDisposable
     }
 
     public void DeleteProjection(int node) =>
-        Array.ForEach(Directory.GetFiles(Processes.Folder.File("data"), $"projection{node}.db*"), File.Delete);
+        Array.ForEach(Directory.GetFiles(Processes.Folder.File("data/reservations"), $"projection{node}.db*"), File.Delete);
 
     public async ValueTask DisposeAsync()
     {
@@ -93,7 +93,7 @@ internal sealed class ReservationNodes : IAsyncDisposable
             "--Logging:LogLevel:Microsoft.Extensions.Diagnostics.HealthChecks=None",
         ];
         string assembly = Path.Combine(Project, BuildOutput, "Reservations.dll");
-        Processes.Start(node, Processes.Application(node, assembly, arguments).In(Processes.Folder.Path));
+        Processes.Start(node, Processes.Application(node, assembly, arguments).In(Processes.FolderOf(0)));
     }
 
     internal sealed record Seat(string Name, string? Customer, bool Sold, int ExpiredHolds);

@@ -115,6 +115,9 @@ public sealed class PackagesSpec(PackagesFixture made, ITestOutputHelper log) : 
         Assert.Contains("CallCountingDelayMs", await File.ReadAllTextAsync(runtime), StringComparison.Ordinal);
 
         await MustRunAsOneDevelopmentNodeAsync(project);
+        string solution = Path.GetDirectoryName(project)!;
+        Assert.Equal(["data", "my-shop 2", "my-shop 2.Tests"], Directory.GetDirectories(solution).Select(Path.GetFileName).Order());
+        Assert.DoesNotContain("AppHost", await File.ReadAllTextAsync(Path.Combine(solution, "README.md")), StringComparison.Ordinal);
 
         // Without the launch profile, as when it is deployed.
         TestProgram deployed = TestProgram.Dotnet(runtime.Replace(".runtimeconfig.json", ".dll", StringComparison.Ordinal)).In(project);

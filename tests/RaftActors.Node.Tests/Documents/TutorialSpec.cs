@@ -10,6 +10,7 @@ public sealed partial class TutorialSpec
 {
     private const string Page = "docs/TUTORIAL.md";
     private const string LastChapter = "\n## 10. ";
+    private const string Settings = "Version1/Tickets/appsettings.json";
     private static readonly string Example = Path.Combine(Repository.Root, "examples", "Tutorial");
 
     // Such as bin/Release/net10.0: the examples are built like this project.
@@ -23,7 +24,7 @@ public sealed partial class TutorialSpec
         string[] additions = [.. blocks.Where(block => !block.StartsWith("// ", StringComparison.Ordinal))];
         string[] files =
         [
-            "appsettings.json",
+            Settings,
             .. from version in Directory.GetDirectories(Example)
                from project in Directory.GetDirectories(version)
                from file in Directory.GetFiles(project, "*.cs")
@@ -56,10 +57,16 @@ public sealed partial class TutorialSpec
         using ProcessGroup nodes = new(output: null);
         TemporaryFolder folder = nodes.Folder;
         string WithFreePorts(string text) => RaftPort().Replace(text, address => $"localhost:{nodes.PortOf(0, address.Value)}");
-        await File.WriteAllTextAsync(folder.File("appsettings.json"), WithFreePorts(Text("appsettings.json")));
+        foreach (string name in (string[])["Tickets", "v1", "v2", "v3"])
+        {
+            Directory.CreateDirectory(folder.File(name));
+            await File.WriteAllTextAsync(folder.File($"{name}/appsettings.json"), WithFreePorts(Text(Settings)));
+        }
+
         foreach (int version in (int[])[1, 2, 3])
         {
-            Directory.CreateSymbolicLink(folder.File($"v{version}"), Path.Combine(Example, $"Version{version}", "Tickets", Output));
+            string program = Path.Combine(Example, $"Version{version}", "Tickets", Output, $"Tickets{version}.dll");
+            File.CreateSymbolicLink(folder.File($"v{version}/Tickets.dll"), program);
         }
 
         // The first block installs the packages, and the lines that begin with "dotnet" build what is built already.
@@ -67,7 +74,7 @@ public sealed partial class TutorialSpec
             .Where(line => !line.StartsWith("dotnet ", StringComparison.Ordinal))
             .Select(line => line.Replace("raftactors status ", "raftactors status --timeout 60 ")) // The default is for an idle machine.
             .Select(line => Promise().Replace(line, "{ ${command}; } > output || true; expect '${output}'"))
-            .Select(line => WebPort().Replace(WithFreePorts(line), "localhost:$${web[$1]}").Replace("Tickets.dll", "Tickets?.dll"));
+            .Select(line => WebPort().Replace(WithFreePorts(line), "localhost:$${web[$1]}"));
         string script = $$"""
             set -ex
             trap 'kill -9 $(jobs -p) 2> /dev/null || true; tail -n 20 node?.log' EXIT
@@ -84,11 +91,11 @@ public sealed partial class TutorialSpec
     public async Task Commands_of_the_last_chapter_must_give_the_output_that_the_page_shows()
     {
         using ProcessGroup nodes = new(output: null);
-        TemporaryFolder folder = nodes.Folder;
+        string folder = nodes.FolderOf(0);
         string project = Path.Combine(Repository.Root, "examples", "Reservations");
         string program = Path.Combine(project, Output, "Reservations.dll");
         string WithFreePorts(string text) => AnyPort().Replace(text, address => $"localhost:{nodes.PortOf(0, address.Value)}");
-        await File.WriteAllTextAsync(folder.File("appsettings.json"), WithFreePorts(Text(Path.Combine(project, "appsettings.json"))));
+        await File.WriteAllTextAsync($"{folder}/appsettings.json", WithFreePorts(Text(Path.Combine(project, "appsettings.json"))));
         IEnumerable<string> lines = Blocks("sh", ofLastChapter: true).SelectMany(block => block.Split('\n'))
             .Select(line => Promise().Replace(WithFreePorts(line), "{ ${command}; } > output || true; expect '${output}'"))
             .Select(line => line.Replace("run --project examples/Reservations", $"'{program}' &"));
@@ -101,7 +108,7 @@ public sealed partial class TutorialSpec
             {{string.Join('\n', lines)}}
             """;
 
-        Assert.Contains("Node 3 is process", await RunAsync(folder.Path, "bash", "-c", script), StringComparison.Ordinal);
+        Assert.Contains("Node 3 is process", await RunAsync(folder, "bash", "-c", script), StringComparison.Ordinal);
     }
 
     // The last chapter is about examples/Reservations, and prints only excerpts of it.

@@ -1,0 +1,121 @@
+using System.Text.RegularExpressions;
+using RaftActors.Tests.Shared;
+using RaftActors.Tests.Shared.Processes;
+using Xunit.Abstractions;
+
+namespace RaftActors.Hosting.Tests.Packages;
+
+/// <summary>All ways to start the template's application, one after another in one folder. Only the ports differ from the manual.</summary>
+[Collection(Alone.Name)]
+[Trait("Tier", "Extended")]
+public sealed partial class LocalNodesSpec(PackagesFixture made, ITestOutputHelper log) : IClassFixture<PackagesFixture>, IDisposable
+{
+    private const int AppHost = 0;
+    private const int Development = 80;
+    private const string Nails = "/stock/nails";
+
+    private static readonly int[] Nodes = [1, 2, 3];
+
+    private readonly WebProcesses _servers = new(log) { Host = "localhost" };
+
+    private string Solution => Path.Combine(made.Folder, "Shop");
+
+    private string Project => Path.Combine(Solution, "Shop");
+
+    [Fact]
+    public async Task Development_node_AppHost_and_the_README_s_commands_must_each_find_their_data()
+    {
+        await CreateAsync();
+        await RunDevelopmentNodeAsync(expected: 7);
+        await RunAppHostAsync(expected: 100);
+        await RunAppHostAsync(expected: 200);
+
+        string first = CommandOf(Path.Combine(Repository.Root, "README.md"), "--Raft:NodeId 1");
+        string Likewise(int node) =>
+            first.Replace("run --", "run --no-build --").Replace("5001", $"500{node}").Replace("Id 1", $"Id {node}");
+        await RunNodesAsync(node => node == 1 ? first : Likewise(node), expected: 300);
+        await RunNodesAsync(node => CommandOf(Path.Combine(Solution, "README.md"), $"--Raft:NodeId {node}"), expected: 400);
+        await RunDevelopmentNodeAsync(expected: 14);
+
+        Assert.Equal(["1", "2", "3", "development"], Directory.GetDirectories($"{Solution}/data").Select(Path.GetFileName).Order());
+        Assert.False(Directory.Exists(Path.Combine(Project, "data")));
+    }
+
+    public void Dispose() => _servers.Dispose();
+
+    private static string CommandOf(string readme, string part) => File.ReadLines(readme)
+        .Single(line => line.StartsWith("    dotnet run", StringComparison.Ordinal) && line.Contains(part, StringComparison.Ordinal))
+        .Split('#')[0].Replace("\"", "");
+
+    [GeneratedRegex(@"\b(?:(?<web>50)|40|150)(?<node>0[123]|8[01])\b")]
+    private static partial Regex Port();
+
+    private string WithFreePorts(string text) => Port().Replace(text, port => port.Groups["web"].Success
+        ? $"{_servers.WebPortOf(int.Parse(port.Groups["node"].Value))}"
+        : $"{_servers.PortOf(0, port.Value)}");
+
+    private async Task CreateAsync()
+    {
+        string hive = Path.Combine(made.Folder, "templates");
+        string package = Path.Combine(PackagesFixture.Packages, $"RaftActors.Templates.{made.Version}.nupkg");
+        await made.RunAsync(made.Folder, "dotnet", "new", "install", package, "--debug:custom-hive", hive);
+        await made.RunAsync(made.Folder, "dotnet", "new", "raft-app", "-n", "Shop", "--aspire", "--debug:custom-hive", hive);
+        foreach (string pattern in (string[])["launchSettings.json", "appsettings.Production.json", "AppHost.cs"])
+        {
+            foreach (string file in Directory.GetFiles(Solution, pattern, SearchOption.AllDirectories))
+            {
+                await File.WriteAllTextAsync(file, WithFreePorts(await File.ReadAllTextAsync(file)));
+            }
+        }
+
+        await made.RunAsync(Solution, "dotnet", "build", "-warnaserror", "-warnnotaserror:NU1603");
+    }
+
+    private TestProcess Start(int node, string folder, string command) => _servers.Start(
+        node, new TestProgram(WithFreePorts(command).Split(' ', StringSplitOptions.RemoveEmptyEntries)).In(folder).AsBuild());
+
+    private async Task RunDevelopmentNodeAsync(int expected)
+    {
+        Start(Development, Project, "dotnet run");
+        await _servers.GetAsync(Development, "/health/ready");
+        Assert.Equal(expected, await _servers.TryAddAsync(Development, 7, Nails));
+        await StopAsync([Development], [Development]);
+    }
+
+    private async Task RunAppHostAsync(int expected)
+    {
+        Start(AppHost, Solution, CommandOf(Path.Combine(Solution, "README.md"), "AppHost"));
+        await MustReplicateAsync(expected);
+        await StopAsync([AppHost], Nodes);
+    }
+
+    private async Task RunNodesAsync(Func<int, string> command, int expected)
+    {
+        // The first command builds what the others run.
+        foreach (int node in Nodes)
+        {
+            Start(node, Project, command(node));
+            await _servers.GetAsync(node, "/health/live");
+        }
+
+        await MustReplicateAsync(expected);
+        await StopAsync(Nodes, Nodes);
+    }
+
+    private async Task MustReplicateAsync(int expected)
+    {
+        await Task.WhenAll(Nodes.Select(node => _servers.GetAsync(node, "/health/ready")));
+        Assert.Equal(expected, await _servers.TryAddAsync(1, 100, Nails));
+        Assert.Equal(expected, await _servers.TotalAsync(2, Nails));
+        Assert.Equal(expected, await _servers.TotalAsync(3, Nails));
+    }
+
+    private async Task StopAsync(int[] processes, int[] nodes)
+    {
+        await Task.WhenAll(processes.Select(process => _servers[process].TerminateAsync()));
+        foreach (int node in nodes)
+        {
+            await Poll.UntilAsync(async () => await _servers.TrySendAsync(node, HttpMethod.Get, "/health/live") is null);
+        }
+    }
+}
