@@ -13,13 +13,12 @@ internal sealed record FileSnapshotSettings(string Directory, bool Fsync, int Ma
     public static FileSnapshotSettings From(Config config)
     {
         FileSnapshotSettings settings = new(
-            config.GetString("directory") ?? "",
+            config.ReadDirectory(),
             config.Read("fsync", key => config.GetBoolean(key)),
             config.Read("max-load-attempts", key => config.GetInt(key)),
             config.GetString("serializer"));
         return settings switch
         {
-            { Directory: "" } => throw new ConfigurationException("directory is empty."),
             { MaxLoadAttempts: < 1 } => throw new ConfigurationException("max-load-attempts is less than 1."),
             _ => settings,
         };

@@ -60,6 +60,9 @@ internal sealed record LogLine(int Id, LogLevel Level, string Template, params o
     public static LogLine WritesAgain(string directory) => new(
         112, LogLevel.InfoLevel, "The journal in {Directory} has completed the postponed write, and accepts writes again.", directory);
 
+    public static LogLine WaitsForFile(string directory, string reason) => new(
+        113, LogLevel.WarningLevel, "The journal in {Directory} opens when another program has closed a file: {Reason}", directory, reason);
+
     public void WriteTo(ILoggingAdapter log) => log.Event(Id).Log(Level, Cause, Template, Values);
 
     public override string ToString() =>

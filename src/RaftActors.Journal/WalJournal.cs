@@ -5,6 +5,7 @@ using Akka.Configuration;
 using Akka.Event;
 using Akka.Persistence;
 using Akka.Persistence.Journal;
+using RaftActors.Disk;
 using RaftActors.Journal.Wal;
 using RaftActors.Protocol;
 
@@ -31,6 +32,9 @@ public sealed class WalJournal : WriteJournalBase, IAsyncRecovery, IWithTimers
     /// <summary>Answered with an empty text when the bytes of deleted events are gone, or with the reason why they are not.</summary>
     private const string Purge = "purge";
 
+    private static readonly TimeSpan FirstPause = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan LongestPause = TimeSpan.FromSeconds(5);
+
     private readonly ExtendedActorSystem _system = (ExtendedActorSystem)Context.System;
     private readonly ILoggingAdapter _log = Context.GetLogger();
     private readonly WalSettings _settings;
@@ -43,8 +47,10 @@ public sealed class WalJournal : WriteJournalBase, IAsyncRecovery, IWithTimers
     private readonly Queue<(object Request, IActorRef Sender)> _early = new();
     private readonly Task<WriteAheadLog> _opening;
     private readonly TaskCompletionSource _closed = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly TaskCompletionSource _stopped = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private WriteAheadLog? _opened;
     private Exception? _notOpened;
+    private volatile string? _heldFile;
 
     /// <summary>Created by Akka.Persistence with the plugin's section of the configuration.</summary>
     /// <exception cref="ConfigurationException">A setting is invalid.</exception>
@@ -58,7 +64,7 @@ public sealed class WalJournal : WriteJournalBase, IAsyncRecovery, IWithTimers
         _encoder = new EventEncoder(_system, config.GetString("serializer", null), _settings.MaxAtomicWriteBytes);
         _answers = new WriteAnswers(Self);
         _groups = new GroupCommit(Self, _encoder, _settings.MaxBatchBytes, Submit);
-        _opening = WriteAheadLog.OpenAsync(_settings, null, line => line.WriteTo(_log));
+        _opening = OpenAsync();
     }
 
     /// <inheritdoc/>
@@ -97,6 +103,7 @@ public sealed class WalJournal : WriteJournalBase, IAsyncRecovery, IWithTimers
     /// <inheritdoc/>
     protected override void PostStop()
     {
+        _stopped.TrySetResult();
         _ = CloseAsync();
         base.PostStop();
     }
@@ -154,6 +161,30 @@ public sealed class WalJournal : WriteJournalBase, IAsyncRecovery, IWithTimers
                 return true;
             default:
                 return false;
+        }
+    }
+
+    /// <summary>Waits for as long as another program holds one of the files.</summary>
+    private async Task<WriteAheadLog> OpenAsync()
+    {
+        for (TimeSpan pause = FirstPause; ; pause = pause * 2 < LongestPause ? pause * 2 : LongestPause)
+        {
+            try
+            {
+                return await WriteAheadLog.OpenAsync(_settings, null, line => line.WriteTo(_log)).ConfigureAwait(false);
+            }
+            catch (JournalException e) when (e.InnerException is { } cause && HeldFiles.IsHeld(cause))
+            {
+                if (_heldFile != cause.Message)
+                {
+                    LogLine.WaitsForFile(_settings.Directory, _heldFile = cause.Message).WriteTo(_log);
+                }
+
+                if (await Task.WhenAny(_stopped.Task, Task.Delay(pause)).ConfigureAwait(false) == _stopped.Task)
+                {
+                    throw;
+                }
+            }
         }
     }
 
@@ -299,7 +330,7 @@ public sealed class WalJournal : WriteJournalBase, IAsyncRecovery, IWithTimers
         (PersistenceHealthStatus status, string text, Exception? reason) = _notOpened is not null
             ? (PersistenceHealthStatus.Unhealthy, _notOpened.Message, _notOpened)
             : _opened is null
-                ? (PersistenceHealthStatus.Degraded, $"The journal in {_settings.Directory} is being opened.", null)
+                ? (PersistenceHealthStatus.Degraded, $"The journal in {_settings.Directory} is being opened. {_heldFile}".TrimEnd(), null)
                 : _opened.Trouble is { } trouble
                     ? (trouble is JournalFailedException ? PersistenceHealthStatus.Unhealthy : PersistenceHealthStatus.Degraded,
                         trouble.Message, trouble)

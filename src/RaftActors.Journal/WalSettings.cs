@@ -47,7 +47,7 @@ internal sealed record WalSettings
         _ = Bytes(config, "inline-writes-below", 0, 1024 * 1024);
         WalSettings settings = new()
         {
-            Directory = config.GetString("directory") ?? "",
+            Directory = config.ReadDirectory(),
             SegmentSize = Bytes(config, "segment-size", SmallestSegment, LargestSegment) & ~4095,
             Fsync = config.GetString("fsync") switch
             {
@@ -67,7 +67,6 @@ internal sealed record WalSettings
         };
         return settings switch
         {
-            { Directory: "" } => throw new ConfigurationException("directory is empty."),
             { SpareSegments: < 0 or > 1000 } => throw new ConfigurationException("spare-segments is not between 0 and 1000."),
             { RewriteGarbageRatio: < 0.1 or > 1 } => throw new ConfigurationException("rewrite-garbage-ratio is not between 0.1 and 1."),
             { MaxConcurrentReplays: < 1 or > 1000 } => throw new ConfigurationException("max-concurrent-replays is not between 1 and 1000."),

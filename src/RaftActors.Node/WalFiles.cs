@@ -1,4 +1,5 @@
 using Akka.Configuration;
+using RaftActors.Internal.Databases;
 using RaftActors.Journal;
 using RaftActors.Protocol;
 
@@ -38,6 +39,11 @@ internal static class WalFiles
             catch (JournalInUseException) when (DateTime.UtcNow < deadline)
             {
                 await Task.Delay(LockRetry, cancellationToken).ConfigureAwait(false);
+            }
+            catch (IOException e) when (StorageTrouble.IsHeldByAnother(e))
+            {
+                // The journal waits for the file and says so, and makes the same checks when it opens.
+                return;
             }
             catch (JournalDamagedException e)
             {

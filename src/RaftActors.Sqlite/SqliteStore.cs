@@ -1,5 +1,6 @@
 using Microsoft.Data.Sqlite;
 using Microsoft.Win32.SafeHandles;
+using RaftActors.Disk;
 using RaftActors.Internal.Clients;
 using RaftActors.Internal.Stores;
 using RaftActors.Sqlite.Ado;
@@ -280,9 +281,10 @@ internal sealed class SqliteStore : IStateStore, IQueryStore, IMigrationStore, I
             ObjectDisposedException.ThrowIf(_open is null, this);
             _open.Close(mayCheckpoint: false);
             _open = null;
-            File.Delete($"{_file}-wal");
-            File.Delete($"{_file}-shm");
-            return _importing = File.OpenHandle(_file, FileMode.Create, FileAccess.Write);
+            HeldFiles.Delete($"{_file}-wal");
+            HeldFiles.Delete($"{_file}-shm");
+            return _importing = HeldFiles.Retry(
+                _file, () => File.OpenHandle(_file, FileMode.Create, FileAccess.Write, FileShare.ReadWrite | FileShare.Delete));
         }
     }
 

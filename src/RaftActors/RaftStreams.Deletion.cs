@@ -3,6 +3,7 @@ using RaftActors.Internal.MemberState;
 using RaftActors.Internal.Snapshots;
 using RaftActors.Internal.Stores;
 using RaftActors.Internal.Streams;
+using RaftActors.Threads;
 
 namespace RaftActors;
 
@@ -37,7 +38,7 @@ public sealed partial class RaftStreams
         await storage.DeleteAllAsync().WaitAsync(cancellationToken).ConfigureAwait(false);
         if (Environment.StateDirectory is { } root && StoreFolder.PathOf(root, id, node) is var state && Directory.Exists(state))
         {
-            await Task.Run(() => StoreFolder.Delete(state), CancellationToken.None).WaitAsync(cancellationToken).ConfigureAwait(false);
+            await OwnThread.Run(() => StoreFolder.Delete(state)).WaitAsync(cancellationToken).ConfigureAwait(false);
         }
     }
 }

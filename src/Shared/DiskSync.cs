@@ -1,4 +1,5 @@
 using System.Runtime.InteropServices;
+using Microsoft.Win32.SafeHandles;
 
 namespace RaftActors.Disk;
 
@@ -15,17 +16,38 @@ internal static class DiskSync
 
     private static readonly Lock Creating = new();
 
-    /// <summary>Syncs an open file or folder on Unix. Returns 0 or the error number.</summary>
-    public static int Sync(int descriptor) => Sync(
-        OperatingSystem.IsMacOS() ? () => ErrorOf(Fcntl(descriptor, FullFsyncMacOs)) : null, () => ErrorOf(Fsync(descriptor)));
+    /// <exception cref="IOException">The sync failed.</exception>
+    public static void Sync(FileStream file)
+    {
+        file.Flush();
+        Check(TrySync(file.SafeFileHandle), file.Name);
+    }
 
+    /// <summary>Syncs an open file, or a folder on Unix. Returns 0 or the error number; on Windows, a failure throws.</summary>
+    /// <param name="file">The file.</param>
+    /// <param name="metadata">False allows Linux to leave out what a read does not need, such as times.</param>
+    public static int TrySync(SafeFileHandle file, bool metadata = true)
+    {
+        if (OperatingSystem.IsWindows())
+        {
+            RandomAccess.FlushToDisk(file);
+            return 0;
+        }
+
+        return Sync(
+            file,
+            OperatingSystem.IsMacOS() ? static f => ErrorOf(Fcntl(f, FullFsyncMacOs)) : null,
+            metadata || !OperatingSystem.IsLinux() ? static f => ErrorOf(Fsync(f)) : static f => ErrorOf(Fdatasync(f)));
+    }
+
+    /// <param name="file">What the calls get.</param>
     /// <param name="fullFsync">F_FULLFSYNC on macOS, where fsync leaves the data in the drive's cache; null elsewhere.</param>
     /// <param name="fsync">The ordinary call.</param>
-    public static int Sync(Func<int>? fullFsync, Func<int> fsync)
+    public static int Sync<T>(T file, Func<T, int>? fullFsync, Func<T, int> fsync)
     {
         // Network file systems lack F_FULLFSYNC. After any other error, an fsync that succeeds would hide the lost data.
-        int error = fullFsync is null ? NotSupportedMacOs : Uninterrupted(fullFsync);
-        return error is NotSupportedMacOs or Invalid or NoSuchControl ? Uninterrupted(fsync) : error;
+        int error = fullFsync is null ? NotSupportedMacOs : Uninterrupted(file, fullFsync);
+        return error is NotSupportedMacOs or Invalid or NoSuchControl ? Uninterrupted(file, fsync) : error;
     }
 
     /// <summary>Makes creations, renames and deletions in a folder durable. Returns 0 or the error number.</summary>
@@ -44,8 +66,8 @@ internal static class DiskSync
             return Marshal.GetLastPInvokeError();
         }
 
-        int error = Sync(descriptor);
-        _ = Close(descriptor);
+        using SafeFileHandle folder = new(descriptor, ownsHandle: true);
+        int error = TrySync(folder);
 
         // Some file systems cannot sync a folder and say EINVAL; there is nothing better to do there.
         return error == Invalid ? 0 : error;
@@ -53,15 +75,6 @@ internal static class DiskSync
 
     /// <exception cref="IOException">The sync failed.</exception>
     public static void SyncFolder(string path) => Check(TrySyncFolder(path), path);
-
-    /// <summary>Throws unless the error number is 0.</summary>
-    public static void Check(int error, string path)
-    {
-        if (error != 0)
-        {
-            throw new IOException($"{path} could not be made durable (fsync): {Marshal.GetPInvokeErrorMessage(error)}", error);
-        }
-    }
 
     /// <summary>Creates a folder and its missing parents so that all of them survive a power cut.</summary>
     /// <param name="path">The folder, for its owner only; its parents get the default mode. Nothing is done if it exists.</param>
@@ -88,28 +101,36 @@ internal static class DiskSync
         }
     }
 
+    private static void Check(int error, string path)
+    {
+        if (error != 0)
+        {
+            throw new IOException($"{path} could not be made durable (fsync): {Marshal.GetPInvokeErrorMessage(error)}", error);
+        }
+    }
+
     private static int ErrorOf(int result) => result < 0 ? Marshal.GetLastPInvokeError() : 0;
 
-    private static int Uninterrupted(Func<int> call)
+    private static int Uninterrupted<T>(T file, Func<T, int> call)
     {
         int error;
         do
         {
-            error = call();
+            error = call(file);
         }
         while (error == Interrupted);
         return error;
     }
 
     [DllImport("libc", EntryPoint = "fsync", SetLastError = true)]
-    private static extern int Fsync(int descriptor);
+    private static extern int Fsync(SafeFileHandle file);
+
+    [DllImport("libc", EntryPoint = "fdatasync", SetLastError = true)]
+    private static extern int Fdatasync(SafeFileHandle file);
 
     [DllImport("libc", EntryPoint = "fcntl", SetLastError = true)]
-    private static extern int Fcntl(int descriptor, int command);
+    private static extern int Fcntl(SafeFileHandle file, int command);
 
     [DllImport("libc", EntryPoint = "open", SetLastError = true, CharSet = CharSet.Ansi, BestFitMapping = false)]
     private static extern int Open([MarshalAs(UnmanagedType.LPUTF8Str)] string path, int flags);
-
-    [DllImport("libc", EntryPoint = "close", SetLastError = true)]
-    private static extern int Close(int descriptor);
 }

@@ -1,3 +1,5 @@
+using RaftActors.Disk;
+
 namespace RaftActors.Storage;
 
 /// <summary>Operating system errors that say that a resource has run out, and that pass when it is available again.</summary>
@@ -18,7 +20,8 @@ internal static class Shortages
     private const int NoQuotaWindows = unchecked((int)0x8007050F);
     private const int NoSystemResourcesWindows = unchecked((int)0x800705AA);
 
-    public static bool IsAny(Exception e) => IsOfSpace(e) || IsOfFiles(e) || IsOfMemory(e);
+    /// <summary>A file that another program holds is such a resource too.</summary>
+    public static bool IsAny(Exception e) => IsOfSpace(e) || IsOfFiles(e) || IsOfMemory(e) || HeldFiles.MayBeHeld(e);
 
     public static bool IsOfSpace(Exception e) =>
         e is IOException { HResult: NoSpace or DiskFullWindows or HandleDiskFullWindows or NoQuotaWindows }

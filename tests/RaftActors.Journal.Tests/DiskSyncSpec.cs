@@ -41,7 +41,7 @@ public sealed class DiskSyncSpec
         Queue<int> full = new(results);
         int fsyncs = 0;
 
-        int error = DiskSync.Sync(full.Dequeue, () =>
+        int error = DiskSync.Sync(full, errors => errors.Dequeue(), _ =>
         {
             fsyncs++;
             return 0;

@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text;
+using RaftActors.Disk;
 
 namespace RaftActors.Dcf;
 
@@ -45,7 +46,7 @@ internal sealed class DcfLogFile(string path) : IDisposable
             if (_file is { Position: > 0 } full && full.Position + bytes.Length > MaxBytes())
             {
                 Dispose();
-                Roll();
+                TryRoll();
             }
 
             if (_file is null)
@@ -65,6 +66,18 @@ internal sealed class DcfLogFile(string path) : IDisposable
     {
         _file?.Dispose();
         _file = null;
+    }
+
+    private void TryRoll()
+    {
+        try
+        {
+            HeldFiles.Retry(path, Roll, TimeSpan.Zero);
+        }
+        catch (IOException e) when (HeldFiles.MayBeHeld(e))
+        {
+            // The file grows beyond its limit until the other program has closed it.
+        }
     }
 
     private void Roll()

@@ -3,6 +3,7 @@ using System.Globalization;
 using System.Security.Cryptography;
 using System.Text;
 using System.Text.Json;
+using RaftActors.Disk;
 using RaftActors.Protocol;
 
 namespace RaftActors.Dcf;
@@ -44,7 +45,7 @@ internal sealed class DcfMetadata
         byte[] bytes;
         try
         {
-            bytes = File.ReadAllBytes(path);
+            bytes = HeldFiles.Retry(path, () => File.ReadAllBytes(path));
         }
         catch (Exception e) when (e is FileNotFoundException or DirectoryNotFoundException)
         {

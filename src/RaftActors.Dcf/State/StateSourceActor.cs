@@ -17,10 +17,14 @@ internal sealed class StateSourceActor(DcfCallbackTable callbacks, string folder
 
     protected override void PreStart()
     {
-        // What a crash has left.
-        if (Directory.Exists(folder))
+        try
         {
+            // What a crash has left.
             Directory.Delete(folder, recursive: true);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            // There is nothing, or another program holds a file, which then goes at the next start.
         }
 
         Timers.StartPeriodicTimer(nameof(Sweep), Sweep.Instance, IdleTimeout / 4);

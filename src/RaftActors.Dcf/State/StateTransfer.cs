@@ -25,7 +25,7 @@ internal sealed class StateTransfer : IDisposable
     /// <summary>Reads from the finished file.</summary>
     public byte[] Read(long offset, int most)
     {
-        SafeFileHandle file = _file ??= File.OpenHandle(_path);
+        SafeFileHandle file = _file ??= File.OpenHandle(_path, share: FileShare.ReadWrite | FileShare.Delete);
         long length = RandomAccess.GetLength(file);
         byte[] data = new byte[Math.Clamp(length - offset, 0, most)];
         int read = 0;
@@ -42,7 +42,8 @@ internal sealed class StateTransfer : IDisposable
     {
         _ending.Cancel();
         _file?.Dispose();
-        _ = Written.ContinueWith(_ => File.Delete(_path), CancellationToken.None, TaskContinuationOptions.None, TaskScheduler.Default);
+        _ = Written.ContinueWith(
+            _ => HeldFiles.Delete(_path), CancellationToken.None, TaskContinuationOptions.LongRunning, TaskScheduler.Default);
     }
 
     private async Task<LogIndex> WriteAsync(StateSource source, StreamId stream)

@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Security.Cryptography;
 using System.Text;
+using RaftActors.Disk;
 using RaftActors.Journal.Storage;
 
 namespace RaftActors.Journal.Snapshots;
@@ -37,7 +38,7 @@ internal sealed class SnapshotDirectory(IFileSystem files, string root, bool fsy
                 }
             }
 
-            files.Rename(temporary, path);
+            HeldFiles.Retry(path, () => files.Rename(temporary, path));
             _indexes.GetValueOrDefault(folder)?.Add(new SnapshotEntry(path, header.SequenceNr, header.Ticks));
         }
         catch
@@ -69,7 +70,7 @@ internal sealed class SnapshotDirectory(IFileSystem files, string root, bool fsy
 
     public (SnapshotHeader Header, byte[] Payload) Load(string persistenceId, SnapshotEntry entry)
     {
-        using IStorageFile file = files.Open(entry.Path, StorageMode.Read);
+        using IStorageFile file = HeldFiles.Retry(entry.Path, () => files.Open(entry.Path, StorageMode.Read));
         (SnapshotHeader header, byte[] payload) = SnapshotFile.Read(file, entry.Path);
         return string.Equals(header.PersistenceId, persistenceId, StringComparison.Ordinal) && header.SequenceNr == entry.SequenceNr && header.Ticks == entry.Ticks
             ? (header, payload)
@@ -81,16 +82,30 @@ internal sealed class SnapshotDirectory(IFileSystem files, string root, bool fsy
         // The place of each block is cleared before it is saved, so there is usually nothing to delete.
         string folder = Folder(persistenceId);
         bool deleted = false;
+        IOException? held = null;
         foreach (SnapshotEntry entry in (Indexed(folder, only) is [] ? [] : Find(persistenceId, only)).Where(which))
         {
-            files.Delete(entry.Path);
-            _indexes.GetValueOrDefault(folder)?.Remove(entry);
-            deleted = true;
+            try
+            {
+                // The files behind one that stays held go too, and the snapshots of other streams do not wait for each of them.
+                HeldFiles.Retry(entry.Path, () => files.Delete(entry.Path), held is null ? null : TimeSpan.Zero);
+                _indexes.GetValueOrDefault(folder)?.Remove(entry);
+                deleted = true;
+            }
+            catch (IOException e) when (HeldFiles.MayBeHeld(e))
+            {
+                held ??= e;
+            }
         }
 
         if (deleted && fsync)
         {
             files.SyncDirectory(folder);
+        }
+
+        if (held is not null)
+        {
+            throw held;
         }
     }
 

@@ -1,4 +1,3 @@
-using System.Runtime.InteropServices;
 using Microsoft.Win32.SafeHandles;
 using RaftActors.Disk;
 using RaftActors.Storage;
@@ -32,12 +31,7 @@ internal sealed class FileSystem : IFileSystem
 
     public IDisposable? TryLock(string path)
     {
-        FileStream stream;
-        try
-        {
-            stream = OwnerOnly.Open(path, FileMode.OpenOrCreate, FileAccess.ReadWrite, FileShare.None, bufferSize: 0);
-        }
-        catch (IOException e) when (IsHeldByAnother(e))
+        if (HeldFiles.TryLock(path) is not { } stream)
         {
             return null;
         }
@@ -50,14 +44,6 @@ internal sealed class FileSystem : IFileSystem
         }
 
         return stream;
-    }
-
-    // A disk that is read-only or full fails too, and then nobody else has the file.
-    private static bool IsHeldByAnother(IOException e)
-    {
-        const int SharingViolation = unchecked((int)0x80070020);
-        return OperatingSystem.IsWindows() ? e.HResult == SharingViolation
-            : e.HResult == (OperatingSystem.IsMacOS() ? NativeMethods.ErrorWouldBlockMacOs : NativeMethods.ErrorWouldBlockLinux);
     }
 
     private static FileStream OpenStream(string path, StorageMode mode) => mode switch
@@ -109,25 +95,9 @@ internal sealed class FileSystem : IFileSystem
 
         public void Sync(bool metadata)
         {
-            if (OperatingSystem.IsWindows())
+            if (DiskSync.TrySync(_handle, metadata) is not 0 and int error)
             {
-                RandomAccess.FlushToDisk(_handle);
-                return;
-            }
-
-            int result;
-            do
-            {
-                // macOS: fsync leaves the data in the drive's cache; F_FULLFSYNC does not.
-                result = OperatingSystem.IsMacOS() ? NativeMethods.Fcntl(_handle, NativeMethods.FullFsyncMacOs)
-                    : metadata ? NativeMethods.Fsync(_handle)
-                    : NativeMethods.Fdatasync(_handle);
-            }
-            while (result < 0 && Marshal.GetLastPInvokeError() == NativeMethods.ErrorInterrupted);
-
-            if (result < 0)
-            {
-                throw new StorageException("Sync", _path, Marshal.GetLastPInvokeError());
+                throw new StorageException("Sync", _path, error);
             }
         }
 

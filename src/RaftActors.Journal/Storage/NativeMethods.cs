@@ -6,24 +6,12 @@ namespace RaftActors.Journal.Storage;
 /// <summary>The calls whose result the base library hides or does not offer.</summary>
 internal static partial class NativeMethods
 {
-    public const int ErrorWouldBlockLinux = 11;
-    public const int ErrorWouldBlockMacOs = 35;
     public const int ErrorInterrupted = 4;
     public const int ErrorInvalid = 22;
     public const int ErrorNoSpace = 28;
     public const int ErrorNotSupportedLinux = 95;
     public const int ErrorQuotaLinux = 122;
     public const int LockExclusiveNonBlocking = 2 | 4;
-    public const int FullFsyncMacOs = 51;
-
-    [LibraryImport("libc", EntryPoint = "fsync", SetLastError = true)]
-    public static partial int Fsync(SafeFileHandle file);
-
-    [LibraryImport("libc", EntryPoint = "fdatasync", SetLastError = true)]
-    public static partial int Fdatasync(SafeFileHandle file);
-
-    [LibraryImport("libc", EntryPoint = "fcntl", SetLastError = true)]
-    public static partial int Fcntl(SafeFileHandle file, int command);
 
     // The 64-bit name where off_t may be 32 bits; both are the same call on 64-bit systems.
     [LibraryImport("libc", EntryPoint = "posix_fallocate64")]

@@ -1,5 +1,6 @@
 using System.ComponentModel;
 using System.Globalization;
+using RaftActors.Disk;
 using RaftActors.Journal.Storage;
 using RaftActors.Journal.Wal;
 
@@ -126,7 +127,7 @@ public static class JournalTool
             }
             else
             {
-                FileSystem.Instance.Rename(path, copy);
+                HeldFiles.Retry(path, () => FileSystem.Instance.Rename(path, copy));
             }
         }
 
@@ -167,7 +168,7 @@ public static class JournalTool
 
     private static void Wipe(string path, long from)
     {
-        using IStorageFile file = FileSystem.Instance.Open(path, StorageMode.ReadWrite);
+        using IStorageFile file = HeldFiles.Retry(path, () => FileSystem.Instance.Open(path, StorageMode.ReadWrite));
         byte[] zeroes = new byte[256 * 1024];
         long length = file.Length;
         for (long at = from; at < length; at += zeroes.Length)

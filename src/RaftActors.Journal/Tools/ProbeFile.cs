@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Runtime.InteropServices;
+using RaftActors.Disk;
 using RaftActors.Journal.Storage;
 using RaftActors.Journal.Wal;
 
@@ -82,7 +83,7 @@ internal sealed unsafe class ProbeFile : IDisposable
         _file = null;
         NativeMemory.AlignedFree(_bytes);
         _bytes = null;
-        File.Delete(_path);
+        HeldFiles.Delete(_path);
     }
 
     private IBlockFile? Usable(IStorageFile file)

@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Globalization;
 using System.Security.Cryptography;
+using RaftActors.Disk;
 using RaftActors.Journal.Storage;
 using RaftActors.Storage;
 
@@ -29,8 +30,14 @@ internal sealed class SegmentFactory(IFileSystem files, string directory, WalSet
     // A disk without room is not asked again after every write.
     private static readonly TimeSpan PauseAfterFailure = TimeSpan.FromSeconds(1);
 
+    // All streams wait while the writer does.
+    private static readonly TimeSpan WriterTimeout = TimeSpan.FromMilliseconds(50);
+
     private readonly Lock _sync = new();
     private readonly Queue<string> _spares = new();
+
+    // Spare files that could not be deleted. They may hold deleted events, so a purge must not forget them.
+    private readonly Queue<string> _undeleted = new();
     private long _spareNumber;
     private Thread? _preparing;
     private long _begun = Stopwatch.GetTimestamp();
@@ -90,41 +97,59 @@ internal sealed class SegmentFactory(IFileSystem files, string directory, WalSet
             }
         }
 
-        bool isNew = spare is null;
-        spare ??= NewSpareName();
-        IStorageFile? file = null;
         try
         {
-            file = isNew ? MakeFile(spare, capacity, zeroed) : files.Open(spare, StorageMode.ReadWrite);
+            if (spare is not null)
+            {
+                return Begin(spare, isNew: false);
+            }
+        }
+        catch (IOException e) when (HeldFiles.MayBeHeld(e))
+        {
+            // It is not waited for, because a new file does as well.
+        }
+
+        return Begin(NewSpareName(), isNew: true);
+
+        Segment Begin(string name, bool isNew)
+        {
+            IStorageFile? file = null;
+            string path = Path.Combine(directory, SegmentHeader.FileName(number));
             (ulong salt, _nextSalt) = (_nextSalt, NewSalt());
             SegmentHeader header = new(number, firstLsn, salt, trimmedTo, capacity);
-            file.Write(header.ToBytes(), 0);
-            if (settings.Fsync != FsyncMode.Off)
-            {
-                file.Sync(metadata: true);
-            }
-
-            string path = Path.Combine(directory, SegmentHeader.FileName(number));
-            files.Rename(spare, path);
-            file.MovedTo(path);
-            _unsynced = path;
             try
             {
-                FinishCreation();
-            }
-            catch (IOException)
-            {
-                // The segment exists, so the log must go on in it. The first write tries again.
-            }
+                file = isNew
+                    ? MakeFile(name, capacity, zeroed)
+                    : HeldFiles.Retry(name, () => files.Open(name, StorageMode.ReadWrite), TimeSpan.Zero);
+                file.Write(header.ToBytes(), 0);
+                if (settings.Fsync != FsyncMode.Off)
+                {
+                    file.Sync(metadata: true);
+                }
 
-            Volatile.Write(ref _begun, Stopwatch.GetTimestamp());
-            return new Segment(header, path, file);
-        }
-        catch
-        {
-            file?.Dispose();
-            TryDelete(spare);
-            throw;
+                // No stream can write before the segment exists, so this wait delays nobody.
+                HeldFiles.Retry(name, () => files.Rename(name, path), isNew ? null : TimeSpan.Zero);
+                file.MovedTo(path);
+                _unsynced = path;
+                try
+                {
+                    FinishCreation();
+                }
+                catch (IOException)
+                {
+                    // The segment exists, so the log must go on in it. The first write tries again.
+                }
+
+                Volatile.Write(ref _begun, Stopwatch.GetTimestamp());
+                return new Segment(header, path, file);
+            }
+            catch
+            {
+                file?.Dispose();
+                Discard(name);
+                throw;
+            }
         }
     }
 
@@ -159,20 +184,26 @@ internal sealed class SegmentFactory(IFileSystem files, string directory, WalSet
         {
             while (isScarce && _spares.TryDequeue(out string? unused))
             {
-                TryDelete(unused);
+                Discard(unused);
+            }
+
+            for (int left = _undeleted.Count; left > 0; left--)
+            {
+                Discard(_undeleted.Dequeue());
             }
 
             keep = mayKeep && !isScarce && segment.Header.Capacity == settings.SegmentSize && _spares.Count < settings.SpareSegments;
         }
 
+        // A segment that is held stays, and the writer tries again later.
         if (!keep)
         {
-            files.Delete(segment.Path);
+            HeldFiles.Retry(segment.Path, () => files.Delete(segment.Path), TimeSpan.Zero);
             return;
         }
 
         string spare = NewSpareName();
-        files.Rename(segment.Path, spare);
+        HeldFiles.Retry(segment.Path, () => files.Rename(segment.Path, spare), TimeSpan.Zero);
         lock (_sync)
         {
             _spares.Enqueue(spare);
@@ -186,9 +217,12 @@ internal sealed class SegmentFactory(IFileSystem files, string directory, WalSet
         {
             lock (_sync)
             {
-                for (; _spares.TryPeek(out string? spare); _spares.Dequeue())
+                foreach (Queue<string> queue in (Queue<string>[])[_spares, _undeleted])
                 {
-                    files.Delete(spare);
+                    for (; queue.TryPeek(out string? spare); queue.Dequeue())
+                    {
+                        HeldFiles.Retry(spare, () => files.Delete(spare), WriterTimeout);
+                    }
                 }
             }
 
@@ -280,7 +314,7 @@ internal sealed class SegmentFactory(IFileSystem files, string directory, WalSet
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
             // Only an attempt: when the segment is needed and there is still no room, the writer says so.
-            TryDelete(spare);
+            Discard(spare);
             lock (_sync)
             {
                 _preparing = null;
@@ -325,7 +359,7 @@ internal sealed class SegmentFactory(IFileSystem files, string directory, WalSet
     private string NewSpareName() => Path.Combine(
         directory, string.Create(CultureInfo.InvariantCulture, $"{SparePrefix}{Interlocked.Increment(ref _spareNumber):d8}{SpareExtension}"));
 
-    private void TryDelete(string path)
+    private void Discard(string path)
     {
         try
         {
@@ -333,7 +367,10 @@ internal sealed class SegmentFactory(IFileSystem files, string directory, WalSet
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            // The next start deletes it.
+            lock (_sync)
+            {
+                _undeleted.Enqueue(path);
+            }
         }
     }
 }

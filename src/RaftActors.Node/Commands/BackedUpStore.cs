@@ -15,7 +15,7 @@ internal sealed class BackedUpStore(string name, PlainExport export, IProgress<B
         StreamBackup found = (await BackupFile.SaveAsync(backup, produce, progress, cancellation).ConfigureAwait(false)).Any(IsWanted)
             ? await ReadAsync(backup, cancellation).ConfigureAwait(false)
             : throw new BackupException($"The cluster has no stream '{name}'.");
-        File.Delete(backup);
+        export.Delete(Path.GetFileName(backup));
         return found;
     }
 

@@ -23,6 +23,7 @@ internal static class DatabaseFile
     /// <exception cref="NotSupportedException">A later release has written it.</exception>
     public static Database Open(string file, StoreOptions options)
     {
+        using WriteAccess access = new(file);
         Database db = new(file, Database.ReadWrite | Database.Create, ClockVfs.Over(options.Vfs));
         try
         {

@@ -34,11 +34,13 @@ internal sealed unsafe class Database : IDisposable
     // Only another program, such as an operator's shell, can hold a lock.
     private const int BusyMilliseconds = 5000;
 
+    private readonly string _file;
     private readonly List<nint> _kept = [];
     private readonly List<GCHandle> _callbacks = [];
 
     public Database(string file, int mode, string? vfs)
     {
+        _file = file;
         nint db;
         int code;
         fixed (byte* path = Utf8(file), name = vfs is null ? null : Utf8(vfs))
@@ -362,6 +364,12 @@ internal sealed unsafe class Database : IDisposable
 
     private SqliteException ErrorOf(int code)
     {
+        if (OperatingSystem.IsWindows() && code == ResultCodes.DeleteFailed)
+        {
+            // SQLite has retried for a second. With this code, the member goes on trying.
+            return ResultCodes.ExceptionOf(ResultCodes.CannotOpen, $"the -journal or -wal file of {_file} is held by another program");
+        }
+
         // SQLite reports an exceeded quota, and no space for a new file or for the index of the WAL, as errors of other kinds.
         bool isFull = (code & 0xFF) is ResultCodes.IoError or ResultCodes.CannotOpen
             && code is not (ResultCodes.FsyncFailed or ResultCodes.FolderFsyncFailed)

@@ -29,6 +29,7 @@ internal static class ResultCodes
     public const int ShortRead = 522;
     public const int FsyncFailed = 1034;
     public const int FolderFsyncFailed = 1290;
+    public const int DeleteFailed = 2570;
 
     /// <summary>True if the statement and the data have caused it, so that it happens on every member.</summary>
     public static bool IsOfStatement(SqliteException e) =>

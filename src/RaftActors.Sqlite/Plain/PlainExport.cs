@@ -62,7 +62,7 @@ internal sealed class PlainExport : IDisposable
             {
                 string plain = Path.Combine(Folder, "plain.db");
                 (int, long) size = Write(Path.Combine(Folder, DatabaseFile.Name), plain, version, new FileWork(onProgress, cancellation));
-                File.Move(plain, _path, overwrite: false);
+                HeldFiles.Retry(plain, () => File.Move(plain, _path, overwrite: false), HeldFiles.AfterLongWork);
                 DiskSync.SyncFolder(Path.GetDirectoryName(_path)!);
                 return size;
             }
@@ -73,7 +73,10 @@ internal sealed class PlainExport : IDisposable
             }
         });
 
-    public void Dispose() => Directory.Delete(Folder, recursive: true);
+    /// <summary>Frees the space of a file in <see cref="Folder"/> early.</summary>
+    public void Delete(string name) => HeldFiles.Delete(Path.Combine(Folder, name));
+
+    public void Dispose() => HeldFiles.DeleteFolder(Folder);
 
     private static (int Tables, long Rows) Write(string state, string file, int version, FileWork work)
     {

@@ -1,4 +1,5 @@
 using Microsoft.Data.Sqlite;
+using RaftActors.Disk;
 using RaftActors.Internal.Stores;
 using RaftActors.Sqlite.Ado;
 using RaftActors.Sqlite.Digests;
@@ -60,7 +61,7 @@ internal static class PlainImport
         }
         finally
         {
-            File.Delete(temporary);
+            HeldFiles.Delete(temporary);
         }
     }
 

@@ -108,9 +108,13 @@ internal sealed class RedoLog(string path, int maxBufferBytes) : IDisposable
         {
             if (_file is null)
             {
-                // Deleted at once, so that a crash leaves nothing.
-                _file = File.OpenHandle(path, FileMode.Create, FileAccess.ReadWrite, FileShare.Delete);
-                File.Delete(path);
+                // A crash leaves nothing: Windows deletes the file with its handle, and elsewhere it loses its name at once.
+                FileOptions options = OperatingSystem.IsWindows() ? FileOptions.DeleteOnClose : FileOptions.None;
+                _file = File.OpenHandle(path, FileMode.Create, FileAccess.ReadWrite, FileShare.None, options);
+                if (!OperatingSystem.IsWindows())
+                {
+                    File.Delete(path);
+                }
             }
 
             RandomAccess.Write(_file, _buffer.AsSpan(0, used), _spilled);

@@ -1,5 +1,6 @@
 using Akka.Actor;
 using Akka.Event;
+using RaftActors.Disk;
 using RaftActors.Features.Commands;
 using RaftActors.Features.Readers;
 using RaftActors.Internal.Codecs;
@@ -98,7 +99,10 @@ internal sealed class CheckRun<TCommand, TResult>(Func<IStateMachine<TCommand, T
         finally
         {
             _running.ForEach(replica => replica.Stop());
-            _stores?.Delete(recursive: true);
+            if (_stores is not null)
+            {
+                HeldFiles.DeleteFolder(_stores.FullName);
+            }
         }
     }
 

@@ -1,3 +1,4 @@
+using RaftActors.Disk;
 using RaftActors.Internal.Stores;
 
 namespace RaftActors.TestKit.Replay;
@@ -46,7 +47,7 @@ internal sealed class ReplicaStore : IDisposable
     public async Task ImportAsync(byte[] export)
     {
         Store.Dispose();
-        Directory.Delete(Folder, recursive: true);
+        HeldFiles.DeleteFolder(Folder);
         Store.Open(Directory.CreateDirectory(Folder).FullName);
         using MemoryStream source = new(export, writable: false);
         await Store.ImportAsync(source, CancellationToken.None).ConfigureAwait(false);

@@ -1,4 +1,5 @@
 using System.Text.Json;
+using RaftActors.Disk;
 
 namespace RaftActors.TestKit.Replay;
 
@@ -46,7 +47,7 @@ internal sealed record StoredSample(int Version, IReadOnlyList<StoredSample.Step
         // Tests that run in parallel must not see half a file.
         string temporary = $"{path}.{Guid.NewGuid():N}.tmp";
         await File.WriteAllTextAsync(temporary, text).ConfigureAwait(false);
-        File.Move(temporary, path, overwrite: true);
+        HeldFiles.Retry(path, () => File.Move(temporary, path, overwrite: true));
     }
 
     public Task WriteAsync(string path) => WriteTextAsync(path, JsonSerializer.Serialize(this, Options) + "\n");

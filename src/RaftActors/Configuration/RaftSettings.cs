@@ -54,6 +54,11 @@ public sealed class RaftSettings
             _ => throw root.Bad("finalize", "must be automatic or manual"),
         };
         StateDirectory = root.Text("state-directory");
+        if (Disk.ConfiguredPath.WhyMisread(StateDirectory) is { } misread)
+        {
+            throw new RaftConfigurationException("raft-actors.state-directory", null, misread);
+        }
+
         MinFreeDiskSpace = root.Text("min-free-disk-space") == "auto" ? null : root.Size("min-free-disk-space", 0, 1L << 50, true);
         PublishCommits = root.Switch("publish-commits");
         BalanceLeaders = root.Switch("balance-leaders");

@@ -61,13 +61,13 @@ public sealed class SqliteFileLock : IDisposable
     {
         try
         {
-            return OwnerOnly.Open(file, FileMode.OpenOrCreate, FileAccess.ReadWrite, FileShare.None);
+            return HeldFiles.TryLock(file) ?? throw new DatabaseInUseException(
+                $"The SQLite file {database} is in use by another process. A journal belongs to one running node: "
+                + "stop the other process, or give this node a journal of its own.");
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            throw StorageTrouble.IsHeldByAnother(e)
-                ? new DatabaseInUseException($"The SQLite file {database} is in use by another process. A journal belongs to one running node: stop the other process, or give this node a journal of its own.", e)
-                : new DatabaseUnusableException($"The SQLite file {database} cannot be used: {StorageTrouble.Say(e)}", e);
+            throw new DatabaseUnusableException($"The SQLite file {database} cannot be used: {StorageTrouble.Say(e)}", e);
         }
     }
 }

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using RaftActors.Disk;
 
 namespace RaftActors.TestKit.Local;
 
@@ -17,13 +18,7 @@ internal sealed record FolderImage(ImmutableDictionary<string, byte[]> Files)
         return new(files);
     }
 
-    public static void Delete(string folder)
-    {
-        if (Directory.Exists(folder))
-        {
-            Directory.Delete(folder, recursive: true);
-        }
-    }
+    public static void Delete(string folder) => HeldFiles.DeleteFolder(folder);
 
     /// <summary>Replaces whatever the folder holds.</summary>
     public void WriteTo(string folder)

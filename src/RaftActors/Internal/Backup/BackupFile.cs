@@ -2,6 +2,7 @@ using System.IO.Pipelines;
 using RaftActors.Disk;
 using RaftActors.Internal.NodeServices;
 using RaftActors.Storage;
+using RaftActors.Threads;
 
 namespace RaftActors.Internal.Backup;
 
@@ -31,13 +32,14 @@ internal static class BackupFile
             {
                 saved = await CopyAsync(produce, file, progress, cancellation).ConfigureAwait(false);
                 await file.FlushAsync(cancellation).ConfigureAwait(false);
-                await Task.Run(() => Sync(file), cancellation).ConfigureAwait(false);
+                await Task.Run(() => DiskSync.Sync(file), cancellation).ConfigureAwait(false);
             }
 
             // The previous backup may hold the only copy of what this one lacks.
             IReadOnlyList<MissingStream> missing = saved.Gaps.Missing;
             string target = missing.Count > 0 && File.Exists(path) ? $"{path}.incomplete" : path;
-            File.Move(temporary, target, overwrite: true);
+            await OwnThread.Run(() => HeldFiles.Retry(target, () => File.Move(temporary, target, overwrite: true), HeldFiles.AfterLongWork))
+                .ConfigureAwait(false);
             await Task.Run(() => DiskSync.SyncFolder(folder), CancellationToken.None).ConfigureAwait(false);
             string kept = target == path ? "" : $", and {path} is unchanged";
             return missing.Count == 0
@@ -52,7 +54,7 @@ internal static class BackupFile
         {
             if (File.Exists(temporary))
             {
-                File.Delete(temporary);
+                await OwnThread.Run(() => HeldFiles.Delete(temporary)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             }
         }
     }
@@ -79,7 +81,8 @@ internal static class BackupFile
         path = Path.GetFullPath(path);
         try
         {
-            FileStream file = new(path, new FileStreamOptions { BufferSize = BufferBytes, Options = FileOptions.SequentialScan });
+            FileStreamOptions options = new() { BufferSize = BufferBytes, Options = FileOptions.SequentialScan };
+            FileStream file = await OwnThread.Run(() => HeldFiles.Retry(path, () => new FileStream(path, options))).ConfigureAwait(false);
             await using (file.ConfigureAwait(false))
             {
                 return await read(new BackupReader(file, path, progress)).ConfigureAwait(false);
@@ -111,17 +114,4 @@ internal static class BackupFile
 
     private static FileStream Create(string path) =>
         OwnerOnly.Open(path, FileMode.CreateNew, FileAccess.Write, FileShare.Read, BufferBytes);
-
-    // FileStream.Flush(true) hides a failed fsync on Unix.
-    private static void Sync(FileStream file)
-    {
-        if (OperatingSystem.IsWindows())
-        {
-            file.Flush(flushToDisk: true);
-        }
-        else
-        {
-            DiskSync.Check(DiskSync.Sync((int)file.SafeFileHandle.DangerousGetHandle()), file.Name);
-        }
-    }
 }

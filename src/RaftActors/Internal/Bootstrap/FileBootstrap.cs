@@ -5,7 +5,6 @@ using System.Text;
 using RaftActors.Disk;
 using RaftActors.Features.Tables;
 using RaftActors.Features.Versions;
-using RaftActors.Internal.Databases;
 using RaftActors.Internal.Snapshots;
 using RaftActors.Internal.Stores;
 using RaftActors.Threads;
@@ -40,7 +39,12 @@ internal sealed class FileBootstrap(string memberFolder) : IDisposable
             _created.Add(folder);
         }
 
-        Lock();
+        _isLocked = _member.TryLock();
+        if (!_isLocked)
+        {
+            throw new IOException($"A node runs this stream in {memberFolder}, or another import does. An import needs a new stream.");
+        }
+
         DiskSync.CreateFolder(_member.Import);
         File = engine.Load(path, _member.Import, mustRepeat: founders.Members.Length > 1, OnProgress, token);
         Version = GivenVersion ?? File.Version ?? 1;
@@ -84,21 +88,8 @@ internal sealed class FileBootstrap(string memberFolder) : IDisposable
             StoreFolder.Delete(own);
             foreach (string parent in _created.Skip(1).TakeWhile(static folder => !Directory.EnumerateFileSystemEntries(folder).Any()))
             {
-                Directory.Delete(parent);
+                HeldFiles.Retry(parent, () => Directory.Delete(parent));
             }
-        }
-    }
-
-    private void Lock()
-    {
-        try
-        {
-            _member.Lock();
-            _isLocked = true;
-        }
-        catch (IOException e) when (e.InnerException is IOException held && StorageTrouble.IsHeldByAnother(held))
-        {
-            throw new IOException($"A node runs this stream in {memberFolder}, or another import does. An import needs a new stream.", e);
         }
     }
 }

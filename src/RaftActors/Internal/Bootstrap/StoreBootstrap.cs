@@ -37,12 +37,12 @@ internal static class StoreBootstrap
         finally
         {
             store.Dispose();
-            Delete();
+            await OwnThread.Run(() => StoreFolder.Delete(folder)).ConfigureAwait(false);
         }
 
         void Fill()
         {
-            Delete();
+            StoreFolder.Delete(folder);
             DiskSync.CreateFolder(folder);
             store.Open(folder);
             store.BeginBatch();
@@ -53,14 +53,6 @@ internal static class StoreBootstrap
             store.EndCommand(keepChanges: true);
             store.Put([RecordKeys.Rules], rules.Encode());
             store.CommitBatch(new StorePosition(default, 0, last));
-        }
-
-        void Delete()
-        {
-            if (Directory.Exists(folder))
-            {
-                StoreFolder.Delete(folder);
-            }
         }
     }
 }

@@ -1,4 +1,5 @@
 using System.Data.Common;
+using RaftActors.Disk;
 using RaftActors.Storage;
 
 namespace RaftActors.Internal.Databases;
@@ -6,9 +7,6 @@ namespace RaftActors.Internal.Databases;
 /// <summary>Classifies the errors of file systems, SQLite and PostgreSQL, each of which reports the same trouble in its own way.</summary>
 internal static class StorageTrouble
 {
-    private const int WouldBlock = 11;
-    private const int WouldBlockMacOs = 35;
-    private const int SharingViolationWindows = unchecked((int)0x80070020);
     private const int ReadOnlyFileSystem = 30;
     private const int WriteProtectWindows = unchecked((int)0x80070013);
     private const string PostgreSqlInsufficientResources = "53";
@@ -35,8 +33,8 @@ internal static class StorageTrouble
         Shortages.IsOfSpace(e) || e is DbException { SqlState: PostgreSqlDiskFull } || PrimaryCodeOf(e) is SqliteFull);
 
     /// <summary>
-    /// Whether disk space, file descriptors, memory or connections have run out, so that a later attempt may succeed. A failed fsync is
-    /// never a shortage, whatever its error code: what the disk holds is unknown after it.
+    /// Whether disk space, file descriptors, memory or connections have run out, or a file is held, so that a later attempt may succeed.
+    /// A failed fsync is never a shortage, whatever its error code: what the disk holds is unknown after it.
     /// </summary>
     public static bool IsShortage(Exception? cause) =>
         !Any(cause, static e => e.HResult == JournalErrors.Failed)
@@ -64,10 +62,8 @@ internal static class StorageTrouble
         e is IOException { HResult: ReadOnlyFileSystem or WriteProtectWindows } or DbException { SqlState: PostgreSqlReadOnly }
         || PrimaryCodeOf(e) is SqliteReadOnly);
 
-    /// <summary>Whether a file could not be opened because somebody else has it.</summary>
-    public static bool IsHeldByAnother(Exception cause) =>
-        cause is IOException { HResult: SharingViolationWindows }
-        || (cause is IOException { HResult: WouldBlock or WouldBlockMacOs } && !OperatingSystem.IsWindows());
+    /// <summary>Whether a file cannot be used only because another program has it open.</summary>
+    public static bool IsHeldByAnother(Exception? cause) => IsShortage(cause) && Any(cause, HeldFiles.IsHeld);
 
     /// <summary>What to tell people: the state of the disk first, where it is known, then what the system said.</summary>
     public static string Say(Exception cause)

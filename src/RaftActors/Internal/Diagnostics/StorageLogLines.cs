@@ -10,6 +10,11 @@ internal static class StorageLogLines
             "Stream {Stream} node {Node} has run out of a resource, or cannot use it. It is offline, and retries automatically: {Reason}",
             stream, node, reason);
 
+    public static void WaitsForFile(ILoggingAdapter log, StreamId stream, NodeId node, string reason) =>
+        log.Event(544).Error(
+            "Stream {Stream} node {Node} is offline until another program closes a file, and then restarts automatically: {Reason}",
+            stream, node, reason);
+
     public static void ReplaysWholeLog(ILoggingAdapter log, StreamId stream, NodeId node, string reason) =>
         log.Event(541).Warning(
             "Stream {Stream} node {Node} has no usable snapshot, and replays its whole log: {Reason}", stream, node, reason);

@@ -425,7 +425,7 @@ internal sealed class SnapshotActor(StreamContext member, RaftClock clock, Lazy<
             catch (Exception e)
             {
                 await DiscardAsync(incoming.Sink).ConfigureAwait(false);
-                return new BlockStored(store, incoming, StorageTrouble.Say(e)) { IsDiskFull = StorageTrouble.IsFull(e) };
+                return new BlockStored(store, incoming, StorageTrouble.Say(e)) { IsShortage = StorageTrouble.IsShortage(e) };
             }
         }
 
@@ -449,7 +449,7 @@ internal sealed class SnapshotActor(StreamContext member, RaftClock clock, Lazy<
             _incoming = null;
 
             // After a refusal the leader starts again at once, and after silence only when snapshot-retry-interval is over.
-            if (!stored.IsDiskFull)
+            if (!stored.IsShortage)
             {
                 Context.Parent.Tell(new RaftInput.SnapshotBlockStored(stored.Store.From, block, Accepted: false, 0));
             }
@@ -494,6 +494,6 @@ internal sealed class SnapshotActor(StreamContext member, RaftClock clock, Lazy<
 
     private sealed record BlockStored(Effect.StoreSnapshotBlock Store, IncomingSnapshot Into, string? Error)
     {
-        public bool IsDiskFull { get; init; }
+        public bool IsShortage { get; init; }
     }
 }

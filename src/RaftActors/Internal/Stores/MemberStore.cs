@@ -64,7 +64,11 @@ internal sealed class MemberStore(IStateOnDisk machine) : IRecordStore, IDisposa
     public StorePosition? TryOpen(string folder, RaftCore journal, out string? whyNot)
     {
         _folder = new StoreFolder(folder);
-        _folder.Lock();
+        if (!_folder.TryLock())
+        {
+            throw new IOException($"another node uses {folder}. Give each node its own raft-actors.state-directory");
+        }
+
         whyNot = _folder.WhyUnusable;
         if (whyNot is not null || !Directory.Exists(_folder.Store) || !Directory.EnumerateFileSystemEntries(_folder.Store).Any())
         {

@@ -1,7 +1,6 @@
 using Akka.Actor;
 using RaftActors.Configuration;
 using RaftActors.Disk;
-using RaftActors.Internal.Databases;
 using RaftActors.Internal.MemberState;
 
 namespace RaftActors.Internal.Stores;
@@ -24,7 +23,7 @@ internal sealed class StoreFolder(string path) : IDisposable
 
     /// <summary>Why the store was marked; null if it is not.</summary>
     public string? WhyUnusable => !File.Exists(Mark) ? null
-        : $"{(File.ReadAllText(Mark) is { Length: > 0 } reason ? reason : "it is marked as unusable")} (see {Mark})";
+        : $"{(ReadMark() is { Length: > 0 } reason ? reason : "it is marked as unusable")} (see {Mark})";
 
     private string Mark => Path.Combine(path, "unusable");
 
@@ -44,7 +43,7 @@ internal sealed class StoreFolder(string path) : IDisposable
     {
         try
         {
-            Directory.Delete(path, recursive: true);
+            HeldFiles.DeleteFolder(path);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
@@ -52,25 +51,19 @@ internal sealed class StoreFolder(string path) : IDisposable
         }
     }
 
-    /// <summary>Creates the folder, and keeps other processes and users out of it.</summary>
-    public void Lock()
+    /// <summary>Creates the folder, and keeps other processes and users out of it. False if another process has it.</summary>
+    public bool TryLock()
     {
         DiskSync.CreateFolder(Path.GetDirectoryName(path)!);
         DiskSync.CreateFolder(path);
 
         // Release 0.4.0 left the modes to the umask. The parent may be the user's own folder.
         OwnerOnly.Restrict(new DirectoryInfo(path));
-        try
-        {
-            _lock ??= OwnerOnly.Open(Path.Combine(path, "lock"), FileMode.OpenOrCreate, FileAccess.ReadWrite, FileShare.None);
-        }
-        catch (IOException e) when (StorageTrouble.IsHeldByAnother(e))
-        {
-            throw new IOException($"another node uses {path}. Give each node its own raft-actors.state-directory", e);
-        }
+        _lock ??= HeldFiles.TryLock(Path.Combine(path, "lock"));
 
         // A crash has left it, and the member may get its state from the others this time.
         DeleteImport();
+        return _lock is not null;
     }
 
     public void DeleteImport()
@@ -99,7 +92,7 @@ internal sealed class StoreFolder(string path) : IDisposable
 
     public void MarkUnusable(string reason)
     {
-        File.WriteAllText(Mark, reason);
+        HeldFiles.Retry(Mark, () => File.WriteAllText(Mark, reason));
         OwnerOnly.Restrict(new FileInfo(Mark));
         DiskSync.SyncFolder(path);
     }
@@ -107,7 +100,7 @@ internal sealed class StoreFolder(string path) : IDisposable
     public void MarkUsable()
     {
         DiskSync.SyncFolder(Store);
-        File.Delete(Mark);
+        HeldFiles.Delete(Mark);
         DiskSync.SyncFolder(path);
     }
 
@@ -115,7 +108,7 @@ internal sealed class StoreFolder(string path) : IDisposable
     public string SetAside()
     {
         string aside = Enumerable.Range(1, int.MaxValue).Select(n => Path.Combine(path, $"foreign-{n}")).First(p => !Path.Exists(p));
-        Directory.Move(Store, aside);
+        HeldFiles.Retry(Store, () => Directory.Move(Store, aside));
         DiskSync.SyncFolder(path);
         return aside;
     }
@@ -124,11 +117,7 @@ internal sealed class StoreFolder(string path) : IDisposable
     public void Clear()
     {
         MarkUnusable("it was being replaced when the member stopped");
-        if (Directory.Exists(Store))
-        {
-            Directory.Delete(Store, recursive: true);
-        }
-
+        HeldFiles.DeleteFolder(Store);
         DiskSync.CreateFolder(Store);
     }
 
@@ -137,8 +126,8 @@ internal sealed class StoreFolder(string path) : IDisposable
     {
         try
         {
-            Directory.Delete(Store, recursive: true);
-            File.Delete(Mark);
+            HeldFiles.DeleteFolder(Store);
+            HeldFiles.Delete(Mark);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
@@ -147,4 +136,6 @@ internal sealed class StoreFolder(string path) : IDisposable
     }
 
     public void Dispose() => _lock?.Dispose();
+
+    private string ReadMark() => HeldFiles.Retry(Mark, () => File.ReadAllText(Mark));
 }

@@ -21,11 +21,11 @@ internal static class Remedies
 {
     /// <summary>The node has stopped.</summary>
     /// <param name="cause">Why.</param>
-    /// <param name="mayRetry">The stream has started before, or belongs to a catalog. If not, its caller gets the failure.</param>
+    /// <param name="mayRetry">The stream has started before, or belongs to a catalog. If not, it waits only for a held file.</param>
     /// <param name="wasStarting">The node failed while it recovered, which a restart would only repeat.</param>
     /// <param name="isOfState">Its state could not be opened. A retry does all that a restart would, and harms no other stream.</param>
     public static Remedy ForNode(Exception? cause, bool mayRetry, bool wasStarting, bool isOfState) =>
-        mayRetry && StorageTrouble.IsShortage(cause) ? Remedy.Retry
+        StorageTrouble.IsHeldByAnother(cause) || (mayRetry && StorageTrouble.IsShortage(cause)) ? Remedy.Retry
         : cause is OutOfFilesException ? Remedy.Operator
         : cause is MemberFencedException or CommittedEntryDisputedException || StorageTrouble.IsDamage(cause) ? Remedy.Operator
         : mayRetry && isOfState && StorageTrouble.IsFailedAccess(cause) ? Remedy.Retry

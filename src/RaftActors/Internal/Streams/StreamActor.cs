@@ -52,6 +52,8 @@ internal sealed partial class StreamActor : UntypedActor, IWithTimers
 
     private TimeSpan Now => _environment.Clock.Now;
 
+    private bool MayRetry => _hasRun || _link.Definition.Catalog is not null;
+
     private int MaxReplyBytes =>
         Sender.Path.Address.HasGlobalScope ? _maxRemoteBytes ??= PayloadLimits.FrameOf(Context.System) : int.MaxValue;
 
@@ -240,7 +242,7 @@ internal sealed partial class StreamActor : UntypedActor, IWithTimers
     }
 
     private void OnNodeFailed(string reason, Exception? cause, bool isOfState = false) =>
-        Fail(reason, cause, Remedies.ForNode(cause, _hasRun || _link.Definition.Catalog is not null, _isNodeStarting, isOfState));
+        Fail(reason, cause, Remedies.ForNode(cause, MayRetry, _isNodeStarting, isOfState));
 
     private void OnStateMachineFailed(StateMachineFailed failed)
     {
@@ -271,6 +273,10 @@ internal sealed partial class StreamActor : UntypedActor, IWithTimers
         {
             LogLines.NodeWaits(_log, _link.Id, _link.Self, reason);
         }
+        else if (StorageTrouble.IsHeldByAnother(cause))
+        {
+            StorageLogLines.WaitsForFile(_log, _link.Id, _link.Self, reason);
+        }
         else
         {
             StorageLogLines.WaitsForResources(_log, _link.Id, _link.Self, reason);
@@ -281,7 +287,12 @@ internal sealed partial class StreamActor : UntypedActor, IWithTimers
             Context.Parent.Tell(new RestartNeeded(reason));
         }
 
-        Context.Parent.Tell(new StreamUp(new StreamStartException(_link.Definition, reason, cause)));
+        // A first start that waits for a held file keeps its caller waiting: a host would otherwise end.
+        if (MayRetry || !_retries)
+        {
+            Context.Parent.Tell(new StreamUp(new StreamStartException(_link.Definition, reason, cause)));
+        }
+
         Context.System.EventStream.Publish(new StreamFailed(_link.Id, _link.Self, reason, cause) { BeginsAnew = _retries });
     }
 
