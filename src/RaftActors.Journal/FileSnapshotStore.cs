@@ -8,6 +8,7 @@ using Akka.Persistence;
 using Akka.Persistence.Snapshot;
 using RaftActors.Journal.Snapshots;
 using RaftActors.Journal.Storage;
+using RaftActors.Logs;
 using RaftActors.Storage;
 using SnapshotEntry = RaftActors.Journal.Snapshots.SnapshotEntry;
 
@@ -137,6 +138,8 @@ public sealed class FileSnapshotStore : SnapshotStore
         // No snapshot at all is an answer; snapshots of which none is readable are not: the events before them may be deleted.
         return last is null
             ? null
-            : throw new JournalException($"None of the {tried} newest snapshots of [{persistenceId}] in {_settings.Directory} can be used: {last.Message}", last);
+            : throw new JournalException(
+                $"None of the {tried} newest snapshots of [{persistenceId}] in {_settings.Directory} can be used: {last.FullMessage()}",
+                last);
     }
 }

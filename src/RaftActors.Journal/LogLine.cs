@@ -45,7 +45,7 @@ internal sealed record LogLine(int Id, LogLevel Level, string Template, params o
     public static LogLine SnapshotUnusable(string path, string persistenceId, Exception cause) => new(
         109, LogLevel.ErrorLevel,
         "The snapshot {Path} of [{PersistenceId}] cannot be used; trying the previous one: {Reason}",
-        path, persistenceId, cause.Message)
+        path, persistenceId, cause.FullMessage())
     {
         Cause = cause,
     };

@@ -8,6 +8,7 @@ using RaftActors.Internal.Dispatch;
 using RaftActors.Internal.NodeServices;
 using RaftActors.Internal.Streams;
 using RaftActors.Internal.TypedMachines;
+using RaftActors.Logs;
 
 namespace RaftActors;
 
@@ -128,7 +129,7 @@ public static class RaftBootstrap
         }
         catch (DatabaseUnusableException e)
         {
-            throw new BootstrapException(id, node, e.Message, e);
+            throw new BootstrapException(id, node, e.FullMessage(), e);
         }
 
         // The streams of this actor system may come long after this.
@@ -160,7 +161,7 @@ public static class RaftBootstrap
         catch (Exception e) when (e is not (OperationCanceledException or RaftConfigurationException))
         {
             // User code throws what it likes; whatever it is, this is not a state of that state machine.
-            throw new RaftConfigurationException(key, null, $"must be what {name} saves in a snapshot: {e.Message}", e);
+            throw new RaftConfigurationException(key, null, $"must be what {name} saves in a snapshot: {e.FullMessage()}", e);
         }
 
         return machine;

@@ -68,6 +68,22 @@ public sealed class TlsSpec : IDisposable
     }
 
     [Fact]
+    public async Task A_peer_without_a_common_cipher_must_be_refused_with_the_reason()
+    {
+        // A TLS 1.2 ClientHello that offers only TLS_RSA_WITH_NULL_MD5. Windows does not let a program choose its ciphers.
+        byte[] hello = [0x16, 3, 1, 0, 45, 1, 0, 0, 41, 3, 3, .. new byte[32], 0, 0, 2, 0, 1, 1, 0];
+        await using TestNode node = Start("node.pfx");
+        using TcpClient client = new();
+        await client.ConnectAsync(IPAddress.Loopback, node.Address.Port!.Value);
+
+        await client.GetStream().WriteAsync(hello);
+
+        string line = await node.LoggedAsync("A connection from");
+        Assert.DoesNotContain("inner exception", line, StringComparison.Ordinal);
+        Assert.Contains(OperatingSystem.IsLinux() ? "no shared cipher" : "Authentication failed", line, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task A_peer_without_a_certificate_must_be_refused_and_nobody_else()
     {
         await using TestNode node = Start("node.pfx");

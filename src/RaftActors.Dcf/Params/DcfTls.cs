@@ -136,7 +136,7 @@ internal sealed class DcfTls
         {
             throw new DcfConfigurationException(
                 $"The certificate in {certificateFile} ({CertificateFile}) and the private key in {keyFile} ({KeyFile}) cannot be used "
-                    + $"together: {e.Message} Allowed: PEM files; an encrypted key as PKCS #8 (openssl pkcs8 -topk8) "
+                    + $"together: {e.FullMessage()} Allowed: PEM files; an encrypted key as PKCS #8 (openssl pkcs8 -topk8) "
                 + "with its password.", e);
         }
     }
@@ -163,7 +163,7 @@ internal sealed class DcfTls
         catch (Exception e) when (e is CryptographicException or ArgumentException)
         {
             throw new DcfConfigurationException(
-                $"{Revocations} is \"{file}\", which is not a certificate revocation list in PEM format: {e.Message}", e);
+                $"{Revocations} is \"{file}\", which is not a certificate revocation list in PEM format: {e.FullMessage()}", e);
         }
     }
 

@@ -5,6 +5,7 @@ using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
 using RaftActors.Hosting.Problems;
 using RaftActors.Internal.Catalogs;
+using RaftActors.Logs;
 
 namespace RaftActors.Hosting.Catalog;
 
@@ -39,7 +40,7 @@ internal sealed class CatalogHost : IHostedLifecycleService, IHealthCheck, IDisp
         {
             if (!link.Started.IsCompleted)
             {
-                End(reason.Message);
+                End(reason.FullMessage());
             }
         });
     }
@@ -237,7 +238,7 @@ internal sealed class CatalogHost : IHostedLifecycleService, IHealthCheck, IDisp
         {
             if (!_stopping.IsCancellationRequested)
             {
-                End($"it has stopped working on this node; restart the process: {e.Message}");
+                End($"it has stopped working on this node; restart the process: {e.FullMessage()}");
                 CatalogLogLines.Crashed(Link.Log, e, Link.Name);
             }
         }

@@ -1,4 +1,5 @@
 using RaftActors.Internal.Catalogs;
+using RaftActors.Logs;
 
 namespace RaftActors.Hosting.Catalog;
 
@@ -110,7 +111,7 @@ internal sealed class Reconciler(CatalogLink catalog, LocalReplicas replicas, St
         {
             if (!stopping.IsCancellationRequested && !catalog.IsShuttingDown)
             {
-                CatalogLogLines.StepFailed(catalog.Log, catalog.Name, new StreamId(stream), e.Message);
+                CatalogLogLines.StepFailed(catalog.Log, catalog.Name, new StreamId(stream), e.FullMessage());
             }
 
             return catalog.Now + AfterFailure;

@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.Diagnostics.Metrics;
 using RaftActors.Internal.Diagnostics;
 using RaftActors.Internal.MemberState;
+using RaftActors.Logs;
 
 namespace RaftActors.Hosting.Leaders;
 
@@ -72,7 +73,7 @@ internal sealed class ReaderMeasure
 
     public void Failed(Exception cause)
     {
-        _failure = cause.Message;
+        _failure = cause.FullMessage();
         Failures.Add(1, FailureSeries.TagsOf(_stream.Link, _name));
     }
 

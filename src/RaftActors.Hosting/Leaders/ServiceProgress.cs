@@ -1,5 +1,6 @@
 using RaftActors.Configuration;
 using RaftActors.Internal.MemberState;
+using RaftActors.Logs;
 
 namespace RaftActors.Hosting.Leaders;
 
@@ -14,7 +15,7 @@ internal sealed class ServiceProgress(string name, RaftClock clock)
     public void OnStarted() => _outage = _outage is { } outage ? outage with { RestartedAt = clock.Now } : null;
 
     public void OnFailed(Exception cause) =>
-        _outage = new Outage(_outage is { } earlier && !earlier.IsOver(clock.Now) ? earlier.Since : clock.Now, cause.Message, null);
+        _outage = new Outage(_outage is { } earlier && !earlier.IsOver(clock.Now) ? earlier.Since : clock.Now, cause.FullMessage(), null);
 
     public string? WhyStuck(StallCheck check) =>
         _outage is { } outage && !outage.IsOver(check.Now) && (outage.RestartedAt ?? check.Now) - outage.Since is var down

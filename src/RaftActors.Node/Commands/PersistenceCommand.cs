@@ -3,6 +3,7 @@ using System.Text.Json.Nodes;
 using Akka.Actor;
 using Akka.Configuration;
 using RaftActors.Configuration;
+using RaftActors.Internal.Databases;
 using RaftActors.Node.Migration;
 using RaftActors.Node.Records;
 using RaftActors.Node.Watching;
@@ -104,7 +105,7 @@ internal sealed class PersistenceCommand
         }
         catch (Exception e) when (e is not NodeUnreachableException)
         {
-            string cause = e.Message.TrimEnd('.');
+            string cause = StorageTrouble.Say(e).TrimEnd('.');
             (string message, int code) = e switch
             {
                 MigrationException known => (known.Message, known.Code),

@@ -64,7 +64,7 @@ internal sealed class SqlDatabase(DataConnection connection, SqlDialect dialect,
         }
         catch (Exception e) when (e is not MigrationException)
         {
-            throw new MigrationException($"Cannot connect to the {kind} database: {e.Message}", ExitCode.Storage, e);
+            throw new MigrationException($"Cannot connect to the {kind} database: {StorageTrouble.Say(e)}", ExitCode.Storage, e);
         }
     }
 

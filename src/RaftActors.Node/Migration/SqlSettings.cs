@@ -2,6 +2,7 @@ using Akka.Configuration;
 using Akka.Configuration.Hocon;
 using Akka.Persistence.Sql;
 using Akka.Persistence.Sql.Config;
+using RaftActors.Internal.Databases;
 using RaftActors.Persistence;
 
 namespace RaftActors.Node.Migration;
@@ -33,7 +34,7 @@ internal sealed record SqlSettings(JournalConfig Journal, SnapshotConfig? Snapsh
         }
         catch (Exception e) when (e is ConfigurationException or FormatException or NotSupportedException or ArgumentException)
         {
-            throw new MigrationException($"The settings of Akka.Persistence.Sql are invalid: {e.Message}", ExitCode.Configuration, e);
+            throw new MigrationException($"The settings of Akka.Persistence.Sql are invalid: {StorageTrouble.Say(e)}", ExitCode.Configuration, e);
         }
 
         Config Complete(Config section, JournalConfig? journal)

@@ -7,6 +7,7 @@ using Akka.Persistence.Sql.Snapshot;
 using Akka.Streams;
 using LinqToDB;
 using LinqToDB.Async;
+using RaftActors.Internal.Databases;
 using RaftActors.Persistence.Format;
 
 namespace RaftActors.Node.Migration;
@@ -186,7 +187,7 @@ internal sealed class SqlSide(JournalConfig config, SqlDatabase journal, SqlData
                 ? " If IDs or tags differ only in case or accents, start over in a database with a binary collation."
                 : "";
             throw new MigrationException(
-                $"The database did not take the events from {events[0]} to {events[^1]}: {e.Message}{advice}", ExitCode.Storage, e);
+                $"The database did not take the events from {events[0]} to {events[^1]}: {StorageTrouble.Say(e)}{advice}", ExitCode.Storage, e);
         }
     }
 

@@ -5,6 +5,7 @@ using Microsoft.AspNetCore.Hosting;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using RaftActors.Hosting;
+using RaftActors.Internal.Databases;
 
 namespace RaftActors.Node.Watching;
 
@@ -33,7 +34,7 @@ internal static class ClusterPage
             }
             catch (Exception e) when (e is IOException or SocketException)
             {
-                await Console.Error.WriteLineAsync($"raftactors: the page cannot be served at {address}: {e.Message}").ConfigureAwait(false);
+                await Console.Error.WriteLineAsync($"raftactors: the page cannot be served at {address}: {StorageTrouble.Say(e)}").ConfigureAwait(false);
                 return ExitCode.Address;
             }
 

@@ -1,3 +1,4 @@
+using RaftActors.Logs;
 using RaftActors.Persistence.Format;
 
 namespace RaftActors.Persistence.Client;
@@ -83,7 +84,7 @@ internal sealed class ChangeFeed(Connection connection)
         catch (RaftActorsException e)
         {
             // If the cause lasts, the readers' own queries fail with it.
-            await connection.PauseAfterAsync(e.Message, CancellationToken.None).ConfigureAwait(false);
+            await connection.PauseAfterAsync(e.FullMessage(), CancellationToken.None).ConfigureAwait(false);
             return Changes.Unlisted(-1);
         }
     }

@@ -1,4 +1,5 @@
 using Akka.Event;
+using RaftActors.Logs;
 using RaftActors.Persistence.Format;
 
 namespace RaftActors.Persistence.Plugins;
@@ -18,7 +19,7 @@ internal sealed class UnreadableRecords(IReadOnlyList<string> voters, string str
         $"Snapshot {snapshot.SequenceNr} of '{snapshot.Id}' cannot be read: {Reason(cause)} "
         + Advice("snapshots", $"--id {Quoted(snapshot.Id)} --snapshot {snapshot.SequenceNr}"));
 
-    private static string Reason(Exception cause) => cause.Message.TrimEnd().TrimEnd('.') + ".";
+    private static string Reason(Exception cause) => cause.FullMessage().TrimEnd().TrimEnd('.') + ".";
 
     // For a POSIX shell.
     private static string Quoted(string word) =>

@@ -3,6 +3,7 @@ using System.Security.Cryptography.X509Certificates;
 using Akka.Actor;
 using Akka.Remote.Transport;
 using Google.Protobuf;
+using RaftActors.Logs;
 using RaftActors.Transport.Configuration;
 
 namespace RaftActors.Transport.Connections;
@@ -159,7 +160,7 @@ internal sealed class Connection : AssociationHandle, IServiceProvider
         };
         if (cause is not null && !_leaving)
         {
-            _log.Ended(RemoteAddress, reset, cause.Message.TrimEnd('.'));
+            _log.Ended(RemoteAddress, reset, cause.FullMessage().TrimEnd('.'));
         }
 
         _why = reset ? DisassociateInfo.Shutdown : DisassociateInfo.Unknown;

@@ -2,6 +2,7 @@ using System.Net.Security;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using System.Text;
+using RaftActors.Logs;
 
 namespace RaftActors.Transport.Tls;
 
@@ -68,7 +69,7 @@ internal static class CertificateFile
         }
         catch (CryptographicException e)
         {
-            throw new CryptographicException($"{e.Message.TrimEnd('.')}. Check the password and the key: {Supported}.", e);
+            throw new CryptographicException($"{e.FullMessage().TrimEnd('.')}. Check the password and the key: {Supported}.", e);
         }
     }
 

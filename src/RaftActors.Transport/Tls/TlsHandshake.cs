@@ -4,6 +4,7 @@ using System.Security.Authentication;
 using System.Security.Cryptography.X509Certificates;
 using Akka.Event;
 using Akka.Remote.Transport.DotNetty;
+using RaftActors.Logs;
 using RaftActors.Transport.Configuration;
 using RaftActors.Transport.Connections;
 
@@ -102,6 +103,12 @@ internal sealed class TlsHandshake
             if (check.Refusal is { } refusal)
             {
                 throw new AuthenticationException(refusal, e);
+            }
+
+            if (e is AuthenticationException { InnerException: not null })
+            {
+                // Only the inner exception has the reason, such as no common cipher or version.
+                throw new AuthenticationException(e.FullMessage(), e);
             }
 
             throw;

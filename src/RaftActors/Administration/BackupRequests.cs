@@ -3,6 +3,7 @@ using System.Globalization;
 using System.IO.Pipelines;
 using Akka.Actor;
 using RaftActors.Internal.Backup;
+using RaftActors.Logs;
 
 namespace RaftActors.Administration;
 
@@ -84,7 +85,7 @@ internal sealed class BackupRequests(ActorSystem system, RaftStreams streams)
         }
         catch (BackupException e)
         {
-            return new AdminReply(false, [e.Message]);
+            return new AdminReply(false, [e.FullMessage()]);
         }
     }
 

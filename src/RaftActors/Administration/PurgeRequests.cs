@@ -3,6 +3,7 @@ using Akka.Event;
 using RaftActors.Internal.Diagnostics;
 using RaftActors.Internal.Purging;
 using RaftActors.Internal.Timing;
+using RaftActors.Logs;
 
 namespace RaftActors.Administration;
 
@@ -71,7 +72,7 @@ internal sealed class PurgeRequests(RaftStreams node)
         }
         catch (NodeUnreachableException e)
         {
-            return new AdminReply(false, [e.Message]);
+            return new AdminReply(false, [e.FullMessage()]);
         }
     }
 

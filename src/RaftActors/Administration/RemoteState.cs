@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text.Json;
+using RaftActors.Logs;
 
 namespace RaftActors.Administration;
 
@@ -43,7 +44,7 @@ internal sealed class RemoteState(AdminChannel channel, string node, string syst
             }
             catch (Exception e) when (isRepeated && e is NodeUnreachableException or OperationCanceledException)
             {
-                outcome = new(StateOutcomeKind.Unknown, e.Message);
+                outcome = new(StateOutcomeKind.Unknown, e.FullMessage());
             }
 
             if (outcome.Kind != StateOutcomeKind.Unknown)

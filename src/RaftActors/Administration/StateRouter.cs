@@ -4,6 +4,7 @@ using Akka.Event;
 using RaftActors.Configuration;
 using RaftActors.Internal.Diagnostics;
 using RaftActors.Internal.Timing;
+using RaftActors.Logs;
 
 namespace RaftActors.Administration;
 
@@ -120,7 +121,7 @@ internal sealed class StateRouter(RaftStreams node, StateRequest request)
         }
         catch (Exception e) when (e is NodeUnreachableException or OperationCanceledException)
         {
-            return new(StateOutcomeKind.Unavailable, e.Message);
+            return new(StateOutcomeKind.Unavailable, e.FullMessage());
         }
     }
 

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Reflection;
+using System.Runtime.Loader;
 using RaftActors.Protocol;
 
 namespace RaftActors.Internal.Values;
@@ -15,6 +16,7 @@ internal static class ApplicationTypes
     private static readonly ConcurrentDictionary<Assembly, ILookup<string, Type>> Index = new();
     private static readonly ConcurrentDictionary<Assembly, Assembly[]> Closures = new();
     private static readonly ConcurrentDictionary<Assembly, bool> Roots = new();
+    private static readonly ConcurrentDictionary<Assembly, bool> InUse = new();
 
     public static bool IsFramework(Assembly assembly) => Framework.GetOrAdd(assembly, static a => IsFramework(a.GetName()));
 
@@ -22,7 +24,7 @@ internal static class ApplicationTypes
     {
         foreach (Type type in Flatten(contract).Where(t => !IsFramework(t.Assembly)))
         {
-            Roots[type.Assembly] = true;
+            Roots[type.Assembly] = InUse[type.Assembly] = true;
         }
     }
 
@@ -39,7 +41,18 @@ internal static class ApplicationTypes
         type.IsSealed || IsFramework(type.Assembly) || IsRuntime(type.Assembly.GetName())
             ? []
             : Assemblies(type).SelectMany(TypesOf).SelectMany(named => named)
-                .Where(t => t != type && t is { IsAbstract: false, ContainsGenericParameters: false } && t.IsAssignableTo(type)).Distinct();
+                .Where(t => t != type && t is { IsAbstract: false, ContainsGenericParameters: false } && t.IsAssignableTo(type)).Distinct()
+                .WithoutCopies(type);
+
+    /// <summary>
+    /// An assembly can be loaded into several contexts, as by a test runner that inspects it, or as a plugin. Of the copies of a type,
+    /// this keeps the one that belongs with the declared type, and several only if nothing tells them apart.
+    /// </summary>
+    public static IEnumerable<Type> WithoutCopies(this IEnumerable<Type> types, Type declared) => types
+        .GroupBy(type => (type.FullName, type.Assembly.GetName().Name))
+        .SelectMany(copies => copies.Count() == 1
+            ? copies.AsEnumerable()
+            : copies.GroupBy(copy => Closeness(copy.Assembly, declared)).MaxBy(equal => equal.Key)!);
 
     public static bool HasGenericSubtypes(Type type) => !type.IsSealed
         && Assemblies(type).SelectMany(TypesOf).SelectMany(named => named)
@@ -66,6 +79,20 @@ internal static class ApplicationTypes
         .Concat(IsFramework(declared.Assembly) ? [] : [declared.Assembly])
         .Append(typeof(LogIndex).Assembly)
         .Distinct();
+
+    private static int Closeness(Assembly copy, Type declared)
+    {
+        AssemblyLoadContext? context = AssemblyLoadContext.GetLoadContext(copy);
+        AssemblyLoadContext? own = AssemblyLoadContext.GetLoadContext(typeof(ApplicationTypes).Assembly);
+        Assembly[] declaring = [.. AssembliesOf(declared)];
+
+        // A context leaves the list of all when it begins to unload.
+        return declaring.Contains(copy) || (context != own && declaring.Any(a => AssemblyLoadContext.GetLoadContext(a) == context)) ? 4
+            : !AssemblyLoadContext.All.Contains(context) ? 0
+            : InUse.Keys.SelectMany(ReachedFrom).Contains(copy) ? 3
+            : context == own ? 2
+            : 1;
+    }
 
     private static bool IsRoot(Assembly assembly) => !assembly.IsDynamic && IsApplication(assembly.GetName())
         && (assembly == Assembly.GetEntryAssembly() || assembly.GetReferencedAssemblies().Any(IsRuntime));
@@ -107,7 +134,7 @@ internal static class ApplicationTypes
     {
         try
         {
-            return System.Runtime.Loader.AssemblyLoadContext.GetLoadContext(from)?.LoadFromAssemblyName(reference);
+            return AssemblyLoadContext.GetLoadContext(from)?.LoadFromAssemblyName(reference);
         }
         catch (Exception e) when (e is IOException or BadImageFormatException)
         {

@@ -186,7 +186,8 @@ internal sealed class TypeNames(Type declared)
     private IEnumerable<Type> Candidates(string simpleName, int arity, Type target) => _mentioned
         .Where(t => !ApplicationTypes.IsFramework(t.Assembly) && FormerNames(t).Append(FullName(t)).Any(n => EndsWith(n, simpleName)))
         .Union(target.IsSealed ? [] : ApplicationTypes.Named(simpleName, declared))
-        .Where(t => t.GetGenericArguments().Length == arity && Derives(t, target));
+        .Where(t => t.GetGenericArguments().Length == arity && Derives(t, target))
+        .WithoutCopies(declared);
 
     private string Format(Type type, Type target, Func<Type, string?>? rename)
     {
@@ -268,6 +269,9 @@ internal sealed class TypeNames(Type declared)
             [Type only] => only,
             [] => throw UnknownName.Of(
                 target == typeof(object) ? $"type '{full}'" : $"type '{full}' as a {Display(target)}", required),
+            _ when best.DistinctBy(t => t.AssemblyQualifiedName).Count() == 1 => throw new NewerVersionNeededException(
+                $"The stored type '{full}' is loaded {best.Length} times, in different AssemblyLoadContexts. "
+                + $"Declare the value as a type of its own assembly, not as {Display(target)}."),
             _ => throw new NewerVersionNeededException(
                 $"The stored type '{full}' could be {string.Join(" or ", best.Select(FullName))}. "
                 + $"Put [FormerName(\"{full}\")] on the right one."),

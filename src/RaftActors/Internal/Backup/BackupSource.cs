@@ -11,6 +11,7 @@ using RaftActors.Internal.Purging;
 using RaftActors.Internal.Readers;
 using RaftActors.Internal.Snapshots;
 using RaftActors.Internal.Timing;
+using RaftActors.Logs;
 using RaftActors.Persistence;
 
 namespace RaftActors.Internal.Backup;
@@ -48,7 +49,7 @@ internal sealed class BackupSource(ActorSystem system, NodeEnvironment environme
             catch (Exception e) when (!cancellation.IsCancellationRequested)
             {
                 // Journal and snapshot store plugins may throw anything.
-                string reason = stream.Link.Gate.WhyFinished is { } why ? $"the stream {why}" : e.Message;
+                string reason = stream.Link.Gate.WhyFinished is { } why ? $"the stream {why}" : e.FullMessage();
                 BackupLogLines.Failed(StreamLog.Of(system, this, stream.Definition), stream.Id, stream.NodeId, reason);
                 throw new BackupException(
                     $"Node {stream.NodeId} cannot back up stream {stream.Definition.Label}: {reason.TrimEnd('.')}.", e);

@@ -3,6 +3,7 @@ using Akka.Actor;
 using RaftActors.Configuration;
 using RaftActors.Internal.NodeServices;
 using RaftActors.Internal.Timing;
+using RaftActors.Logs;
 
 namespace RaftActors.Internal.Backup;
 
@@ -80,7 +81,7 @@ internal sealed class ClusterBackup
         catch (InvalidOperationException e)
         {
             // An actor system that is terminating creates no actors.
-            throw new BackupException($"The backup failed: {e.Message}", e);
+            throw new BackupException($"The backup failed: {e.FullMessage()}", e);
         }
 
         MissingStream[] missing = [.. With(Outcome.Missing).Select(s => new MissingStream(s.Id, s.Name, WhyMissing(s)))];
@@ -202,7 +203,7 @@ internal sealed class ClusterBackup
             catch (RaftActorsException e)
             {
                 cancellation.ThrowIfCancellationRequested();
-                stream.Failure = tried.Count == 1 ? e.Message : stream.Failure;
+                stream.Failure = tried.Count == 1 ? e.FullMessage() : stream.Failure;
             }
 
             if (_clock.Now - began >= SlowFailure)

@@ -4,6 +4,7 @@ using Akka.Event;
 using RaftActors.Administration;
 using RaftActors.Configuration;
 using RaftActors.Internal.Diagnostics;
+using RaftActors.Logs;
 
 namespace RaftActors.Internal.Backup;
 
@@ -108,7 +109,7 @@ internal sealed class ClusterSurvey(ActorSystem system, RaftStreams? local, Addr
             }
             catch (NodeUnreachableException e)
             {
-                problem ??= e.Message;
+                problem ??= e.FullMessage();
             }
         }
 

@@ -7,6 +7,7 @@ using RaftActors.Internal.MemberState;
 using RaftActors.Internal.Snapshots;
 using RaftActors.Internal.Stores;
 using RaftActors.Internal.TypedMachines;
+using RaftActors.Logs;
 
 namespace RaftActors.Internal.Bootstrap;
 
@@ -60,7 +61,7 @@ internal sealed class MemberBootstrap(
         }
         catch (Exception e) when (e is not BootstrapException && !cancellation.IsCancellationRequested)
         {
-            throw Failure(e.Message, e);
+            throw Failure(e.FullMessage(), e);
         }
         finally
         {

@@ -4,6 +4,7 @@ using RaftActors.Internal.Dispatch;
 using RaftActors.Internal.Log;
 using RaftActors.Internal.Node;
 using RaftActors.Internal.NodeServices;
+using RaftActors.Logs;
 
 namespace RaftActors.Internal.Bootstrap;
 
@@ -32,7 +33,7 @@ internal sealed class OfflineJournal(Props log, Func<string, Exception?, Excepti
 
     protected override SupervisorStrategy SupervisorStrategy() => new OneForOneStrategy(cause =>
     {
-        Fail(cause.Message, cause);
+        Fail(cause.FullMessage(), cause);
         return Directive.Stop;
     });
 

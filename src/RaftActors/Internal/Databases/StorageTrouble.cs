@@ -1,5 +1,6 @@
 using System.Data.Common;
 using RaftActors.Disk;
+using RaftActors.Logs;
 using RaftActors.Storage;
 
 namespace RaftActors.Internal.Databases;
@@ -72,9 +73,8 @@ internal static class StorageTrouble
             : IsReadOnly(cause) ? "the disk is read-only"
             : Any(cause, static e => PrimaryCodeOf(e) is SqliteBusy) ? "another program holds the database's lock"
             : null;
-        return state is null || cause.Message.Contains(state, StringComparison.OrdinalIgnoreCase)
-            ? cause.Message
-            : $"{state}: {cause.Message}";
+        string message = cause.FullMessage();
+        return state is null || message.Contains(state, StringComparison.OrdinalIgnoreCase) ? message : $"{state}: {message}";
     }
 
     private static bool IsDatabaseShortage(DbException e) =>

@@ -1,4 +1,5 @@
 using Akka.Event;
+using RaftActors.Logs;
 
 namespace RaftActors.Internal.Diagnostics;
 
@@ -13,5 +14,5 @@ internal static class LeadershipLogLines
 
     public static void WarmupFailed(ILoggingAdapter log, Exception cause) =>
         log.Event(581).Info(
-            "The code of a failover could not be compiled in advance, so the first one takes longer: {Reason}", cause.Message);
+            "The code of a failover could not be compiled in advance, so the first one takes longer: {Reason}", cause.FullMessage());
 }

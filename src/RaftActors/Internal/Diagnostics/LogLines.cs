@@ -1,5 +1,6 @@
 using Akka.Actor;
 using Akka.Event;
+using RaftActors.Logs;
 
 namespace RaftActors.Internal.Diagnostics;
 
@@ -294,7 +295,7 @@ internal static class LogLines
             stream, node, address, reason);
 
     public static void CannotStart(ILoggingAdapter log, Exception cause) =>
-        log.Event(52).Error(cause, "RaftActors cannot start: {Reason}", cause.Message);
+        log.Event(52).Error(cause, "RaftActors cannot start: {Reason}", cause.FullMessage());
 
     public static void LeadersHandedOver(ILoggingAdapter log, int streams) =>
         log.Event(53).Info(

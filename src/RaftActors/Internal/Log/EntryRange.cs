@@ -1,4 +1,5 @@
 using Akka.Persistence;
+using RaftActors.Logs;
 using RaftActors.Persistence;
 
 namespace RaftActors.Internal.Log;
@@ -46,7 +47,7 @@ internal sealed class EntryRange(
         return page switch
         {
             { IsTimedOut: true } => read.Failed($"the journal has not answered for {Timeout.TotalSeconds:0} s"),
-            { Failure: { } cause } => read.Failed($"the journal could not read: {cause.Message}", cause),
+            { Failure: { } cause } => read.Failed($"the journal could not read: {cause.FullMessage()}", cause),
             _ when found == 0 => read.Failed($"the event at sequence number {places[0].SequenceNr} is missing"),
             _ => new JournalRead(read.Ticket, _batches),
         };

@@ -6,6 +6,7 @@ using Akka.Remote;
 using Akka.Remote.Transport;
 using Akka.Serialization;
 using Google.Protobuf;
+using RaftActors.Logs;
 using RaftActors.Remoting;
 
 namespace RaftActors.Internal.Network;
@@ -217,7 +218,7 @@ internal sealed class Association : AssociationHandle, IHandleEventListener
         }
         catch (InvalidDataException e)
         {
-            Close(e.Message);
+            Close(e.FullMessage());
         }
     }
 

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using Akka.Actor;
+using RaftActors.Logs;
 
 namespace RaftActors.Internal.NodeServices;
 
@@ -38,7 +39,7 @@ internal sealed class RunningRestores : IExtension
         {
             if (await restore.WaitAsync(cancellation).ConfigureAwait(false) is { } failure)
             {
-                throw new StreamStartException(starting, $"the restore of this node has failed: {failure.Message}", failure);
+                throw new StreamStartException(starting, $"the restore of this node has failed: {failure.FullMessage()}", failure);
             }
         }
     }

@@ -4,6 +4,7 @@ using RaftActors.Internal.Clients;
 using RaftActors.Internal.Node;
 using RaftActors.Internal.Snapshots;
 using RaftActors.Internal.Timing;
+using RaftActors.Logs;
 using Finding = RaftActors.Internal.Purging.PurgeReport.Finding;
 
 namespace RaftActors.Internal.Purging;
@@ -99,7 +100,7 @@ internal sealed class MemberPurge(RaftStream stream, Lazy<SnapshotStorage> snaps
         }
         catch (Exception e) when (e is RaftActorsException or SnapshotUnusableException)
         {
-            Note(e.Message);
+            Note(e.FullMessage());
         }
 
         return [.. _findings];

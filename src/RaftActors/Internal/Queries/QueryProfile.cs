@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Reflection;
 using RaftActors.Internal.Clients;
+using RaftActors.Logs;
 
 namespace RaftActors.Internal.Queries;
 
@@ -44,7 +45,7 @@ internal sealed class QueryProfile
         }
         catch (Exception e) when (e is not OutOfMemoryException)
         {
-            WhyInTurn = $"its handler cannot be inspected: {e.Message}";
+            WhyInTurn = $"its handler cannot be inspected: {e.FullMessage()}";
         }
     }
 

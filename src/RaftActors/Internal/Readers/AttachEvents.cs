@@ -1,5 +1,6 @@
 using RaftActors.Features.Readers;
 using RaftActors.Internal.StateMachine;
+using RaftActors.Logs;
 
 namespace RaftActors.Internal.Readers;
 
@@ -20,7 +21,7 @@ internal sealed record AttachEvents(PendingCommandPage Request, CommandPage Page
         catch (Exception e) when (e is not OutOfMemoryException)
         {
             // The store has failed, or is being replaced.
-            Request.Answer(new PendingCommandPage.Failed(e.Message, MayPass: true));
+            Request.Answer(new PendingCommandPage.Failed(e.FullMessage(), MayPass: true));
             return true;
         }
     }

@@ -6,6 +6,7 @@ using RaftActors.Internal.Databases;
 using RaftActors.Internal.Dispatch;
 using RaftActors.Internal.Snapshots;
 using RaftActors.Internal.StateMachine;
+using RaftActors.Logs;
 
 namespace RaftActors.Internal.Readers;
 
@@ -141,7 +142,7 @@ internal sealed class HeldLog(
         catch (Exception e)
         {
             // Snapshot store plugins may throw anything. A compaction may also have overtaken the read; the next attempt tells.
-            request.Answer(new PendingCommandPage.Failed(e.Message, MayPass: true));
+            request.Answer(new PendingCommandPage.Failed(e.FullMessage(), MayPass: true));
         }
     }
 

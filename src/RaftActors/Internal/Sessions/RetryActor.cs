@@ -3,6 +3,7 @@ using RaftActors.Configuration;
 using RaftActors.Internal.Dispatch;
 using RaftActors.Internal.NodeServices;
 using RaftActors.Internal.Retries;
+using RaftActors.Logs;
 
 namespace RaftActors.Internal.Sessions;
 
@@ -47,7 +48,8 @@ internal abstract class RetryActor(RetryHandle? handle) : UntypedActor, IWithTim
 
     // The handle stays valid for the next incarnation.
     protected override void PreRestart(Exception reason, object message) =>
-        Runner.Stop(new ProposalRefused(RefusalCode.Stopping, $"the client has failed, and restarts: {reason.Message}"), isFinal: false);
+        Runner.Stop(
+            new ProposalRefused(RefusalCode.Stopping, $"the client has failed, and restarts: {reason.FullMessage()}"), isFinal: false);
 
     protected override void PostStop()
     {

@@ -10,6 +10,7 @@ using RaftActors.Internal.Dispatch;
 using RaftActors.Internal.MemberState;
 using RaftActors.Internal.NodeServices;
 using RaftActors.Internal.Wire;
+using RaftActors.Logs;
 using RaftActors.Persistence;
 
 namespace RaftActors.Internal.Snapshots;
@@ -181,7 +182,7 @@ internal sealed class SnapshotActor(StreamContext member, RaftClock clock, Lazy<
         catch (Exception e)
         {
             // They only take up room; the next start tries again.
-            LogLines.PruneFailed(_log, member.Id, member.Self, e.Message);
+            LogLines.PruneFailed(_log, member.Id, member.Self, e.FullMessage());
         }
 
         return new SnapshotsDeleted();
@@ -195,7 +196,7 @@ internal sealed class SnapshotActor(StreamContext member, RaftClock clock, Lazy<
         }
         catch (Exception e)
         {
-            LogLines.PruneFailed(_log, member.Id, member.Self, e.Message);
+            LogLines.PruneFailed(_log, member.Id, member.Self, e.FullMessage());
         }
     }
 
@@ -215,7 +216,7 @@ internal sealed class SnapshotActor(StreamContext member, RaftClock clock, Lazy<
         catch (SnapshotUnusableException e)
         {
             // They only take up room; the next compaction tries again.
-            LogLines.PruneFailed(_log, member.Id, member.Self, e.Message);
+            LogLines.PruneFailed(_log, member.Id, member.Self, e.FullMessage());
         }
     }
 
@@ -345,13 +346,13 @@ internal sealed class SnapshotActor(StreamContext member, RaftClock clock, Lazy<
         if (error is SnapshotExtensionException)
         {
             _extensionFailures[peer] = (_extensionFailures.TryGetValue(peer, out var failed) ? failed.First : clock.Now, clock.Now);
-            Fail(peer, error.Message);
+            Fail(peer, error.FullMessage());
             return;
         }
 
         End(peer);
         bool isDamaged = !StorageTrouble.MayBeTransient(error);
-        Context.Parent.Tell(new SnapshotUnreadable(peer, transfer.Snapshot.Last.Index, error.Message, isDamaged));
+        Context.Parent.Tell(new SnapshotUnreadable(peer, transfer.Snapshot.Last.Index, error.FullMessage(), isDamaged));
     }
 
     private void End(NodeId peer)

@@ -1,5 +1,6 @@
 using Akka.Actor;
 using RaftActors.Internal.Databases;
+using RaftActors.Logs;
 using RaftActors.Persistence;
 
 namespace RaftActors.Internal.Snapshots;
@@ -42,7 +43,8 @@ internal static class SnapshotSearch
         }
         catch (Exception e)
         {
-            return new NoUsableSnapshot($"the log starts after {compaction.Base}, and the snapshot store cannot be read: {e.Message}", e);
+            return new NoUsableSnapshot(
+                $"the log starts after {compaction.Base}, and the snapshot store cannot be read: {e.FullMessage()}", e);
         }
     }
 

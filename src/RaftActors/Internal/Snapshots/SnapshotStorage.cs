@@ -7,6 +7,7 @@ using RaftActors.Internal.Compression;
 using RaftActors.Internal.Databases;
 using RaftActors.Internal.MemberState;
 using RaftActors.Internal.NodeServices;
+using RaftActors.Logs;
 using RaftActors.Persistence;
 
 namespace RaftActors.Internal.Snapshots;
@@ -209,7 +210,7 @@ internal sealed class SnapshotStorage(
             LoadSnapshotResult { Snapshot: null } => null,
             LoadSnapshotResult { Snapshot.Snapshot: StoredSnapshotBlock block } => StoredVerdict.Decode(block.Data.Span)
                 ?? throw new SnapshotUnusableException("the verdict is damaged, or of another version"),
-            LoadSnapshotFailed failed => throw new SnapshotUnusableException(failed.Cause.Message, failed.Cause),
+            LoadSnapshotFailed failed => throw new SnapshotUnusableException(failed.Cause.FullMessage(), failed.Cause),
             _ => throw new SnapshotUnusableException("the verdict is damaged"),
         };
 
@@ -287,7 +288,7 @@ internal sealed class SnapshotStorage(
         {
             LoadSnapshotResult { Snapshot: { } found } => found.Metadata.SequenceNr,
             LoadSnapshotFailed { Cause: var cause } when StorageTrouble.IsShortage(cause) =>
-                throw new SnapshotUnusableException($"the snapshots cannot be listed: {cause.Message}", cause),
+                throw new SnapshotUnusableException($"the snapshots cannot be listed: {cause.FullMessage()}", cause),
             _ => 0,
         };
     }
@@ -300,7 +301,7 @@ internal sealed class SnapshotStorage(
         object answer = await AskAsync(request).ConfigureAwait(false);
         if (((answer as DeleteSnapshotFailure)?.Cause ?? (answer as DeleteSnapshotsFailure)?.Cause) is { } cause)
         {
-            throw new SnapshotUnusableException($"{what} could not be deleted: {cause.Message}", cause);
+            throw new SnapshotUnusableException($"{what} could not be deleted: {cause.FullMessage()}", cause);
         }
     }
 
@@ -309,7 +310,7 @@ internal sealed class SnapshotStorage(
         SnapshotMetadata place = new(at.Id, at.Number, DateTime.UtcNow);
         if (await AskAsync(new SaveSnapshot(place, data)).ConfigureAwait(false) is SaveSnapshotFailure failure)
         {
-            throw new SnapshotUnusableException($"the snapshot store failed to write: {failure.Cause.Message}", failure.Cause);
+            throw new SnapshotUnusableException($"the snapshot store failed to write: {failure.Cause.FullMessage()}", failure.Cause);
         }
     }
 
@@ -320,7 +321,8 @@ internal sealed class SnapshotStorage(
         {
             LoadSnapshotResult { Snapshot: { } found } when found.Metadata.SequenceNr == number =>
                 found.Snapshot is UnreadableEvent bad ? throw new SnapshotUnusableException($"{what} is {bad.Error}") : found.Snapshot,
-            LoadSnapshotFailed failed => throw new SnapshotUnusableException($"{what} cannot be read: {failed.Cause.Message}", failed.Cause),
+            LoadSnapshotFailed failed =>
+                throw new SnapshotUnusableException($"{what} cannot be read: {failed.Cause.FullMessage()}", failed.Cause),
             _ => throw new SnapshotUnusableException($"{what} is not in the snapshot store"),
         };
     }

@@ -5,6 +5,7 @@ using RaftActors.Internal.Diagnostics;
 using RaftActors.Internal.Stores;
 using RaftActors.Internal.TypedMachines;
 using RaftActors.Internal.Values;
+using RaftActors.Logs;
 
 namespace RaftActors.Internal.StateMachine;
 
@@ -108,7 +109,7 @@ internal sealed class GuardedMachine(CallerContext context, ObserverCalls observ
     {
         try
         {
-            string message = cause.Message ?? string.Empty;
+            string message = cause.FullMessage();
             return callbacks.HasBlocked || CallbackWatch.ComesFromWaiting(cause) ? $"{CallbackWatch.Mistake} ({message})" : message;
         }
         catch (Exception e)

@@ -7,6 +7,7 @@ using RaftActors.Internal.Snapshots;
 using RaftActors.Internal.TypedMachines;
 using RaftActors.Internal.Values;
 using RaftActors.Internal.Versions;
+using RaftActors.Logs;
 using RaftActors.Persistence;
 
 namespace RaftActors.Internal.StateMachine;
@@ -30,7 +31,7 @@ internal sealed class MachineSnapshots(
         catch (Exception e)
         {
             // Saving changes nothing, so the state machine is as good as before.
-            return new SnapshotNotTaken($"the state machine could not save its state: {e.Message}", e, Never: false);
+            return new SnapshotNotTaken($"the state machine could not save its state: {e.FullMessage()}", e, Never: false);
         }
     }
 

@@ -6,6 +6,7 @@ using RaftActors.Internal.Queries;
 using RaftActors.Internal.Stores;
 using RaftActors.Internal.TypedMachines;
 using RaftActors.Internal.Values;
+using RaftActors.Logs;
 using RaftActors.Threads;
 
 namespace RaftActors.Internal.StateMachine;
@@ -240,7 +241,7 @@ internal sealed class StandIn : IRunningQuery
         }
         catch (Exception e)
         {
-            answer = new ReadFailed($"the query failed: {e.Message}", _leader, CanRetry: false);
+            answer = new ReadFailed($"the query failed: {e.FullMessage()}", _leader, CanRetry: false);
         }
 
         if (_view?.Failure is not { } failure)
@@ -251,7 +252,7 @@ internal sealed class StandIn : IRunningQuery
 
         // A handler that has caught the interruption returns a part of its result.
         CloseView();
-        return new ReadFailed($"the query was interrupted: {failure.Message}", _leader, CanRetry: true);
+        return new ReadFailed($"the query was interrupted: {failure.FullMessage()}", _leader, CanRetry: true);
     }
 
     private bool TryCreateSecond()

@@ -2,6 +2,7 @@ using RaftActors.Features.Keys;
 using RaftActors.Features.Readers;
 using RaftActors.Internal.Clients;
 using RaftActors.Internal.Stores;
+using RaftActors.Logs;
 using RaftActors.Threads;
 
 namespace RaftActors.Internal.StateMachine;
@@ -98,7 +99,7 @@ internal sealed class StatePurge(CallerContext context, GuardedMachine machine, 
         }
         catch (Exception e)
         {
-            return e.Message;
+            return e.FullMessage();
         }
     }
 

@@ -4,6 +4,7 @@ using RaftActors.Internal.Clients;
 using RaftActors.Internal.Diagnostics;
 using RaftActors.Internal.Snapshots;
 using RaftActors.Internal.TypedMachines;
+using RaftActors.Logs;
 using RaftActors.Persistence;
 
 namespace RaftActors.Internal.StateMachine;
@@ -62,7 +63,7 @@ internal sealed class StateRewind(CallerContext context, GuardedMachine machine)
         catch (Exception e) when (e is not CallAbandonedException)
         {
             // A newer snapshot may have replaced this one meanwhile.
-            context.Node.Tell(new ReplayFailed(e.Message, start.Index, machine.Applied));
+            context.Node.Tell(new ReplayFailed(e.FullMessage(), start.Index, machine.Applied));
             return;
         }
 
@@ -91,7 +92,7 @@ internal sealed class StateRewind(CallerContext context, GuardedMachine machine)
         }
         catch (Exception e) when (e is not CallAbandonedException)
         {
-            context.Node.Tell(new ReplayFailed(e.Message));
+            context.Node.Tell(new ReplayFailed(e.FullMessage()));
             return;
         }
 

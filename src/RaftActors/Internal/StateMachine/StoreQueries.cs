@@ -3,6 +3,7 @@ using RaftActors.Internal.Codecs;
 using RaftActors.Internal.Diagnostics;
 using RaftActors.Internal.Queries;
 using RaftActors.Internal.Stores;
+using RaftActors.Logs;
 
 namespace RaftActors.Internal.StateMachine;
 
@@ -118,7 +119,7 @@ internal sealed class StoreQueries(CallerContext context, GuardedMachine machine
         }
         catch (Exception e)
         {
-            whyNot = $"no read connection could be opened: {e.Message}";
+            whyNot = $"no read connection could be opened: {e.FullMessage()}";
         }
 
         Interlocked.Decrement(ref _inProcess);

@@ -4,6 +4,7 @@ using RaftActors.Internal.Databases;
 using RaftActors.Internal.Queries;
 using RaftActors.Internal.Stores;
 using RaftActors.Internal.Values;
+using RaftActors.Logs;
 
 namespace RaftActors.Internal.StateMachine;
 
@@ -57,7 +58,8 @@ internal sealed class StoreQuery(StoreQueries owner, GuardedMachine machine) : I
         }
         catch (Exception e)
         {
-            answer = new ReadFailed($"the query failed: {(IsBeside ? e.Message : machine.Explain(e))}", _leader, StorageTrouble.IsFull(e));
+            answer = new ReadFailed(
+                $"the query failed: {(IsBeside ? e.FullMessage() : machine.Explain(e))}", _leader, StorageTrouble.IsFull(e));
         }
 
         Profile.OnRun(Stopwatch.GetElapsedTime(start));

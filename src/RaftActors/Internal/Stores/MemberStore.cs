@@ -2,6 +2,7 @@ using RaftActors.Features.Tables;
 using RaftActors.Internal.Clients;
 using RaftActors.Internal.Databases;
 using RaftActors.Internal.NodeServices;
+using RaftActors.Logs;
 
 namespace RaftActors.Internal.Stores;
 
@@ -249,7 +250,7 @@ internal sealed class MemberStore(IStateOnDisk machine) : IRecordStore, IDisposa
             // After a failed fsync the next one may succeed, although the data is lost.
             _failure ??= e is InvalidDataException || StorageTrouble.IsShortage(e)
                 ? e
-                : new InvalidDataException($"it could not be made durable: {e.Message}", e);
+                : new InvalidDataException($"it could not be made durable: {e.FullMessage()}", e);
             ThrowIfFailed();
         }
     }

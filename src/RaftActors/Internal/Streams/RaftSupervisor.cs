@@ -14,6 +14,7 @@ using RaftActors.Internal.Peers;
 using RaftActors.Internal.Sessions;
 using RaftActors.Internal.Versions;
 using RaftActors.Internal.Wire;
+using RaftActors.Logs;
 using RaftActors.Remoting;
 using RaftActors.Storage;
 
@@ -78,7 +79,7 @@ internal sealed class RaftSupervisor : UntypedActor
             // A restart of this actor would restart every stream. One message that cannot be handled is no reason for that.
             LogLines.NotHandled(_log, e, message.GetType());
             TaskCompletionSource? waiting = (message as AddStream)?.Started ?? (message as RemoveStream)?.Stopped;
-            waiting?.TrySetException(new RaftActorsException($"The request failed: {e.Message}", e));
+            waiting?.TrySetException(new RaftActorsException($"The request failed: {e.FullMessage()}", e));
         }
     }
 

@@ -9,6 +9,7 @@ using RaftActors.Internal.NodeServices;
 using RaftActors.Internal.Sessions;
 using RaftActors.Internal.StateMachine;
 using RaftActors.Internal.Timing;
+using RaftActors.Logs;
 
 namespace RaftActors.Internal.Streams;
 
@@ -352,7 +353,7 @@ internal sealed partial class StreamActor : UntypedActor, IWithTimers
 
         if (!_hasRun && !_retries && !_restartsOnPurpose)
         {
-            OnNodeFailed($"the node crashed while it started: {_crash?.Message ?? "it was stopped"}", _crash);
+            OnNodeFailed($"the node crashed while it started: {_crash?.FullMessage() ?? "it was stopped"}", _crash);
             return;
         }
 

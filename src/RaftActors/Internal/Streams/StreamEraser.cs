@@ -1,5 +1,6 @@
 using Akka.Actor;
 using Akka.Persistence;
+using RaftActors.Logs;
 
 namespace RaftActors.Internal.Streams;
 
@@ -42,7 +43,8 @@ internal sealed class StreamEraser : UntypedPersistentActor
     }
 
     protected override void OnRecoveryFailure(Exception reason, object? message = null) =>
-        _done.TrySetException(new RaftActorsException($"The journal of '{PersistenceId}' could not be read: {reason.Message}", reason));
+        _done.TrySetException(
+            new RaftActorsException($"The journal of '{PersistenceId}' could not be read: {reason.FullMessage()}", reason));
 
     protected override void OnCommand(object message)
     {
@@ -54,7 +56,7 @@ internal sealed class StreamEraser : UntypedPersistentActor
             case DeleteMessagesFailure failure:
                 _done.TrySetException(
                     new RaftActorsException(
-                        $"The journal of '{PersistenceId}' could not be deleted: {failure.Cause.Message}", failure.Cause));
+                        $"The journal of '{PersistenceId}' could not be deleted: {failure.Cause.FullMessage()}", failure.Cause));
                 Context.Stop(Self);
                 break;
             default:
