@@ -211,6 +211,16 @@ Task("Rules").Does(() =>
     bool mayPickPort(string file) => !isTest(file) || file.StartsWith("tests/Shared/")
         || file == "tests/RaftActors.Journal.Tests/PostgreSql/PostgreSqlServer.cs"; // A database server, not a node.
 
+    // On Windows, the backslashes of a path would be escape sequences.
+    var pathInHocon = new Regex(@"\b((directory|dir|path|connection-string|trusted-authorities) =|include) \\?""[^""]*\{");
+
+    // Tests compare files byte by byte, and bash runs no script with CRLF, so core.autocrlf must not decide what a checkout has.
+    foreach (var line in Capture("git", "ls-files", "--eol").Output.Split('\n', StringSplitOptions.RemoveEmptyEntries))
+    {
+        var ending = line.EndsWith(".cmd") ? "eol=crlf" : "eol=lf";
+        if (!line.Contains("attr/-text") && !line.Contains(ending)) wrong.Add($"{line.Split('\t')[1]} needs {ending} in .gitattributes");
+    }
+
     // Lines of the log have numbers, which alerts go by, and stand together, so that no number is given twice.
     var logCall = new Regex(@"(\b_?log|GetLogger\(.*\))\.(Debug|Info|Warning|Error|Log)\(", RegexOptions.IgnoreCase);
     var numbers = new HashSet<string>();
@@ -236,6 +246,7 @@ Task("Rules").Does(() =>
             if (file.EndsWith("LogLines.cs") && Regex.Match(lines[i], @"\.Event\((\d+)\)") is { Success: true } number && !numbers.Add(number.Value)) wrong.Add($"{file}:{i + 1}: {number.Value} is another line's number");
             if (!mayStartProcess(file) && startsProcess.IsMatch(lines[i])) wrong.Add($"{file}:{i + 1}: start processes with TestProgram");
             if (!mayPickPort(file) && picksPort.IsMatch(lines[i])) wrong.Add($"{file}:{i + 1}: take ports from InProcessCluster or ProcessGroup");
+            if (isTest(file) && pathInHocon.IsMatch(lines[i])) wrong.Add($"{file}:{i + 1}: put paths into HOCON with TestHocon.Quote");
             if (!mayDrawSeed(file) && drawsSeed.IsMatch(lines[i])) wrong.Add($"{file}:{i + 1}: take seeds from TestSeed");
             if (lines[i].Length > 140) longLines.Add($"{file}:{i + 1}");
         }

@@ -208,11 +208,11 @@ public sealed class DcfParamsSpec : IAsyncLifetime
         akka.persistence.journal.sql {
           class = "Akka.Persistence.Sql.Journal.SqlWriteJournal, Akka.Persistence.Sql"
           provider-name = "SQLite.MS"
-          connection-string = "Data Source={{_cluster.Folder.File(journal)}}"
+          connection-string = {{TestHocon.Quote($"Data Source={_cluster.Folder.File(journal)}")}}
           auto-initialize = true
           replay-filter.mode = fail
         }
         akka.persistence.snapshot-store.plugin = "{{(snapshots ? "akka.persistence.snapshot-store.local" : "akka.persistence.no-snapshot-store")}}"
-        akka.persistence.snapshot-store.local.dir = "{{Path.Combine(_folder, "snapshots").Replace('\\', '/')}}"
+        akka.persistence.snapshot-store.local.dir = {{TestHocon.Quote(Path.Combine(_folder, "snapshots"))}}
         """);
 }

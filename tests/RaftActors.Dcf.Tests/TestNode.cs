@@ -29,7 +29,7 @@ internal sealed class TestNode
                 akka.persistence.journal.sql {
                   class = "Akka.Persistence.Sql.Journal.SqlWriteJournal, Akka.Persistence.Sql"
                   provider-name = "SQLite.MS"
-                  connection-string = "Data Source={{Path.Combine(folder, $"journal-{id}.db")}}"
+                  connection-string = {{TestHocon.Quote($"Data Source={Path.Combine(folder, $"journal-{id}.db")}")}}
                   auto-initialize = true
                   replay-filter.mode = fail
                 }

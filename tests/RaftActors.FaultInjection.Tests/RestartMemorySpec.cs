@@ -1,5 +1,6 @@
 using System.Globalization;
 using KvServer.Client;
+using RaftActors.Tests.Shared;
 using Xunit.Abstractions;
 
 namespace RaftActors.FaultInjection.Tests;
@@ -35,8 +36,8 @@ public sealed class RestartMemorySpec(ITestOutputHelper output)
     private static string WriteAheadLogIn(string folder) => $$"""
         raft-actors {
           journal { plugin = raft-actors.journal.wal, snapshot-plugin = raft-actors.snapshot-store.file }
-          journal.wal { directory = "{{folder}}/wal", spare-segments = 1 }
-          snapshot-store.file.directory = "{{folder}}/snapshots"
+          journal.wal { directory = {{TestHocon.Quote($"{folder}/wal")}}, spare-segments = 1 }
+          snapshot-store.file.directory = {{TestHocon.Quote($"{folder}/snapshots")}}
         }
         """;
 

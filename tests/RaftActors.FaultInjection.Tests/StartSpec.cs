@@ -203,7 +203,7 @@ public sealed class StartSpec
         Directory.CreateDirectory(DataOf(cluster));
         File.AppendAllText(
             Path.Combine(cluster.Folder, "node.conf"),
-            $"\nakka.persistence.journal.sql.connection-string = \"Data Source={journal};Default Timeout=1\"\n");
+            $"\nakka.persistence.journal.sql.connection-string = {TestHocon.Quote($"Data Source={journal};Default Timeout=1")}\n");
         await cluster.Nodes.StartAllAsync(TestCluster.Patience);
         await cluster.Nodes.WaitForLeaderAsync(TestCluster.Patience);
         await using RespClient client = await cluster.ConnectAsync(1);

@@ -11,7 +11,7 @@ internal sealed class FaultyFiles : IFileSystem
 
     public bool FailSync { get; set; }
 
-    /// <summary>The system's error for <see cref="FailSync"/>, <see cref="FailDirectorySync"/> and <see cref="ShortWrite"/>.</summary>
+    /// <summary>The system's error for failed syncs, <see cref="Stuck"/> and <see cref="ShortWrite"/>.</summary>
     public int Error { get; set; } = 5;
 
     public bool FailDirectorySync { get; set; }
@@ -99,7 +99,7 @@ internal sealed class FaultyFiles : IFileSystem
     {
         if (Stuck is not null && path.EndsWith(Stuck, StringComparison.Ordinal))
         {
-            throw new StorageException(what, path, 5);
+            throw new StorageException(what, path, Error);
         }
     }
 

@@ -1,4 +1,5 @@
 using Akka.Configuration;
+using RaftActors.Tests.Shared;
 
 namespace RaftActors.Journal.Tests;
 
@@ -8,7 +9,7 @@ internal static class Plugins
         akka.loglevel = WARNING
         akka.persistence.journal.plugin = "{{RaftJournal.JournalPluginId}}"
         akka.persistence.snapshot-store.plugin = "{{RaftJournal.SnapshotStorePluginId}}"
-        raft-actors.journal.wal { directory = "{{directory.Replace('\\', '/')}}/wal", segment-size = 256k }
-        raft-actors.snapshot-store.file.directory = "{{directory.Replace('\\', '/')}}/snapshots"
+        raft-actors.journal.wal { directory = {{TestHocon.Quote($"{directory}/wal")}}, segment-size = 256k }
+        raft-actors.snapshot-store.file.directory = {{TestHocon.Quote($"{directory}/snapshots")}}
         """).WithFallback(RaftJournal.DefaultConfig());
 }

@@ -31,7 +31,7 @@ public sealed class ReleasedWalSpec
             systems.Add(cluster.StartSystem(i + 1, ConfigurationFactory.ParseString($$"""
                 akka.remote.dot-netty.tcp.port = {{21401 + i}}
                 raft-actors.stream-defaults.stop-timeout = 200ms
-                raft-actors.journal.wal.directory = "{{data.Path}}/old-walbench/n{{i}}/journal"
+                raft-actors.journal.wal.directory = {{TestHocon.Quote($"{data.Path}/old-walbench/n{i}/journal")}}
                 """).WithFallback(Plugins.Config(Path.Combine(data.Path, "unused")))));
             await RaftStreams.Get(systems[i]).StartStreamAsync(
                 new StreamDefinition { Id = new StreamId(1), NodeId = members[i].Id, Members = members, StateMachine = () => machine });

@@ -90,6 +90,7 @@ public sealed class ShortageSpec : IDisposable
     [InlineData(NoSpace, false)]
     [InlineData(NoMemory, false)]
     [InlineData(NoSpace, true)]
+    [InlineData(HeldFilesSpec.SharingViolation, false)]
     public async Task Sync_that_fails_for_lack_of_a_resource_must_be_final(int error, bool ofDirectory)
     {
         FaultyFiles files = new() { Error = error };

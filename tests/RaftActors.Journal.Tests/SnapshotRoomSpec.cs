@@ -1,4 +1,5 @@
 using Akka.Configuration;
+using RaftActors.Tests.Shared;
 
 namespace RaftActors.Journal.Tests;
 
@@ -52,8 +53,8 @@ public sealed class SnapshotRoomSpec : IDisposable
     private static int FilesIn(string folder) => Directory.GetFiles(folder, "*", SearchOption.AllDirectories).Length;
 
     private Config PluginsOf(string store, string snapshots) => ConfigurationFactory.ParseString($$"""
-        akka.persistence.snapshot-store { plugin = "{{store}}", local.dir = "{{snapshots}}" }
-        raft-actors.snapshot-store.file.directory = "{{snapshots}}"
+        akka.persistence.snapshot-store { plugin = "{{store}}", local.dir = {{TestHocon.Quote(snapshots)}} }
+        raft-actors.snapshot-store.file.directory = {{TestHocon.Quote(snapshots)}}
         raft-actors.stream-defaults.snapshot-block-bytes = {{Block}}b
         """).WithFallback(Plugins.Config(_folder.Path));
 

@@ -38,17 +38,26 @@ public sealed class StoredDataSpec : IDisposable
     [Fact]
     public async Task Relative_path_renamed_stream_and_other_plugin_must_be_reported()
     {
-        Config wal = OnWal(Path.GetRelativePath(Environment.CurrentDirectory, _folder.Path));
-        await MustWarnAsync(wal, 1, $"starts without data in {Path.Combine(_folder.Path, "log")}, a path relative");
-        await MustWarnAsync(wal, 2, "streams that have not been started: 1.");
-        await MustWarnAsync(OnSqlite.WithFallback(wal), 1, "but there is a write-ahead log in");
+        // No relative path leads to the temporary folder if that is on another drive.
+        string relative = Path.GetFileName(_folder.Path);
+        Config wal = OnWal(relative);
+        try
+        {
+            await MustWarnAsync(wal, 1, $"starts without data in {Path.GetFullPath(Path.Combine(relative, "log"))}, a path relative");
+            await MustWarnAsync(wal, 2, "streams that have not been started: 1.");
+            await MustWarnAsync(OnSqlite.WithFallback(wal), 1, "but there is a write-ahead log in");
+        }
+        finally
+        {
+            TemporaryFolder.Delete(relative);
+        }
     }
 
     private static Config OnWal(string folder) => ConfigurationFactory.ParseString($"""
         akka.persistence.journal.plugin = {RaftJournal.JournalPluginId}
         akka.persistence.snapshot-store.plugin = {RaftJournal.SnapshotStorePluginId}
-        raft-actors.journal.wal.directory = "{folder}/log"
-        raft-actors.snapshot-store.file.directory = "{folder}/snapshots"
+        raft-actors.journal.wal.directory = {TestHocon.Quote($"{folder}/log")}
+        raft-actors.snapshot-store.file.directory = {TestHocon.Quote($"{folder}/snapshots")}
         """).WithFallback(RaftJournal.DefaultConfig());
 
     private static async Task WriteAsync(RaftStreams streams, uint stream, uint node)

@@ -12,7 +12,7 @@ namespace RaftActors.Journal.Tests;
 [Trait("Tier", "Quick")]
 public sealed class StreamTailSpec : IDisposable
 {
-    private readonly TemporaryFolder _folder = new();
+    private readonly TestFolder _folder = new();
 
     public void Dispose() => _folder.Dispose();
 
@@ -95,7 +95,7 @@ public sealed class StreamTailSpec : IDisposable
 
     private Config Config(string journal)
     {
-        string path = _folder.Path.Replace('\\', '/');
+        string path = _folder.Path;
         string plugin = journal switch
         {
             "memory" => "akka.persistence.journal.plugin = akka.persistence.journal.inmem",
@@ -105,7 +105,7 @@ public sealed class StreamTailSpec : IDisposable
                   sql {
                     class = "Akka.Persistence.Sql.Journal.SqlWriteJournal, Akka.Persistence.Sql"
                     provider-name = "SQLite.MS"
-                    connection-string = "Data Source={{path}}/journal.db"
+                    connection-string = {{TestHocon.Quote($"Data Source={path}/journal.db")}}
                     auto-initialize = true
                     replay-filter.mode = fail
                   }

@@ -1,4 +1,5 @@
 using System.Text;
+using Microsoft.Data.Sqlite;
 using RaftActors.Journal.Storage;
 using RaftActors.Journal.Wal;
 using RaftActors.Tests.Shared;
@@ -65,5 +66,14 @@ internal sealed class TestFolder : IDisposable
         }
     }
 
-    public void Dispose() => TemporaryFolder.Delete(Path);
+    public void Dispose()
+    {
+        // The driver's pool keeps a SQL journal open after its actor system has ended.
+        if (OperatingSystem.IsWindows())
+        {
+            SqliteConnection.ClearAllPools();
+        }
+
+        TemporaryFolder.Delete(Path);
+    }
 }

@@ -51,8 +51,8 @@ public sealed class BackupMemorySpec
               node-id = 1
               nodes { 1 = "{{cluster.Address(system)}}" }
               journal { plugin = {{RaftJournal.JournalPluginId}}, snapshot-plugin = {{RaftJournal.SnapshotStorePluginId}} }
-              journal.wal.directory = "{{cluster.DataOf(system).Replace('\\', '/')}}/log"
-              snapshot-store.file.directory = "{{cluster.DataOf(system).Replace('\\', '/')}}/snapshots"
+              journal.wal.directory = {{TestHocon.Quote($"{cluster.DataOf(system)}/log")}}
+              snapshot-store.file.directory = {{TestHocon.Quote($"{cluster.DataOf(system)}/snapshots")}}
               stream-defaults { election-timeout-min = 20s, election-timeout-max = 30s, client-timeout = 60s }
             }
             """).WithFallback(RaftTransport.Config).WithFallback(RaftJournal.DefaultConfig()),

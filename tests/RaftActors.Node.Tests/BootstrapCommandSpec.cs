@@ -113,7 +113,7 @@ public sealed class BootstrapCommandSpec(ITestOutputHelper log) : IDisposable
     public async Task A_journal_in_memory_is_refused()
     {
         string config = _nodes.Folder.File("memory.conf");
-        await File.WriteAllTextAsync(config, $$"""include "{{Path.Combine(Repository.Root, "config", "in-memory.conf")}}" """);
+        await File.WriteAllTextAsync(config, $"include {TestHocon.Quote(Path.Combine(Repository.Root, "config", "in-memory.conf"))}");
         (int code, _, string errors) = await Tool.RunAsync("bootstrap", "--config", config, "--stream", "1");
         Assert.Equal(ExitCode.Configuration, code);
         Assert.Contains("in memory", errors, StringComparison.Ordinal);
@@ -133,16 +133,16 @@ public sealed class BootstrapCommandSpec(ITestOutputHelper log) : IDisposable
             ? string.Create(CultureInfo.InvariantCulture, $$"""
                 akka.persistence.journal.plugin = "raft-actors.journal.wal"
                 akka.persistence.snapshot-store.plugin = "raft-actors.snapshot-store.file"
-                raft-actors.journal.wal.directory = "{{_nodes.Folder.File("data/journal")}}"
-                raft-actors.snapshot-store.file.directory = "{{_nodes.Folder.File("data/snapshots")}}"
+                raft-actors.journal.wal.directory = {{TestHocon.Quote(_nodes.Folder.File("data/journal"))}}
+                raft-actors.snapshot-store.file.directory = {{TestHocon.Quote(_nodes.Folder.File("data/snapshots"))}}
                 """)
             : $$"""
-                akka.persistence.journal.sql.connection-string = "Data Source={{_nodes.Folder.File("data/journal.db")}}"
-                akka.persistence.snapshot-store.local.dir = "{{_nodes.Folder.File("data/snapshots")}}"
+                akka.persistence.journal.sql.connection-string = {{TestHocon.Quote($"Data Source={_nodes.Folder.File("data/journal.db")}")}}
+                akka.persistence.snapshot-store.local.dir = {{TestHocon.Quote(_nodes.Folder.File("data/snapshots"))}}
                 """;
         string file = _nodes.Folder.File($"node-{port}.conf");
         File.WriteAllText(file, $$"""
-            include "{{Path.Combine(Repository.Root, "config", "common.conf")}}"
+            include {{TestHocon.Quote(Path.Combine(Repository.Root, "config", "common.conf"))}}
             akka.remote.dot-netty.tcp.port = {{port}}
             raft-actors {
               node-id = 1

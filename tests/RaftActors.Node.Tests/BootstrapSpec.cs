@@ -180,14 +180,14 @@ public sealed class BootstrapSpec : IAsyncLifetime
     {
         string folder = _cluster.DataOf((int)node);
         Directory.CreateDirectory(folder);
-        string sqlite = $"provider-name = \"SQLite.MS\", connection-string = \"Data Source={Path.Combine(folder, "data.db").Replace('\\', '/')}\", auto-initialize = true";
+        string sqlite = $"provider-name = \"SQLite.MS\", connection-string = {TestHocon.Quote($"Data Source={Path.Combine(folder, "data.db")}")}, auto-initialize = true";
         Config storage = kind == "wal"
             ? ConfigurationFactory.ParseString(
                 $$"""
                 akka.persistence.journal.plugin = "{{RaftJournal.JournalPluginId}}"
                 akka.persistence.snapshot-store.plugin = "{{RaftJournal.SnapshotStorePluginId}}"
-                raft-actors.journal.wal { directory = "{{folder.Replace('\\', '/')}}/wal", segment-size = 256k }
-                raft-actors.snapshot-store.file.directory = "{{folder.Replace('\\', '/')}}/snapshots"
+                raft-actors.journal.wal { directory = {{TestHocon.Quote($"{folder}/wal")}}, segment-size = 256k }
+                raft-actors.snapshot-store.file.directory = {{TestHocon.Quote($"{folder}/snapshots")}}
                 """).WithFallback(RaftJournal.DefaultConfig())
             : ConfigurationFactory.ParseString(
                 $$"""

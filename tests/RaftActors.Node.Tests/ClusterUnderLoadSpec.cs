@@ -75,7 +75,7 @@ public sealed class ClusterUnderLoadSpec(ITestOutputHelper output) : IAsyncLifet
     {
         string config = Path.Combine(_nodes.FolderOf(node), "node.conf");
         File.WriteAllText(config, $$"""
-            include "{{Path.Combine(Repository.Root, "config", "common.conf")}}"
+            include {{TestHocon.Quote(Path.Combine(Repository.Root, "config", "common.conf"))}}
             akka.remote.dot-netty.tcp.port = {{_nodes.PortOf(node)}}
             {{journal}}
             raft-actors {

@@ -80,7 +80,7 @@ public sealed class ConfigFilesSpec(ITestOutputHelper output)
         string sample = Path.Combine(Repository.Root, "config", file);
         string id = (await NodeSettings.LoadAsync(sample, CancellationToken.None)).GetString("raft-actors.node-id");
         await File.WriteAllTextAsync(config, $$"""
-            include "{{sample}}"
+            include {{TestHocon.Quote(sample)}}
             raft-actors.nodes.{{id}} = "127.0.0.1:{{port}}"
             akka.remote.dot-netty.tcp.port = {{port}}
             raft-actors.stream-defaults.snapshot-every-entries = 1

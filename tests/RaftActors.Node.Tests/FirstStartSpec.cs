@@ -27,7 +27,7 @@ public sealed class FirstStartSpec : IDisposable
     [InlineData("raft-actors.streams = []", "raft-actors.streams", "", "names no stream")]
     public async Task Values_that_do_not_go_together_are_refused(string mistake, string key, string value, string says)
     {
-        RaftConfigurationException e = await RefusedAsync($"include \"{Path.Combine(Repository.Root, "config", "three-nodes", "node1.conf")}\"\n{mistake}");
+        RaftConfigurationException e = await RefusedAsync($"include {TestHocon.Quote(Path.Combine(Repository.Root, "config", "three-nodes", "node1.conf"))}\n{mistake}");
 
         Assert.Equal((key, value), (e.Key, e.Value ?? ""));
         Assert.Contains(says, e.Message, StringComparison.Ordinal);
@@ -46,7 +46,7 @@ public sealed class FirstStartSpec : IDisposable
     public async Task A_public_name_is_what_the_member_list_must_have()
     {
         string config = $$"""
-            include "{{Path.Combine(Repository.Root, "config", "three-nodes", "node1.conf")}}"
+            include {{TestHocon.Quote(Path.Combine(Repository.Root, "config", "three-nodes", "node1.conf"))}}
             akka.remote.dot-netty.tcp { hostname = "0.0.0.0", port = 2552, public-hostname = "127.0.0.1", public-port = 4251 }
             """;
 

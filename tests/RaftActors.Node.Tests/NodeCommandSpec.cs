@@ -269,7 +269,7 @@ public sealed class NodeCommandSpec(ITestOutputHelper log) : IDisposable
         string log = _nodes.Folder.File("wal");
         Directory.CreateDirectory(log);
         await File.WriteAllBytesAsync(Path.Combine(log, "0000000000000001.wal"), new byte[100_000]);
-        string config = Write(Port, $"akka.persistence.journal.plugin = \"raft-actors.journal.wal\"\nraft-actors.journal.wal.directory = \"{log}\"");
+        string config = Write(Port, $"akka.persistence.journal.plugin = \"raft-actors.journal.wal\"\nraft-actors.journal.wal.directory = {TestHocon.Quote(log)}");
 
         (int code, string output, string errors) = await Tool.RunAsync("node", "--config", config);
 
@@ -311,15 +311,15 @@ public sealed class NodeCommandSpec(ITestOutputHelper log) : IDisposable
     {
         string file = _nodes.Folder.File(name);
         File.WriteAllText(file, $$"""
-            include "{{Path.Combine(Repository.Root, "config", "common.conf")}}"
+            include {{TestHocon.Quote(Path.Combine(Repository.Root, "config", "common.conf"))}}
             akka.remote.dot-netty.tcp.port = {{port}}
-            akka.persistence.journal.sql.connection-string = "Data Source={{_nodes.Folder.File("journal.db")}}"
+            akka.persistence.journal.sql.connection-string = {{TestHocon.Quote($"Data Source={_nodes.Folder.File("journal.db")}")}}
             raft-actors {
               node-id = 1
               nodes { 1 = "127.0.0.1:{{port}}" }
               streams = [ { id = 1, name = "events", state-machine = "RaftActors.ChainedHashStateMachine, RaftActors" } ]
             }
-            {{more.Replace("FOLDER", _nodes.Folder.File("data"), StringComparison.Ordinal)}}
+            {{more.Replace("FOLDER", TestHocon.Quote(_nodes.Folder.File("data"))[1..^1], StringComparison.Ordinal)}}
             """);
         return file;
     }

@@ -85,7 +85,7 @@ public sealed class NodeOnceSpec(ITestOutputHelper log) : IDisposable
         string file = _nodes.Folder.File($"node{node}.conf");
         string members = string.Join(", ", ports.Select((p, i) => $"{i + 1} = \"127.0.0.1:{p}\""));
         File.WriteAllText(file, $$"""
-            include "{{Path.Combine(Repository.Root, "config", "common.conf")}}"
+            include {{TestHocon.Quote(Path.Combine(Repository.Root, "config", "common.conf"))}}
             akka.remote.dot-netty.tcp.port = {{(ports.Length == 1 ? ports[0] : ports[node - 1])}}
             akka.persistence {
               journal.plugin = "raft-actors.journal.wal"
@@ -97,8 +97,8 @@ public sealed class NodeOnceSpec(ITestOutputHelper log) : IDisposable
               streams = [ { id = 1, name = "events", state-machine = "RaftActors.ChainedHashStateMachine, RaftActors" } ]
               # The leader must still lead when it gets its signal.
               stream-defaults { election-timeout-min = 3s, election-timeout-max = 4s }
-              journal.wal.directory = "{{_nodes.Folder.File($"{node}/wal")}}"
-              snapshot-store.file.directory = "{{_nodes.Folder.File($"{node}/snapshots")}}"
+              journal.wal.directory = {{TestHocon.Quote(_nodes.Folder.File($"{node}/wal"))}}
+              snapshot-store.file.directory = {{TestHocon.Quote(_nodes.Folder.File($"{node}/snapshots"))}}
             }
             """);
         return file;

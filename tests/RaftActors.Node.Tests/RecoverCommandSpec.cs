@@ -65,11 +65,11 @@ public sealed class RecoverCommandSpec(ITestOutputHelper log) : IDisposable
             akka.persistence.journal.sql {
               class = "Akka.Persistence.Sql.Journal.SqlWriteJournal, Akka.Persistence.Sql"
               provider-name = "SQLite.MS"
-              connection-string = "Data Source={{_nodes.Folder.File($"journal-{id}.db")}}"
+              connection-string = {{TestHocon.Quote($"Data Source={_nodes.Folder.File($"journal-{id}.db")}")}}
               auto-initialize = true
               replay-filter.mode = fail
             }
-            akka.persistence.snapshot-store.local.dir = "{{_nodes.Folder.File($"snapshots-{id}")}}"
+            akka.persistence.snapshot-store.local.dir = {{TestHocon.Quote(_nodes.Folder.File($"snapshots-{id}"))}}
             raft-actors {
               node-id = {{id}}
               nodes { 1 = "127.0.0.1:{{ports[0]}}", 2 = "127.0.0.1:{{ports[1]}}" }

@@ -146,7 +146,8 @@ public sealed class ExpirySpec : IDisposable
     private Task<LoneTransport> StartAsync() => LoneTransport.StartAsync(
         $$"""
         enable-ssl = on
-        ssl { certificate.path = "{{_folder.File("own.pem")}}", trusted-authorities = "{{_folder.File("authorities.pem")}}" }
+        ssl.certificate.path = {{TestHocon.Quote(_folder.File("own.pem"))}}
+        ssl.trusted-authorities = {{TestHocon.Quote(_folder.File("authorities.pem"))}}
         """,
         "scheduler.implementation = \"Akka.TestKit.TestScheduler, Akka.TestKit\"");
 }

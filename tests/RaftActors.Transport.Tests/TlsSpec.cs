@@ -181,7 +181,7 @@ public sealed class TlsSpec : IDisposable
     {
         string path = file.Length > 0 ? _folder.File(file) : "";
         Exception refused = Assert.ThrowsAny<Exception>(() => TestNode.Start($$"""
-            akka.remote.dot-netty.tcp { enable-ssl = on, ssl.certificate { path = "{{path}}", password = "{{password}}" } }
+            akka.remote.dot-netty.tcp { enable-ssl = on, ssl.certificate { path = {{TestHocon.Quote(path)}}, password = "{{password}}" } }
             """));
 
         Assert.Contains(expected, refused.ToString(), StringComparison.Ordinal);
@@ -201,8 +201,8 @@ public sealed class TlsSpec : IDisposable
           {{outside}}
           enable-ssl = on
           ssl {
-            certificate { path = "{{_folder.File(certificate)}}", password = "{{TestAuthority.Password}}" }
-            trusted-authorities = "{{_folder.File("authorities.pem")}}"
+            certificate { path = {{TestHocon.Quote(_folder.File(certificate))}}, password = "{{TestAuthority.Password}}" }
+            trusted-authorities = {{TestHocon.Quote(_folder.File("authorities.pem"))}}
             # DotNetty knows the system's authorities only.
             suppress-validation = {{(dotNetty ? "on" : "off")}}
             {{ssl}}

@@ -40,7 +40,7 @@ internal sealed class ProcessCluster : IAsyncDisposable
         for (int id = 1; id <= ports.Length; id++)
         {
             File.WriteAllText(Path.Combine(_processes.FolderOf(-id), "voter.conf"), $$"""
-                include "{{Path.Combine(Repository.Root, "config", "locks", $"node{id}.conf")}}"
+                include {{TestHocon.Quote(Path.Combine(Repository.Root, "config", "locks", $"node{id}.conf"))}}
                 raft-actors.nodes { 1 = "127.0.0.1:{{ports[0]}}", 2 = "127.0.0.1:{{ports[1]}}", 3 = "127.0.0.1:{{ports[2]}}" }
                 akka.remote.dot-netty.tcp.port = {{ports[id - 1]}}
                 """);

@@ -91,8 +91,8 @@ public sealed class LinearizabilitySpec(ITestOutputHelper output)
 
             raft-actors {
               journal { plugin = raft-actors.journal.wal, snapshot-plugin = raft-actors.snapshot-store.file }
-              journal.wal { directory = "{{data}}/wal", segment-size = 1m, spare-segments = 1 }
-              snapshot-store.file.directory = "{{data}}/snapshots"
+              journal.wal { directory = {{TestHocon.Quote($"{data}/wal")}}, segment-size = 1m, spare-segments = 1 }
+              snapshot-store.file.directory = {{TestHocon.Quote($"{data}/snapshots")}}
             }
             """);
     }

@@ -50,10 +50,10 @@ public sealed class UpgradeSpec(ITestOutputHelper output)
     private static string WriteAheadLogIn(string folder) => $$"""
         raft-actors {
           journal { plugin = raft-actors.journal.wal, snapshot-plugin = raft-actors.snapshot-store.file }
-          journal.wal { class = "RaftActors.Journal.WalJournal, RaftActors.Journal", directory = "{{folder}}/wal" }
+          journal.wal { class = "RaftActors.Journal.WalJournal, RaftActors.Journal", directory = {{TestHocon.Quote($"{folder}/wal")}} }
           snapshot-store.file {
             class = "RaftActors.Journal.FileSnapshotStore, RaftActors.Journal"
-            directory = "{{folder}}/snapshots"
+            directory = {{TestHocon.Quote($"{folder}/snapshots")}}
           }
         }
         """;

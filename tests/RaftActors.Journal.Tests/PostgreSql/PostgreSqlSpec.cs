@@ -230,13 +230,13 @@ public sealed class PostgreSqlSpec(PostgreSqlServer server, ITestOutputHelper ou
           journal.sql {
             class = "Akka.Persistence.Sql.Journal.SqlWriteJournal, Akka.Persistence.Sql"
             provider-name = "PostgreSQL.15"
-            connection-string = "{{connection}}"
+            connection-string = {{TestHocon.Quote(connection)}}
             replay-filter.mode = fail
           }
           snapshot-store.sql {
             class = "Akka.Persistence.Sql.Snapshot.SqlSnapshotStore, Akka.Persistence.Sql"
             provider-name = "PostgreSQL.15"
-            connection-string = "{{connection}}"
+            connection-string = {{TestHocon.Quote(connection)}}
           }
         }
         """);

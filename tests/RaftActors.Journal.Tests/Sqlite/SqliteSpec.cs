@@ -4,6 +4,7 @@ using Akka.Persistence;
 using Akka.TestKit;
 using Microsoft.Data.Sqlite;
 using RaftActors.Protocol;
+using RaftActors.Tests.Shared;
 using RaftActors.Tests.Shared.Processes;
 
 namespace RaftActors.Journal.Tests.Sqlite;
@@ -22,12 +23,12 @@ public sealed class SqliteSpec : IDisposable
             sql {
               class = "Akka.Persistence.Sql.Journal.SqlWriteJournal, Akka.Persistence.Sql"
               provider-name = "SQLite.MS"
-              connection-string = "Data Source={{file}};Default Timeout=5"
+              connection-string = {{TestHocon.Quote($"Data Source={file};Default Timeout=5")}}
             }
           }
           snapshot-store {
             plugin = "akka.persistence.snapshot-store.local"
-            local.dir = "{{snapshots}}"
+            local.dir = {{TestHocon.Quote(snapshots)}}
           }
         }
         """);

@@ -63,7 +63,7 @@ public sealed partial class OperatorsManualSpec(ITestOutputHelper output) : IDis
     {
         string nodes = string.Join(", ", Enumerable.Range(1, join ? 4 : 3).Select(n => $"{n} = \"{_nodes.AddressOf(n)}\""));
         File.WriteAllText(_nodes.Folder.File(name), $$"""
-            include "{{Path.Combine(Repository.Root, "config", "common.conf")}}"
+            include {{TestHocon.Quote(Path.Combine(Repository.Root, "config", "common.conf"))}}
             akka.remote.dot-netty.tcp.port = {{_nodes.PortOf(id)}}
             akka.persistence.journal.plugin = "raft-actors.journal.wal"
             akka.persistence.snapshot-store.plugin = "raft-actors.snapshot-store.file"
@@ -71,8 +71,8 @@ public sealed partial class OperatorsManualSpec(ITestOutputHelper output) : IDis
               node-id = {{id}}
               nodes { {{nodes}} }
               streams = [ { id = 1, state-machine = "RaftActors.ChainedHashStateMachine, RaftActors", join = {{(join ? "on" : "off")}} } ]
-              journal.wal.directory = "{{data}}/journal"
-              snapshot-store.file.directory = "{{data}}/snapshots"
+              journal.wal.directory = {{TestHocon.Quote($"{data}/journal")}}
+              snapshot-store.file.directory = {{TestHocon.Quote($"{data}/snapshots")}}
               # Each command is a process that has to be compiled: that must not cost a leader its term.
               stream-defaults { election-timeout-min = 3 s, election-timeout-max = 4 s }
             }

@@ -57,7 +57,7 @@ public sealed class SeparateVotersSpec(ITestOutputHelper output) : IDisposable
     private void StartVoter(int voter)
     {
         File.WriteAllText(Path.Combine(_bank.FolderOf(voter), "voter.conf"), $$"""
-            include "{{Path.Combine(Repository.Root, "config", "persistence", $"node{-voter}.conf")}}"
+            include {{TestHocon.Quote(Path.Combine(Repository.Root, "config", "persistence", $"node{-voter}.conf"))}}
             raft-actors.nodes { 1 = "{{_bank.AddressOf(-1)}}", 2 = "{{_bank.AddressOf(-2)}}", 3 = "{{_bank.AddressOf(-3)}}" }
             akka.remote.dot-netty.tcp.port = {{_bank.PortOf(voter)}}
             """);

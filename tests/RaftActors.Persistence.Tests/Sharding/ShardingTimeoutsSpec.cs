@@ -72,8 +72,8 @@ public sealed class ShardingTimeoutsSpec
               node-id = 1
               nodes.1 = "{{cluster.Address(1)}}"
               journal { plugin = {{RaftJournal.JournalPluginId}}, snapshot-plugin = {{RaftJournal.SnapshotStorePluginId}} }
-              journal.wal.directory = "{{cluster.DataOf(1)}}/log"
-              snapshot-store.file.directory = "{{cluster.DataOf(1)}}/snapshots"
+              journal.wal.directory = {{TestHocon.Quote($"{cluster.DataOf(1)}/log")}}
+              snapshot-store.file.directory = {{TestHocon.Quote($"{cluster.DataOf(1)}/snapshots")}}
             }
             """));
         ClusterSharding.Get(system);

@@ -117,7 +117,7 @@ public sealed class SnapshotStoreSpec : IDisposable
             a => Assert.IsType<ProposalCommitted>(a));
 
     private Config Store() =>
-        ConfigurationFactory.ParseString($"akka.persistence.snapshot-store.local.dir = \"{_folder.Replace('\\', '/')}\"");
+        ConfigurationFactory.ParseString($"akka.persistence.snapshot-store.local.dir = {TestHocon.Quote(_folder)}");
 
     private Task<TestNode> StartSingle(
         StreamId stream, ImmutableArray<Member> members, string settings = "snapshot-reserved-entries = 0", string store = "") =>

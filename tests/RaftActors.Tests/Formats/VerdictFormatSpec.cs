@@ -45,7 +45,7 @@ public sealed class VerdictFormatSpec
     public async Task Verdict_must_be_kept_apart_from_the_snapshots_and_deleted_with_the_member()
     {
         using TemporaryFolder folder = new();
-        Config config = $"akka.loglevel = OFF, akka.persistence.snapshot-store.local.dir = \"{folder.Path}\"";
+        Config config = $"akka.loglevel = OFF, akka.persistence.snapshot-store.local.dir = {TestHocon.Quote(folder.Path)}";
         ActorSystem system = ActorSystem.Create("verdict", config);
         try
         {

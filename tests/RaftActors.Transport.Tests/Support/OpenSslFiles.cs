@@ -59,8 +59,9 @@ public sealed class OpenSslFiles : IAsyncLifetime, IDisposable
             string certificate = "chain.crt", string key = "ec.key", string authority = "root.crt", string password = "") =>
             LoneTransport.StartAsync($$"""
                 enable-ssl = on
-                ssl.certificate { path = "{{File(certificate)}}", key-path = "{{File(key)}}", password = "{{password}}" }
-                ssl.trusted-authorities = "{{File(authority)}}"
+                ssl.certificate { path = {{TestHocon.Quote(File(certificate))}}, key-path = {{TestHocon.Quote(File(key))}} }
+                ssl.certificate.password = "{{password}}"
+                ssl.trusted-authorities = {{TestHocon.Quote(File(authority))}}
                 """);
     }
 }
