@@ -54,9 +54,10 @@ internal static class HeldFiles
                 if (Stopwatch.GetElapsedTime(begin) >= (timeout ?? DefaultTimeout))
                 {
                     // No inner exception: Akka.Persistence passes on only the innermost.
+                    string reason = e.Message.TrimEnd('.');
                     throw IsHeld(e)
-                        ? new IOException($"{path} is held by another program: {e.Message}", e.HResult)
-                        : new IOException($"{path} is held by another program, or this account lacks a right: {e.Message}", HeldOrDenied);
+                        ? new IOException($"{path} is held by another program: {reason}", e.HResult)
+                        : new IOException($"{path} is held by another program, or this account lacks a right: {reason}", HeldOrDenied);
                 }
             }
 

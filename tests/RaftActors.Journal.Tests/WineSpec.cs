@@ -32,6 +32,6 @@ public sealed class WineSpec(ITestOutputHelper output)
         int passed = await WineTestRun.PassAsync(_ => true, LeftOut);
 
         output.WriteLine($"{passed} tests have passed.");
-        Assert.InRange(passed, 100, int.MaxValue);
+        Assert.InRange(passed, 140, int.MaxValue);
     }
 }

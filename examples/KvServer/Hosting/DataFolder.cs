@@ -169,11 +169,7 @@ internal sealed class DataFolder : IDisposable
         using (FileStream stream = new(temporary, FileMode.Create, FileAccess.Write, FileShare.None))
         {
             stream.Write(System.Text.Encoding.UTF8.GetBytes(text));
-            stream.Flush(flushToDisk: OperatingSystem.IsWindows());
-            if (!OperatingSystem.IsWindows())
-            {
-                DiskSync.Check(DiskSync.Sync((int)stream.SafeFileHandle.DangerousGetHandle()), temporary);
-            }
+            DiskSync.Sync(stream);
         }
 
         File.Move(temporary, file, overwrite: true);

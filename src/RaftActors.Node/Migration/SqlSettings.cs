@@ -34,7 +34,8 @@ internal sealed record SqlSettings(JournalConfig Journal, SnapshotConfig? Snapsh
         }
         catch (Exception e) when (e is ConfigurationException or FormatException or NotSupportedException or ArgumentException)
         {
-            throw new MigrationException($"The settings of Akka.Persistence.Sql are invalid: {StorageTrouble.Say(e)}", ExitCode.Configuration, e);
+            throw new MigrationException(
+                $"The settings of Akka.Persistence.Sql are invalid: {StorageTrouble.Say(e)}", ExitCode.Configuration, e);
         }
 
         Config Complete(Config section, JournalConfig? journal)

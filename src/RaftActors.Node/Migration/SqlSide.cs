@@ -187,7 +187,9 @@ internal sealed class SqlSide(JournalConfig config, SqlDatabase journal, SqlData
                 ? " If IDs or tags differ only in case or accents, start over in a database with a binary collation."
                 : "";
             throw new MigrationException(
-                $"The database did not take the events from {events[0]} to {events[^1]}: {StorageTrouble.Say(e)}{advice}", ExitCode.Storage, e);
+                $"The database did not take the events from {events[0]} to {events[^1]}: {StorageTrouble.Say(e)}{advice}",
+                ExitCode.Storage,
+                e);
         }
     }
 

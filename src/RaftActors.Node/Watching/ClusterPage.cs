@@ -34,7 +34,8 @@ internal static class ClusterPage
             }
             catch (Exception e) when (e is IOException or SocketException)
             {
-                await Console.Error.WriteLineAsync($"raftactors: the page cannot be served at {address}: {StorageTrouble.Say(e)}").ConfigureAwait(false);
+                await Console.Error.WriteLineAsync($"raftactors: the page cannot be served at {address}: {StorageTrouble.Say(e)}")
+                    .ConfigureAwait(false);
                 return ExitCode.Address;
             }
 

@@ -60,7 +60,7 @@ public sealed class HeldFilesSpec
             await cluster.StartAsync(lagging);
             await Poll.UntilAsync(() => cluster.Log.Count(line => $"{line}".Contains("closes a file", StringComparison.Ordinal)) >= 3);
             StreamStatus failed = await cluster.Member(lagging).UntilAsync(status => status.Health == StreamHealth.Failed);
-            Assert.Contains("state.db", failed.HealthReason, StringComparison.Ordinal);
+            Assert.Contains("state.db", failed.FailureReason, StringComparison.Ordinal);
         }
 
         await cluster.Member(lagging).UntilAsync(status => status.IsReady);

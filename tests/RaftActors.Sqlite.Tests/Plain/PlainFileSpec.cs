@@ -53,7 +53,9 @@ public sealed class PlainFileSpec : IDisposable
     [InlineData("PRAGMA page_size = 65536; PRAGMA journal_mode = WAL;")]
     public async Task Database_must_arrive_exactly_and_survive_an_export(string format)
     {
-        string source = Music.Create(_folder.File("music 100%#?.db"), format + Music.Script);
+        // What a URI would misread. Windows allows no question mark in a name.
+        string name = OperatingSystem.IsWindows() ? "music 100%#.db" : "music 100%#?.db";
+        string source = Music.Create(_folder.File(name), format + Music.Script);
         (List<string> expected, byte[] bytes) = (Music.Describe(source), await File.ReadAllBytesAsync(source));
         File.SetAttributes(source, FileAttributes.ReadOnly);
 
