@@ -35,6 +35,27 @@ public sealed class SnapshotSpec
         again.Write("goes on");
     }
 
+    [Theory]
+    [InlineData(null)]
+    [InlineData("second")]
+    public void Request_must_wait_for_entries_that_are_being_applied_instead_of_naming_an_older_snapshot(string? failOn)
+    {
+        using VirtualCluster cluster = new(NoReserve, members: 1);
+        VirtualNode node = cluster.Nodes.Single();
+        WriteMany(cluster, node, 0, 1);
+        SnapshotCompleted older = Assert.IsType<SnapshotCompleted>(cluster.Wait(node.Stream.TakeSnapshotAsync()));
+        node.Machine.FailOn = failOn;
+        node.BlockStateMachine();
+        _ = node.BeginPropose("second");
+        node.Until(s => s.CommitIndex > older.Index);
+
+        Task<SnapshotAnswer> request = node.Stream.TakeSnapshotAsync();
+        node.Status();
+        node.UnblockStateMachine();
+
+        Assert.Equal(failOn is null ? older.Index.Next : (LogIndex?)null, (cluster.Wait(request) as SnapshotCompleted)?.Index);
+    }
+
     [Fact]
     public void Snapshots_must_be_taken_by_themselves_and_restarts_must_stay_possible()
     {

@@ -109,6 +109,11 @@ internal sealed class SnapshotSchedule(
                 ContinueExports();
             }
         }
+        else if (applied == Newest && !_isTaking && applying.IsApplying)
+        {
+            // The newest snapshot may lack a write that this caller has seen acknowledged.
+            _requests.Add(request);
+        }
         else if (applied == Newest && !_isTaking)
         {
             request.Answer(applied == LogIndex.Zero ? new SnapshotFailed("nothing is applied yet") : new SnapshotCompleted(applied));
@@ -170,6 +175,7 @@ internal sealed class SnapshotSchedule(
     /// <summary>Called when more is applied.</summary>
     public void TakeWhenDue()
     {
+        RetakeWhenIdle();
         long since = node.Core.CountEntries(Newest, node.Core.AppliedIndex);
         _thresholds.WarnOfLongLog(since);
         if (since > 0 && (IsNewestUnusable || _isMoveUnsaved || _thresholds.IsDue(since))
@@ -300,7 +306,11 @@ internal sealed class SnapshotSchedule(
     }
 
     /// <summary>The state machine applies and saves nothing any more.</summary>
-    public void OnStateMachineFailed() => _loading.Clear();
+    public void OnStateMachineFailed()
+    {
+        _loading.Clear();
+        RetakeWhenIdle();
+    }
 
     /// <summary>The snapshot that is being taken comes to this end.</summary>
     public void End(SnapshotAnswer answer)
@@ -346,11 +356,24 @@ internal sealed class SnapshotSchedule(
 
     private void Continue()
     {
+        Retake();
+        ContinueExports();
+        TakeWhenDue();
+    }
+
+    private void RetakeWhenIdle()
+    {
+        if (_requests.Count > 0 && !_isTaking && !_isHeld)
+        {
+            Retake();
+        }
+    }
+
+    private void Retake()
+    {
         PendingSnapshot[] waiting = [.. _requests];
         _requests.Clear();
         Array.ForEach(waiting, Take);
-        ContinueExports();
-        TakeWhenDue();
     }
 
     /// <summary>Begins what had to wait for the previous snapshot.</summary>

@@ -56,6 +56,9 @@ internal sealed class Applying(int window, OpenProposals proposals)
     /// <summary>The state machine's actor is gone: it answers nobody.</summary>
     public bool HasEnded { get; set; }
 
+    /// <summary>The state machine's actor has entries that it has not reported yet. Their callers may already have the results.</summary>
+    public bool IsApplying => _given.Count > 0;
+
     /// <summary>These are committed.</summary>
     public void Add(Effect.Commit commit)
     {
