@@ -92,7 +92,8 @@ class Readme(System):
             disk = [f"DOTNET_STARTUP_HOOKS={build(SLOW_DISK, True)}", f"SLOW_DISK_LIBRARY={data}/slow_disk.so",
                     f"SLOW_DISK_DELAY={self.folder(n)}.delay", f"SLOW_DISK_COUNT={self.folder(n)}.delayed"]
             self.spawn(n, [*host.enter, "env", "-C", self.folder(n), *disk, "dotnet", program, f"--urls=http://0.0.0.0:{WEB}",
-                           f"--Raft:NodeId={n + 1}", *nodes, *logging, *(f"--{setting}" for setting in o.set)])
+                           f"--contentRoot={os.path.dirname(os.path.abspath(__file__))}", f"--Raft:NodeId={n + 1}", *nodes, *logging,
+                           *(f"--{setting}" for setting in o.set)])
 
     def ready(self, node: int) -> bool:
         return bool(get(f"http://{self.hosts[node].address}:{WEB}/health/ready"))

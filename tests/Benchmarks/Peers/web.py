@@ -55,9 +55,9 @@ def url(port: int) -> str:
 
 
 def start_application(processes: Processes, node: int, program: str, port: int, *settings: str) -> None:
-    """Its folder is its content root. It reaches its database without a proxy."""
+    """Its data is outside its content root, as in the README. It reaches its database without a proxy."""
     place = ["env", "-C", processes.folder(node), "no_proxy=127.0.0.1"]
-    processes.spawn(node, [*place, "dotnet", program, f"--urls={url(port)}", QUIET, *settings])
+    processes.spawn(node, [*place, "dotnet", program, f"--urls={url(port)}", f"--contentRoot={HERE}", QUIET, *settings])
 
 
 def wait_for(processes: Processes, address: str) -> None:

@@ -1,4 +1,4 @@
-// One of three nodes of the README's program: Hosting, a plain record, and the data folder below the content root.
+// One of three nodes of the README's program: Hosting, a plain record, and the data folder outside the content root.
 //
 //   ReadmeNode --id I --data DIR --ports P0,P1,P2 [--client | --token | --catalog STREAMS] [--snapshots] [--count]
 //   ReadmeNode --id 3 --data DIR --ports P0,P1,P2,P3 --remote [--count]
@@ -25,6 +25,7 @@ if (arguments.Has("--remote"))
 WebApplicationBuilder builder = WebApplication.CreateBuilder(
 [
     $"--urls=http://127.0.0.1:{arguments.Port + 500}",
+    $"--contentRoot={AppContext.BaseDirectory}",
     "--Logging:LogLevel:Default=Warning",
     $"--Raft:NodeId={arguments.Id + 1}",
     .. arguments.Ports.Select((port, i) => $"--Raft:Nodes:{i + 1}=127.0.0.1:{port}"),

@@ -21,6 +21,7 @@ Directory.SetCurrentDirectory(arguments.Data);
 string? postgreSql = arguments.Value("--postgresql");
 HostApplicationBuilder builder = Host.CreateApplicationBuilder(
 [
+    $"--contentRoot={AppContext.BaseDirectory}",
     "--Logging:LogLevel:Default=Warning",
     $"--Raft:NodeId={arguments.Id + 1}",
     .. arguments.Ports.Select((port, i) => $"--Raft:Nodes:{i + 1}=127.0.0.1:{port}"),
