@@ -1,7 +1,7 @@
 using System.Runtime.InteropServices;
 using RaftActors.Tests.Shared.Processes;
 
-namespace RaftActors.Sqlite.Tests.Runtimes;
+namespace RaftActors.Tests.Shared;
 
 /// <summary>A private installation of the next major version of .NET, assembled from its runtime packs on NuGet.</summary>
 internal static class NextRuntime
