@@ -22,6 +22,8 @@ internal sealed class ServiceNodes(ITestOutputHelper output, Machine machine, Pl
 
     private const string EmulatedHocon = """
         raft-actors.stream-defaults { election-timeout-min = 5s, election-timeout-max = 10s, client-timeout = 30s }
+        akka.remote.handshake-timeout = 90s
+        akka.remote.dot-netty.tcp.connection-timeout = 90s
         """;
 
     private readonly TestAuthority _authority = new("service");
