@@ -85,7 +85,7 @@ public static class RaftHostingExtensions
 
         if (TestNode.Current is not null)
         {
-            (options.Members, options.Join) = (null, false);
+            (options.Members, options.Join, options.Import) = (null, false, null);
         }
 
         TaskCompletionSource<RaftStream> started = DeclaredStreams.Declare(builder, name);

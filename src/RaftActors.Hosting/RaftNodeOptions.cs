@@ -88,13 +88,11 @@ public sealed class RaftNodeOptions
             throw new RaftConfigurationException(
                 $"{nameof(Nodes)}:{NodeId}",
                 Nodes[Id],
-                "must be host:port with a fixed port, at which others find this node. Port 0 is for a single node that joins no cluster");
+                "must be host:port with a fixed port, at which others find this node. Port 0 is for a single node that joins no cluster, "
+                + "and the tool does not accept it");
         }
 
-        // Releases up to 0.4.0 took the placeholder literally.
-        string data = DataPath is null ? Path.Combine("data", Id)
-            : Directory.Exists(DataPath) ? DataPath
-            : DataPath.Replace($"{{{nameof(NodeId)}}}", Id, StringComparison.OrdinalIgnoreCase);
+        string data = DataFolder();
         string nodes = string.Join('\n', Nodes.Select(n => $"{Quoted(n.Key)} = {Quoted(n.Value)}"));
         return ConfigurationFactory.ParseString(
             $$"""
@@ -118,6 +116,21 @@ public sealed class RaftNodeOptions
     }
 
     private static string Quoted(string text) => $"\"{text.Replace("\\", "\\\\", StringComparison.Ordinal).Replace("\"", "\\\"", StringComparison.Ordinal)}\"";
+
+    private string DataFolder()
+    {
+        string literal = DataPath ?? Path.Combine("data", Id);
+        string expanded = literal.Replace($"{{{nameof(NodeId)}}}", Id, StringComparison.OrdinalIgnoreCase);
+
+        // Releases up to 0.4.0 took the placeholder literally. So does a script that only creates the folder.
+        return expanded == literal || !HasData(literal) ? expanded
+            : !HasData(expanded) ? literal
+            : throw new RaftConfigurationException(
+                nameof(DataPath), DataPath, $"both this folder and {expanded} hold a node's data. Move away the one that is not in use");
+
+        static bool HasData(string folder) =>
+            ((string[])["log", "snapshots", "state"]).Any(part => Directory.Exists(Path.Combine(folder, part)));
+    }
 
     internal (string Host, int Port) OwnAddress()
     {

@@ -28,7 +28,7 @@ public sealed class RaftStreamOptions
     /// <inheritdoc cref="StreamDefinition.StopsLast"/>
     public bool StopsLast { get; set; }
 
-    internal (string Path, int Version)? Import { get; private set; }
+    internal (string Path, int Version)? Import { get; set; }
 
     /// <summary>The default ID of a stream: the FNV-1a hash of its name. It is part of the stored format.</summary>
     /// <param name="name">The stream's name.</param>

@@ -1,3 +1,5 @@
+extern alias OrdersExample;
+
 using System.Text.Json;
 using Akka.Actor;
 using Akka.Hosting;
@@ -41,6 +43,19 @@ public sealed class TestNodeSpec : IDisposable
         }
 
         Assert.False(Directory.Exists(folder));
+    }
+
+    [Fact]
+    [Trait("Tier", "Extended")]
+    public async Task Test_node_must_not_import_the_application_s_database()
+    {
+        using IHost host = Build(services => services.AddRaftTestNode().AddAkka(
+            "shop", akka => akka.WithRaftStream<OrdersExample::Orders.Shop>("shop", s => s.ImportFrom(_real.File("gone.db"), 1))));
+
+        await host.StartAsync();
+
+        Assert.True((await host.Services.GetRequiredService<ActorSystem>().GetRaftStream("shop").GetStatusAsync()).IsReady);
+        await host.StopAsync();
     }
 
     [Fact]
@@ -94,11 +109,14 @@ public sealed class TestNodeSpec : IDisposable
     {
         RaftNodeOptions node = new() { NodeId = 2, Nodes = { ["2"] = Others[1] }, DataPath = _real.File("{NodeId}") };
         string StateFolder() => node.ToConfig().GetString("raft-actors.state-directory");
+        Directory.CreateDirectory(node.DataPath);
         Assert.Equal(Path.Combine(_real.File("2"), "state"), StateFolder());
 
-        Directory.CreateDirectory(node.DataPath);
-
+        Directory.CreateDirectory(Path.Combine(node.DataPath, "log"));
         Assert.Equal(Path.Combine(node.DataPath, "state"), StateFolder());
+
+        Directory.CreateDirectory(Path.Combine(_real.File("2"), "log"));
+        Assert.Throws<RaftConfigurationException>(StateFolder);
     }
 
     public void Dispose() => _real.Dispose();
