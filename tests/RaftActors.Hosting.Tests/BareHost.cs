@@ -14,6 +14,7 @@ internal static class BareHost
     public const string Error = "the application's own error";
     public const string NoProvider = "no provider";
     public const string OwnFactory = "a factory of its own, as Serilog has";
+    public const string IdleProvider = "a provider that writes only to a debugger";
     public const string LargeState = "a snapshot of 20 MiB";
     public const string SwitchedOff = "a provider that is switched off";
 
@@ -23,6 +24,7 @@ internal static class BareHost
         {
             _ = variant switch
             {
+                IdleProvider => services.AddLogging(log => log.AddDebug()),
                 OwnFactory => services.AddSingleton(_ => LoggerFactory.Create(log => log.AddConsole())),
                 SwitchedOff => services.AddLogging(log => log.AddConsole().SetMinimumLevel(Microsoft.Extensions.Logging.LogLevel.None)),
                 _ => services,

@@ -46,8 +46,13 @@ public sealed class HostLogSpec(ITestOutputHelper output)
         Assert.Contains(printed, line => line.StartsWith("[INFO]", StringComparison.Ordinal) && line.Contains("[EventId=1]"));
     }
 
+    [Fact]
+    public Task Host_without_a_provider_must_keep_Akka_s_console() =>
+        Host_must_lose_Akka_s_errors_only_if_it_says_so(BareHost.NoProvider, "[ERROR]");
+
     [Theory]
-    [InlineData(BareHost.NoProvider, "[ERROR]")]
+    [Trait("Tier", "Extended")]
+    [InlineData(BareHost.IdleProvider, "[ERROR]")]
     [InlineData(BareHost.OwnFactory, "fail: Akka")]
     [InlineData(BareHost.SwitchedOff, null)]
     public async Task Host_must_lose_Akka_s_errors_only_if_it_says_so(string logging, string? expected)

@@ -7,6 +7,7 @@ using Akka.Hosting;
 using Akka.Hosting.Logging;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Options;
 using AkkaLevel = Akka.Event.LogLevel;
 using LogLevel = Microsoft.Extensions.Logging.LogLevel;
 
@@ -16,7 +17,7 @@ namespace RaftActors.Hosting.Logs;
 /// <remarks>
 /// It replaces the console behind Akka's default logger, not that logger. So it also gets the lines of a stop, and leaves
 /// <c>akka.loggers</c> to the application, even in HOCON that is appended after ours. Akka.Hosting's own logger would keep Akka's format,
-/// with one category for all lines and no event ids. In a host without any logging provider, the lines stay on Akka's console.
+/// with one category for all lines and no event ids. In a host whose log goes nowhere, the lines stay on Akka's console.
 /// </remarks>
 internal sealed class HostLogger : StandardOutLogger
 {
@@ -31,7 +32,7 @@ internal sealed class HostLogger : StandardOutLogger
 
     private readonly ConcurrentDictionary<Type, ILogger> _loggers = new();
     private volatile ILoggerFactory? _factory;
-    private volatile bool _hasProviders;
+    private volatile bool _isSwitchedOff;
 
     /// <summary>May be called more than once.</summary>
     public static AkkaConfigurationBuilder AddTo(AkkaConfigurationBuilder builder) => builder.AddHocon(Fallback, HoconAddMode.Append);
@@ -45,9 +46,10 @@ internal sealed class HostLogger : StandardOutLogger
             return;
         }
 
-        _hasProviders = system.Settings.Setup.Get<DependencyResolverSetup>() is { HasValue: true } container
+        _isSwitchedOff = system.Settings.Setup.Get<DependencyResolverSetup>() is { HasValue: true } container
             && container.Value.DependencyResolver is ServiceProviderDependencyResolver resolver
-            && resolver.ServiceProvider.GetServices<ILoggerProvider>().Any();
+            && resolver.ServiceProvider.GetService<IOptions<LoggerFilterOptions>>()?.Value is { } filters
+            && (filters.MinLevel == LogLevel.None || filters.Rules.Any(rule => rule is { CategoryName: null, LogLevel: LogLevel.None }));
         ILoggerFactory factory = _factory = setup.Value.LoggerFactory;
         if (!own.HasPath("akka.loglevel") && ((string[])[OfAkka, Ours]).Any(name => factory.CreateLogger(name).IsEnabled(LogLevel.Debug)))
         {
@@ -69,8 +71,8 @@ internal sealed class HostLogger : StandardOutLogger
             ILogger logger = _loggers.GetOrAdd(source, static (type, f) => f.CreateLogger(CategoryOf(type)), factory);
             LogLevel level = LevelOf(line);
 
-            // Serilog replaces the factory, and AddProvider may be called at any time. The container knows of neither.
-            if (!_hasProviders && !logger.IsEnabled(LogLevel.Critical))
+            // Asked each time, because a provider may be added later. A category that is off does not mean that there is none.
+            if (!_isSwitchedOff && !logger.IsEnabled(LogLevel.Critical) && !factory.CreateLogger("").IsEnabled(LogLevel.Critical))
             {
                 base.Log(message);
             }

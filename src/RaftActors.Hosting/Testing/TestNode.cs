@@ -61,7 +61,8 @@ internal sealed class TestNode : Setup, IDisposable
         string folder = _options.DataPath ??= Directory.CreateTempSubdirectory("raft-test-node-").FullName;
         if (!builder.Setups.Contains(this))
         {
-            builder.AddSetup(this).WithActors((system, _) => HostLogLines.TestNode(Logging.GetLogger(system, this), folder));
+            builder.AddSetup(this).WithExtension<OwnCluster.Provider>()
+                .WithActors((system, _) => HostLogLines.TestNode(Logging.GetLogger(system, this), folder));
         }
 
         Config hocon = NodeConfiguration.Overrides(new RaftNodeOptions { Hocon = application.Hocon });
@@ -112,10 +113,9 @@ internal sealed class TestNode : Setup, IDisposable
 
         // Unless they are replaced, the test would join the application's cluster, or write to its journal.
         IEnumerable<string> peers =
-            from key in (string[])["akka.cluster.seed-nodes", "akka.persistence.raft.voters", "akka.coordination.lease.raft.voters"]
-            from first in application.GetStringList(key, []).Take(1)
-            let prefix = key.StartsWith("akka.cluster", StringComparison.Ordinal) ? $"akka.tcp://{Address.Parse(first).System}@" : ""
-            select $"{key} = [\"{prefix}{_options.Nodes["1"]}\"]";
+            from key in (string[])["akka.persistence.raft.voters", "akka.coordination.lease.raft.voters"]
+            where application.GetStringList(key, []).Count > 0
+            select $"{key} = [\"{_options.Nodes["1"]}\"]";
         IEnumerable<string> roles = (application.GetConfig("akka.cluster.role")?.AsEnumerable() ?? [])
             .Select(role => $"akka.cluster.role.{JsonSerializer.Serialize(role.Key)}.min-nr-of-members = 1");
         Config alone = ConfigurationFactory.ParseString(
@@ -125,7 +125,7 @@ internal sealed class TestNode : Setup, IDisposable
             raft-actors.finalize = automatic
             akka.remote.enabled-transports = ["{{Tcp}}"]
             {{Tcp}} { public-port = 0, enable-ssl = off, ssl.required = off }
-            akka.cluster.min-nr-of-members = 1
+            akka.cluster { seed-nodes = [], min-nr-of-members = 1 }
             {{string.Join('\n', peers.Concat(roles))}}
             """);
         return alone.WithFallback(_options.Placement()).WithFallback(RaftTransport.Config);

@@ -1,9 +1,6 @@
-using System.ComponentModel;
-
 namespace RaftActors.Protocol;
 
 /// <summary>What an entry is for. The numbers are part of the journal and wire formats and never change.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public enum EntryKind : byte
 {
     /// <summary>User data, passed to the state machine.</summary>
