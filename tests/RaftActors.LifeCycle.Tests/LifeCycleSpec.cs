@@ -15,11 +15,13 @@ public sealed class LifeCycleSpec(LifeProcess lives) : IClassFixture<LifeProcess
         "5 4 manual 25 Deploy:3+Churn Snapshot Backup RollBack:0 FinishDeployment Restore:0");
 
     [Fact]
+    [Trait("Tier", "Extended")]
     public Task An_ordinary_deployment_needs_no_special_knowledge() => lives.RunAsync(
         "29 4 automatic 100000 DeployOtherResults:1 DeployOtherResults:0",
         "28 4 automatic 25 AddStream FillKeys BlockFinalization FinishDeployment DeleteTenant Restore:0");
 
     [Fact]
+    [Trait("Tier", "Extended")]
     public Task A_migration_that_fails_or_is_slow_leaves_the_service_up() =>
         lives.RunAsync("33 3 automatic 25 FailMigration SlowMigration");
 
@@ -40,6 +42,7 @@ public sealed class LifeCycleSpec(LifeProcess lives) : IClassFixture<LifeProcess
         "10 3 automatic 100000 Recover");
 
     [Fact]
+    [Trait("Tier", "Extended")]
     public Task Readers_and_operators_get_through_changes_of_nodes() => lives.RunAsync(
         "11 3 automatic 25 Wait ReaderLeaves Wait Replace:0 Rebuild Restore:0 ReaderReturns",
         "12 5 automatic 100000 LoseTwoNodes:0",
@@ -93,6 +96,7 @@ public sealed class LifeCycleSpec(LifeProcess lives) : IClassFixture<LifeProcess
         lives.RunAsync($"21 4 automatic 100000 {steps}", $"22 4 automatic 25 disk {steps}");
 
     [Fact]
+    [Trait("Tier", "Extended")]
     public Task Callers_on_healthy_nodes_do_not_notice_a_failed_node() => lives.RunAsync(
         "24 4 automatic 100000 KillNode:0 FreezeNode:1 HungDisk:61 SlowDisk:0 SlowLink:1",
         "25 4 automatic 100000 KillNode:1 HungDisk:0 SlowDisk:60");
@@ -108,11 +112,8 @@ public sealed class LifeCycleSpec(LifeProcess lives) : IClassFixture<LifeProcess
         lives.RunAsync($"26 5 automatic 100000 {steps}", $"27 4 automatic 25 disk {steps}");
 
     [Fact]
-    public Task A_service_keeps_its_promises_through_a_random_life() => RunSeedsAsync(first: 1, count: 1);
-
-    [Fact]
     [Trait("Tier", "Extended")]
-    public Task A_service_keeps_its_promises_through_more_random_lives() => RunSeedsAsync(first: 2, count: 9);
+    public Task A_service_keeps_its_promises_through_random_lives() => RunSeedsAsync(first: 1, count: 10);
 
     private Task RunSeedsAsync(int first, int count) => lives.RunAsync(TestSeed.Range(first, count).Select(seed => $"{Plan.Draw(seed)}"));
 }

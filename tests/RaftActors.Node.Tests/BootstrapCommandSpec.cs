@@ -51,6 +51,7 @@ public sealed class BootstrapCommandSpec(ITestOutputHelper log) : IDisposable
     }
 
     [Theory]
+    [Trait("Tier", "Extended")]
     [InlineData("not-there", "cannot be read")]
     [InlineData("short", "must be what RaftActors.ChainedHashStateMachine")]
     [InlineData("long", "has more bytes than the machine reads")]
@@ -82,6 +83,7 @@ public sealed class BootstrapCommandSpec(ITestOutputHelper log) : IDisposable
     }
 
     [Theory]
+    [Trait("Tier", "Extended")]
     [InlineData(ExitCode.Usage, "belong together", "--stream", "1", "--last-index", "5")]
     [InlineData(ExitCode.Usage, "belong together", "--stream", "1", "--state", "x")]
     [InlineData(ExitCode.Usage, "--stream")]
@@ -96,6 +98,7 @@ public sealed class BootstrapCommandSpec(ITestOutputHelper log) : IDisposable
     }
 
     [Theory]
+    [Trait("Tier", "Extended")]
     [InlineData("sqlite")]
     [InlineData("wal")]
     public async Task A_folder_that_cannot_be_written_is_told(string kind)

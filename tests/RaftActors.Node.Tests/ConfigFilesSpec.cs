@@ -59,6 +59,7 @@ public sealed class ConfigFilesSpec(ITestOutputHelper output)
 
     /// <summary>PostgreSQL needs a server, and is left to those who have one.</summary>
     [Theory]
+    [Trait("Tier", "Extended")]
     [InlineData("single-node.conf")]
     [InlineData("three-nodes/node1.conf")]
     [InlineData("three-nodes/node2.conf")]

@@ -132,6 +132,7 @@ public sealed class NodeCommandSpec(ITestOutputHelper log) : IDisposable
     }
 
     [Theory]
+    [Trait("Tier", "Extended")]
     [InlineData("raft-actors.streem-defaults {}", "streem-defaults")]
     [InlineData("raft-actors.stream-defaults.heartbeat-interval = 5s", "heartbeat-interval")]
     [InlineData("raft-actors.node-id = 9", "9")]

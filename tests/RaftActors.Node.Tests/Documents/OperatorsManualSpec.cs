@@ -15,6 +15,7 @@ public sealed partial class OperatorsManualSpec(ITestOutputHelper output) : IDis
     public void Dispose() => _nodes.Dispose();
 
     [Fact]
+    [Trait("Tier", "Extended")]
     public async Task Every_command_of_the_documents_must_work_in_their_order()
     {
         for (int id = 1; id <= 4; id++)

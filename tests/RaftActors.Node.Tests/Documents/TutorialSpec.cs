@@ -52,6 +52,7 @@ public sealed partial class TutorialSpec
     }
 
     [Fact]
+    [Trait("Tier", "Extended")]
     public async Task Commands_must_give_the_output_that_the_page_shows()
     {
         using ProcessGroup nodes = new(output: null);
@@ -88,6 +89,7 @@ public sealed partial class TutorialSpec
     }
 
     [Fact]
+    [Trait("Tier", "Extended")]
     public async Task Commands_of_the_last_chapter_must_give_the_output_that_the_page_shows()
     {
         using ProcessGroup nodes = new(output: null);

@@ -38,6 +38,7 @@ public sealed class StoreCrashSpec
 
     /// <summary>The store is as far ahead of the journal as it can be.</summary>
     [Theory]
+    [Trait("Tier", "Extended")]
     [InlineData(Operation.Lead, Applying)]
     [InlineData(Operation.Follow, Applying)]
     [InlineData(Operation.Compact, Compacting)]
