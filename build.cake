@@ -82,9 +82,13 @@ Task("Precompile").IsDependentOn("Build").WithCriteria(all || extended).Does(() 
         if (exit != 0) throw new Exception($"Precompiling {library} failed with exit code {exit}.\n{output}");
     });
 
-    // Only now, because the libraries are each other's references.
+    // Only now, because the libraries are each other's references. The tests under Wine need the originals.
     foreach (var copies in libraries)
-        foreach (var copy in copies) System.IO.File.Copy(System.IO.Path.Combine(folder, copies.Key + ".dll"), copy, overwrite: true);
+        foreach (var copy in copies)
+        {
+            System.IO.File.Move(copy, copy + ".il", overwrite: true);
+            System.IO.File.Copy(System.IO.Path.Combine(folder, copies.Key + ".dll"), copy);
+        }
 });
 
 Task("Test").IsDependentOn("Precompile").Does(() =>

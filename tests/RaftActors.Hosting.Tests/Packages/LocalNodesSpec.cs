@@ -37,7 +37,8 @@ public sealed partial class LocalNodesSpec(PackagesFixture made, ITestOutputHelp
         await RunNodesAsync(node => CommandOf(Path.Combine(Solution, "README.md"), $"--Raft:NodeId {node}"), expected: 400);
         await RunDevelopmentNodeAsync(expected: 14);
 
-        Assert.Equal(["1", "2", "3", "development"], Directory.GetDirectories($"{Solution}/data").Select(Path.GetFileName).Order());
+        Assert.True(Directory.Exists($"{Solution}/data/development/log"));
+        Assert.Equal(["1", "2", "3"], Directory.GetDirectories($"{Solution}/data/shop").Select(Path.GetFileName).Order());
         Assert.False(Directory.Exists(Path.Combine(Project, "data")));
     }
 

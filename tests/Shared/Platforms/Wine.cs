@@ -35,13 +35,11 @@ internal sealed class Wine : IAsyncDisposable
     public static string PathOf(string path) => "Z:" + Path.GetFullPath(path).Replace('/', '\\');
 
     /// <summary>A Windows program. Its process is the program itself, so killing it is as TerminateProcess.</summary>
-    public TestProgram Program(string exe, params string[] arguments) => Command(["wine", exe, .. arguments])
-        // The runtime crashes under Wine if it maps its code twice.
-        .With("DOTNET_EnableWriteXorExecute", "0")
-        .With("DOTNET_SYSTEM_GLOBALIZATION_INVARIANT", "1")
-        .With("DOTNET_ROOT", null)
-        .With("DOTNET_ROOT_X64", null)
-        .With("DOTNET_HOST_PATH", null);
+    public TestProgram Program(string exe, params string[] arguments) => Command(["wine", exe, .. arguments]);
+
+    /// <summary>The same with its output in a file. Services that Wine starts for it inherit that, and would never close a pipe.</summary>
+    public TestProgram Logged(string log, string exe, params string[] arguments) =>
+        Command(["sh", "-c", "exec wine \"$@\" </dev/null >\"$0\" 2>&1", log, exe, .. arguments]);
 
     /// <summary>Ends all programs of this prefix.</summary>
     public async ValueTask DisposeAsync()
@@ -63,9 +61,8 @@ internal sealed class Wine : IAsyncDisposable
         // A client that finds no server starts another, which nobody would own. With signal 0, this only asks whether one runs.
         await _server.UntilAsync(async () => (await Command("wineserver", "--kill=0").RunAsync()).Code == 0, "the Wine server runs");
 
-        // Wine's services inherit the output of the first program. As pipes, those would never close.
         string log = _prefix.File("boot.log");
-        ProcessResult boot = await Command("sh", "-c", "wine winecfg -v win10 </dev/null >\"$0\" 2>&1", log).RunAsync();
+        ProcessResult boot = await Logged(log, "winecfg", "-v", "win10").RunAsync();
         (boot with { Errors = boot.Errors + await File.ReadAllTextAsync(log) }).MustBe(0);
     }
 
@@ -73,6 +70,12 @@ internal sealed class Wine : IAsyncDisposable
         .With("WINEPREFIX", _prefix.Path)
         .With("WINEDEBUG", "-all")
         .With("DISPLAY", null)
+        // The runtime crashes under Wine if it maps its code twice.
+        .With("DOTNET_EnableWriteXorExecute", "0")
+        .With("DOTNET_SYSTEM_GLOBALIZATION_INVARIANT", "1")
+        .With("DOTNET_ROOT", null)
+        .With("DOTNET_ROOT_X64", null)
+        .With("DOTNET_HOST_PATH", null)
         // No dialog offers to install Gecko, and no menu entries appear in the user's home folder.
         .With("WINEDLLOVERRIDES", "mshtml=;winemenubuilder.exe=");
 }

@@ -1,4 +1,5 @@
 using System.Reflection;
+using System.Reflection.PortableExecutable;
 using System.Xml.Linq;
 using RaftActors.Tests.Shared.Processes;
 using Xunit;
@@ -45,13 +46,14 @@ internal static class WineTestRun
             .. all.Select(test => $"{test.Class}.{test.Method}").Except(expected).SelectMany(name => new[] { "-nomethod", name }),
         ];
         ProcessResult run = await wine
-            .Program("xunit.console.exe", [.. arguments, .. choice])
+            .Logged(folder.File("run.log"), "xunit.console.exe", [.. arguments, "-verbose", .. choice])
             .With("DOTNET_ROOT", Wine.PathOf(folder.File("dotnet")))
             .In(folder.File("run"))
             .LongRunning(TimeSpan.FromMinutes(20))
             .RunAsync();
 
-        Assert.True(run.Code == 0, $"The runner exited with {run.Code}:\n{run.Text}");
+        string log = await File.ReadAllTextAsync(folder.File("run.log"));
+        Assert.True(run.Code == 0, $"The runner exited with {run.Code}:\n{log}");
         XElement[] results = [.. XDocument.Load(folder.File("run/results.xml")).Descendants("test")];
         Assert.Empty(results.Where(test => (string?)test.Attribute("result") != "Pass").Select(test => (string?)test.Attribute("name")));
         Assert.Empty(expected.Except(results.Select(test => $"{test.Attribute("type")!.Value}.{test.Attribute("method")!.Value}")));
@@ -112,6 +114,13 @@ internal static class WineTestRun
 
     private static string PackOf(string framework) => $"{framework}.Runtime.win-x64".ToLowerInvariant();
 
+    // Windows cannot load what the build has precompiled for Linux. The build keeps the original beside it.
+    private static string Portable(string file)
+    {
+        using PEReader? image = File.Exists($"{file}.il") ? new(File.OpenRead(file)) : null;
+        return image?.PEHeaders.CorHeader?.ManagedNativeHeaderDirectory.Size > 0 ? $"{file}.il" : file;
+    }
+
     private static void Copy(string file, string folder) =>
-        File.Copy(file, Path.Combine(Directory.CreateDirectory(folder).FullName, Path.GetFileName(file)), overwrite: true);
+        File.Copy(Portable(file), Path.Combine(Directory.CreateDirectory(folder).FullName, Path.GetFileName(file)), overwrite: true);
 }
