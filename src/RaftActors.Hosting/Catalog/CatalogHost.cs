@@ -5,7 +5,6 @@ using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
 using RaftActors.Hosting.Problems;
 using RaftActors.Internal.Catalogs;
-using RaftActors.Logs;
 
 namespace RaftActors.Hosting.Catalog;
 
@@ -40,7 +39,7 @@ internal sealed class CatalogHost : IHostedLifecycleService, IHealthCheck, IDisp
         {
             if (!link.Started.IsCompleted)
             {
-                End(reason.FullMessage());
+                End(CatalogLink.Describe(reason));
             }
         });
     }
@@ -238,7 +237,7 @@ internal sealed class CatalogHost : IHostedLifecycleService, IHealthCheck, IDisp
         {
             if (!_stopping.IsCancellationRequested)
             {
-                End($"it has stopped working on this node; restart the process: {e.FullMessage()}");
+                End($"it has stopped working on this node; restart the process: {CatalogLink.Describe(e)}");
                 CatalogLogLines.Crashed(Link.Log, e, Link.Name);
             }
         }

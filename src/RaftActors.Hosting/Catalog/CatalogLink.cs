@@ -17,6 +17,7 @@ using RaftActors.Internal.Sessions;
 using RaftActors.Internal.Timing;
 using RaftActors.Internal.Stores;
 using RaftActors.Internal.TypedMachines;
+using RaftActors.Logs;
 
 namespace RaftActors.Hosting.Catalog;
 
@@ -118,6 +119,9 @@ internal sealed class CatalogLink(ActorSystem system, string name, RaftCatalogOp
             IsCatalog = true,
             WhyClosedToClients = $"{name} is a catalog: clients cannot change it",
         };
+
+    /// <summary>Its message, with what its inner exceptions add.</summary>
+    public static string Describe(Exception exception) => exception.FullMessage();
 
     /// <summary>Marks a replica as one that this catalog has placed, in the given state.</summary>
     public StreamDefinition AsPlaced(StreamDefinition replica, CatalogState state) =>

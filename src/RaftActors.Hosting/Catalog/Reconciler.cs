@@ -1,5 +1,4 @@
 using RaftActors.Internal.Catalogs;
-using RaftActors.Logs;
 
 namespace RaftActors.Hosting.Catalog;
 
@@ -111,7 +110,7 @@ internal sealed class Reconciler(CatalogLink catalog, LocalReplicas replicas, St
         {
             if (!stopping.IsCancellationRequested && !catalog.IsShuttingDown)
             {
-                CatalogLogLines.StepFailed(catalog.Log, catalog.Name, new StreamId(stream), e.FullMessage());
+                CatalogLogLines.StepFailed(catalog.Log, catalog.Name, new StreamId(stream), CatalogLink.Describe(e));
             }
 
             return catalog.Now + AfterFailure;

@@ -27,6 +27,10 @@ internal static class SqlValues
         decimal number => number.ToString("0.0###########################", Invariant),
         ulong number => (long)number,
         Enum or byte or sbyte or short or ushort or uint => Convert.ToInt64(parameter.Value, Invariant),
+
+        // Before version 11, SqliteParameter.SqliteType throws for these.
+        Memory<byte> bytes => bytes.ToArray(),
+        ReadOnlyMemory<byte> bytes => bytes.ToArray(),
         var other => ToStored(other, (parameter as SqliteParameter)?.SqliteType),
     };
 
@@ -60,8 +64,6 @@ internal static class SqlValues
         (TimeOnly time, _) => time.ToString(time.Ticks % TimeSpan.TicksPerSecond == 0 ? "HH:mm:ss" : "HH:mm:ss.fffffff", Invariant),
         (TimeSpan span, SqliteType.Real) => span.TotalDays,
         (TimeSpan span, _) => span.ToString("c", Invariant),
-        (Memory<byte> bytes, _) => bytes.ToArray(),
-        (ReadOnlyMemory<byte> bytes, _) => bytes.ToArray(),
         _ => throw new InvalidOperationException($"SQLite has no type for a parameter of the type {value.GetType()}."),
     };
 

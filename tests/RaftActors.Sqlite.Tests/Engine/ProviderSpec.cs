@@ -12,6 +12,18 @@ public sealed class ProviderSpec : IDisposable
     private readonly TestStore _store = new("CREATE TABLE t (id INTEGER PRIMARY KEY, name TEXT, price TEXT, at TEXT, weight REAL)");
 
     [Fact]
+    public void Memory_must_be_stored_as_a_blob_with_every_version_of_Microsoft_Data_Sqlite()
+    {
+        byte[] bytes = [1, 2, 3];
+        using DbCommand command = _store.Sql.CreateCommand();
+        command.CommandText = "SELECT hex($a) || hex($b)";
+        command.Parameters.Add(new SqliteParameter("a", bytes.AsMemory(1)));
+        command.Parameters.Add(new SqliteParameter("b", new ReadOnlyMemory<byte>(bytes, 0, 1)));
+
+        Assert.Equal("020301", command.ExecuteScalar());
+    }
+
+    [Fact]
     public void Values_must_be_stored_as_by_Microsoft_Data_Sqlite_and_be_read_back()
     {
         using SqliteConnection reference = new("Data Source=:memory:");
