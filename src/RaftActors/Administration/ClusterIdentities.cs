@@ -7,7 +7,7 @@ internal static class ClusterIdentities
     public static string[] Of(RaftStreams node, RaftStream? also = null) =>
     [
         .. node.All
-            .Where(s => (s.Definition.IsDeclared || s == also) && s.Link.Status.Identity.Stream != StreamIdentity.Unknown)
+            .Where(s => (s.Definition.IsDeclared || s == also) && s.Link.Status.Identity.Stream.IsGiven)
             .Select(s => $"{s.Id}:{s.Link.Status.Identity.Stream}"),
     ];
 

@@ -77,7 +77,8 @@ public sealed class EraseSpec
         {
             // A call through another node would have its result stored in a session.
             RaftCatalog<IPersonCommand> holder = cluster[(int)tenant.Nodes[0].Value].GetRequiredService<RaftCatalog<IPersonCommand>>();
-            await (await holder.GetAsync(tenant.Name)).Local!.ProposeOnceAsync(Name, new Enrol(Name));
+            CatalogStream<IPersonCommand> there = await Poll.UntilAsync(() => holder.GetAsync(tenant.Name), each => each.Local is not null);
+            await there.Local!.ProposeOnceAsync(Name, new Enrol(Name));
         }
 
         await people.Stream.TakeSnapshotAsync();
