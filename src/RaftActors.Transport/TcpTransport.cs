@@ -146,37 +146,20 @@ public sealed class TcpTransport : Akka.Remote.Transport.Transport
 
     private async Task<Socket> BindAsync()
     {
-        if (System.Settings.Setup.Get<ListenerSetup>() is { HasValue: true, Value.Socket: { LocalEndPoint: IPEndPoint bound } given }
-            && (_settings.Port == 0 || _settings.Port == bound.Port))
+        if (System.Settings.Setup.Get<ListenerSetup>() is { HasValue: true, Value: var given }
+            && (_settings.Port == 0 || _settings.Port == given.Port))
         {
-            given.Listen(_settings.Backlog);
-            return given;
+            given.Socket.Listen(_settings.Backlog);
+            return given.Socket;
         }
 
-        Socket? socket = null;
         try
         {
             IPAddress[] addresses = await _dialer.ResolveAsync(_settings.Hostname, _stopping.Token).ConfigureAwait(false);
-            IPEndPoint local = new(addresses[0], _settings.Port);
-            socket = new Socket(local.AddressFamily, SocketType.Stream, ProtocolType.Tcp);
-            if (local.Address.Equals(IPAddress.IPv6Any))
-            {
-                socket.DualMode = !_settings.EnforceIpFamily;
-            }
-
-            if (OperatingSystem.IsWindows())
-            {
-                // There another process could take the port over. Elsewhere that is impossible unless both sides ask for it.
-                socket.ExclusiveAddressUse = true;
-            }
-
-            socket.Bind(local);
-            socket.Listen(_settings.Backlog);
-            return socket;
+            return ListeningSocket.Open(new IPEndPoint(addresses[0], _settings.Port), !_settings.EnforceIpFamily, _settings.Backlog);
         }
         catch (SocketException e)
         {
-            socket?.Dispose();
             string reason = e.SocketErrorCode switch
             {
                 SocketError.AddressAlreadyInUse => "another process listens there; stop it, or choose another port",

@@ -62,8 +62,8 @@ public static class RaftDashboardExtensions
         string host = context.Request.Host.Host.Trim('[', ']');
 
         // The requests of WebApplicationFactory have no address. Outside of tests, neither have those of a proxy on a Unix socket.
-        bool isTest = context.RequestServices.GetService<TestNode>() is not null;
-        return (context.Connection.RemoteIpAddress is { } remote ? IPAddress.IsLoopback(remote) : isTest)
+        bool IsTest() => context.RequestServices.GetService<ActorSystem>() is { } system && TestNode.IsIn(system);
+        return (context.Connection.RemoteIpAddress is { } remote ? IPAddress.IsLoopback(remote) : IsTest())
             && !context.Request.Headers.ContainsKey("X-Forwarded-For") && !context.Request.Headers.ContainsKey("Forwarded")
             && (host.Equals("localhost", StringComparison.OrdinalIgnoreCase) || (IPAddress.TryParse(host, out IPAddress? address) && IPAddress.IsLoopback(address)));
     }

@@ -1,10 +1,10 @@
-using System.Net.Sockets;
 using System.Text.Json;
 using Akka.Actor;
-using Akka.Actor.Setup;
 using Akka.Configuration;
+using Akka.Configuration.Hocon;
 using Akka.Event;
 using Akka.Hosting;
+using RaftActors.Configuration;
 using RaftActors.Transport;
 
 namespace RaftActors.Hosting.Testing;
@@ -13,17 +13,21 @@ namespace RaftActors.Hosting.Testing;
 /// The node of <c>AddRaftTestNode</c>: alone, on a port of its own, with its data in a temporary folder. It replaces what says where a
 /// node, its data and its peers are, and keeps the application's other settings.
 /// </summary>
-internal sealed class TestNode : Setup, IDisposable
+internal sealed class TestNode : IDisposable
 {
     private const string Tcp = "akka.remote.dot-netty.tcp";
     private const string NodesKey = "raft-actors.nodes";
+    private const string StreamsKey = "raft-actors.streams";
     private const string RightsKey = $"{Tcp}.ssl.rights";
+
+    // In the configuration, where RaftActors.Persistence can see it too.
+    private const string Mark = "raft-actors-test-node";
 
     private static readonly AsyncLocal<TestNode?> Configuring = new();
 
     private readonly RaftNodeOptions _options = new() { NodeId = 1, Nodes = { ["1"] = "127.0.0.1:0" } };
     private readonly Lock _gate = new();
-    private Socket? _listener;
+    private ListenerSetup? _listener;
 
     /// <summary>
     /// Set while the application's callback of <c>AddAkka</c> runs. Akka.Hosting shows its builder to nobody before that callback, and
@@ -31,7 +35,7 @@ internal sealed class TestNode : Setup, IDisposable
     /// </summary>
     public static TestNode? Current => Configuring.Value;
 
-    public static bool IsIn(ActorSystem system) => system.Settings.Setup.Get<TestNode>().HasValue;
+    public static bool IsIn(ActorSystem system) => system.Settings.Config.HasPath(Mark);
 
     /// <summary>Runs the application's configuration, and then overrides it.</summary>
     /// <exception cref="RaftConfigurationException">The application's HOCON has a section that cannot be overridden.</exception>
@@ -41,7 +45,7 @@ internal sealed class TestNode : Setup, IDisposable
         try
         {
             AkkaConfigurationBuilder builder = application();
-            if (!builder.Setups.Contains(this))
+            if (_listener is null)
             {
                 builder.WithRaft(static _ => { });
             }
@@ -57,11 +61,11 @@ internal sealed class TestNode : Setup, IDisposable
     /// <summary>What <c>WithRaft</c> adds instead of the application's options.</summary>
     public Config Replace(AkkaConfigurationBuilder builder, RaftNodeOptions application)
     {
-        _listener ??= EphemeralPort.Bind(builder, _options);
-        string folder = _options.DataPath ??= Directory.CreateTempSubdirectory("raft-test-node-").FullName;
-        if (!builder.Setups.Contains(this))
+        if (_listener is null)
         {
-            builder.AddSetup(this).WithExtension<OwnCluster.Provider>()
+            _listener = EphemeralPort.Bind(builder, _options);
+            string folder = _options.DataPath = Directory.CreateTempSubdirectory("raft-test-node-").FullName;
+            builder.WithExtension<OwnCluster.Provider>()
                 .WithActors((system, _) => HostLogLines.TestNode(Logging.GetLogger(system, this), folder));
         }
 
@@ -101,6 +105,32 @@ internal sealed class TestNode : Setup, IDisposable
         }
     }
 
+    // A copy, because the application may share its configuration between hosts.
+    private static Config StreamsWithoutPeers(Config application)
+    {
+        // What is no list of sections is left to the node, which says what is wrong with it.
+        if (SettingsKeys.Elements(application.GetValue(StreamsKey)) is not { } streams || !streams.All(stream => stream.IsObject()))
+        {
+            return Config.Empty;
+        }
+
+        HoconArray copies = [];
+        foreach (HoconValue stream in streams)
+        {
+            HoconObject copy = new();
+            foreach ((string key, HoconValue value) in stream.GetObject().Items.Where(i => i.Key is not ("members" or "quorum" or "join")))
+            {
+                copy.Items[key] = value;
+            }
+
+            copies.Add(new HoconValue([copy]));
+        }
+
+        Config replaced = ConfigurationFactory.ParseString($"{StreamsKey} = []");
+        replaced.GetValue(StreamsKey).NewValue(copies);
+        return replaced;
+    }
+
     private Config Overrides(Config application)
     {
         if (application.HasPath(RightsKey) || application.GetConfig(NodesKey).AsEnumerable().Any(node => node.Key != "1"))
@@ -120,14 +150,13 @@ internal sealed class TestNode : Setup, IDisposable
             .Select(role => $"akka.cluster.role.{JsonSerializer.Serialize(role.Key)}.min-nr-of-members = 1");
         Config alone = ConfigurationFactory.ParseString(
             $$"""
-            # RaftActors.Persistence reads this.
-            raft-actors-test-node = on
+            {{Mark}} = on
             raft-actors.finalize = automatic
             akka.remote.enabled-transports = ["{{Tcp}}"]
             {{Tcp}} { public-port = 0, enable-ssl = off, ssl.required = off }
             akka.cluster { seed-nodes = [], min-nr-of-members = 1 }
             {{string.Join('\n', peers.Concat(roles))}}
             """);
-        return alone.WithFallback(_options.Placement()).WithFallback(RaftTransport.Config);
+        return alone.WithFallback(StreamsWithoutPeers(application)).WithFallback(_options.Placement()).WithFallback(RaftTransport.Config);
     }
 }

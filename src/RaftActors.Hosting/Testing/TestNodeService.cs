@@ -79,6 +79,7 @@ internal sealed class TestNodeService(TestNode node, ActorSystem system) : IHost
         IReadOnlyList<StreamStatus> all = await streams.ProbeAsync(cancellationToken).ConfigureAwait(false);
         return all.Any(s => !s.IsReady
                 && s.Health is StreamHealth.Starting or StreamHealth.NoLeader or StreamHealth.CatchingUp or StreamHealth.Healthy)
+            || streams.Settings.Streams.Select(configured => configured.Id).Except(all.Select(s => s.Stream)).Any()
             || streams.Environment.Catalogs.All.Any(catalog => catalog.WhyNotReady() is not null);
     }
 }

@@ -58,6 +58,33 @@ public sealed class TestNodeSpec : IDisposable
         await host.StopAsync();
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task Streams_in_HOCON_must_be_ready_on_a_test_node_without_their_peers(bool isInOptions)
+    {
+        string streams = $$"""
+            raft-actors.streams = [
+              { name = first, state-machine = "{{typeof(Sum).AssemblyQualifiedName}}", members { 3.kind = learner }, quorum.commit = 2 }
+              { name = second, state-machine = "{{typeof(Sum).AssemblyQualifiedName}}", join = on, settings.client-timeout = 42s }
+            ]
+            """;
+        using IHost host = Build(services => services.AddRaftTestNode().AddAkka(
+            "shop", akka => _ = isInOptions ? akka.WithRaft(node => node.Hocon = streams) : akka.AddHocon(streams, HoconAddMode.Prepend)));
+
+        await host.StartAsync();
+
+        ActorSystem system = host.Services.GetRequiredService<ActorSystem>();
+        foreach (string name in (string[])["first", "second"])
+        {
+            Assert.True((await system.GetRaftStream(name).GetStatusAsync()).IsReady);
+            Assert.Equal(5, await system.GetRaftStream<Add, long>(name).ProposeAsync(new Add(5)));
+        }
+
+        Assert.Equal("42s", system.GetRaftStream("second").Definition.Settings!.GetString("client-timeout"));
+        await host.StopAsync();
+    }
+
     [Fact]
     public async Task What_a_test_node_cannot_replace_must_be_refused()
     {
@@ -172,6 +199,13 @@ public sealed class TestNodeSpec : IDisposable
             .WithRaftLease(lease => (lease.Voters, lease.Tls) = (Others, tls))
             .AddHocon("akka.remote.dot-netty.tcp { port = 3, public-port = 3 }", HoconAddMode.Prepend)
             .AddHocon($"raft-actors.journal.wal.directory = {JsonSerializer.Serialize(_real.Path)}", HoconAddMode.Prepend);
+    }
+
+    public sealed class Sum : IStateMachine<Add, long>
+    {
+        private long _total;
+
+        public long Apply(Add command) => _total += command.Amount;
     }
 
     private sealed class Signal(TaskCompletionSource leads) : ILeaderService
