@@ -131,6 +131,23 @@ public sealed class PackagesSpec(PackagesFixture made, ITestOutputHelper log) : 
         }
     }
 
+    [Theory]
+    [Trait("Tier", "Extended")]
+    [InlineData("Stock")]
+    [InlineData("Stock.my-api")]
+    [InlineData("data")]
+    public async Task Template_must_take_a_name_that_it_also_uses_itself(string name)
+    {
+        string folder = Directory.CreateDirectory(Path.Combine(made.Folder, $"named-{name}")).FullName;
+        string package = Path.Combine(PackagesFixture.Packages, $"RaftActors.Templates.{made.Version}.nupkg");
+        await made.RunAsync(folder, "dotnet", "new", "install", package, "--debug:custom-hive", $"{folder}-templates");
+        await made.RunAsync(folder, "dotnet", "new", "raft-app", "-n", name, "-o", ".", "--debug:custom-hive", $"{folder}-templates");
+        await made.RunAsync(folder, "git", "init", "--quiet");
+
+        Assert.Contains("Passed!", await made.RunAsync(folder, "dotnet", "test"), StringComparison.Ordinal);
+        Assert.Contains($"{name}/Program.cs", await made.RunAsync(folder, "git", "status", "--short", "-uall"), StringComparison.Ordinal);
+    }
+
     [Fact]
     [Trait("Tier", "Extended")]
     public async Task Application_must_run_three_nodes_with_the_repository_as_its_submodule()
