@@ -9,11 +9,6 @@ namespace RaftActors.Tests.Shared;
 /// <summary>Runs tests of this assembly on .NET for win-x64 under <see cref="Wine"/>, with xunit's console runner.</summary>
 internal static class WineTestRun
 {
-    private const string Runner = "xunit.runner.console";
-    private const string RunnerVersion = "2.9.3";
-
-    private static readonly string[] Frameworks = ["Microsoft.NETCore.App", "Microsoft.AspNetCore.App"];
-    private static readonly string Version = Environment.Version.ToString();
     private static readonly Assembly Tests = typeof(WineTestRun).Assembly;
 
     /// <summary>Fails unless every test of these classes has run and passed, except for those of the extended tier.</summary>
@@ -67,25 +62,8 @@ internal static class WineTestRun
 
     private static async Task InstallAsync(TemporaryFolder folder)
     {
-        await File.WriteAllTextAsync(folder.File("Packs.csproj"), $"""
-            <Project Sdk="Microsoft.NET.Sdk">
-              <PropertyGroup><TargetFramework>net10.0</TargetFramework><NuGetAudit>false</NuGetAudit></PropertyGroup>
-              <ItemGroup>
-                <PackageDownload Include="{string.Join(';', Frameworks.Select(PackOf))}" Version="[{Version}]" />
-                <PackageDownload Include="{Runner}" Version="[{RunnerVersion}]" />
-              </ItemGroup>
-            </Project>
-            """);
-        (await new TestProgram(TestProgram.DotnetHost, "restore", "--packages", "packs").In(folder.Path).AsBuild().RunAsync()).MustBe(0);
-        foreach (string framework in Frameworks)
-        {
-            string pack = folder.File($"packs/{PackOf(framework)}/{Version}/runtimes/win-x64");
-            foreach (string file in Directory.GetFiles(pack, "*", SearchOption.AllDirectories))
-            {
-                string place = Path.GetFileName(file) == "hostfxr.dll" ? "host/fxr" : $"shared/{framework}";
-                Copy(file, folder.File($"dotnet/{place}/{Version}"));
-            }
-        }
+        await RuntimePacks.InstallAsync(folder.File("dotnet"), "win-x64", Environment.Version.ToString());
+        string[] runner = await RuntimePacks.DownloadAsync(folder.File("runner"), ["xunit.runner.console"], "2.9.3");
 
         // Tests look for their samples in the repository above them.
         File.CreateSymbolicLink(folder.File("RaftActors.sln"), Path.Combine(Repository.Root, "RaftActors.sln"));
@@ -101,8 +79,8 @@ internal static class WineTestRun
             }
         }
 
-        string runner = folder.File($"packs/{Runner}/{RunnerVersion}/tools/net6.0");
-        foreach (string file in Directory.GetFiles(runner).Concat(Directory.GetFiles(Path.Combine(built, "runtimes/win-x64/native"))))
+        string[] forWindows = [$"{runner[0]}/tools/net6.0", $"{built}/runtimes/win-x64/native"];
+        foreach (string file in forWindows.SelectMany(Directory.GetFiles))
         {
             Copy(file, tests);
         }
@@ -111,8 +89,6 @@ internal static class WineTestRun
         string frameworks = Path.ChangeExtension(Tests.Location, "runtimeconfig.json");
         File.Copy(frameworks, Path.Combine(tests, "xunit.console.runtimeconfig.json"), overwrite: true);
     }
-
-    private static string PackOf(string framework) => $"{framework}.Runtime.win-x64".ToLowerInvariant();
 
     // Windows cannot load what the build has precompiled for Linux. The build keeps the original beside it.
     private static string Portable(string file)
