@@ -72,14 +72,6 @@ internal sealed class ClusterSurvey(ActorSystem system, RaftStreams? local, Addr
             ? new BackupDownload(system, node, timeout, onCopying).RunAsync([replica.Stream], to, cancellation)
             : local!.Backups.Source([replica.Stream], onCopying).WriteAsync(to, cancellation);
 
-    // An address may have passed to a node of another cluster, for instance the one that this cluster was restored from.
-    private static bool IsForeign(SurveyedReplica[] theirs, SurveyedReplica[] own)
-    {
-        bool[] agree = [.. theirs.Where(r => r.Report.HasIdentity)
-            .Join(own.Where(r => r.Report.HasIdentity), r => r.Stream, r => r.Stream, (a, b) => a.Report.Identity == b.Report.Identity)];
-        return agree.Length > 0 && !agree.Contains(true);
-    }
-
     private async Task<SurveyedReplica[]> AskSelfAsync(RaftStreams streams, CancellationToken cancellation)
     {
         IReadOnlyList<StreamStatus> all = await streams.ProbeAsync(cancellation).ConfigureAwait(false);
@@ -100,7 +92,7 @@ internal sealed class ClusterSurvey(ActorSystem system, RaftStreams? local, Addr
             try
             {
                 SurveyedReplica[] replicas = await AskAsync(admin, address, cancellation).ConfigureAwait(false);
-                if (!IsForeign(replicas, own))
+                if (!ClusterIdentities.Conflict(IdentitiesOf(own), IdentitiesOf(replicas)))
                 {
                     return (replicas, null);
                 }
@@ -114,6 +106,9 @@ internal sealed class ClusterSurvey(ActorSystem system, RaftStreams? local, Addr
         }
 
         return ([], problem);
+
+        static string[] IdentitiesOf(SurveyedReplica[] replicas) =>
+            [.. replicas.Where(r => r.Report.HasIdentity).Select(r => $"{r.Stream}:{r.Report.Identity}")];
     }
 
     private async Task<SurveyedReplica[]> AskAsync(AdminChannel admin, Address node, CancellationToken cancellation)
