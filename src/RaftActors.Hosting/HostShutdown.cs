@@ -54,7 +54,8 @@ internal sealed class HostShutdown : IExtension
 
     public InterruptedStart Start { get; }
 
-    // After its timeout, the host no longer waits for a service.
+    // After its timeout, the host no longer waits for a service. Its timer cannot be read, and may have started before ours: with half
+    // the time, a service that is only slow to stop is not reported as being in the wrong order.
     private bool IsStopOrdered => !_options.ServicesStopConcurrently
         && (_options.ShutdownTimeout == Timeout.InfiniteTimeSpan || _sinceStop.Elapsed < _options.ShutdownTimeout / 2);
 

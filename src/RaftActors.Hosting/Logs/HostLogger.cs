@@ -32,7 +32,9 @@ internal sealed class HostLogger : StandardOutLogger
 
     private readonly ConcurrentDictionary<Type, ILogger> _loggers = new();
     private volatile ILoggerFactory? _factory;
-    private volatile bool _isSwitchedOff;
+
+    // The logger without a category, unless the application has switched all logging off.
+    private volatile ILogger? _default;
 
     /// <summary>May be called more than once.</summary>
     public static AkkaConfigurationBuilder AddTo(AkkaConfigurationBuilder builder) => builder.AddHocon(Fallback, HoconAddMode.Append);
@@ -46,11 +48,13 @@ internal sealed class HostLogger : StandardOutLogger
             return;
         }
 
-        _isSwitchedOff = system.Settings.Setup.Get<DependencyResolverSetup>() is { HasValue: true } container
+        bool isSwitchedOff = system.Settings.Setup.Get<DependencyResolverSetup>() is { HasValue: true } container
             && container.Value.DependencyResolver is ServiceProviderDependencyResolver resolver
             && resolver.ServiceProvider.GetService<IOptions<LoggerFilterOptions>>()?.Value is { } filters
             && (filters.MinLevel == LogLevel.None || filters.Rules.Any(rule => rule is { CategoryName: null, LogLevel: LogLevel.None }));
-        ILoggerFactory factory = _factory = setup.Value.LoggerFactory;
+        ILoggerFactory factory = setup.Value.LoggerFactory;
+        _default = isSwitchedOff ? null : factory.CreateLogger("");
+        _factory = factory;
         if (!own.HasPath("akka.loglevel") && ((string[])[OfAkka, Ours]).Any(name => factory.CreateLogger(name).IsEnabled(LogLevel.Debug)))
         {
             system.EventStream.SetLogLevel(AkkaLevel.DebugLevel);
@@ -72,7 +76,7 @@ internal sealed class HostLogger : StandardOutLogger
             LogLevel level = LevelOf(line);
 
             // Asked each time, because a provider may be added later. A category that is off does not mean that there is none.
-            if (!_isSwitchedOff && !logger.IsEnabled(LogLevel.Critical) && !factory.CreateLogger("").IsEnabled(LogLevel.Critical))
+            if (!logger.IsEnabled(LogLevel.Critical) && _default?.IsEnabled(LogLevel.Critical) == false)
             {
                 base.Log(message);
             }
