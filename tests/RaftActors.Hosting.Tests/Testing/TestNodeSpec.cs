@@ -65,7 +65,7 @@ public sealed class TestNodeSpec : IDisposable
     {
         string streams = $$"""
             raft-actors.streams = [
-              { name = first, state-machine = "{{typeof(Sum).AssemblyQualifiedName}}", members { 3.kind = learner }, quorum.commit = 2 }
+              { name = first, state-machine = "{{typeof(Sum).AssemblyQualifiedName}}", quorum.commit = 2, members { 3.kind = learner } }
               { name = second, state-machine = "{{typeof(Sum).AssemblyQualifiedName}}", join = on, settings.client-timeout = 42s }
             ]
             """;
