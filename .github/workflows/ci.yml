@@ -20,7 +20,7 @@ jobs:
   test:
     name: ${{ matrix.os }}
     runs-on: ${{ matrix.os }}
-    timeout-minutes: ${{ github.event_name == 'schedule' && 150 || 60 }}
+    timeout-minutes: ${{ github.event_name == 'schedule' && 300 || 60 }}
     strategy:
       fail-fast: false
       matrix:

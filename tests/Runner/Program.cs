@@ -43,6 +43,6 @@ async Task WorkAsync(ConcurrentQueue<TestProject> preferred, ConcurrentQueue<Tes
     while (!stop.IsCancellationRequested && (preferred.TryDequeue(out TestProject? project) || others.TryDequeue(out project)))
     {
         report.Started(project);
-        report.Add(await project.RunAsync(selection.Filter, report.Folder, stop.Token));
+        report.Add(await project.RunAsync(selection, report.Folder, stop.Token));
     }
 }

@@ -35,10 +35,10 @@ internal sealed class TestProject(string file, string configuration)
     public bool SourcesContain(string text) => Directory.EnumerateFiles(_folder, "*.cs", SearchOption.AllDirectories)
         .Any(source => File.ReadAllText(source).Contains(text, StringComparison.Ordinal));
 
-    public async Task<ProjectResult> RunAsync(string filter, string results, CancellationToken stop)
+    public async Task<ProjectResult> RunAsync(Selection selection, string results, CancellationToken stop)
     {
         Stopwatch clock = Stopwatch.StartNew();
-        using Process process = Process.Start(Command(filter, results))!;
+        using Process process = Process.Start(Command(selection, results))!;
         using CancellationTokenRegistration kill = stop.Register(() => process.Kill(entireProcessTree: true));
         Task<string[]> output = Task.WhenAll(process.StandardOutput.ReadToEndAsync(stop), process.StandardError.ReadToEndAsync(stop));
         ProcessorUsage usage = new(process.Id);
@@ -57,7 +57,7 @@ internal sealed class TestProject(string file, string configuration)
 
     public override string ToString() => Name;
 
-    private ProcessStartInfo Command(string filter, string results)
+    private ProcessStartInfo Command(Selection selection, string results)
     {
         // Linux shares the processor between sessions (autogroups), so the many threads of one project cannot starve another.
         // Tests in virtual time get a smaller share, because they have no timeouts to meet.
@@ -67,8 +67,8 @@ internal sealed class TestProject(string file, string configuration)
             .. OperatingSystem.IsLinux() ? ["setsid", "sh", "-c", $"{nice}exec \"$@\"", "sh"] : Array.Empty<string>(),
             "dotnet", "test", Path.Combine(_folder, "bin", configuration, "net10.0", $"{Name}.dll"), "--nologo",
             "--results-directory", results, "--logger", $"trx;LogFileName={Name}.trx", "--logger", "console;verbosity=quiet",
-            "--blame-hang-timeout", "10m",
-            .. filter != "" ? ["--filter", filter] : Array.Empty<string>(),
+            "--blame-hang-timeout", selection.HangTimeout,
+            .. selection.Filter != "" ? ["--filter", selection.Filter] : Array.Empty<string>(),
         ];
         return new ProcessStartInfo(words[0], words[1..])
         {
