@@ -53,6 +53,9 @@ public sealed class FullDisksSpec(ITestOutputHelper output) : IDisposable
 
         _nodes.Note($"full at {sold / 4} MiB");
         await _nodes.LoggedAsync(1, "disk space is low");
+
+        // The leader of an idle stream notices its full disk with its next message, and may then hand over.
+        await SettleAsync(0);
         await ServesReadsAsync("/shops/big", sold);
         await _nodes.SendAsync(2, HttpMethod.Delete, "/shops/big");
         await _nodes.SendAsync(3, HttpMethod.Post, "/main");
@@ -78,12 +81,7 @@ public sealed class FullDisksSpec(ITestOutputHelper output) : IDisposable
         long sold = await _nodes.TotalAsync(1, "/main");
 
         // The entry of a new leader may reach a member before its node has freed the reserve. That member restarts, on the full disk.
-        foreach (int node in All)
-        {
-            Assert.Equal(sold, await _nodes.TotalAsync(node, "/main"));
-            await _nodes.GetAsync(node, "/health/ready");
-        }
-
+        await SettleAsync(sold);
         await ServesReadsAsync("/main", sold);
 
         await _nodes.KillAsync(All);
@@ -122,6 +120,15 @@ public sealed class FullDisksSpec(ITestOutputHelper output) : IDisposable
 
     private async Task<WebReply> SendAsync(int node, HttpMethod method, string path) =>
         Assert.IsType<WebReply>(await _nodes.TrySendAsync(node, method, path));
+
+    private async Task SettleAsync(long soldInMain)
+    {
+        foreach (int node in All)
+        {
+            Assert.Equal(soldInMain, await _nodes.TotalAsync(node, "/main"));
+            await _nodes.GetAsync(node, "/health/ready");
+        }
+    }
 
     private async Task ServesReadsAsync(string path, long acknowledged)
     {
