@@ -57,10 +57,7 @@ public sealed partial class LocalNodesSpec(PackagesFixture made, ITestOutputHelp
 
     private async Task CreateAsync()
     {
-        string hive = Path.Combine(made.Folder, "templates");
-        string package = Path.Combine(PackagesFixture.Packages, $"RaftActors.Templates.{made.Version}.nupkg");
-        await made.RunAsync(made.Folder, "dotnet", "new", "install", package, "--debug:custom-hive", hive);
-        await made.RunAsync(made.Folder, "dotnet", "new", "raft-app", "-n", "Shop", "--aspire", "--debug:custom-hive", hive);
+        await made.RunTemplateAsync(made.Folder, "-n", "Shop", "--aspire");
         foreach (string pattern in (string[])["launchSettings.json", "appsettings.Production.json", "AppHost.cs"])
         {
             foreach (string file in Directory.GetFiles(Solution, pattern, SearchOption.AllDirectories))

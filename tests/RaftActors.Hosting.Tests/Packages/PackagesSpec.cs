@@ -97,10 +97,7 @@ public sealed class PackagesSpec(PackagesFixture made, ITestOutputHelper log) : 
     [Fact]
     public async Task Template_must_make_an_application_whose_tests_pass()
     {
-        string hive = Path.Combine(made.Folder, "templates");
-        string package = Path.Combine(PackagesFixture.Packages, $"RaftActors.Templates.{made.Version}.nupkg");
-        await made.RunAsync(made.Folder, "dotnet", "new", "install", package, "--debug:custom-hive", hive);
-        await made.RunAsync(made.Folder, "dotnet", "new", "raft-app", "-n", "my-shop 2", "--debug:custom-hive", hive);
+        await made.RunTemplateAsync(made.Folder, "-n", "my-shop 2");
         string project = Path.Combine(made.Folder, "my-shop 2", "my-shop 2");
         string output = await made.RunAsync(Path.Combine(made.Folder, "my-shop 2"), "dotnet", "test");
 
@@ -139,9 +136,7 @@ public sealed class PackagesSpec(PackagesFixture made, ITestOutputHelper log) : 
     public async Task Template_must_take_a_name_that_it_also_uses_itself(string name)
     {
         string folder = Directory.CreateDirectory(Path.Combine(made.Folder, $"named-{name}")).FullName;
-        string package = Path.Combine(PackagesFixture.Packages, $"RaftActors.Templates.{made.Version}.nupkg");
-        await made.RunAsync(folder, "dotnet", "new", "install", package, "--debug:custom-hive", $"{folder}-templates");
-        await made.RunAsync(folder, "dotnet", "new", "raft-app", "-n", name, "-o", ".", "--debug:custom-hive", $"{folder}-templates");
+        await made.RunTemplateAsync(folder, "-n", name, "-o", ".");
         await made.RunAsync(folder, "git", "init", "--quiet");
 
         Assert.Contains("Passed!", await made.RunAsync(folder, "dotnet", "test"), StringComparison.Ordinal);
