@@ -12,10 +12,11 @@ import tempfile, time
 sys.dont_write_bytecode = True
 from cluster import Failure, Processes, Run, wait_until
 from hosts import Host, isolate
-from rows import ROOT, build, failures_noted, get, say, table
+from rig import SLOW_DISK, slow_disk
+from rows import build, failures_noted, get, say, table
 from writers import Load, Target, post
 
-WEB_COUNTER, SLOW_DISK = "examples/WebCounter/WebCounter", "tests/Shared/SlowDisk/SlowDisk"
+WEB_COUNTER = "examples/WebCounter/WebCounter"
 WEB, PEERS = 5000, 4000
 BITS = 20  # Each node counts in its own bits of the counter, so the open writes of the failed node cannot hide a duplicate.
 
@@ -89,8 +90,7 @@ class Readme(System):
             "--Logging:LogLevel:Microsoft=Warning", "--Logging:Console:FormatterName=simple",
             "--Logging:Console:FormatterOptions:SingleLine=true", "--Logging:Console:FormatterOptions:TimestampFormat=HH:mm:ss.fff "]
         for n, host in enumerate(hosts):
-            disk = [f"DOTNET_STARTUP_HOOKS={build(SLOW_DISK, True)}", f"SLOW_DISK_LIBRARY={data}/slow_disk.so",
-                    f"SLOW_DISK_DELAY={self.folder(n)}.delay", f"SLOW_DISK_COUNT={self.folder(n)}.delayed"]
+            disk = [*slow_disk(data, f"{self.folder(n)}.delay"), f"SLOW_DISK_COUNT={self.folder(n)}.delayed"]
             self.spawn(n, [*host.enter, "env", "-C", self.folder(n), *disk, "dotnet", program, f"--urls=http://0.0.0.0:{WEB}",
                            f"--contentRoot={os.path.dirname(os.path.abspath(__file__))}", f"--Raft:NodeId={n + 1}", *nodes, *logging,
                            *(f"--{setting}" for setting in o.set)])
@@ -238,8 +238,7 @@ def main() -> None:
     failed: list[str] = []
     try:
         with tempfile.TemporaryDirectory(prefix="failover-", dir=o.data) as folder:
-            data, source = os.path.abspath(folder), os.path.join(ROOT, os.path.dirname(SLOW_DISK), "slow_disk.c")
-            subprocess.run(["cc", "-shared", "-fPIC", "-o", f"{data}/slow_disk.so", source], check=True)
+            data = os.path.abspath(folder)
             for round in range(o.rounds):
                 for name in o.cases:
                     for kind in [Readme] if o.no_etcd or CASES[name].sync_ms else [Readme, Etcd]:

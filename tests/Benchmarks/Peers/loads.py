@@ -3,11 +3,12 @@
 
 Each load runs with and without deferred batches (spare-appends-below). Progress goes to stderr.
 """
-import argparse, contextlib, os, signal, statistics, subprocess, sys, tempfile
+import argparse, signal, statistics, sys, tempfile
 from typing import Callable, Iterator
 
 sys.dont_write_bytecode = True
 from cluster import PLACE, Cluster, Run
+from rig import Conditions, Rig
 from rows import README_NODE, build, table
 
 Figures = Iterator[tuple[str, Run, str]]  # The title of a row, its run, and which figure of the run it shows.
@@ -28,16 +29,6 @@ def options() -> argparse.Namespace:
     a.add_argument("--data", help="a folder on the disk to measure; the default is the temporary folder")
     a.add_argument("--no-build", action="store_true")
     return a.parse_args()
-
-
-@contextlib.contextmanager
-def running(command: list[str]) -> Iterator[None]:
-    process = subprocess.Popen(command, stdout=subprocess.DEVNULL, stdin=subprocess.DEVNULL)
-    try:
-        yield
-    finally:
-        process.kill()
-        process.wait()
 
 
 def rates(o: argparse.Namespace, way: str, load: Callable[[int, float], Run], warm_up: float) -> Figures:
@@ -62,9 +53,9 @@ def on_loopback(o: argparse.Namespace, node: list[str], data: str) -> Figures:
 
 
 def with_delay(o: argparse.Namespace, node: list[str], data: str) -> Figures:
-    relay = [sys.executable, os.path.join(os.path.dirname(__file__), "relay.py"), "0.5", *(str(o.port + i) for i in range(3))]
-    with running(relay), Cluster("delayed", ["env", "Raft__ListenOn=127.0.0.2", *node, *PLACE], data, o.port) as cluster:
-        yield from rates(o, "1 ms more between nodes", lambda clients, seconds: cluster.load(clients, seconds, o.bytes), o.warm_up)
+    with Rig(Conditions(sync_ms=0, round_trip_ms=1), data, o.port) as rig:
+        with Cluster("delayed", [*rig.prefix, *node, *PLACE], data, o.port) as cluster:
+            yield from rates(o, "a round trip of 1 ms", lambda clients, seconds: cluster.load(clients, seconds, o.bytes), o.warm_up)
 
 
 def main() -> None:

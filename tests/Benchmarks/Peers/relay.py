@@ -1,16 +1,17 @@
 #!/usr/bin/env python3
 """relay.py MILLISECONDS PORT...: forwards each port from 127.0.0.1 to 127.0.0.2, and delays both directions by that long.
 
-It stands in for a network between nodes on one machine, and needs neither root nor the kernel's netem.
+It stands in for a network between nodes on one machine, and needs neither root nor the kernel's netem. It ends TCP on both
+sides, so it shows the windows of the nodes' own protocol, but not TCP's congestion window. Its bandwidth is that of loopback.
 """
 import collections, contextlib, select, socket, sys, time
 
 
-def relay(delay, ports):
+def relay(delay: float, ports: list[int]) -> None:
     listeners = {socket.create_server(("127.0.0.1", port)): port for port in ports}
     other_end, in_flight, buffer = {}, collections.deque(), bytearray(1 << 18)
 
-    def accept(listener):
+    def accept(listener: socket.socket) -> None:
         near, _ = listener.accept()
         try:
             far = socket.create_connection(("127.0.0.2", listeners[listener]))
@@ -20,7 +21,7 @@ def relay(delay, ports):
             end.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         other_end.update({near: far, far: near})
 
-    def receive(source):
+    def receive(source: socket.socket) -> None:
         size = 0
         with contextlib.suppress(OSError):
             size = source.recv_into(buffer)

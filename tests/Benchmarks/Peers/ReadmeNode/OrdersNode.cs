@@ -1,3 +1,4 @@
+using System.Globalization;
 using Akka.Actor;
 using RaftActors;
 using RaftActors.Protocol;
@@ -7,6 +8,8 @@ namespace Peers;
 /// <summary>Writes orders through the stream, or through a <see cref="StreamClient"/> if there is one.</summary>
 internal sealed class OrdersNode(RaftStream<Order> orders, IActorRef? client, NodeArguments arguments) : IMeasuredNode
 {
+    private Member? _removed;
+
     public static async Task<NodeState> StateOfAsync(RaftStream<Order> orders)
     {
         StreamStatus status = await orders.Stream.GetStatusAsync();
@@ -27,5 +30,22 @@ internal sealed class OrdersNode(RaftStream<Order> orders, IActorRef? client, No
         return client is null
             ? () => new ValueTask(orders.ProposeAsync(order, cancellationToken: token))
             : new RemoteClient(client, arguments).Writer(bytes);
+    }
+
+    /// <summary><c>remove ID</c> removes a member, <c>add</c> adds it again, and <c>snapshot</c> takes one.</summary>
+    public Task<string>? AnswerAsync(string command) => command.Split(' ') switch
+    {
+        ["remove", var id] => RemoveAsync(new NodeId(uint.Parse(id, CultureInfo.InvariantCulture) + 1)),
+        ["add"] when _removed is not null => TextOfAsync(orders.Stream.AddMemberAsync(_removed, TimeSpan.FromMinutes(10))),
+        ["snapshot"] => TextOfAsync(orders.Stream.TakeSnapshotAsync()),
+        _ => null,
+    };
+
+    private static async Task<string> TextOfAsync<T>(Task<T> answer) => $"{await answer}".ReplaceLineEndings(" ");
+
+    private async Task<string> RemoveAsync(NodeId id)
+    {
+        _removed = (await orders.Stream.GetStatusAsync()).Membership.Find(id);
+        return await TextOfAsync(orders.Stream.RemoveMemberAsync(id));
     }
 }

@@ -1,11 +1,12 @@
 // One of three nodes of the README's program: Hosting, a plain record, and the data folder outside the content root.
 //
-//   ReadmeNode --id I --data DIR --ports P0,P1,P2 [--client | --token | --catalog STREAMS] [--snapshots] [--count]
+//   ReadmeNode --id I --data DIR --ports P0,P1,P2 [--client | --token | --catalog STREAMS] [--snapshots | --keep] [--join] [--count]
 //   ReadmeNode --id 3 --data DIR --ports P0,P1,P2,P3 --remote [--count]
 //
 // --client writes through the exactly-once StreamClient; --token passes a cancellation token, as a web endpoint does.
 // --ask makes a client use Ask instead of ProposeAsync.
-// --snapshots runs a state machine that takes them; --remote is no member, but a client of the three.
+// --snapshots runs a state machine that takes them, and --keep one whose state grows with every order.
+// --join waits to be added to the stream; --remote is no member, but a client of the three.
 // --catalog writes to random streams of a catalog, instead of one declared stream; --count counts actor messages.
 // The web server listens 500 above the node's port, and gets only health checks.
 using Akka.Actor;
@@ -28,6 +29,7 @@ WebApplicationBuilder builder = WebApplication.CreateBuilder(
     $"--contentRoot={AppContext.BaseDirectory}",
     "--Logging:LogLevel:Default=Warning",
     $"--Raft:NodeId={arguments.Id + 1}",
+    $"--Raft:Join={arguments.Has("--join")}",
     .. arguments.Ports.Select((port, i) => $"--Raft:Nodes:{i + 1}=127.0.0.1:{port}"),
 ]);
 int streams = arguments.Number("--catalog", 0);
@@ -36,7 +38,9 @@ builder.Services.AddAkka("orders", akka =>
     akka.WithRaft(builder.Configuration.GetSection("Raft")).WithCounters(arguments);
     if (streams == 0)
     {
-        _ = arguments.Has("--snapshots") ? akka.WithRaftStream<SavedOrders>("orders") : akka.WithRaftStream<Orders>("orders");
+        _ = arguments.Has("--snapshots") ? akka.WithRaftStream<SavedOrders>("orders")
+            : arguments.Has("--keep") ? akka.WithRaftStream<KeptOrders>("orders")
+            : akka.WithRaftStream<Orders>("orders");
     }
 
     if (arguments.Has("--client"))
