@@ -14,7 +14,7 @@ public sealed class OutgoingFramesSpec
     private readonly List<string> _sent = [];
     private readonly OutgoingFrames<PeerFrame> _frames;
 
-    public OutgoingFramesSpec() => _frames = new(maxInFlight: 2, frame => _sent.Add(Text(frame)));
+    public OutgoingFramesSpec() => _frames = new(new FragmentWindow(2, 2), frame => _sent.Add(Text(frame)), () => TimeSpan.Zero);
 
     [Fact]
     public void No_more_fragments_must_be_under_way_than_the_window_allows()

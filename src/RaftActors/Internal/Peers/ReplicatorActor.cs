@@ -63,7 +63,7 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
         _memory = link.Status.Peer(peer.Id);
         _settings = environment.Settings.Remoting;
         _connection = environment.Transport.Connect(peer.Address);
-        _frames = new(_settings.FragmentsInFlight, Transmit, _settings.MaxUnfinishedMessages);
+        _frames = new(new FragmentWindow(FragmentWindow.Burst, _settings.FragmentsInFlight), Transmit, () => Now, _settings.MaxUnfinishedMessages);
         PeersProposals proposals = new(_memory.Proposals, link.Settings.MaxBatchBytes, environment.MaxFrameBytes);
         _forwarder = new ProposalForwarder(link, peer.Id, proposals, Self, Context.Parent, Send);
         _assembler = new FragmentAssembler(_settings.MaxAssembledBytes, _settings.MaxUnfinishedMessages);

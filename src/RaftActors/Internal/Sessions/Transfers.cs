@@ -8,9 +8,6 @@ namespace RaftActors.Internal.Sessions;
 /// One end of the large payloads between a client process and a node. They travel as <see cref="Fragments"/>, each
 /// in a batch of its own, and the other end acknowledges every fragment. Nothing is repeated here: a gap ends in silence.
 /// </summary>
-/// <remarks>
-/// Heartbeats and small calls wait behind the fragments in flight. So the window grows only while those do not queue up on the link.
-/// </remarks>
 /// <param name="settings">The limits.</param>
 /// <param name="room">The bytes of a payload in one fragment.</param>
 /// <param name="transmit">Sends a batch.</param>
@@ -18,25 +15,25 @@ internal sealed class Transfers<TBatch>(RemotingSettings settings, int room, Act
 {
     private const int SizeClasses = OutgoingFrames<TBatch>.SizeClasses;
 
-    private readonly OutgoingFrames<TBatch> _outgoing = new(Math.Min(2, settings.FragmentsInFlight), transmit, SizeClasses);
-
     // A payload that its sender has stopped stays until its call ends, and must not displace one that is still arriving.
     private readonly FragmentAssembler _incoming = new(settings.MaxMessageBytes, maxUnfinished: 2 * SizeClasses);
     private readonly HashSet<long> _sending = [];
-    private readonly Queue<(TimeSpan At, bool IsAlone)> _inFlight = new();
-    private TimeSpan _unloadedRoundTrip;
     private long _outgoingBytes;
 
     /// <summary>When a fragment last arrived or was acknowledged, or began to be sent without any waiting before it.</summary>
     public TimeSpan ProgressAt { get; private set; }
 
-    public bool AreWaiting => _outgoing.AreWaiting;
+    public bool AreWaiting => Outgoing.AreWaiting;
 
     /// <summary>What it keeps in memory.</summary>
     public long Bytes => _outgoingBytes + _incoming.Bytes;
 
+    // The window opens only where the progress has just been noted.
+    private OutgoingFrames<TBatch> Outgoing =>
+        field ??= new(new FragmentWindow(1, settings.FragmentsInFlight), transmit, () => ProgressAt, SizeClasses);
+
     /// <summary>Sends a batch without fragments, behind the payloads that keep their order. False if it has to wait for those.</summary>
-    public bool Send(TBatch batch) => _outgoing.Send(batch, FrameLane.Forward);
+    public bool Send(TBatch batch) => Outgoing.Send(batch, FrameLane.Forward);
 
     /// <param name="token">That of the request.</param>
     /// <param name="payload">The command, query, result or answer.</param>
@@ -49,14 +46,7 @@ internal sealed class Transfers<TBatch>(RemotingSettings settings, int room, Act
         _sending.Add(token);
         _outgoingBytes += payload.Length;
         IEnumerable<byte[]> bodies = Fragments.Bodies(payload, room, (ulong)token).TakeWhile(_ => _sending.Contains(token));
-        _outgoing.SendFragments(bodies.Select(Next), keepsOrder ? FrameLane.Forward : FrameLane.BySize, OnDone, payload.Length);
-
-        TBatch Next(byte[] body)
-        {
-            // The window opens only where the progress has just been noted.
-            _inFlight.Enqueue((ProgressAt, IsAlone: _inFlight.Count == 0));
-            return wrap(body);
-        }
+        Outgoing.SendFragments(bodies.Select(wrap), keepsOrder ? FrameLane.Forward : FrameLane.BySize, OnDone, payload.Length);
 
         void OnDone()
         {
@@ -68,17 +58,7 @@ internal sealed class Transfers<TBatch>(RemotingSettings settings, int room, Act
     public void OnAcknowledged(TimeSpan now)
     {
         ProgressAt = now;
-        if (_inFlight.TryDequeue(out (TimeSpan At, bool IsAlone) sent))
-        {
-            TimeSpan roundTrip = now - sent.At;
-            _unloadedRoundTrip = sent.IsAlone || roundTrip < _unloadedRoundTrip ? roundTrip : _unloadedRoundTrip;
-
-            // A fragment that had none before it says nothing about queueing, so it only allows a second one.
-            int change = roundTrip - _unloadedRoundTrip > Transfers.MaxQueueing ? -1 : sent.IsAlone && _outgoing.MaxInFlight > 1 ? 0 : 1;
-            _outgoing.MaxInFlight = Math.Clamp(_outgoing.MaxInFlight + change, 1, settings.FragmentsInFlight);
-        }
-
-        _outgoing.OnFragmentReceived();
+        Outgoing.OnFragmentReceived();
     }
 
     /// <inheritdoc cref="FragmentAssembler.TryAdd"/>
@@ -100,18 +80,11 @@ internal sealed class Transfers<TBatch>(RemotingSettings settings, int room, Act
     }
 
     /// <summary>Gives up what waits to be sent, and opens the window again.</summary>
-    public void Reset()
-    {
-        _outgoing.Clear();
-        _inFlight.Clear();
-    }
+    public void Reset() => Outgoing.Clear();
 }
 
 internal static class Transfers
 {
     /// <summary>Without progress for this long, fragments or their acknowledgements were lost, although no connection was.</summary>
     public static readonly TimeSpan LostAfter = TimeSpan.FromSeconds(10);
-
-    /// <summary>Far below an election timeout and an attempt's, and above the jitter of a busy process.</summary>
-    public static readonly TimeSpan MaxQueueing = TimeSpan.FromMilliseconds(100);
 }

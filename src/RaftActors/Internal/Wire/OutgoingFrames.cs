@@ -4,10 +4,11 @@ namespace RaftActors.Internal.Wire;
 /// Frames on their way to one peer. A large one goes in fragments, only so many at a time: what the transport does not have yet cannot
 /// delay a heartbeat. Frames of one lane keep their order, those of different lanes overtake each other.
 /// </summary>
-/// <param name="maxInFlight">How many fragments may be under way.</param>
+/// <param name="window">How many fragments may be under way.</param>
 /// <param name="transmit">Gives a frame to the transport.</param>
+/// <param name="now">The time.</param>
 /// <param name="maxUnfinished">How many frames the peer puts together at once.</param>
-internal sealed class OutgoingFrames<TFrame>(int maxInFlight, Action<TFrame> transmit, int maxUnfinished = 1)
+internal sealed class OutgoingFrames<TFrame>(FragmentWindow window, Action<TFrame> transmit, Func<TimeSpan> now, int maxUnfinished = 1)
 {
     public const int SizeClasses = 4;
 
@@ -16,10 +17,7 @@ internal sealed class OutgoingFrames<TFrame>(int maxInFlight, Action<TFrame> tra
         [.. Enumerable.Range(0, Math.Min(maxUnfinished, SizeClasses)).Select(static _ => new Queue<Waiting>())];
 
     private int _waiting;
-    private int _inFlight;
     private int _turn;
-
-    public int MaxInFlight { get; set; } = maxInFlight;
 
     /// <summary>Something waits until the peer has acknowledged fragments.</summary>
     public bool AreWaiting => _waiting > 0;
@@ -54,7 +52,7 @@ internal sealed class OutgoingFrames<TFrame>(int maxInFlight, Action<TFrame> tra
     /// <summary>The peer has acknowledged a fragment: the next may go.</summary>
     public void OnFragmentReceived()
     {
-        _inFlight = Math.Max(0, _inFlight - 1);
+        window.OnAcknowledged(now(), AreWaiting);
         SendWaiting();
     }
 
@@ -69,12 +67,12 @@ internal sealed class OutgoingFrames<TFrame>(int maxInFlight, Action<TFrame> tra
             }
         }
 
-        _inFlight = 0;
+        window.Clear();
     }
 
     private void SendWaiting()
     {
-        for (; _inFlight < MaxInFlight && AreWaiting; _turn = (_turn + 1) % _queues.Length)
+        for (; window.HasRoom && AreWaiting; _turn = (_turn + 1) % _queues.Length)
         {
             SendUpToFragment(_queues[_turn]);
         }
@@ -93,7 +91,7 @@ internal sealed class OutgoingFrames<TFrame>(int maxInFlight, Action<TFrame> tra
             transmit(first.Frames.Current);
             if (first.AreFragments)
             {
-                _inFlight++;
+                window.OnSent(now());
                 return;
             }
         }
