@@ -64,6 +64,32 @@ public sealed class SnapshotFetchSpec : Akka.TestKit.Xunit2.TestKit
     }
 
     [Fact]
+    public void Copy_must_ask_ahead_take_blocks_in_any_order_and_ask_again_for_a_lost_one()
+    {
+        static StateBlock OfFour(int number) => new(Index, number, 4, Crc32C.Compute("abcd"u8), new[] { "abcd"u8[number] });
+        Receive(OfFour(0));
+        ExpectRequest(1);
+        ExpectRequest(2);
+        Receive(OfFour(2));
+        Receive(OfFour(1));
+        ExpectRequest(3);
+
+        // The request is repeated once the blocks before it are stored, which happens on the thread pool.
+        AwaitCondition(
+            () =>
+            {
+                Advance(TimeSpan.FromMilliseconds(100));
+                return HasMessages;
+            },
+            TimeSpan.FromSeconds(30),
+            TimeSpan.FromMilliseconds(1));
+        ExpectRequest(3);
+        Receive(OfFour(3));
+
+        ExpectMsg(new SnapshotFetched(Index, 4, null));
+    }
+
+    [Fact]
     public void Copy_with_a_wrong_checksum_must_not_become_a_snapshot()
     {
         Receive(Block(0) with { Blocks = 1 });

@@ -134,11 +134,14 @@ internal sealed class SnapshotActor(StreamContext member, RaftClock clock, Lazy<
                 _ = _fetch.RunAsync(storage).PipeTo(Context.Parent, Self);
                 break;
             case SendBlockMessage request:
-                Timers.StartSingleTimer(nameof(RepeatRequest), new RepeatRequest(), member.Settings.SnapshotRetryInterval);
+                Timers.StartPeriodicTimer(nameof(RepeatRequest), new RepeatRequest(), member.Settings.SnapshotRetryInterval);
                 Context.Parent.Tell(request);
                 break;
+            case RepeatRequest when _fetch is { HasEnded: false }:
+                _fetch.Repeat();
+                break;
             case RepeatRequest:
-                _fetch?.Repeat();
+                Timers.Cancel(nameof(RepeatRequest));
                 break;
             case CancelFetch:
                 _fetch?.Dispose();
@@ -259,21 +262,25 @@ internal sealed class SnapshotActor(StreamContext member, RaftClock clock, Lazy<
             return;
         }
 
-        bool isNew = acknowledged.Offset != transfer.Offset || !acknowledged.Accepted;
-        if (isNew && !transfer.Reading)
+        transfer.Tries = 0;
+        if (transfer.OnAnswer(acknowledged.Offset, acknowledged.Accepted))
         {
-            transfer.Offset = acknowledged.Offset;
-            transfer.Tries = 0;
-            if (transfer.Offset < header.TotalSize)
-            {
-                SendNext(acknowledged.Peer, transfer);
-            }
+            AwaitAnswer(acknowledged.Peer);
+            SendNext(acknowledged.Peer, transfer);
         }
     }
 
-    /// <summary>Reads the next block, when the bytes per second allow it.</summary>
+    private void AwaitAnswer(NodeId peer) =>
+        Timers.StartSingleTimer((peer, "answer"), new BlockUnanswered(peer), member.Settings.SnapshotRetryInterval);
+
+    /// <summary>Reads the next block, when the window and the bytes per second allow it.</summary>
     private void SendNext(NodeId peer, OutgoingSnapshot transfer)
     {
+        if (!transfer.MaySend)
+        {
+            return;
+        }
+
         transfer.Reading = true;
         TimeSpan now = clock.Now;
         TimeSpan start = _outgoing.Reserve(now, transfer.Header!.Blocks[transfer.BlockAtOffset()]);
@@ -298,15 +305,26 @@ internal sealed class SnapshotActor(StreamContext member, RaftClock clock, Lazy<
 
     private void OnBlock(BlockRead read)
     {
+        read.Transfer.Reading = false;
+        if (read.Transfer.MaySend && read.Number == read.Transfer.BlockAtOffset())
+        {
+            Send(read);
+        }
+
+        SendNext(read.Peer, read.Transfer);
+    }
+
+    private void Send(BlockRead read)
+    {
         // A peer that got a part from another leader, in other blocks, goes on in the middle of one.
         (StoredSnapshotHeader header, StoredSnapshotBlock block) = (read.Transfer.Header!, read.Block);
         long begins = header.Blocks.Take(read.Number).Sum(b => (long)b);
         int skip = (int)Math.Clamp(read.Transfer.Offset - begins, 0, block.Data.Length - 1);
         ReadOnlyMemory<byte> data = block.Data[skip..];
         uint checksum = skip == 0 ? block.Checksum : Crc32C.Compute(data.Span);
-        read.Transfer.Reading = false;
+        read.Transfer.OnSent(data.Length);
         Context.Parent.Tell(new RaftInput.SnapshotBlockRead(read.Peer, header.Info, header.Id, begins + skip, header.TotalSize, data, checksum));
-        Timers.StartSingleTimer((read.Peer, "answer"), new BlockUnanswered(read.Peer), member.Settings.SnapshotRetryInterval);
+        AwaitAnswer(read.Peer);
         if (read.Transfer.IsProgressDue(clock.Now))
         {
             StoreLogLines.Sending(_log, member.Id, member.Self, read.Peer, begins >> 20, header.TotalSize >> 20);
@@ -331,6 +349,7 @@ internal sealed class SnapshotActor(StreamContext member, RaftClock clock, Lazy<
             return;
         }
 
+        transfer.GoBack();
         SendNext(peer, transfer);
     }
 
@@ -388,6 +407,7 @@ internal sealed class SnapshotActor(StreamContext member, RaftClock clock, Lazy<
 
         if (incoming.Busy)
         {
+            incoming.Keep(store);
             return;
         }
 
@@ -403,7 +423,7 @@ internal sealed class SnapshotActor(StreamContext member, RaftClock clock, Lazy<
             return;
         }
 
-        incoming.Busy = true;
+        incoming.BeginStoring(block);
         async Task<BlockStored> SaveAsync()
         {
             try
@@ -463,6 +483,10 @@ internal sealed class SnapshotActor(StreamContext member, RaftClock clock, Lazy<
         Context.Parent.Tell(incoming.Complete
             ? new RaftInput.SnapshotReceived(stored.Store.From, block)
             : new RaftInput.SnapshotBlockStored(stored.Store.From, block, Accepted: true, incoming.Received));
+        if (incoming.TakeKept() is { } next)
+        {
+            Store(next);
+        }
     }
 
     private void OnBlockMessage(NodeId from, ReplicaMessage message)

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using Akka.Actor;
 using Akka.Event;
 using RaftActors.Configuration;
@@ -12,7 +13,7 @@ using RaftActors.Internal.Wire;
 namespace RaftActors.Internal.Snapshots;
 
 /// <summary>
-/// Copies a snapshot that this member has asked for, one block after the other. Raft's own transfer cannot do that: a member declines a
+/// Copies a snapshot that this member has asked for, a few blocks at a time. Raft's own transfer cannot do that: a member declines a
 /// snapshot whose entries it has, and release 0.3.0 neither offers nor takes such a copy in any other way.
 /// </summary>
 /// <remarks>It hands each request to its actor, which sends it and calls <see cref="Repeat"/> after the retry interval.</remarks>
@@ -21,7 +22,12 @@ internal sealed class SnapshotFetch(FetchSnapshot request, StreamContext member,
 {
     private readonly CancellationTokenSource _cancelled = new();
     private readonly RateLimitedLog _progress = RateLimitedLog.ForProgress(null);
+    private readonly ConcurrentDictionary<int, TaskCompletionSource<StateBlock?>> _asked = new();
     private volatile Wanted? _wanted;
+    private volatile bool _hasEnded;
+    private int _nextToAsk;
+
+    public bool HasEnded => _hasEnded;
 
     private LogIndex Index => request.Snapshot.Last.Index;
 
@@ -52,10 +58,10 @@ internal sealed class SnapshotFetch(FetchSnapshot request, StreamContext member,
         {
             sink = new(storage.Value, Index);
             Throttle throttle = new(member.Settings.SnapshotBytesPerSecond);
-            StateBlock? block;
+            StateBlock? block = null;
             do
             {
-                if ((block = await AskAsync(sink.Blocks).ConfigureAwait(false)) is null)
+                if ((block = await AskAsync(sink.Blocks, block).ConfigureAwait(false)) is null)
                 {
                     return Failed($"the copy from member {request.Source} makes no progress; repeat the request");
                 }
@@ -87,18 +93,23 @@ internal sealed class SnapshotFetch(FetchSnapshot request, StreamContext member,
                 ? $"the copy from member {request.Source} was interrupted; repeat the request"
                 : $"the snapshot could not be stored: {e.GetBaseException().Message}");
         }
+        finally
+        {
+            _hasEnded = true;
+            _asked.Clear();
+        }
     }
 
     /// <summary>Blocks may be repeated or late.</summary>
     public void OnBlock(NodeId from, StateBlock block)
     {
-        if (_wanted is { } wanted && (from, block.Snapshot, block.Block) == (request.Source, Index, wanted.Block) && !block.Data.IsEmpty)
+        if ((from, block.Snapshot) == (request.Source, Index) && !block.Data.IsEmpty && _asked.TryGetValue(block.Block, out var answer))
         {
-            wanted.Answer.TrySetResult(block);
+            answer.TrySetResult(block);
         }
     }
 
-    /// <summary>Asks again for a block that has not arrived, until <c>snapshot-timeout</c>.</summary>
+    /// <summary>Asks again for the block that is stored next, if it has not arrived, until <c>snapshot-timeout</c>.</summary>
     public void Repeat()
     {
         if (_wanted is not { Answer.Task.IsCompleted: false } wanted || _cancelled.IsCancellationRequested)
@@ -112,17 +123,27 @@ internal sealed class SnapshotFetch(FetchSnapshot request, StreamContext member,
         }
         else
         {
-            actor.Tell(new SendBlockMessage(request.Source, new StateBlockWanted(Index, wanted.Block)));
+            Request(wanted.Block);
         }
     }
 
-    private Task<StateBlock?> AskAsync(int block)
+    /// <summary>Each block that has arrived allows one more to be asked for ahead.</summary>
+    private Task<StateBlock?> AskAsync(int block, StateBlock? previous)
     {
-        TaskCompletionSource<StateBlock?> answer = new();
+        _asked.TryRemove(block - 1, out _);
+        TaskCompletionSource<StateBlock?> answer = _asked.GetOrAdd(block, static _ => new());
         _wanted = new Wanted(block, clock.Now, answer);
-        Repeat();
+        int end = previous is null ? 1 : Math.Min(previous.Blocks, block + Math.Min(block + 1, BlockWindow.Of(previous.Data.Length)));
+        for (; _nextToAsk < end; _nextToAsk++)
+        {
+            _asked.TryAdd(_nextToAsk, new());
+            Request(_nextToAsk);
+        }
+
         return answer.Task.WaitAsync(_cancelled.Token);
     }
+
+    private void Request(int block) => actor.Tell(new SendBlockMessage(request.Source, new StateBlockWanted(Index, block)));
 
     private SnapshotFetched Failed(string reason) => new(Index, 0, reason);
 
