@@ -65,6 +65,11 @@ def time_sync(folder: str, quantile: float) -> float:
         return time_ms(lambda: (os.pwrite(file.fileno(), bytes(4096), 0), os.fdatasync(file.fileno())), quantile)
 
 
+def corrected(wanted: float, got: float) -> float:
+    """By at most half a millisecond: more comes from a machine that is busy just now."""
+    return max(0, wanted - min(got - wanted, 0.5))
+
+
 class Rig:
     """For the nodes with so many ports from this one on. The next port is used too.
 
@@ -82,8 +87,8 @@ class Rig:
         try:
             wanted = self.conditions
             self.delay(wanted.sync_ms, wanted.round_trip_ms)
-            got = self.limit(quantile=0.1)  # A machine that is busy just now must not shorten the delays.
-            self.delay(max(0, 2 * wanted.sync_ms - got.sync_ms), max(0, 2 * wanted.round_trip_ms - got.round_trip_ms))
+            got = self.limit(quantile=0.1)
+            self.delay(corrected(wanted.sync_ms, got.sync_ms), corrected(wanted.round_trip_ms, got.round_trip_ms))
         except BaseException:
             self.__exit__()
             raise
