@@ -22,12 +22,20 @@ class Row:
     published: bool = False
     remote: bool = False  # The clients are in a fourth process.
     catalog: int = 0  # So many streams of a catalog, with all clients on one node.
+    groups: int = 0  # So many groups of braft, with all clients on one node.
     streams: int = 0  # So many declared streams; each node writes to those that it leads.
 
 
 def catalog(streams: int) -> Row:
-    title = f"a catalog with {streams:,} stream{'s' * (streams > 1)}"
-    return Row(title, arguments=("--catalog", str(streams)), base=README, catalog=streams)
+    title = f"a catalog with {streams:,} streams"
+    return Row(title, arguments=("--catalog", str(streams)), base=f"{BRAFT}{streams}", catalog=streams)
+
+
+def braft(groups: int = 0) -> Row:
+    """Each group has heartbeats of its own. So many groups get a long election timeout and few heartbeats, which favours braft."""
+    many = ("--groups", str(groups), "--election_timeout_ms=10000", "--raft_election_heartbeat_factor=3")
+    title = f"{BRAFT} with {groups:,} groups" if groups else BRAFT
+    return Row(title, project="", arguments=("--raft_use_fsync_rather_than_fdatasync=false", *(many if groups else ())), groups=groups)
 
 
 ROWS = {
@@ -38,7 +46,7 @@ ROWS = {
     "remote-ask": Row("a client in a fourth process, with Ask", arguments=("--ask",), base=README, remote=True),
     "token": Row("with cancellation tokens", arguments=("--token",), base=README),
     "published": Row("published as raft-app", published=True),
-    **{f"catalog{streams}": catalog(streams) for streams in (1, 10, 100, 1000)},
+    **{f"catalog{streams}": catalog(streams) for streams in (10, 100, 1000)},
     "bytes": Row("bytes", BENCH_NODE, ("bench-node",)),
     "streams": Row("bytes, 1,000 streams", BENCH_NODE, ("bench-node", "--streams", "1000"), streams=1000),
     "dotnext": Row("DotNext", "tests/Benchmarks/Peers/DotNextNode/DotNextNode"),
@@ -70,8 +78,10 @@ def started(name: str, row: Row, program: list[str], data: str, port: int) -> It
             cluster.wait_for(node)
         if row.catalog:
             cluster.ask(0, "create", 180)
+        if row.groups:
+            place_leaders(cluster)
         leader = cluster.leader()
-        if row.catalog:
+        if row.catalog or row.groups:
             cluster.writers = [leader]
         elif row.remote:
             cluster.writers = [cluster.add_client()]
@@ -80,6 +90,14 @@ def started(name: str, row: Row, program: list[str], data: str, port: int) -> It
             wait_until(lambda: min(int(cluster.ask(n, "leads", 10)) for n in range(3)) >= row.streams * 0.3, "the leaders to spread", 120)
         cluster.has_counters = row.project == README_NODE
         yield cluster
+
+
+def place_leaders(cluster: Cluster) -> None:
+    """Until each node of braft leads its third of the groups. An election needs more time than wait_until leaves it."""
+    def are_placed() -> bool:
+        time.sleep(3)
+        return sum(int(cluster.ask(node, "campaign", 30)) for node in range(3)) == 0
+    wait_until(are_placed, f"the leaders of {cluster.name}", 180)
 
 
 def opened(url: str, posted: bytes | None = None) -> IO[bytes]:

@@ -3,29 +3,28 @@
 
 Each round starts every cluster afresh, measures its first 3 seconds with 64 clients, warms it up, and measures each load.
 The speed of a virtual machine changes from one second to the next. So a row takes turns, slice by slice, with the cluster that it is
-compared to, and ratios are medians of those pairs. Clients and catalogs are compared to the README's program, all else to braft.
-Progress goes to stderr. A row that fails keeps the figures that it has, and makes the exit code 1.
+compared to, and ratios are medians of those pairs. Clients are compared to the README's program, a catalog to braft with as many groups,
+and all else to braft with one. Progress goes to stderr. A row that fails keeps the figures that it has, and makes the exit code 1.
 """
 import argparse, collections, contextlib, os, shlex, signal, statistics, sys, tempfile
-from typing import Callable
+from typing import Callable, Iterator
 
 sys.dont_write_bytecode = True
 from cluster import Cluster, Run, proc_number
-from rows import BRAFT, README, ROWS, Row, build, failures_noted, restart, say, started, table
+from rows import BRAFT, README, ROWS, Row, braft, build, failures_noted, restart, say, started, table
 
 FIRST = 0  # In place of a number of clients: the first 3 s.
 BUSY = 0.05  # The share of the machine above which a cluster without load slows the other one down.
 
 # The ratios that the project aims for, by row and number of clients.
 GOALS = {
-    "readme": {1: 1.1, 64: 2, 512: 2},
-    "client": {64: 0.8, 512: 0.8},
+    "readme": {1: 1.3, 64: 2, 512: 2},
+    "client": {64: 0.8, 512: 0.9},
     "remote": {64: 0.5},
     "ask": {64: 0.8, 512: 0.8},
     "remote-ask": {64: 0.5},
-    "catalog10": {64: 0.5},
-    "catalog100": {64: 0.25},
-    "catalog1000": {64: 0.125},
+    "catalog100": {64: 3},
+    "catalog1000": {64: 3},
     "published": {FIRST: 1},
 }
 
@@ -84,30 +83,39 @@ class Measurement:
         for title, command in (extra.split("=", 1) for extra in o.extra):
             self.rows[title], self.programs[title] = Row(title, project=""), shlex.split(command)
         if o.braft:
-            self.rows[BRAFT] = Row(BRAFT, project="", arguments=("--raft_use_fsync_rather_than_fdatasync=false",))
+            self.rows |= {row.base: braft(row.catalog) for row in self.rows.values() if row.base.startswith(BRAFT)}
+
+    @contextlib.contextmanager
+    def braft_running(self, name: str, data: str, port: int) -> Iterator[None]:
+        """If it is the base of a row."""
+        with contextlib.ExitStack() as own:
+            if name in self.rows:
+                with failures_noted(self.rows[name].title, self.failed):
+                    self.bases[name] = own.enter_context(started(name, self.rows[name], [os.path.abspath(self.o.braft)], data, port))
+            yield
+            if name in self.bases:
+                with failures_noted(self.rows[name].title, self.failed):
+                    self.note_peak(name, self.bases.pop(name))
 
     def round(self, data: str) -> None:
         o = self.o
         with contextlib.ExitStack() as kept:
             self.bases = {}
-            if o.braft:
-                with failures_noted(BRAFT, self.failed):
-                    self.bases[BRAFT] = kept.enter_context(started(BRAFT, self.rows[BRAFT], [os.path.abspath(o.braft)], data, o.port + 10))
+            kept.enter_context(self.braft_running(BRAFT, data, o.port + 10))
             for name, program in self.programs.items():
                 columns = list(GOALS[name]) if o.goals and name in GOALS else [*o.clients, FIRST]
                 if name == README:
                     columns = list(dict.fromkeys([*columns, FIRST]))
                 for _ in range(o.starts if columns == [FIRST] else 1):
                     with failures_noted(self.rows[name].title, self.failed), contextlib.ExitStack() as own:
+                        if self.rows[name].catalog:
+                            own.enter_context(self.braft_running(self.rows[name].base, data, o.port + 14))
                         port, folder = (o.port + 20, README) if name == README else (o.port, "row")
                         start = lambda: own.enter_context(started(folder, self.rows[name], program, data, port))
                         cluster = self.measure(name, start, columns)
                         if name == README:
                             self.bases[README] = cluster
                             kept.push(own.pop_all())
-            if BRAFT in self.bases:
-                with failures_noted(BRAFT, self.failed):
-                    self.note_peak(BRAFT, self.bases[BRAFT])
 
     def measure(self, name: str, start: Callable[[], Cluster], columns: list[int]) -> Cluster:
         o, row = self.o, self.rows[name]
@@ -131,14 +139,14 @@ class Measurement:
 
     def base_run(self, row: Row, column: int, seconds: float) -> Run | None:
         """None if the row has no base to take turns with. A base that fails is not asked again."""
-        if row.base not in self.bases or (column == FIRST and row.base != BRAFT):
+        if row.base not in self.bases or (column == FIRST and row.base == README):
             return None
         base = self.bases.pop(row.base)
         with failures_noted(self.rows[row.base].title, self.failed):
             run = base.load(column or 64, seconds, self.o.bytes)
             self.bases[row.base] = base
-            if row.base == BRAFT:
-                self.runs[BRAFT, column].append(run)
+            if row.base != README:
+                self.runs[row.base, column].append(run)
             return run
         return None
 
