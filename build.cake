@@ -118,6 +118,22 @@ Task("Bench").Does(() =>
     if (exit != 0) throw new Exception($"The benchmark ended with exit code {exit}; what was wrong stands above.");
 });
 
+Task("Soak").Does(() =>
+{
+    const string Driver = "tests/RaftActors.LifeCycle.Tests";
+    Dotnet($"build {Driver} -c {configuration} -v quiet -nologo -clp:NoSummary");
+
+    // Ahead of time, as users deploy it. With a build folder of its own, because a platform changes what the projects restore.
+    CleanDirectory("artifacts/soak-node/service");
+    Dotnet($"publish tests/Benchmarks/SoakNode -c {configuration} --use-current-runtime --no-self-contained -v quiet -nologo"
+        + " -p:PublishReadyToRun=true -p:RunAnalyzers=false --artifacts-path artifacts/soak-node/build -o artifacts/soak-node/service");
+    var options = "--service artifacts/soak-node/service/SoakNode.dll"
+        + string.Concat(new[] { "minutes", "rate", "fault-seconds" }.Where(HasArgument).Select(name => $" --{name} {Argument(name, "")}"));
+    var seed = Argument("seed", $"{Random.Shared.Next(1, 1_000_000_000)}");
+    if (Dotnet($"run --project {Driver} -c {configuration} --no-build -- soak --seed {seed} {options}", mayFail: true) != 0)
+        throw new Exception("The soak has not passed; the reason stands above.");
+});
+
 Task("Simulate").Does(() =>
 {
     if (HasArgument("life"))

@@ -21,6 +21,8 @@ targets() {
                       --life (instead, 1,000 lives of a hosted service through all procedures) --plan=TEXT (repeat one)
   ./build.sh bench    the whole benchmark: three processes, every load, journal and failure; table and plot under artifacts/bench
                       --seconds=S --runs=N --postgresql=CONNECTION
+  ./build.sh soak     an hour of load and faults on three processes: checks the data, and fails if something keeps growing (Linux)
+                      --minutes=N --rate=N (writes a second) --fault-seconds=N --seed=S; plot, samples and logs under artifacts/soak
   ./build.sh pack     NuGet packages under artifacts/packages
                       --suffix=TEXT (a preview: 0.5.0-TEXT) --no-build (pack what the last build has compiled)
   ./build.sh docs     the API reference, built with docfx, under artifacts/docs

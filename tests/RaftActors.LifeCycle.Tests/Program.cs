@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.Diagnostics;
 using RaftActors.LifeCycle.Tests.Driver;
+using RaftActors.LifeCycle.Tests.Soak;
 using RaftActors.Tests.Shared.Virtual;
 
 namespace RaftActors.LifeCycle.Tests;
@@ -18,7 +19,7 @@ internal static class Program
         Option<bool> fromInput = new("--plans-from-input") { Description = "Read a plan from each line, up to an empty one." };
         RootCommand command = new("Takes a service through its whole life, in virtual time.")
         {
-            seed, seeds, plans, fromInput, traces, keepGoing,
+            seed, seeds, plans, fromInput, traces, keepGoing, SoakCommand.Create(),
         };
         command.SetAction(parsed =>
         {

@@ -6,7 +6,7 @@ namespace RaftActors.Tests.Shared.Processes;
 #pragma warning disable CA1852 // Only some of the projects that compile this file derive from it.
 
 /// <summary>Nodes that are web applications, and a client that gets its requests through starts and elections.</summary>
-internal class WebProcesses(ITestOutputHelper output) : ProcessGroup(output)
+internal class WebProcesses(ITestOutputHelper? output) : ProcessGroup(output)
 {
     public HttpClient Http { get; } = new();
 

@@ -1,0 +1,11 @@
+namespace RaftActors.LifeCycle.Tests.Soak;
+
+internal enum Fault
+{
+    Kill,
+    Restart,
+    Freeze,
+    KillTwo,
+    LoseStores,
+    Wipe,
+}
