@@ -92,6 +92,8 @@ internal sealed class LocalJournal : IDisposable
     /// <summary>Counts rows in a member's file, where deleted events are visible too.</summary>
     public long Count(NodeId member, string table)
     {
+        // Like any request but a command, it has the member commit.
+        Cluster.Status(member);
         using SqliteConnection file = new($"Data Source={FileOf(member)};Mode=ReadOnly;Pooling=false");
         file.Open();
         using SqliteCommand count = file.CreateCommand();

@@ -69,7 +69,8 @@ public sealed class TimersAndKeysSpec
         cluster.Propose(One, new New.PayLater("renamed", 100, Seconds: 31));
         cluster.Propose(One, new New.PayLater("tip", 1000, Seconds: 32));
         cluster.Propose(One, new New.PayLater("tip later", 10_000, Seconds: 120));
-        Assert.IsType<SnapshotCompleted>(cluster.TakeSnapshot(One));
+        cluster.AssertAllAppliedEqual();
+        Assert.All(cluster.Running, member => Assert.IsType<SnapshotCompleted>(cluster.TakeSnapshot(member)));
 
         Deploy(cluster, isNew: false);
         Assert.Equal(new Old.Receipt(12), cluster.Propose<Old.Receipt>(One, new IdempotentCommand("k", new Old.Pay(7))));

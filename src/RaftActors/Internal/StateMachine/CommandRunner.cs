@@ -25,7 +25,7 @@ internal sealed class CommandRunner(
 
     public void Apply(IReadOnlyList<ApplyRun> runs)
     {
-        stored.BeginBatch();
+        stored.ContinueBatch();
         Continue(runs, machine.Applied);
     }
 
@@ -99,7 +99,7 @@ internal sealed class CommandRunner(
 
         if (_failure is null)
         {
-            stored.CommitBatch();
+            stored.EndBatch();
         }
 
         if (machine.Applied != before)

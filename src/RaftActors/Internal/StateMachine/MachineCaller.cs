@@ -28,15 +28,16 @@ internal sealed class MachineCaller
     private readonly MachineSnapshots _snapshots;
     private readonly StatePurge _purge;
 
-    public MachineCaller(CallerContext context, NodeEnvironment environment, ITimeProvider time)
+    public MachineCaller(CallerContext context, NodeEnvironment environment, IScheduler scheduler)
     {
         (_context, _callbacks) = (context, context.Self.Calls);
-        _machine = new GuardedMachine(_context, new ObserverCalls(context.Link.Definition, context.Log, time, _callbacks), _callbacks);
+        _machine = new GuardedMachine(
+            _context, new ObserverCalls(context.Link.Definition, context.Log, scheduler, _callbacks), _callbacks);
         _features = new MachineFeatures(
             _context, _machine, (entry, wasBegun) => _commands!.Try(entry, wasBegun), (skips, why) => _commands!.EndPause(skips, why),
             () => _stored!.Move);
         _sessions = new AppliedSessions(_context.Node, environment.Results, environment.Watcher);
-        _stored = new StoredState(_context, _machine, _features, _sessions);
+        _stored = new StoredState(_context, _machine, _features, _sessions, scheduler);
         _commands = new CommandRunner(_context, _machine, _features, _sessions, _stored, environment.Settings.PublishCommits);
         _features.Migrations = _migrations = new MigrationRunner(_context, _machine, _features, _stored, _commands);
         _queries = new QueryRunner(_context, _machine, _stored);
@@ -45,7 +46,7 @@ internal sealed class MachineCaller
         _machine.Failed += _queries.RunHeld;
         _machine.Failed += context.Self.Resume;
         _machine.Failed += _migrations.End;
-        _commands.BatchEnded += _queries.RunHeld;
+        _commands.BatchEnded += _queries.OnBatchEnded;
         _features.RulesAdopted += _snapshots.RetryDeferred;
     }
 
@@ -54,7 +55,7 @@ internal sealed class MachineCaller
     {
         CreateStateMachine => MachineCallKind.Creation,
         CaptureSnapshot or RestoreSnapshot or Task => MachineCallKind.Snapshot,
-        OpenStore or PendingStatePurge or StatePurge.Ran => MachineCallKind.Store,
+        OpenStore or CommitDue or PendingStatePurge or StatePurge.Ran => MachineCallKind.Store,
         _ => MachineCallKind.Callback,
     };
 
@@ -75,6 +76,7 @@ internal sealed class MachineCaller
     public void End()
     {
         _migrations.CloseStandIn();
+        _stored.CommitHeld();
         _machine.Shutdown("the stream stops", null);
         _queries.AbandonHeld();
     }
@@ -83,6 +85,11 @@ internal sealed class MachineCaller
     {
         try
         {
+            if (message is not ApplyRuns)
+            {
+                _stored.CommitHeld();
+            }
+
             if (!_migrations.TryTake(message))
             {
                 Handle(message);
@@ -160,7 +167,7 @@ internal sealed class MachineCaller
             case OpenStore open:
                 _stored.Open(open);
                 break;
-            case StoreSyncFailed:
+            case StoreSyncFailed or CommitDue:
                 _stored.Check();
                 break;
             case PendingStoreSurvey survey:

@@ -62,6 +62,17 @@ internal sealed class QueryRunner(CallerContext context, GuardedMachine machine,
         _held.Add(reads);
     }
 
+    /// <summary>Queries see only what the store has committed.</summary>
+    public void OnBatchEnded()
+    {
+        if ((_held.Count > 0 && _held.Exists(MayRun)) || OfStore is { HasDue: true })
+        {
+            stored.CommitHeld();
+        }
+
+        RunHeld();
+    }
+
     /// <summary>More is applied, or the state machine has failed.</summary>
     public void RunHeld()
     {

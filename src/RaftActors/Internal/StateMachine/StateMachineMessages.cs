@@ -19,6 +19,9 @@ internal sealed record RunReads(LogIndex Index, PendingRead[] Reads);
 /// <summary>From the state machine's actor: who answers reads during the migration that is open; null for nobody.</summary>
 internal sealed record StandInChanged(StandIn? StandIn);
 
+/// <summary>The store's transaction has waited long enough for further entries.</summary>
+internal sealed record CommitDue;
+
 /// <summary>Queries that have had to wait for a long one may be able to run.</summary>
 internal sealed record RetryQueries;
 

@@ -32,6 +32,8 @@ internal sealed class StoreQueries(CallerContext context, GuardedMachine machine
 
     public bool HasThreads => machine.Typed!.MayUseThreads;
 
+    public bool HasDue => _due.Count > 0;
+
     private IQueryStore? Store => machine.Store?.Queries;
 
     /// <summary>Takes reads whose index is applied, if the store is of that kind. Any later state is as good for them.</summary>

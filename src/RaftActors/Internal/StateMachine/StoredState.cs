@@ -12,11 +12,19 @@ namespace RaftActors.Internal.StateMachine;
 /// The runtime's part of a state on disk. Each batch is one transaction, which also holds the applied index, the rules, the sessions and
 /// the tables. For a state in memory, the calls around a batch do nothing.
 /// </summary>
-internal sealed class StoredState(CallerContext context, GuardedMachine machine, MachineFeatures features, AppliedSessions sessions)
+/// <remarks>
+/// A commit costs more than most commands, and durability comes from the log. So the batch of a busy stream is held open for further
+/// entries, until the store's interval has passed or anything else needs the state.
+/// </remarks>
+internal sealed class StoredState(
+    CallerContext context, GuardedMachine machine, MachineFeatures features, AppliedSessions sessions, IScheduler scheduler)
 {
     private SessionRecords? _sessionRecords;
     private StorePosition _position;
     private LogRules? _storedRules;
+    private TimeSpan _nextCommit;
+    private ICancelable? _commitTimer;
+    private bool _isHeld;
 
     /// <summary>A state on disk gets its schema with version 1.</summary>
     public bool LacksSchema => machine.Store is not null && features.Rules.Version == 0;
@@ -81,8 +89,20 @@ internal sealed class StoredState(CallerContext context, GuardedMachine machine,
 
     public void OnSetAside(string path) => StoreLogLines.ForeignStoreKept(context.Log, context.Id, context.NodeId, path);
 
+    /// <summary>For committed entries: they join the batch that is held, if there is one.</summary>
+    public void ContinueBatch()
+    {
+        if (!_isHeld)
+        {
+            BeginBatch();
+        }
+
+        _isHeld = false;
+    }
+
     public void BeginBatch()
     {
+        CommitHeld();
         try
         {
             if (!machine.HasFailed && machine.Store is { } store)
@@ -105,12 +125,33 @@ internal sealed class StoredState(CallerContext context, GuardedMachine machine,
         }
     }
 
+    /// <summary>All entries that were given are applied. New rules are committed at once, because their raise may have been large.</summary>
+    public void EndBatch()
+    {
+        _isHeld = machine is { Store: not null, HasFailed: false } && ReferenceEquals(features.Rules, _storedRules)
+            && _nextCommit - context.Clock.Now is { Ticks: > 0 } delay && (_commitTimer ??= TrySchedule(delay)) is not null;
+        if (!_isHeld)
+        {
+            CommitBatch();
+        }
+    }
+
+    public void CommitHeld()
+    {
+        if (_isHeld)
+        {
+            CommitBatch();
+        }
+    }
+
     /// <summary>
     /// Clients need not wait for this: if the transaction is lost, the log is applied again. After a failure it stays open and is never
     /// committed, so that further entries can be tried on the same state.
     /// </summary>
     public void CommitBatch()
     {
+        _commitTimer?.Cancel();
+        (_commitTimer, _isHeld) = (null, false);
         if (machine.Store is null || machine.HasFailed)
         {
             return;
@@ -127,6 +168,7 @@ internal sealed class StoredState(CallerContext context, GuardedMachine machine,
             _sessionRecords!.Flush(sessions.Table);
             features.State.Tables!.Flush();
             machine.Store.CommitBatch(_position);
+            _nextCommit = context.Clock.Now + machine.Store.CommitInterval;
             Move.OnCommitted();
         }
         catch (StoreFailedException e)
@@ -169,6 +211,19 @@ internal sealed class StoredState(CallerContext context, GuardedMachine machine,
     }
 
     public WrongKindOfStateException WrongKindOfState() => new(isMachineOnDisk: machine.Store is not null);
+
+    private ICancelable? TrySchedule(TimeSpan delay)
+    {
+        try
+        {
+            return scheduler.Advanced.ScheduleOnceCancelable(delay, () => context.Self.Tell(new CommitDue()));
+        }
+        catch (SchedulerException)
+        {
+            // The actor system is terminating.
+            return null;
+        }
+    }
 
     private LogRules StoredRules() => machine.Store!.Get(RulesKey) is not { } bytes
         ? LogRules.None
