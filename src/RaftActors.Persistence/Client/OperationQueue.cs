@@ -1,19 +1,27 @@
+using Akka.Actor;
 using RaftActors.Persistence.Format;
 
 namespace RaftActors.Persistence.Client;
 
 /// <summary>
-/// Group commit: the operations that arrive while commands are in flight travel together in the next one. No timer holds them back.
+/// Group commit: the operations that arrive while commands are in flight travel together in the next one.
 /// Commands can overtake each other, so callers that need an order wait for each outcome. Thread-safe.
 /// </summary>
 internal sealed class OperationQueue(Connection connection)
 {
     // One command is replicated while the other is applied.
-    private const int MaxInFlight = 2;
+    private const int SentAtOnce = 2;
+
+    // Over a long link, operations would wait for most of a round trip behind those two. More commands follow, but spaced, because
+    // small ones cost processor time.
+    private const int MaxInFlight = 16;
+    private static readonly TimeSpan Spacing = TimeSpan.FromMilliseconds(2);
 
     private readonly Lock _gate = new();
     private readonly Queue<Waiting> _waiting = new();
     private int _inFlight;
+    private TimeSpan _sentAt;
+    private bool _hasTimer;
 
     public Task<Outcome> SendAsync(Operation operation)
     {
@@ -21,19 +29,13 @@ internal sealed class OperationQueue(Connection connection)
         lock (_gate)
         {
             _waiting.Enqueue(waiting);
-            if (_inFlight == MaxInFlight)
-            {
-                return waiting.Task;
-            }
-
-            _inFlight++;
         }
 
-        _ = SendAllAsync();
+        _ = SendDueAsync();
         return waiting.Task;
     }
 
-    private async Task SendAllAsync()
+    private async Task SendDueAsync()
     {
         while (Take() is { } batch)
         {
@@ -51,19 +53,56 @@ internal sealed class OperationQueue(Connection connection)
                 TakeOverdue().ForEach(waiting => waiting.TrySetException(
                     new RaftActorsException($"Not stored: {connection.Unavailable}.", e)));
             }
+
+            lock (_gate)
+            {
+                _inFlight--;
+            }
         }
+    }
+
+    private async Task SendAfterSpacingAsync()
+    {
+        try
+        {
+            await connection.DelayAsync(Spacing, CancellationToken.None).ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
+        }
+        catch (Exception e) when (e is OperationCanceledException or SchedulerException)
+        {
+            // The actor system is terminating. The commands in flight fail, and take the waiting operations along.
+            return;
+        }
+
+        lock (_gate)
+        {
+            _hasTimer = false;
+        }
+
+        await SendDueAsync().ConfigureAwait(false);
     }
 
     private List<Waiting>? Take()
     {
         lock (_gate)
         {
-            if (_waiting.Count == 0)
+            if (_waiting.Count == 0 || _inFlight == MaxInFlight)
             {
-                _inFlight--;
                 return null;
             }
 
+            TimeSpan now = connection.Now;
+            if (_inFlight >= SentAtOnce && now - _sentAt < Spacing)
+            {
+                if (!_hasTimer)
+                {
+                    _hasTimer = true;
+                    _ = SendAfterSpacingAsync();
+                }
+
+                return null;
+            }
+
+            (_inFlight, _sentAt) = (_inFlight + 1, now);
             List<Waiting> batch = [_waiting.Dequeue()];
             int room = connection.MessageBytes - batch[0].Operation.Length;
             while (batch.Count < Limits.OperationsInCommand && _waiting.TryPeek(out Waiting? next) && (room -= next.Operation.Length) >= 0)

@@ -1,0 +1,53 @@
+using Akka.Actor;
+using Akka.Hosting;
+using Akka.Persistence;
+using RaftActors.LifeCycle.Tests.Application;
+using RaftActors.Persistence;
+using RaftActors.Tests.Shared;
+using RaftActors.Tests.Shared.Virtual;
+
+namespace RaftActors.Hosting.Tests.Network;
+
+[Trait("Tier", "Quick")]
+[Collection(VirtualTime.Name)]
+public sealed class LongLinkJournalSpec
+{
+    [Theory]
+    [InlineData(0)]
+    [InlineData(3)]
+    public async Task Persistent_actors_must_not_wait_for_the_round_trips_of_others(int millisecondsApart)
+    {
+        await using VirtualHosts cluster =
+            new(3, streams: akka => akka.WithRaftPersistence().AddHocon(SteppedJournal.Hocon, HoconAddMode.Append));
+        await cluster.StartAllAsync();
+        await cluster.ElectAsync();
+        IActorRef[] actors = [.. Enumerable.Range(0, 30).Select(i => cluster.System(1).ActorOf(Props.Create(() => new Diary($"{i}"))))];
+        await Task.WhenAll(actors.Select(actor => PersistAsync(actor, 0)));
+        Assert.All(cluster.Founders, node => cluster.MachineOf(node).LinkDelay = TimeSpan.FromMilliseconds(20));
+
+        double alone = await PersistAsync(actors[0], 200);
+        double[] together = await Task.WhenAll(actors.Select((actor, i) => PersistAsync(actor, 200 + (i * millisecondsApart))));
+
+        Assert.InRange(alone, 40, 100);
+        Assert.InRange(together.Max(), 40, alone * 1.25);
+    }
+
+    /// <summary>Returns the milliseconds that it has taken.</summary>
+    private static async Task<double> PersistAsync(IActorRef actor, int afterMilliseconds)
+    {
+        await Task.Delay(TimeSpan.FromMilliseconds(afterMilliseconds), Poll.Time);
+        TimeSpan begin = EventLoop.Instance.Now;
+        return (await actor.Ask<TimeSpan>("entry").WaitAsync(Poll.Limit, Poll.Time) - begin).TotalMilliseconds;
+    }
+
+    private sealed class Diary : ReceivePersistentActor
+    {
+        public Diary(string id)
+        {
+            PersistenceId = id;
+            Command<string>(entry => Persist(entry, _ => Sender.Tell(EventLoop.Instance.Now)));
+        }
+
+        public override string PersistenceId { get; }
+    }
+}
