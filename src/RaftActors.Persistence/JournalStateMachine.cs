@@ -1,6 +1,7 @@
 using RaftActors.Persistence.Format;
 using RaftActors.Persistence.Store;
 using RaftActors.Sqlite;
+using RaftActors.Sqlite.Sql;
 
 namespace RaftActors.Persistence;
 
@@ -15,6 +16,7 @@ internal sealed class JournalStateMachine : SqliteStateMachine, ITimedStateMachi
     private static readonly byte[] SweepCommand = Operation.Command(new Operation.Sweep().Encode());
 
     private readonly Sql _sql;
+    private readonly PendingRows _rows;
     private readonly OffsetTable _offsets;
     private readonly BlobTable _blobs;
     private readonly SnapshotTable _snapshots;
@@ -26,6 +28,7 @@ internal sealed class JournalStateMachine : SqliteStateMachine, ITimedStateMachi
     public JournalStateMachine()
     {
         _sql = new Sql(Connection);
+        _rows = new PendingRows(_sql);
         _offsets = new OffsetTable(_sql);
         _blobs = new BlobTable(_sql);
         _snapshots = new SnapshotTable(_sql, _blobs);
@@ -37,6 +40,8 @@ internal sealed class JournalStateMachine : SqliteStateMachine, ITimedStateMachi
 
     internal override string WhyNoSqlChanges =>
         "Its tables depend on each other. Use 'raftactors persistence replace' or 'raftactors persistence remove'.";
+
+    internal override IWriteBuffer WriteBuffer => _rows;
 
     public override void OnVersionRaised(int previous, int current) => _sql.Execute(Schema.First);
 
@@ -56,9 +61,12 @@ internal sealed class JournalStateMachine : SqliteStateMachine, ITimedStateMachi
 
     internal override string ApplyOperator(byte[] change, IApplyContext context) => RejectIfMalformed(() =>
     {
+        // Repairs work on the tables themselves.
+        _rows.Write();
         JournalStatus status = _offsets.ReadStatus();
-        Step step = new(context.Now, status.Head, new PendingRows(_sql));
+        Step step = new(context.Now, status.Head, _rows);
         string summary = _repairs.Apply(step, Repair.Decode(change), isImporting: status.Importing.Length > 0);
+        _rows.Write();
         Finish(step, context);
         return summary;
     });
@@ -78,7 +86,7 @@ internal sealed class JournalStateMachine : SqliteStateMachine, ITimedStateMachi
     private byte[] Apply(Operation[] operations, IApplyContext context)
     {
         JournalStatus status = _offsets.ReadStatus();
-        Step step = new(context.Now, status.Head, new PendingRows(_sql));
+        Step step = new(context.Now, Math.Max(status.Head, _rows.LastOffset), _rows);
         bool isImporting = status.Importing.Length > 0;
         if (!isImporting && Array.Exists(operations, static operation => operation is Operation.Write))
         {
@@ -92,7 +100,11 @@ internal sealed class JournalStateMachine : SqliteStateMachine, ITimedStateMachi
 
     private void Finish(Step step, IApplyContext context)
     {
-        step.Rows.Write();
+        if (step.NeedsSweep || _rows.IsFull)
+        {
+            _rows.Write();
+        }
+
         if (step.NeedsSweep)
         {
             Sweep(step, context);

@@ -44,6 +44,9 @@ public abstract class SqliteStateMachine : IStateOnDisk, IImportsFiles
     /// <summary>Why operators must not change it with SQL, and what to do instead; null if they may.</summary>
     internal virtual string? WhyNoSqlChanges => null;
 
+    /// <summary>Null for a state machine that writes everything at once.</summary>
+    internal virtual IWriteBuffer? WriteBuffer => null;
+
     /// <summary>Creates or changes the schema, which nothing else may. Every member runs it once, at the same log index.</summary>
     /// <param name="previous">The version of the schema so far; 0 for an empty database.</param>
     /// <param name="current">The version that it must have afterwards.</param>
@@ -78,6 +81,7 @@ public abstract class SqliteStateMachine : IStateOnDisk, IImportsFiles
     {
         try
         {
+            WriteBuffer?.Clear();
             Check(store);
             return store;
         }

@@ -44,6 +44,7 @@ internal sealed class SqliteStore : IStateStore, IQueryStore, IMigrationStore, I
             open.Scrubber.StartIfDue();
         }
 
+        store.WriteBuffered(open);
         return open.Digest.Value + open.Scrubber.Drift;
     });
 
@@ -115,10 +116,10 @@ internal sealed class SqliteStore : IStateStore, IQueryStore, IMigrationStore, I
         return Failure is null ? Rejections.ReasonOf(cause) : null;
     }
 
-    public void EndCommand(bool keepChanges) => Call(keepChanges, static (_, open, keep) =>
+    public void EndCommand(bool keepChanges) => Call(keepChanges, static (store, open, keep) =>
     {
         bool isRaise = open.Session.Phase == Phase.VersionRaise;
-        open.Session.End(keep);
+        store.End(open, keep);
         if (isRaise && keep)
         {
             open.Scrubber.OnVersionRaised();
@@ -130,6 +131,7 @@ internal sealed class SqliteStore : IStateStore, IQueryStore, IMigrationStore, I
     public void CommitBatch() => Call(0, static (store, open, _) =>
     {
         store.CheckBetweenCommands(open);
+        store.WriteBuffered(open);
         open.Commit();
         return store._isInBatch = false;
     });
@@ -293,12 +295,38 @@ internal sealed class SqliteStore : IStateStore, IQueryStore, IMigrationStore, I
         store.CheckBetweenCommands(open);
         if (command.phase == Phase.VersionRaise)
         {
+            store.WriteBuffered(open);
             open.OnRaiseBegins();
         }
 
         open.Session.Begin(command.phase, command.id, command.now);
         return true;
     });
+
+    private void End(OpenDatabase open, bool keepChanges)
+    {
+        bool isKept = false;
+        try
+        {
+            open.Session.End(keepChanges);
+            isKept = keepChanges;
+        }
+        finally
+        {
+            Machine?.WriteBuffer?.EndCommand(isKept);
+        }
+    }
+
+    private void WriteBuffered(OpenDatabase open)
+    {
+        if (Machine?.WriteBuffer is { IsEmpty: false } buffer)
+        {
+            CheckBetweenCommands(open);
+            open.Session.Begin(Phase.Command, default, default);
+            buffer.Write();
+            End(open, keepChanges: true);
+        }
+    }
 
     private void CheckBetweenCommands(OpenDatabase open)
     {

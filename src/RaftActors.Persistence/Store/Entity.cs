@@ -3,7 +3,7 @@ using System.Data.Common;
 
 namespace RaftActors.Persistence.Store;
 
-/// <summary>The row of a persistence ID, for the time of one command or query.</summary>
+/// <summary>The row of a persistence ID, for the time of one batch or query.</summary>
 internal sealed class Entity(string id)
 {
     // An older writer is refused by its numbers, unless as many of its events in a row were rejected.
@@ -43,6 +43,16 @@ internal sealed class Entity(string id)
         };
     }
 
+    public Entity Copy() => new(id)
+    {
+        Key = Key,
+        Highest = Highest,
+        DeletedTo = DeletedTo,
+        Spent = Spent,
+        Writers = Writers,
+        Recent = WithRoom(Recent),
+    };
+
     /// <summary>Where its events with these numbers are, without the deleted ones. Reads as the caller enumerates.</summary>
     public IEnumerable<Run> RunsWithin(Sql sql, long after, long upTo)
     {
@@ -68,6 +78,14 @@ internal sealed class Entity(string id)
             Writers.AsSpan(0, writers.Length - sizeof(long)).CopyTo(writers.AsSpan(sizeof(long)));
             Writers = writers;
         }
+    }
+
+    // For the run that is about to be appended.
+    private static List<Run> WithRoom(List<Run> runs)
+    {
+        List<Run> copy = new(runs.Count + 1);
+        copy.AddRange(runs);
+        return copy;
     }
 
     private IEnumerable<Run> EarlierRuns(Sql sql, long after)

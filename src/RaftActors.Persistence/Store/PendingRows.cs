@@ -1,77 +1,74 @@
 using RaftActors.Persistence.Format;
+using RaftActors.Sqlite.Sql;
 
 namespace RaftActors.Persistence.Store;
 
-/// <summary>The entities that one command has changed and the events that it has appended, until they are written together.</summary>
-internal sealed class PendingRows(Sql sql)
+/// <summary>
+/// What the commands of a batch have changed in entities and events, until it is written together. A busy entity is then read and written
+/// once for many events.
+/// </summary>
+internal sealed class PendingRows(Sql sql) : IWriteBuffer
 {
-    private static readonly BulkInsert InsertEvents = new("INSERT INTO events", 4);
-    private static readonly BulkInsert InsertTags = new("INSERT OR IGNORE INTO tags", 2);
-    private static readonly BulkInsert InsertRuns = new("INSERT INTO runs", 3);
-    private static readonly BulkInsert SaveEntities = new(
-        "INSERT INTO entities",
-        7,
-        """
-        ON CONFLICT (entity) DO UPDATE SET highest = excluded.highest, deleted_to = excluded.deleted_to, spent = excluded.spent,
-            writers = excluded.writers, recent = excluded.recent
-        """);
+    // Writing that much holds up the stream for about 10 ms.
+    private const int MaxBytes = 1 << 20;
 
-    private readonly OrderedDictionary<string, Entity> _entities = new(StringComparer.Ordinal);
-    private readonly List<object> _events = [];
-    private readonly List<object> _tags = [];
-    private readonly List<object> _runs = [];
-    private long? _lastKey;
+    // Apart, because the running command may still be undone.
+    private readonly RowSet _earlier = new();
+    private readonly RowSet _current = new();
+    private bool _hasWrittenEarlier;
 
-    public Entity Find(string id) => _entities.TryGetValue(id, out Entity? changed) ? changed : Entity.Find(sql, id);
+    public bool IsEmpty => _earlier.IsEmpty;
+
+    public bool IsFull => _earlier.Bytes + _current.Bytes > MaxBytes;
+
+    /// <summary>Of the earlier commands' last event that is not written; 0 if there is none.</summary>
+    public long LastOffset => _earlier.LastOffset;
+
+    private RowSet? Unwritten => _hasWrittenEarlier ? null : _earlier;
+
+    public Entity Find(string id) => _current.Find(id) ?? Unwritten?.Find(id)?.Copy() ?? Entity.Find(sql, id);
 
     /// <summary>The entity will be written as it is then. A new one gets its key now.</summary>
     public void Change(Entity entity)
     {
-        if (_entities.TryAdd(entity.Id, entity) && entity.Key == 0)
+        _current.Add(entity);
+        if (entity.Key == 0)
         {
-            _lastKey = entity.Key = (_lastKey ?? sql.Number("SELECT max(entity) FROM entities") ?? 0) + 1;
+            long last = Math.Max(_current.LastKey, Unwritten?.LastKey ?? 0);
+            _current.LastKey = entity.Key = (last > 0 ? last : sql.Number("SELECT max(entity) FROM entities") ?? 0) + 1;
         }
     }
 
     /// <summary>Appends an event to a changed entity.</summary>
-    public void Append(Entity entity, long offset, NumberedEvent numbered, string[] tags)
-    {
-        object ordering = offset;
-        _events.AddRange(ordering, entity.Key, numbered.SequenceNr, numbered.Record);
-        foreach (string tag in tags)
-        {
-            _tags.AddRange(tag, ordering);
-        }
+    public void Append(Entity entity, long offset, NumberedEvent numbered, string[] tags) => _current.Append(entity, offset, numbered, tags);
 
-        List<Run> recent = entity.Recent;
-        entity.Highest = numbered.SequenceNr;
-        if (recent is [.., var run] && run.Last == numbered.SequenceNr - 1 && run.LastOffset == offset - 1)
-        {
-            recent[^1] = run with { Count = run.Count + 1 };
-            return;
-        }
-
-        if (recent.Count == Run.MaxInList)
-        {
-            _runs.AddRange(entity.Key, recent[^1].Last, Run.Encode(recent));
-            recent.Clear();
-        }
-
-        recent.Add(new Run(numbered.SequenceNr, offset, 1));
-    }
-
-    /// <summary>Once, after the last operation.</summary>
     public void Write()
     {
-        List<object> entities = [];
-        foreach (Entity e in _entities.Values)
+        Unwritten?.Write(sql);
+        _hasWrittenEarlier = true;
+        _current.Write(sql);
+        _current.Clear();
+    }
+
+    public void EndCommand(bool keepChanges)
+    {
+        if (keepChanges)
         {
-            entities.AddRange(e.Key, e.Id, e.Highest, e.DeletedTo, e.Spent, e.Writers, Run.Encode(e.Recent));
+            if (_hasWrittenEarlier)
+            {
+                _earlier.Clear();
+            }
+
+            _earlier.Add(_current);
         }
 
-        SaveEntities.Execute(sql, entities);
-        InsertRuns.Execute(sql, _runs);
-        InsertEvents.Execute(sql, _events);
-        InsertTags.Execute(sql, _tags);
+        _current.Clear();
+        _hasWrittenEarlier = false;
+    }
+
+    public void Clear()
+    {
+        _earlier.Clear();
+        EndCommand(keepChanges: false);
     }
 }

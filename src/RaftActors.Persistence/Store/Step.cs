@@ -3,7 +3,7 @@ namespace RaftActors.Persistence.Store;
 /// <summary>What the operations of one command share.</summary>
 /// <param name="now">The replicated time.</param>
 /// <param name="head">The highest offset before the command.</param>
-/// <param name="rows">Empty.</param>
+/// <param name="rows">Those of the batch.</param>
 internal sealed class Step(DateTimeOffset now, long head, PendingRows rows)
 {
     // About the rows, or pages of large rows, that one command deletes. Changing it needs a new version of the state machine.

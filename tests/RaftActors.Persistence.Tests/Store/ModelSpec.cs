@@ -42,6 +42,42 @@ public sealed class ModelSpec : IDisposable
     }
 
     [Fact]
+    public void Outcomes_and_content_must_not_depend_on_where_a_member_ends_its_batches()
+    {
+        using BareJournal eager = new(), lazy = new();
+        byte[] large = Record(Content.Of(new byte[Limits.Inline]), "x");
+        for (int round = 0; round < 1500; round++)
+        {
+            Operation[] operations =
+            [
+                .. Enumerable.Range(0, _random.Next(8)).Select(_ => Next().Operation),
+                Write($"new {_random.Next(round)}", 1, _random.Next(100) == 0 ? Enumerable.Repeat(large, 70) : [Record(Content.Of([]))]),
+                .. Enumerable.Repeat(new Operation.Sweep(), _random.Next(20) == 0 ? 1 : 0),
+            ];
+
+            // Commands that are undone: after they have changed something, and after they have had the pending rows written.
+            if (_random.Next(5) == 0)
+            {
+                lazy.Apply(Command([.. operations, Write("cut", 1, [large[..^1]])]), keepChanges: true);
+                lazy.Apply(Command(operations), keepChanges: false);
+            }
+
+            Assert.Equal(eager.Apply(Command(operations), keepChanges: true), lazy.Apply(Command(operations), keepChanges: true));
+            eager.NextBatch();
+            if (_random.Next(50) == 0)
+            {
+                lazy.NextBatch();
+            }
+            else if (_random.Next(50) == 0)
+            {
+                Assert.Equal(eager.Store.Digest, lazy.Store.Digest);
+            }
+        }
+
+        Assert.Equal(eager.Store.Digest, lazy.Store.Digest);
+    }
+
+    [Fact]
     public void Malformed_commands_and_requests_must_be_rejected_and_stop_no_member()
     {
         byte[] record = Record(Content.Of([1]), "x");
