@@ -3,30 +3,36 @@
 
 compare  Each system keeps three copies, and answers when two have synced the write. Ours is three processes of AccountsNode. The other
          is two of them, a primary and two standbys. Both run all the time, and take turns for each measurement. A row shows the
-         medians of its rounds, and the median of the ratios within each round.
+         medians of its rounds, and the median of the ratios within each round. The ceiling is one process whose journal only
+         serializes and answers.
+cloud    Our journal with the disks and links of a cloud. The limit is one sync plus one round trip, as measured before each load.
+profile  Where the processor time of our journal goes, by thread, module and method. It needs perf.
 large    Fills our journal, 100 events for each entity, and measures it at each size.
 
 Progress goes to stderr. The exit code is 1 if a measurement fails; a missed goal is only reported.
 """
 import argparse, collections, contextlib, os, random, statistics, sys, tempfile, time
-from typing import Callable, Iterator
+from typing import Callable, Iterator, Sequence
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.dont_write_bytecode = True
 sys.path += [os.path.join(HERE, "..", "Peers"), os.path.join(HERE, "..", "LargeState")]
 from cluster import PLACE, Cluster, Failure, Run, proc_number, wait_until
+from cost import FOR_PERF, profiled
 from postgresql import PORT, PostgreSql, find_programs
+from rig import REGIONS, SLOW_DISK, ZONES, Rig
 from rows import build
 from service import duration, run_main, say, size, table
 from web import usage
 
 PROGRAM = "tests/Benchmarks/Persistence/AccountsNode/AccountsNode"
 EVENTS_OF_ENTITY = 100
+CLOUD_GOALS = {1: 1.25, 64: 1.75}  # By the number of actors.
 
 
 def options() -> argparse.Namespace:
     a = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    a.add_argument("mode", choices=["compare", "large"])
+    a.add_argument("mode", choices=["compare", "cloud", "profile", "large"])
     a.add_argument("--rounds", type=int, default=3)
     a.add_argument("--seconds", type=float, default=3, help="for each load")
     a.add_argument("--warm-up", type=float, default=30, help="seconds for each system")
@@ -34,16 +40,19 @@ def options() -> argparse.Namespace:
     a.add_argument("--recover", type=int, default=100_000, metavar="EVENTS")
     a.add_argument("--sizes", type=int, nargs="+", default=[100_000, 1_000_000, 10_000_000], metavar="EVENTS", help="for large")
     a.add_argument("--serializer", choices=["default", "own"], default="default", help="Akka's, or one with System.Text.Json")
+    a.add_argument("--tags", choices=["table", "column"], default="table", help="whether Akka.Persistence.Sql indexes tags, as we do")
     a.add_argument("--hocon", default="", help="further settings for Akka.Persistence.Sql")
     a.add_argument("--postgresql", metavar="FOLDER", help="the folder of initdb and postgres, if it is not found")
-    a.add_argument("--port", type=int, default=21100, help="the first of five ports; those 1,000 above them are used too")
+    a.add_argument("--port", type=int, default=21100, help="the first of six ports; those 1,000 above them are used too")
     a.add_argument("--data", help="a folder on the disk to measure; the default is the temporary folder")
+    a.add_argument("--perf", type=int, default=40, metavar="LINES", help="for profile: how many methods to list")
+    a.add_argument("--stacks", metavar="FILE", help="for profile: record call stacks too, and keep the last recording")
     a.add_argument("--no-build", action="store_true")
     return a.parse_args()
 
 
 class Journal:
-    """An application on one of the plugins. With Akka.Persistence.Sql its first process counts as the leader."""
+    """An application on one of the plugins. Without RaftActors, its first process counts as the leader."""
 
     def __init__(self, cluster: Cluster, database: PostgreSql | None = None) -> None:
         self.cluster, self.database, self.queries = cluster, database, 0
@@ -52,7 +61,7 @@ class Journal:
             cluster.wait_for(node)
 
     def leader(self) -> int:
-        return 0 if self.servers else self.cluster.leader()
+        return 0 if self.servers or len(self.cluster.nodes) == 1 else self.cluster.leader()
 
     def follower(self, number: int = 1) -> int:
         return (self.leader() + number) % len(self.cluster.nodes)
@@ -90,8 +99,14 @@ def program(o: argparse.Namespace) -> list[str]:
 
 
 @contextlib.contextmanager
-def replicated(o: argparse.Namespace, data: str) -> Iterator[Journal]:
-    with Cluster("RaftActors", program(o), data, o.port) as cluster:
+def replicated(o: argparse.Namespace, data: str, prefix: Sequence[str] = ()) -> Iterator[Journal]:
+    with Cluster("RaftActors", [*prefix, *program(o)], data, o.port) as cluster:
+        yield Journal(cluster)
+
+
+@contextlib.contextmanager
+def at_ceiling(o: argparse.Namespace, data: str) -> Iterator[Journal]:
+    with Cluster("ceiling", [*program(o), "--ceiling"], data, o.port + 5, size=1) as cluster:
         yield Journal(cluster)
 
 
@@ -102,7 +117,7 @@ def on_postgresql(o: argparse.Namespace, data: str) -> Iterator[Journal]:
         # The pools of both processes must fit into the server's 100 connections.
         connection = f"Host={database.data};Port={PORT};Username=postgres;Max Auto Prepare=50;No Reset On Close=true;Maximum Pool Size=45"
         hocon = o.hocon.replace("{", "{{").replace("}", "}}")
-        command = [*program(o), "--postgresql", connection, "--hocon", hocon]
+        command = [*program(o), "--postgresql", connection, "--tags", o.tags, "--hocon", hocon]
         with Cluster("PostgreSQL", command, data, o.port + 3, size=2) as cluster:
             yield Journal(cluster, database)
 
@@ -143,10 +158,13 @@ def compare(o: argparse.Namespace, data: str) -> None:
 
     ours: dict[str, list[Run]] = collections.defaultdict(list)
     theirs: dict[str, list[Run]] = collections.defaultdict(list)
-    with replicated(o, data) as raft, on_postgresql(o, data) as sql:
+    ceiling: list[Run] = []
+    with replicated(o, data) as raft, on_postgresql(o, data) as sql, at_ceiling(o, data) as best:
+        best.write(0, 200, o.warm_up / 3)
         warm_up(o, sql)
         warm_up(o, raft)
         for number in range(o.rounds):
+            ceiling.append(best.write(0, 200, o.seconds))
             for name, measure in {**{name: row[0] for name, row in rates.items()}, **queries}.items():
                 for journal, runs in [(raft, ours), (sql, theirs)][::1 if number % 2 else -1]:
                     runs[name].append(run := measure(journal))
@@ -166,11 +184,44 @@ def compare(o: argparse.Namespace, data: str) -> None:
     table(
         ["Events a second", "RaftActors", "PostgreSQL", "Ratio", "Goal", "Processor time for each: RaftActors", "PostgreSQL"],
         [[name, *both(name, "per_s"), *ratio(name, goal), *both(name, "cpu_us", " µs")] for name, (_, goal) in rates.items()])
+    print("\nThe ceiling, with 200 actors: {:,.0f} events a second, {:.0f} µs each.".format(
+        *(statistics.median(run[key] for run in ceiling) for key in ("per_s", "cpu_us"))))
     table(
         ["From Persist to a live tag query", "p50: RaftActors", "PostgreSQL", "p99: RaftActors", "PostgreSQL", "Goal",
          "Events a second: RaftActors", "PostgreSQL", "Still missing on PostgreSQL 5 s after the load"],
         [[name, *both(name, "p50_ms", " ms", 1), *both(name, "p99_ms", " ms", 1), verdict(name), *both(name, "per_s"),
           f"{sum(run['missed'] for run in theirs[name])}"] for name in queries])
+
+
+def cloud(o: argparse.Namespace, data: str) -> None:
+    build(SLOW_DISK, o.no_build)
+    rows = []
+    for place in (ZONES, REGIONS):
+        runs: dict[int, list[Run]] = collections.defaultdict(list)
+        with Rig(place, data, o.port) as rig, replicated(o, data, rig.prefix) as journal:
+            journal.write(journal.leader(), 200, o.warm_up)
+            for actors in list(CLOUD_GOALS) * o.rounds:
+                limit = rig.limit()
+                run = journal.write(journal.leader(), actors, o.seconds)
+                runs[actors].append({**run, "limit": limit.ms, "ratio": run["p50_ms"] / limit.ms})
+                say(f"{limit}, {actors} actors: p50 {run['p50_ms']:.2f} ms, {run['per_s']:,.0f} a second")
+        for actors, rounds in runs.items():
+            middle = {key: statistics.median(run[key] for run in rounds) for key in ("limit", "p50_ms", "p99_ms", "ratio", "per_s")}
+            rows.append([
+                str(place), str(actors), *(f"{middle[key]:.2f} ms" for key in ("limit", "p50_ms", "p99_ms")),
+                f"**{middle['ratio']:.2f}**", f"{CLOUD_GOALS[actors]}", f"{middle['per_s']:,.0f}"])
+    table(["On the leader", "Actors", "Limit", "p50", "p99", "p50 / limit", "Goal", "Events a second"], rows)
+
+
+def profile(o: argparse.Namespace, data: str) -> None:
+    with replicated(o, data, FOR_PERF) as journal:
+        leader = journal.leader()
+        journal.write(leader, 200, o.warm_up)
+        for actors in (1, 200):
+            journal.write(leader, actors, o.warm_up / 5)
+            with profiled(o, journal.cluster):
+                run = journal.write(leader, actors, o.seconds)
+                print(f"\n{actors} on the leader: {run['per_s']:,.0f} events a second, {run['cpu_us']:,.0f} µs each", flush=True)
 
 
 def measure_large(o: argparse.Namespace, journal: Journal, entities: int) -> list[str]:
@@ -223,7 +274,7 @@ def main() -> int:
     o = options()
     with tempfile.TemporaryDirectory(prefix="raftactors-journals-", dir=o.data) as data:
         try:
-            (compare if o.mode == "compare" else large)(o, data)
+            {"compare": compare, "cloud": cloud, "profile": profile, "large": large}[o.mode](o, data)
         except Failure as failure:
             sys.exit("\n".join([str(failure), *getattr(failure, "__notes__", [])]))
     return 0

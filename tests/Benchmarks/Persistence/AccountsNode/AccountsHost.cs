@@ -12,7 +12,7 @@ using RaftActors.Protocol;
 namespace Accounts;
 
 /// <summary>The loads, which are the same for both plugins. Each is answered with JSON.</summary>
-internal sealed class AccountsHost(ActorSystem system, IEventsByTagQuery queries, RaftStream? member) : IMeasuredNode
+internal sealed class AccountsHost(ActorSystem system, IEventsByTagQuery? queries, RaftStream? member) : IMeasuredNode
 {
     private const int Tags = 10;
 
@@ -145,7 +145,7 @@ internal sealed class AccountsHost(ActorSystem system, IEventsByTagQuery queries
 
     private Task<string> FollowAsync(string tag)
     {
-        _projection = new Projection(queries.EventsByTag($"{tag}-0", Offset.NoOffset()), system);
+        _projection = new Projection(queries!.EventsByTag($"{tag}-0", Offset.NoOffset()), system);
         return Task.FromResult("{\"ops\":1}");
     }
 

@@ -2,8 +2,10 @@
 //
 //   AccountsNode --id I --data DIR --ports P0,P1,P2                                  a voter of RaftActors.Persistence
 //   AccountsNode --id I --data DIR --ports P0,P1 --postgresql CONNECTION [--hocon H]  on Akka.Persistence.Sql
+//   AccountsNode --id 0 --data DIR --ports P0 --ceiling                               on a journal that stores nothing
 //
-// With --serializer own, events are written by DepositSerializer instead of Akka's default.
+// With --serializer own, events are written by DepositSerializer instead of Akka's default. With --tags column, Akka.Persistence.Sql
+// keeps no table of tags.
 using System.Text.Json;
 using Accounts;
 using Akka.Actor;
@@ -33,22 +35,31 @@ builder.Services.AddAkka("accounts", akka =>
         akka.WithCustomSerializer("deposits", [typeof(Deposited)], system => new DepositSerializer(system));
     }
 
+    if (arguments.Has("--ceiling"))
+    {
+        akka.AddHocon(CeilingJournal.Hocon, HoconAddMode.Prepend);
+        return;
+    }
+
     if (postgreSql is null)
     {
         akka.WithRaft(builder.Configuration.GetSection("Raft")).WithRaftPersistence();
         return;
     }
 
-    // It has its fastest way to insert tagged events, and polls ten times as often as by default.
+    // It has its fastest way to insert tagged events, and polls ten times as often as by default. Queries take the tags from a column:
+    // with TagTable, 1.5.73 aggregates an event's tags with FILTER instead of WHERE, and so scans all tags for each event that it returns.
+    string tagMode = arguments.Choice("--tags", "table", "column") == "table" ? "Both" : "Csv";
     string connection = $"connection-string = {JsonSerializer.Serialize(postgreSql)}, provider-name = PostgreSQL.15";
     akka.AddHocon(
             $$"""
             akka.persistence {
               journal.plugin = akka.persistence.journal.sql
-              journal.sql { {{connection}}, tagtable-asqueryable-insert-mode = inline }
+              journal.sql { {{connection}}, tagtable-asqueryable-insert-mode = inline, tag-write-mode = {{tagMode}} }
               snapshot-store.plugin = akka.persistence.snapshot-store.sql
               snapshot-store.sql { {{connection}} }
               query.journal.sql { {{connection}}, refresh-interval = 100ms, journal-sequence-retrieval.query-delay = 100ms }
+              query.journal.sql.tag-read-mode = Csv
             }
             {{arguments.Value("--hocon")}}
             """,
@@ -65,8 +76,8 @@ if (postgreSql is not null)
     await system.ActorOf(Props.Create<Account>("first")).Ask<long>(new GetBalance(), TimeSpan.FromMinutes(1));
 }
 
-AccountsHost node = postgreSql is null
-    ? new(system, system.ReadJournalFor<RaftReadJournal>(RaftReadJournal.Identifier), system.GetRaftStream("raft-persistence"))
-    : new(system, system.ReadJournalFor<SqlReadJournal>(SqlReadJournal.Identifier), member: null);
+AccountsHost node = arguments.Has("--ceiling") ? new(system, queries: null, member: null)
+    : postgreSql is not null ? new(system, system.ReadJournalFor<SqlReadJournal>(SqlReadJournal.Identifier), member: null)
+    : new(system, system.ReadJournalFor<RaftReadJournal>(RaftReadJournal.Identifier), system.GetRaftStream("raft-persistence"));
 await new ControlServer(node).ServeAsync(arguments.Port, host.Services.GetRequiredService<IHostApplicationLifetime>().ApplicationStopping);
 await host.StopAsync();
