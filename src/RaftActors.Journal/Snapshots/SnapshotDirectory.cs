@@ -107,9 +107,14 @@ internal sealed class SnapshotDirectory(IFileSystem files, string root, bool fsy
         {
             throw held;
         }
+
+        if (deleted)
+        {
+            DeleteIfEmpty(folder);
+        }
     }
 
-    /// <summary>Removes what crashes left half written.</summary>
+    /// <summary>Removes what crashes left half written, and empty folders.</summary>
     public void Sweep()
     {
         if (!Directory.Exists(root))
@@ -123,6 +128,25 @@ internal sealed class SnapshotDirectory(IFileSystem files, string root, bool fsy
             {
                 TryDelete(path);
             }
+
+            DeleteIfEmpty(folder);
+        }
+    }
+
+    // Otherwise every deleted tenant would leave its folder behind. A link is the operator's.
+    private void DeleteIfEmpty(string folder)
+    {
+        try
+        {
+            if (new DirectoryInfo(folder) is { LinkTarget: null } info && !info.EnumerateFileSystemInfos().Any())
+            {
+                _indexes.Remove(folder);
+                info.Delete();
+            }
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            // Sweep tries again at the next start.
         }
     }
 

@@ -18,6 +18,12 @@ internal sealed class StreamState(string persistenceId)
 
     /// <summary>The highest number handed to the writer, durable or not. The writer's own.</summary>
     public long Accepted { get; set; }
+
+    /// <summary>
+    /// The log of a stream's member, and all of it is deleted. Akka.Persistence keeps the highest number of an id for ever. A member does
+    /// not need that, and a node would otherwise remember every tenant that it has ever held.
+    /// </summary>
+    public bool IsErased => DeletedTo >= Highest && PersistenceId.Split('-') is ["raft", "stream", _, "node", _];
 }
 
 /// <summary>An open segment file.</summary>
@@ -68,6 +74,21 @@ internal sealed class LogState
         }
 
         return stream;
+    }
+
+    /// <summary>
+    /// Lets the numbers of erased logs start again. Call it only when the dropped segments are gone for good: the next start would apply
+    /// a deletion that it finds there to the new events.
+    /// </summary>
+    public void ForgetErased()
+    {
+        lock (Sync)
+        {
+            foreach (StreamState stream in Streams.Values.Where(s => s.DeletedSegment < OldestSegment && s.IsErased).ToArray())
+            {
+                Streams.Remove(stream.PersistenceId);
+            }
+        }
     }
 
     /// <summary>The last of the oldest segments that hold no live event; one less than the oldest when there is none.</summary>

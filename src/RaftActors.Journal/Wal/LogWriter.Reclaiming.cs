@@ -97,7 +97,7 @@ internal sealed partial class LogWriter
         {
             bool saysHighest = stream.HighestSegment != 0 && stream.HighestSegment <= to;
             bool saysDeleted = stream.DeletedSegment != 0 && stream.DeletedSegment <= to;
-            if (!saysHighest && !saysDeleted)
+            if ((!saysHighest && !saysDeleted) || stream.IsErased)
             {
                 continue;
             }
@@ -161,6 +161,7 @@ internal sealed partial class LogWriter
             if (dropped)
             {
                 _factory.SyncDirectory();
+                _state.ForgetErased();
             }
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
