@@ -15,10 +15,8 @@ internal sealed class Faults(SoakNodes nodes, Stopwatch clock, Random random, Ti
 
     public async Task RunAsync(TimeSpan duration)
     {
-        // The last one needs writes after it, or the members would not compare their states.
-        TimeSpan last = duration - TimeSpan.FromSeconds(30);
         Fault[] round = Enum.GetValues<Fault>();
-        for (TimeSpan next = interval; next < last; next = new[] { next + interval, clock.Elapsed }.Max())
+        for (TimeSpan next = interval; next < duration; next = new[] { next + interval, clock.Elapsed }.Max())
         {
             if (Injected.Count % round.Length == 0)
             {

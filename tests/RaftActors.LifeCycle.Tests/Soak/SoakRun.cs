@@ -62,7 +62,7 @@ internal sealed class SoakRun(SoakOptions options) : IDisposable
         ];
 
         _clock.Start();
-        using CancellationTokenSource end = new(options.Duration);
+        using CancellationTokenSource end = new();
         using CancellationTokenSource done = new();
         Task watching = Task.WhenAny(
             sampler.RunAsync(options.Duration, done.Token),
@@ -70,7 +70,7 @@ internal sealed class SoakRun(SoakOptions options) : IDisposable
             new LiveQuery(_nodes, _pages, Reader.MovingQuery).RunAsync(done.Token)).Unwrap();
         try
         {
-            await AllAsync([.. writers.Select(writer => writer.RunAsync(end.Token)), faults.RunAsync(options.Duration)]);
+            await AllAsync([.. writers.Select(writer => writer.RunAsync(end.Token)), EndAsync()]);
             await AllAsync([.. writers.Select(writer => writer.CheckEverywhereAsync())]);
         }
         finally
@@ -80,6 +80,15 @@ internal sealed class SoakRun(SoakOptions options) : IDisposable
         }
 
         Writer Writer(WriterKind kind, string path) => new(_nodes, _pages, _traffic, kind, path, options);
+
+        // The writes outlast the last fault, because idle members rarely compare their states.
+        async Task EndAsync()
+        {
+            Task time = Task.Delay(options.Duration);
+            await faults.RunAsync(options.Duration);
+            await time;
+            await end.CancelAsync();
+        }
 
         // Unlike Task.WhenAll, it ends with the first failure.
         async Task AllAsync(List<Task> tasks)
