@@ -43,6 +43,9 @@ internal sealed class JournalStateMachine : SqliteStateMachine, ITimedStateMachi
 
     internal override IWriteBuffer WriteBuffer => _rows;
 
+    // Its commands have limits of their own. Their steps differ between members, because one may write the rows of earlier ones.
+    protected override long MaxCommandSteps => long.MaxValue;
+
     public override void OnVersionRaised(int previous, int current) => _sql.Execute(Schema.First);
 
     public byte[] Apply(byte[] command, IApplyContext context) => RejectIfMalformed(() => Apply(Operation.Decode(command), context));

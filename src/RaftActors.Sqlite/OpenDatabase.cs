@@ -58,6 +58,8 @@ internal sealed class OpenDatabase
 
     public Scrubber Scrubber { get; }
 
+    public bool HasSurplusPages => _vacuum.PagesInStep > 0;
+
     public void Begin()
     {
         Session.CloseReaders();

@@ -52,6 +52,8 @@ internal sealed class SqliteStore : IStateStore, IQueryStore, IMigrationStore, I
 
     public bool IsInBatch => _isInBatch;
 
+    public bool NeedsCommit => Call(0, static (_, open, _) => open.HasSurplusPages);
+
     public bool HasRaiseUsedEntry => _open?.Session.HasUsedRandomness == true;
 
     /// <summary>It serves operators' requests in its own format, and may forbid their SQL.</summary>

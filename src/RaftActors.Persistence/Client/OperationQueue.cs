@@ -13,7 +13,7 @@ internal sealed class OperationQueue(Connection connection)
     private const int SentAtOnce = 2;
 
     // Over a long link, operations would wait for most of a round trip behind those two. More commands follow, but spaced, because
-    // small ones cost processor time.
+    // small ones cost processor time. The last operations of a burst wait for the scheduler's next tick at most.
     private const int MaxInFlight = 16;
     private static readonly TimeSpan Spacing = TimeSpan.FromMilliseconds(2);
 

@@ -9,7 +9,7 @@ namespace RaftActors.Persistence.Store;
 /// </summary>
 internal sealed class PendingRows(Sql sql) : IWriteBuffer
 {
-    // Writing that much holds up the stream for about 10 ms.
+    // Writing that much holds up the stream for 10 to 20 ms.
     private const int MaxBytes = 1 << 20;
 
     // Apart, because the running command may still be undone.

@@ -21,16 +21,25 @@ internal sealed class Vacuum(Database db)
     private readonly nint _freePages = db.Keep("PRAGMA freelist_count");
     private readonly nint _pages = db.Keep("PRAGMA page_count");
 
+    /// <summary>How many pages a step would release now.</summary>
+    public int PagesInStep
+    {
+        get
+        {
+            if (!_isPossible || db.Number(_freePages) is not (> MinKeptPages and var free))
+            {
+                return 0;
+            }
+
+            long surplus = free - Math.Clamp((db.Number(_pages) - free) / 8, MinKeptPages, MaxKeptPages);
+            return (int)Math.Clamp(surplus, 0, Math.Clamp(MaxSearchedInStep / free, 1, MaxPagesInStep));
+        }
+    }
+
     /// <summary>At the end of a batch. Returns the number of pages that it has released.</summary>
     public int Step()
     {
-        if (!_isPossible || db.Number(_freePages) is not (> MinKeptPages and var free))
-        {
-            return 0;
-        }
-
-        long surplus = free - Math.Clamp((db.Number(_pages) - free) / 8, MinKeptPages, MaxKeptPages);
-        int pages = (int)Math.Clamp(surplus, 0, Math.Clamp(MaxSearchedInStep / free, 1, MaxPagesInStep));
+        int pages = PagesInStep;
         if (pages > 0)
         {
             db.Execute(FormattableString.Invariant($"PRAGMA incremental_vacuum({pages})"));

@@ -90,15 +90,17 @@ internal sealed class LocalJournal : IDisposable
     }
 
     /// <summary>Counts rows in a member's file, where deleted events are visible too.</summary>
-    public long Count(NodeId member, string table)
+    public long Count(NodeId member, string table) => NumberIn(member, $"SELECT count(*) FROM {table}");
+
+    public long NumberIn(NodeId member, string sql)
     {
         // Like any request but a command, it has the member commit.
         Cluster.Status(member);
         using SqliteConnection file = new($"Data Source={FileOf(member)};Mode=ReadOnly;Pooling=false");
         file.Open();
         using SqliteCommand count = file.CreateCommand();
-#pragma warning disable CA2100 // The names are constants of the tests.
-        count.CommandText = $"SELECT count(*) FROM {table}";
+#pragma warning disable CA2100 // The texts are constants of the tests.
+        count.CommandText = sql;
 #pragma warning restore CA2100
         return (long)count.ExecuteScalar()!;
     }

@@ -63,6 +63,16 @@ public sealed class SpaceSpec : IDisposable
     }
 
     [Fact]
+    public void A_deletion_must_give_the_pages_back_on_all_members_without_further_commands()
+    {
+        _journal.Do(Write("a", 1, [Record(_journal.Upload(1000))]));
+        _journal.Do(new Operation.DeleteEvents("a", 1));
+
+        AssertLeft(("parts", 0));
+        Assert.All(_journal.Cluster.Members, member => Assert.InRange(_journal.NumberIn(member, "PRAGMA page_count"), 1, 1500));
+    }
+
+    [Fact]
     public void Thousands_of_snapshots_must_go_in_steps_with_the_latest_last()
     {
         _journal.Do(Enumerable.Range(1, 3500).Select(number => Save(number, Content.Of([1]))));

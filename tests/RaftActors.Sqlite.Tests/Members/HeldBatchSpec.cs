@@ -1,3 +1,4 @@
+using Akka.Configuration;
 using Dapper;
 using Microsoft.Data.Sqlite;
 using RaftActors.TestKit;
@@ -79,6 +80,26 @@ public sealed class HeldBatchSpec : IDisposable
         Assert.All(_cluster.Members, member => Assert.Equal(_booked, _cluster.Query(member, new Total())));
     }
 
+    [Fact]
+    public void Emitted_events_must_stay_near_their_limit_when_they_become_larger()
+    {
+        using LocalCluster cluster = new(new LocalClusterOptions
+        {
+            TypedStateMachine = _ => new Speaker(),
+            Members = 1,
+            Seed = 1,
+            Settings = ConfigurationFactory.ParseString("snapshot-reserved-for-readers = 16MiB"),
+        });
+        NodeId member = cluster.WaitForLeader();
+        foreach (int bytes in Enumerable.Repeat(10_000, 1300).Concat(Enumerable.Repeat(100_000, 120)))
+        {
+            cluster.Propose(member, new Say(bytes));
+        }
+
+        cluster.Advance(TimeSpan.FromSeconds(1));
+        Assert.InRange(NumberInFile(cluster, member, "SELECT sum(length(value)) FROM _raft"), 15 << 20, 18 << 20);
+    }
+
     public void Dispose() => _cluster.Dispose();
 
     /// <summary>Returns the rows that the leader has committed then.</summary>
@@ -91,10 +112,27 @@ public sealed class HeldBatchSpec : IDisposable
 
     private void BookUntilHeld() => Assert.Contains(Enumerable.Range(0, 10), _ => Book() < _booked);
 
-    private long RowsInFile(NodeId member)
+    private long RowsInFile(NodeId member) => NumberInFile(_cluster, member, "SELECT count(*) FROM bookings");
+
+    private static long NumberInFile(LocalCluster cluster, NodeId member, string sql)
     {
-        string path = Directory.GetFiles(_cluster.StateDirectoryOf(member), "state.db", SearchOption.AllDirectories).Single();
+        string path = Directory.GetFiles(cluster.StateDirectoryOf(member), "state.db", SearchOption.AllDirectories).Single();
         using SqliteConnection file = new($"Data Source={path};Mode=ReadOnly;Pooling=false");
-        return file.ExecuteScalar<long>("SELECT count(*) FROM bookings");
+        return file.ExecuteScalar<long>(sql);
+    }
+
+    internal sealed record Say(int Bytes) : ICommand<bool>;
+
+    internal sealed record Said(byte[] Data) : IRaftEvent;
+
+    internal sealed class Speaker : SqliteStateMachine, IStateMachine<Say>, ITimedApply<Say, bool>
+    {
+        public override void OnVersionRaised(int previous, int current) => Connection.Execute("CREATE TABLE unused (v)");
+
+        public bool Apply(Say command, IApplyContext context)
+        {
+            context.Emit(new Said(new byte[command.Bytes]));
+            return true;
+        }
     }
 }

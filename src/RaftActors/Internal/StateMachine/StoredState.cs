@@ -14,11 +14,13 @@ namespace RaftActors.Internal.StateMachine;
 /// </summary>
 /// <remarks>
 /// A commit costs more than most commands, and durability comes from the log. So the batch of a busy stream is held open for further
-/// entries, until the store's interval has passed or anything else needs the state.
+/// entries, until the interval has passed or anything else needs the state.
 /// </remarks>
 internal sealed class StoredState(
     CallerContext context, GuardedMachine machine, MachineFeatures features, AppliedSessions sessions, IScheduler scheduler)
 {
+    private static readonly TimeSpan CommitInterval = TimeSpan.FromMilliseconds(50);
+
     private SessionRecords? _sessionRecords;
     private StorePosition _position;
     private LogRules? _storedRules;
@@ -125,55 +127,20 @@ internal sealed class StoredState(
         }
     }
 
-    /// <summary>All entries that were given are applied. New rules are committed at once, because their raise may have been large.</summary>
-    public void EndBatch()
-    {
-        _isHeld = machine is { Store: not null, HasFailed: false } && ReferenceEquals(features.Rules, _storedRules)
-            && _nextCommit - context.Clock.Now is { Ticks: > 0 } delay && (_commitTimer ??= TrySchedule(delay)) is not null;
-        if (!_isHeld)
-        {
-            CommitBatch();
-        }
-    }
+    /// <summary>All entries that were given are applied.</summary>
+    public void EndBatch() => EndBatch(mayHold: true);
+
+    /// <summary>
+    /// Clients need not wait for this: if the transaction is lost, the log is applied again. After a failure it stays open and is never
+    /// committed, so that further entries can be tried on the same state.
+    /// </summary>
+    public void CommitBatch() => EndBatch(mayHold: false);
 
     public void CommitHeld()
     {
         if (_isHeld)
         {
             CommitBatch();
-        }
-    }
-
-    /// <summary>
-    /// Clients need not wait for this: if the transaction is lost, the log is applied again. After a failure it stays open and is never
-    /// committed, so that further entries can be tried on the same state.
-    /// </summary>
-    public void CommitBatch()
-    {
-        _commitTimer?.Cancel();
-        (_commitTimer, _isHeld) = (null, false);
-        if (machine.Store is null || machine.HasFailed)
-        {
-            return;
-        }
-
-        try
-        {
-            using CallbackWatch.Scope call = machine.Calls.During(MachineCallKind.Store);
-            if (!ReferenceEquals(features.Rules, _storedRules))
-            {
-                machine.Store.Put(RulesKey, (_storedRules = features.Rules).Encode());
-            }
-
-            _sessionRecords!.Flush(sessions.Table);
-            features.State.Tables!.Flush();
-            machine.Store.CommitBatch(_position);
-            _nextCommit = context.Clock.Now + machine.Store.CommitInterval;
-            Move.OnCommitted();
-        }
-        catch (StoreFailedException e)
-        {
-            machine.Fail($"committing the entries up to {machine.Applied} failed", e);
         }
     }
 
@@ -212,16 +179,60 @@ internal sealed class StoredState(
 
     public WrongKindOfStateException WrongKindOfState() => new(isMachineOnDisk: machine.Store is not null);
 
-    private ICancelable? TrySchedule(TimeSpan delay)
+    private void EndBatch(bool mayHold)
     {
+        _isHeld = false;
+        if (machine.Store is not { } store || machine.HasFailed)
+        {
+            return;
+        }
+
         try
         {
-            return scheduler.Advanced.ScheduleOnceCancelable(delay, () => context.Self.Tell(new CommitDue()));
+            using CallbackWatch.Scope call = machine.Calls.During(MachineCallKind.Store);
+
+            // Not only for a commit, because the tables delete a bounded amount of garbage each time.
+            features.State.Tables!.Flush();
+            if (!ReferenceEquals(features.Rules, _storedRules))
+            {
+                // Their raise may have been large, so it is not held.
+                store.Put(RulesKey, (_storedRules = features.Rules).Encode());
+            }
+            else if (mayHold && store.MayHoldBatch && TryScheduleCommit())
+            {
+                _isHeld = true;
+                return;
+            }
+
+            _commitTimer?.Cancel();
+            _sessionRecords!.Flush(sessions.Table);
+            store.CommitBatch(_position);
+            (_commitTimer, _nextCommit) = (null, context.Clock.Now + CommitInterval);
+            Move.OnCommitted();
+        }
+        catch (StoreFailedException e)
+        {
+            machine.Fail($"committing the entries up to {machine.Applied} failed", e);
+        }
+    }
+
+    /// <summary>False if it is due now.</summary>
+    private bool TryScheduleCommit()
+    {
+        if (_nextCommit - context.Clock.Now is not { Ticks: > 0 } delay)
+        {
+            return false;
+        }
+
+        try
+        {
+            _commitTimer ??= scheduler.Advanced.ScheduleOnceCancelable(delay, () => context.Self.Tell(new CommitDue()));
+            return true;
         }
         catch (SchedulerException)
         {
             // The actor system is terminating.
-            return null;
+            return false;
         }
     }
 

@@ -5,6 +5,9 @@ internal interface IQueryStore
 {
     bool IsInBatch { get; }
 
+    /// <summary>It has upkeep to do, of which each commit does one step.</summary>
+    bool NeedsCommit { get; }
+
     /// <summary>A query begins in turn with the commands. It ends with <see cref="EndQuery"/>, unless it has moved to a view.</summary>
     void BeginQuery(IRunningQuery query);
 

@@ -24,9 +24,6 @@ internal sealed class MemberStore(IStateOnDisk machine) : IRecordStore, IDisposa
     /// <summary>Opens the engine. A simulation, in which nothing may finish on another thread, puts a wrapper here.</summary>
     public Func<string, IStateStore> OpenEngine { get; set; } = machine.OpenStore;
 
-    /// <summary>The least time between two commits, for our own engine. Another one may need a transaction to end on its thread.</summary>
-    public TimeSpan CommitInterval { get => Queries is null ? TimeSpan.Zero : field; set; } = TimeSpan.FromMilliseconds(50);
-
     public IStateOnDisk Machine => machine;
 
     /// <summary>Null while it works.</summary>
@@ -39,6 +36,9 @@ internal sealed class MemberStore(IStateOnDisk machine) : IRecordStore, IDisposa
     public IOperatedStore? Operated => Queries as IOperatedStore;
 
     public ulong Digest => Engine.Digest;
+
+    /// <summary>Only with our own engine. Another one may need a transaction to end on the thread that began it.</summary>
+    public bool MayHoldBatch => Queries is { } queries && Call(queries, static (_, engine) => !engine.NeedsCommit);
 
     public string Description => _folder is null ? "the state store" : $"the state store in {_folder.Store}";
 
