@@ -63,7 +63,9 @@ internal sealed class CallAnswers : IExtension
                 Offload();
             }
 
-            AnswerRest();
+            long begin = Pace.Begin();
+            int answered = AnswerRest();
+            Pace.EndElsewhere(begin, Allowance, (double)answered / Answers.Count);
         }
 
         private void Close()
@@ -74,12 +76,17 @@ internal sealed class CallAnswers : IExtension
             }
         }
 
-        private void AnswerRest()
+        /// <summary>Returns how many this thread has answered.</summary>
+        private int AnswerRest()
         {
+            int answered = 0;
             while (Interlocked.Increment(ref _next) - 1 is var i && i < Answers.Count)
             {
+                answered++;
                 Answers[i].Call.Answer(Answers[i].Answer);
             }
+
+            return answered;
         }
     }
 
