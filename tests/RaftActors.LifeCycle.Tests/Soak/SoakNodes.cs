@@ -59,6 +59,9 @@ internal sealed class SoakNodes(string assembly, string logs) : WebProcesses(nul
             // A fault may still be under way when the soak fails.
             ObjectDisposedException.ThrowIf(_isDisposed, this);
 
+            // An ended process keeps the pipe of its input until it is disposed.
+            RunsOf(node).LastOrDefault()?.Dispose();
+
             // Into a file, because the harness would keep every line in memory.
             Start(node, new TestProgram(["sh", "-c", "exec \"$@\" >>\"$0\" 2>&1", LogOf(node), .. service.Words]));
         }
