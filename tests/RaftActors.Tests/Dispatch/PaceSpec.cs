@@ -53,58 +53,6 @@ public sealed class PaceSpec
         Assert.False(_pace.IsQuick);
     }
 
-    [Fact]
-    public void Code_that_has_become_quick_must_return_before_its_backoff_ends()
-    {
-        BecomeSlow();
-        RunElsewhere(Quick, times: 29);
-        Assert.False(_pace.IsQuick);
-
-        RunElsewhere(Quick, times: 1);
-        BecomeSlow();
-        Assert.False(_pace.IsQuick);
-    }
-
-    [Fact]
-    public void Code_that_is_slow_on_several_threads_together_must_not_return_early()
-    {
-        BecomeSlow();
-        RunElsewhere(Quick, times: 100, share: 0.25);
-        RunElsewhere(TimeSpan.Zero, times: 100, share: 0);
-
-        Assert.False(_pace.IsQuick);
-    }
-
-    [Theory]
-    [InlineData(true)]
-    [InlineData(false)]
-    public void Code_that_has_blocked_must_not_return_early(bool onConsensusThread)
-    {
-        if (onConsensusThread)
-        {
-            Run(2 * Pace.Blocked);
-        }
-        else
-        {
-            BecomeSlow();
-            RunElsewhere(2 * Pace.Blocked, times: 1);
-        }
-
-        RunElsewhere(Quick, times: 100);
-
-        Assert.False(_pace.IsQuick);
-    }
-
-    private void RunElsewhere(TimeSpan takes, int times, double share = 1)
-    {
-        for (int i = 0; i < times; i++)
-        {
-            long begin = _pace.Begin();
-            _clock.Now += takes;
-            _pace.EndElsewhere(begin, share: share);
-        }
-    }
-
     private void Run(TimeSpan takes)
     {
         long begin = _pace.Begin();

@@ -14,7 +14,6 @@ internal sealed class ClientAnswers : IGuest
     private static readonly TimeSpan Each = TimeSpan.FromMicroseconds(10);
 
     private readonly ClientRequest[] _requests;
-    private readonly int _count;
     private readonly int _end;
     private readonly ClientThreads _threads;
     private int _next;
@@ -23,7 +22,6 @@ internal sealed class ClientAnswers : IGuest
     {
         _requests = requests;
         _next = from;
-        _count = end - from;
         _end = end;
         _threads = threads;
     }
@@ -94,9 +92,7 @@ internal sealed class ClientAnswers : IGuest
             Offload();
         }
 
-        long begin = Pace.Begin();
-        int given = GiveRest();
-        Pace.EndElsewhere(begin, _count * Each, (double)given / _count);
+        GiveRest();
     }
 
     private void Start(bool here)
@@ -107,14 +103,11 @@ internal sealed class ClientAnswers : IGuest
         }
     }
 
-    /// <summary>Returns how many this thread has answered.</summary>
-    private int GiveRest()
+    private void GiveRest()
     {
-        int given = 0;
         ExecutionContext? own = ExecutionContext.Capture();
         while (Interlocked.Increment(ref _next) - 1 is var i && i < _end)
         {
-            given++;
             _requests[i].DeliverLater();
             if (own is not null)
             {
@@ -122,8 +115,6 @@ internal sealed class ClientAnswers : IGuest
                 ExecutionContext.Restore(own);
             }
         }
-
-        return given;
     }
 
     private static bool AnyGoesOnAtOnce(ReadOnlySpan<PendingProposal> proposals)

@@ -7,7 +7,7 @@ internal sealed class MeasuredWork(IRunnable work, Action<IRunnable> offload, Ti
 {
     public Pace Pace { get; } = new(time);
 
-    public void Offload() => offload(this);
+    public void Offload() => offload(work);
 
     public void Execute() => Run();
 

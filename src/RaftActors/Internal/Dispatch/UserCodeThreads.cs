@@ -24,8 +24,6 @@ internal sealed class UserCodeThreads(string id, int maxThreads, TimeProvider ti
             {
                 return;
             }
-
-            run = work;
         }
 
         Queue(run);
@@ -36,10 +34,7 @@ internal sealed class UserCodeThreads(string id, int maxThreads, TimeProvider ti
     protected override void Run(IRunnable work)
     {
         EnterUserCode();
-        Pace? pace = (work as MeasuredWork)?.Pace;
-        long begin = pace?.Begin() ?? 0;
         work.Run();
-        pace?.EndElsewhere(begin);
         LeaveUserCode();
     }
 }

@@ -63,9 +63,7 @@ internal sealed class CallAnswers : IExtension
                 Offload();
             }
 
-            long begin = Pace.Begin();
-            int answered = AnswerRest();
-            Pace.EndElsewhere(begin, Allowance, (double)answered / Answers.Count);
+            AnswerRest();
         }
 
         private void Close()
@@ -76,17 +74,12 @@ internal sealed class CallAnswers : IExtension
             }
         }
 
-        /// <summary>Returns how many this thread has answered.</summary>
-        private int AnswerRest()
+        private void AnswerRest()
         {
-            int answered = 0;
             while (Interlocked.Increment(ref _next) - 1 is var i && i < Answers.Count)
             {
-                answered++;
                 Answers[i].Call.Answer(Answers[i].Answer);
             }
-
-            return answered;
         }
     }
 
