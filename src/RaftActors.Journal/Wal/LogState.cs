@@ -23,7 +23,8 @@ internal sealed class StreamState(string persistenceId)
     /// The log of a stream's member, and all of it is deleted. Akka.Persistence keeps the highest number of an id for ever. A member does
     /// not need that, and a node would otherwise remember every tenant that it has ever held.
     /// </summary>
-    public bool IsErased => DeletedTo >= Highest && PersistenceId.Split('-') is ["raft", "stream", _, "node", _];
+    /// <remarks>Events that wait for disk space count, although they are not stored yet.</remarks>
+    public bool IsErased => DeletedTo >= Math.Max(Highest, Accepted) && PersistenceId.Split('-') is ["raft", "stream", _, "node", _];
 }
 
 /// <summary>An open segment file.</summary>
