@@ -76,9 +76,10 @@ public sealed class DeletedStreamsSpec : IDisposable
         Assert.Empty(Directory.GetFileSystemEntries(_folder.Log));
 
         Save(3);
-        Directory.CreateDirectory(Path.Combine(_folder.Log, "left-by-an-earlier-release"));
+        DirectoryInfo newState = Directory.CreateDirectory(Path.Combine(_folder.Log, $"{Member}-state"));
         snapshots.Sweep();
-        Assert.Equal([Path.GetDirectoryName(Assert.Single(snapshots.Find(Member)).Path)!], Directory.GetDirectories(_folder.Log));
+        Assert.Equal(3, Assert.Single(snapshots.Find(Member)).SequenceNr);
+        Assert.True(Directory.Exists(newState.FullName));
 
         void Save(long number) => snapshots.Save(new SnapshotHeader(Member, number, 0, 1, "", 1), [1]);
     }

@@ -114,7 +114,7 @@ internal sealed class SnapshotDirectory(IFileSystem files, string root, bool fsy
         }
     }
 
-    /// <summary>Removes what crashes left half written, and empty folders.</summary>
+    /// <summary>Removes what crashes left half written.</summary>
     public void Sweep()
     {
         if (!Directory.Exists(root))
@@ -128,12 +128,11 @@ internal sealed class SnapshotDirectory(IFileSystem files, string root, bool fsy
             {
                 TryDelete(path);
             }
-
-            DeleteIfEmpty(folder);
         }
     }
 
-    // Otherwise every deleted tenant would leave its folder behind. A link is the operator's.
+    // Otherwise every deleted tenant would leave its folder behind. A link is the operator's. Only after a deletion, because states on disk
+    // may have their folders in the same directory.
     private void DeleteIfEmpty(string folder)
     {
         try
@@ -146,7 +145,7 @@ internal sealed class SnapshotDirectory(IFileSystem files, string root, bool fsy
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            // Sweep tries again at the next start.
+            // An empty folder does no harm.
         }
     }
 
