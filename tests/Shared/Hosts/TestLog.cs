@@ -31,15 +31,13 @@ internal sealed class TestLog
     }
 
     /// <summary>Records what an actor system logs from now on.</summary>
-    public void Watch(string node, ActorSystem system, Action<LogEvent>? also = null)
-    {
-        Action<LogEvent> record = line =>
+    public void Watch(string node, ActorSystem system, Action<LogEvent>? also = null) => system.EventStream.Subscribe(
+        new Recorder((ExtendedActorSystem)system, line =>
         {
             Add(node, line);
             also?.Invoke(line);
-        };
-        system.EventStream.Subscribe(system.ActorOf(Props.Create(() => new Recorder(record))), typeof(LogEvent));
-    }
+        }),
+        typeof(LogEvent));
 
     public void Clear()
     {
@@ -49,14 +47,19 @@ internal sealed class TestLog
 
     public override string ToString() => string.Concat(_lines.Select(entry => $"{entry.Node}: {entry.Line}\n"));
 
-    private sealed class Recorder : ReceiveActor
+    /// <summary>It has no mailbox, in which a system that ends would leave its last lines. A line is recorded when it is logged.</summary>
+    private sealed class Recorder(ExtendedActorSystem system, Action<LogEvent> record) : MinimalActorRef
     {
-        public Recorder(Action<LogEvent> record) => Receive<LogEvent>(line =>
+        public override ActorPath Path { get; } = system.Provider.TempPath();
+
+        public override IActorRefProvider Provider => system.Provider;
+
+        protected override void TellInternal(object message, IActorRef sender)
         {
-            if (Context.System.Settings.LogFilter.ShouldTryKeepMessage(line, out _))
+            if (message is LogEvent line && system.Settings.LogFilter.ShouldTryKeepMessage(line, out _))
             {
                 record(line);
             }
-        });
+        }
     }
 }
