@@ -12,15 +12,14 @@ internal sealed class OperationQueue(Connection connection)
     // One command is replicated while the other is applied.
     private const int SentAtOnce = 2;
 
-    // Over a long link, operations would wait for most of a round trip behind those two. More commands follow, but spaced, because
-    // small ones cost processor time. The last operations of a burst wait for the scheduler's next tick at most.
+    // Over a long link, operations would wait for most of a round trip behind those two. So one more command follows with each tick
+    // of the scheduler, which is 10 ms by default. More often, they would be small, and cost a busy node a fifth of its rate.
     private const int MaxInFlight = 16;
-    private static readonly TimeSpan Spacing = TimeSpan.FromMilliseconds(2);
+    private static readonly TimeSpan NextTick = TimeSpan.FromMilliseconds(1);
 
     private readonly Lock _gate = new();
     private readonly Queue<Waiting> _waiting = new();
     private int _inFlight;
-    private TimeSpan _sentAt;
     private bool _hasTimer;
 
     public Task<Outcome> SendAsync(Operation operation)
@@ -31,13 +30,13 @@ internal sealed class OperationQueue(Connection connection)
             _waiting.Enqueue(waiting);
         }
 
-        _ = SendDueAsync();
+        _ = SendDueAsync(SentAtOnce);
         return waiting.Task;
     }
 
-    private async Task SendDueAsync()
+    private async Task SendDueAsync(int maxInFlight)
     {
-        while (Take() is { } batch)
+        for (; Take(maxInFlight) is { } batch; maxInFlight = SentAtOnce)
         {
             try
             {
@@ -61,11 +60,11 @@ internal sealed class OperationQueue(Connection connection)
         }
     }
 
-    private async Task SendAfterSpacingAsync()
+    private async Task SendOnNextTickAsync()
     {
         try
         {
-            await connection.DelayAsync(Spacing, CancellationToken.None).ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
+            await connection.DelayAsync(NextTick, CancellationToken.None).ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
         }
         catch (Exception e) when (e is OperationCanceledException or SchedulerException)
         {
@@ -78,36 +77,29 @@ internal sealed class OperationQueue(Connection connection)
             _hasTimer = false;
         }
 
-        await SendDueAsync().ConfigureAwait(false);
+        await SendDueAsync(MaxInFlight).ConfigureAwait(false);
     }
 
-    private List<Waiting>? Take()
+    private List<Waiting>? Take(int maxInFlight)
     {
         lock (_gate)
         {
-            if (_waiting.Count == 0 || _inFlight == MaxInFlight)
+            List<Waiting>? batch = null;
+            if (_waiting.Count > 0 && _inFlight < maxInFlight)
             {
-                return null;
-            }
-
-            TimeSpan now = connection.Now;
-            if (_inFlight >= SentAtOnce && now - _sentAt < Spacing)
-            {
-                if (!_hasTimer)
+                _inFlight++;
+                batch = [_waiting.Dequeue()];
+                int room = connection.MessageBytes - batch[0].Operation.Length;
+                while (batch.Count < Limits.OperationsInCommand && _waiting.TryPeek(out var next) && (room -= next.Operation.Length) >= 0)
                 {
-                    _hasTimer = true;
-                    _ = SendAfterSpacingAsync();
+                    batch.Add(_waiting.Dequeue());
                 }
-
-                return null;
             }
 
-            (_inFlight, _sentAt) = (_inFlight + 1, now);
-            List<Waiting> batch = [_waiting.Dequeue()];
-            int room = connection.MessageBytes - batch[0].Operation.Length;
-            while (batch.Count < Limits.OperationsInCommand && _waiting.TryPeek(out Waiting? next) && (room -= next.Operation.Length) >= 0)
+            if (_waiting.Count > 0 && _inFlight < MaxInFlight && !_hasTimer)
             {
-                batch.Add(_waiting.Dequeue());
+                _hasTimer = true;
+                _ = SendOnNextTickAsync();
             }
 
             return batch;

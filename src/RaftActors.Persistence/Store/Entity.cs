@@ -50,7 +50,7 @@ internal sealed class Entity(string id)
         DeletedTo = DeletedTo,
         Spent = Spent,
         Writers = Writers,
-        Recent = WithRoom(Recent),
+        Recent = [.. Recent],
     };
 
     /// <summary>Where its events with these numbers are, without the deleted ones. Reads as the caller enumerates.</summary>
@@ -78,14 +78,6 @@ internal sealed class Entity(string id)
             Writers.AsSpan(0, writers.Length - sizeof(long)).CopyTo(writers.AsSpan(sizeof(long)));
             Writers = writers;
         }
-    }
-
-    // For the run that is about to be appended.
-    private static List<Run> WithRoom(List<Run> runs)
-    {
-        List<Run> copy = new(runs.Count + 1);
-        copy.AddRange(runs);
-        return copy;
     }
 
     private IEnumerable<Run> EarlierRuns(Sql sql, long after)
