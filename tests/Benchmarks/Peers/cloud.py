@@ -7,7 +7,7 @@ catch-up  A member is removed, wiped and added again, without load. The time run
 Progress goes to stderr.
 """
 import argparse, collections, contextlib, shutil, signal, statistics, sys, tempfile, time
-from typing import Iterator
+from typing import Callable, Iterator
 
 sys.dont_write_bytecode = True
 from cluster import Cluster, Failure, Run, wait_until
@@ -50,21 +50,30 @@ def checked(run: Run) -> Run:
     return run
 
 
-def latency(o: argparse.Namespace, place: Conditions, data: str) -> Iterator[tuple[str, list[str]]]:
+def latency_rows(rig: Rig, loads: list[int], load: Callable[[int], Run]) -> Iterator[tuple[str, list[str]]]:
+    """A load is a number of clients. Each number gets one row, with the medians of its loads."""
     runs: dict[int, list[Run]] = collections.defaultdict(list)
-    with running(o, place, data) as (rig, cluster):
-        cluster.load(64, o.warm_up, 128)
-        for clients in o.clients * o.rounds:
-            limit = rig.limit()
-            run = checked(cluster.load(clients, o.seconds, 128))
-            runs[clients].append({**run, "limit": limit.ms, "ratio": run["p50_ms"] / limit.ms})
-            say(f"{limit}, {clients} clients: p50 {run['p50_ms']:.2f} ms, {run['per_s']:,.0f}/s, {run['cpu_us']:,.0f} µs a write")
+    for clients in loads:
+        limit = rig.limit()
+        run = load(clients)
+        runs[clients].append({**run, "limit": limit.ms, "ratio": run["p50_ms"] / limit.ms})
+        say(f"{limit}, {clients} clients: p50 {run['p50_ms']:.2f} ms, {run['per_s']:,.0f}/s, {run['cpu_us']:,.0f} µs a write")
     for clients, rounds in runs.items():
         middle = {key: statistics.median(run[key] for run in rounds) for key in ("limit", "p50_ms", "p99_ms", "ratio", "per_s")}
         ratios, goal = [run["ratio"] for run in rounds], f"; goal {GOALS[clients]}" if clients in GOALS else ""
-        yield str(place), [
+        yield str(rig.conditions), [
             str(clients), *(f"{middle[key]:.2f} ms" for key in ("limit", "p50_ms", "p99_ms")),
             f"{middle['ratio']:.2f} ({min(ratios):.2f} to {max(ratios):.2f}{goal})", f"{middle['per_s']:,.0f}"]
+
+
+def latency_table(rows: list[tuple[str, list[str]]]) -> None:
+    table("At the leader", ["clients", "limit", "p50", "p99", "p50 / limit (lowest to highest)", "writes a second"], rows)
+
+
+def latency(o: argparse.Namespace, place: Conditions, data: str) -> Iterator[tuple[str, list[str]]]:
+    with running(o, place, data) as (rig, cluster):
+        cluster.load(64, o.warm_up, 128)
+        yield from latency_rows(rig, o.clients * o.rounds, lambda clients: checked(cluster.load(clients, o.seconds, 128)))
 
 
 def replace_follower(cluster: Cluster) -> float:
@@ -108,8 +117,7 @@ def main() -> None:
     build(SLOW_DISK, o.no_build)
     places = [PLACES[name] for name in o.places]
     with tempfile.TemporaryDirectory(prefix="cloud-", dir=o.data) as data:
-        table("At the leader", ["clients", "limit", "p50", "p99", "p50 / limit (lowest to highest)", "writes a second"],
-              [row for place in places if "latency" in o.rows for row in latency(o, place, data)])
+        latency_table([row for place in places if "latency" in o.rows for row in latency(o, place, data)])
         table("A wiped member", ["fetches", "has applied everything after", "MB of orders a second"],
               [catch_up(o, place, source, data) for source in SOURCES if source in o.rows for place in places])
 

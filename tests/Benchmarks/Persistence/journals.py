@@ -17,6 +17,7 @@ from typing import Callable, Iterator, Sequence
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.dont_write_bytecode = True
 sys.path += [os.path.join(HERE, "..", "Peers"), os.path.join(HERE, "..", "LargeState")]
+from cloud import GOALS, latency_rows, latency_table
 from cluster import PLACE, Cluster, Failure, Run, proc_number, wait_until
 from cost import FOR_PERF, profiled
 from postgresql import PORT, PostgreSql, find_programs
@@ -27,7 +28,6 @@ from web import usage
 
 PROGRAM = "tests/Benchmarks/Persistence/AccountsNode/AccountsNode"
 EVENTS_OF_ENTITY = 100
-CLOUD_GOALS = {1: 1.25, 64: 1.75}  # By the number of actors.
 
 
 def options() -> argparse.Namespace:
@@ -40,7 +40,9 @@ def options() -> argparse.Namespace:
     a.add_argument("--recover", type=int, default=100_000, metavar="EVENTS")
     a.add_argument("--sizes", type=int, nargs="+", default=[100_000, 1_000_000, 10_000_000], metavar="EVENTS", help="for large")
     a.add_argument("--serializer", choices=["default", "own"], default="default", help="Akka's, or one with System.Text.Json")
-    a.add_argument("--tags", choices=["table", "column"], default="table", help="whether Akka.Persistence.Sql indexes tags, as we do")
+    a.add_argument(
+        "--tags", choices=["column", "table"], default="column",
+        help="of Akka.Persistence.Sql. A table is its default, and is indexed as ours is. A column is faster, above all for queries")
     a.add_argument("--hocon", default="", help="further settings for Akka.Persistence.Sql")
     a.add_argument("--postgresql", metavar="FOLDER", help="the folder of initdb and postgres, if it is not found")
     a.add_argument("--port", type=int, default=21100, help="the first of six ports; those 1,000 above them are used too")
@@ -197,20 +199,10 @@ def cloud(o: argparse.Namespace, data: str) -> None:
     build(SLOW_DISK, o.no_build)
     rows = []
     for place in (ZONES, REGIONS):
-        runs: dict[int, list[Run]] = collections.defaultdict(list)
         with Rig(place, data, o.port) as rig, replicated(o, data, rig.prefix) as journal:
             journal.write(journal.leader(), 200, o.warm_up)
-            for actors in list(CLOUD_GOALS) * o.rounds:
-                limit = rig.limit()
-                run = journal.write(journal.leader(), actors, o.seconds)
-                runs[actors].append({**run, "limit": limit.ms, "ratio": run["p50_ms"] / limit.ms})
-                say(f"{limit}, {actors} actors: p50 {run['p50_ms']:.2f} ms, {run['per_s']:,.0f} a second")
-        for actors, rounds in runs.items():
-            middle = {key: statistics.median(run[key] for run in rounds) for key in ("limit", "p50_ms", "p99_ms", "ratio", "per_s")}
-            rows.append([
-                str(place), str(actors), *(f"{middle[key]:.2f} ms" for key in ("limit", "p50_ms", "p99_ms")),
-                f"**{middle['ratio']:.2f}**", f"{CLOUD_GOALS[actors]}", f"{middle['per_s']:,.0f}"])
-    table(["On the leader", "Actors", "Limit", "p50", "p99", "p50 / limit", "Goal", "Events a second"], rows)
+            rows += latency_rows(rig, list(GOALS) * o.rounds, lambda actors: journal.write(journal.leader(), actors, o.seconds))
+    latency_table(rows)
 
 
 def profile(o: argparse.Namespace, data: str) -> None:

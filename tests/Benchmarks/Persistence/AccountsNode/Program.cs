@@ -4,8 +4,8 @@
 //   AccountsNode --id I --data DIR --ports P0,P1 --postgresql CONNECTION [--hocon H]  on Akka.Persistence.Sql
 //   AccountsNode --id 0 --data DIR --ports P0 --ceiling                               on a journal that stores nothing
 //
-// With --serializer own, events are written by DepositSerializer instead of Akka's default. With --tags column, Akka.Persistence.Sql
-// keeps no table of tags.
+// With --serializer own, events are written by DepositSerializer instead of Akka's default. With --tags table, Akka.Persistence.Sql
+// keeps a table of tags instead of a column.
 using System.Text.Json;
 using Accounts;
 using Akka.Actor;
@@ -47,9 +47,9 @@ builder.Services.AddAkka("accounts", akka =>
         return;
     }
 
-    // It has its fastest way to insert tagged events, and polls ten times as often as by default. Queries take the tags from a column:
-    // with TagTable, 1.5.73 aggregates an event's tags with FILTER instead of WHERE, and so scans all tags for each event that it returns.
-    string tagMode = arguments.Choice("--tags", "table", "column") == "table" ? "Both" : "Csv";
+    // It has its fastest way to insert tagged events, and polls ten times as often as by default. With TagTable, queries take seconds:
+    // 1.5.73 aggregates an event's tags with FILTER instead of WHERE, and so scans all tags for each event that it returns.
+    string tagMode = arguments.Choice("--tags", "column", "table") == "table" ? "TagTable" : "Csv";
     string connection = $"connection-string = {JsonSerializer.Serialize(postgreSql)}, provider-name = PostgreSQL.15";
     akka.AddHocon(
             $$"""
@@ -59,7 +59,7 @@ builder.Services.AddAkka("accounts", akka =>
               snapshot-store.plugin = akka.persistence.snapshot-store.sql
               snapshot-store.sql { {{connection}} }
               query.journal.sql { {{connection}}, refresh-interval = 100ms, journal-sequence-retrieval.query-delay = 100ms }
-              query.journal.sql.tag-read-mode = Csv
+              query.journal.sql.tag-read-mode = {{tagMode}}
             }
             {{arguments.Value("--hocon")}}
             """,
