@@ -1,5 +1,6 @@
 using RaftActors.Journal.Snapshots;
 using RaftActors.Journal.Wal;
+using RaftActors.Tests.Shared;
 
 namespace RaftActors.Journal.Tests;
 
@@ -61,6 +62,59 @@ public sealed class DeletedStreamsSpec : IDisposable
         await reopened.PurgeAsync();
         Assert.Equal([first, first + 1], (await TestFolder.ReadAsync(reopened, Member)).Select(stored => stored.Number));
         Assert.Equal(first + 1, await reopened.HighestAsync(Member));
+    }
+
+    [Fact]
+    public async Task Members_that_come_and_go_must_keep_exactly_their_events_through_purges_restarts_and_stuck_segments()
+    {
+        int forgotten = 0;
+        foreach (int seed in TestSeed.Range(1, 5))
+        {
+            using TestFolder folder = new();
+            Random random = new(seed);
+            string[] ids = [Member, "raft-stream-8-node-1", "raft-stream-9-node-1"];
+            Dictionary<string, List<long>> model = ids.ToDictionary(id => id, _ => new List<long>());
+            Dictionary<string, long> highest = ids.ToDictionary(id => id, _ => 0L);
+            WriteAheadLog log = await folder.OpenAsync(_files);
+            for (int step = 0; step < 150; step++)
+            {
+                (string id, List<long> events) = model.ElementAt(random.Next(model.Count));
+                switch (random.Next(10))
+                {
+                    case < 4:
+                        // An erased member may have recovered before the log forgot it.
+                        long before = highest[id];
+                        highest[id] = events.Count == 0 && random.Next(3) > 0 ? await log.HighestAsync(id) : before;
+                        forgotten += highest[id] < before ? 1 : 0;
+                        await TestFolder.WriteAsync(log, id, ++highest[id], random.Next(20_000));
+                        events.Add(highest[id]);
+                        break;
+                    case < 7 when events.Count > 0:
+                        long to = random.Next(3) > 0 ? events[^1] : events[0];
+                        await log.DeleteAsync(id, to);
+                        events.RemoveAll(number => number <= to);
+                        break;
+                    case 7:
+                        _files.Stuck = random.Next(3) == 0 ? Directory.GetFiles(folder.Log, "*.wal").Min() : null;
+                        _ = await Record.ExceptionAsync(log.PurgeAsync);
+                        break;
+                    case 8:
+                        await log.DisposeAsync();
+                        log = await folder.OpenAsync(_files);
+                        break;
+                }
+
+                foreach ((string member, List<long> expected) in model)
+                {
+                    Assert.Equal(expected, (await TestFolder.ReadAsync(log, member)).Select(stored => stored.Number));
+                    Assert.InRange(await log.HighestAsync(member), expected.LastOrDefault(), highest[member]);
+                }
+            }
+
+            await log.DisposeAsync();
+        }
+
+        Assert.NotEqual(0, forgotten);
     }
 
     [Fact]

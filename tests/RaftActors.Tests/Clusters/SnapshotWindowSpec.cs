@@ -74,6 +74,36 @@ public sealed class SnapshotWindowSpec : IDisposable
         Assert.InRange(_sentAt.Count, Blocks, Blocks * 2);
     }
 
+    [Theory]
+    [InlineData(3, true)]
+    [InlineData(100, true)]
+    [InlineData(Blocks - 1, true)]
+    [InlineData(3, false)]
+    [InlineData(100, false)]
+    [InlineData(Blocks - 1, false)]
+    public void Transfer_must_outlast_the_restart_of_either_end_with_blocks_in_flight(int block, bool isLeader)
+    {
+        NodeId leader = _cluster.Leader().Id;
+        _cluster.Converged();
+        Assert.IsType<SnapshotCompleted>(_cluster.Wait(_cluster.Follower().Stream.TakeSnapshotAsync()));
+        _cluster.Local.Drop<InstallSnapshot>(when: _ => IsFlood());
+        _cluster.Start(_late);
+        _cluster.Until(() => _sentAt.Count > block);
+        _cluster.Local.SetNetwork(new LocalNetworkOptions { MinDelay = RoundTrip / 4, MaxDelay = RoundTrip / 2, Duplication = 0.1 });
+
+        _cluster.Local.Crash(isLeader ? leader : _late);
+        _cluster.Start(isLeader ? leader : _late);
+
+        _cluster.Converged();
+        Assert.InRange(_sentAt.Count, Blocks, Blocks * 3);
+
+        bool IsFlood()
+        {
+            _sentAt.Add(_cluster.Local.Now);
+            return _sentAt.Count > 10 * Blocks;
+        }
+    }
+
     private void Transfer(Func<InstallSnapshot, bool> isLost)
     {
         _cluster.Local.Drop<InstallSnapshot>(when: block =>
