@@ -120,6 +120,11 @@ Task("Bench").Does(() =>
 
 Task("Soak").Does(() =>
 {
+    // Otherwise a misspelled option would cost an hour.
+    string[] forwarded = ["minutes", "rate", "fault-seconds"];
+    if (Arguments().Keys.Except([.. forwarded, "seed", "configuration", "target", "verbosity"]).FirstOrDefault() is { } unknown)
+        throw new Exception($"The soak has no option --{unknown}. It takes --{string.Join(", --", forwarded)} and --seed.");
+
     const string Driver = "tests/RaftActors.LifeCycle.Tests";
     Dotnet($"build {Driver} -c {configuration} -v quiet -nologo -clp:NoSummary");
 
@@ -128,7 +133,7 @@ Task("Soak").Does(() =>
     Dotnet($"publish tests/Benchmarks/SoakNode -c {configuration} --use-current-runtime --no-self-contained -v quiet -nologo"
         + " -p:PublishReadyToRun=true -p:RunAnalyzers=false --artifacts-path artifacts/soak-node/build -o artifacts/soak-node/service");
     var options = "--service artifacts/soak-node/service/SoakNode.dll"
-        + string.Concat(new[] { "minutes", "rate", "fault-seconds" }.Where(HasArgument).Select(name => $" --{name} {Argument(name, "")}"));
+        + string.Concat(forwarded.Where(HasArgument).Select(name => $" --{name} {Argument(name, "")}"));
     var seed = Argument("seed", $"{Random.Shared.Next(1, 1_000_000_000)}");
     if (Dotnet($"run --project {Driver} -c {configuration} --no-build -- soak --seed {seed} {options}", mayFail: true) != 0)
         throw new Exception("The soak has not passed; the reason stands above.");
