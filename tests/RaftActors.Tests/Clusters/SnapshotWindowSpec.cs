@@ -104,6 +104,43 @@ public sealed class SnapshotWindowSpec : IDisposable
         }
     }
 
+    [Fact]
+    public void Member_whose_disk_is_too_small_must_get_the_snapshot_again_only_after_the_retry_interval()
+    {
+        const int BlocksThatFit = 100;
+        const int NoSpace = 28;
+        TimeSpan retryInterval = TimeSpan.FromSeconds(2);
+        List<TimeSpan> failedAt = [];
+        List<TimeSpan> begunAt = [];
+        _cluster.Start(_late);
+        _cluster.Local.MemberOf(_late).Store.Error = OperatingSystem.IsWindows() ? unchecked((int)0x80070070) : NoSpace;
+        _cluster.Local.Drop<InstallSnapshotReply>(when: reply =>
+        {
+            if (reply.Accepted && reply.Offset == BlocksThatFit * BlockBytes)
+            {
+                failedAt.Add(_cluster.Local.Now);
+                _cluster.Local.FailJournal(_late);
+            }
+
+            return false;
+        });
+        _cluster.Local.Drop<InstallSnapshot>(when: block =>
+        {
+            // The member has discarded its blocks, so there is room again.
+            if (block.Offset == 0 && begunAt.Count < failedAt.Count)
+            {
+                begunAt.Add(_cluster.Local.Now);
+                _cluster.Local.HealJournal(_late);
+            }
+
+            return false;
+        });
+
+        _cluster.Until(() => begunAt.Count == 3);
+
+        Assert.All(begunAt.Zip(failedAt), at => Assert.InRange(at.First - at.Second, retryInterval, 2 * retryInterval));
+    }
+
     private void Transfer(Func<InstallSnapshot, bool> isLost)
     {
         _cluster.Local.Drop<InstallSnapshot>(when: block =>

@@ -13,7 +13,7 @@ public sealed class OutgoingSnapshotsSpec
     [Fact]
     public void Peers_above_the_limit_must_wait_for_their_turn()
     {
-        OutgoingSnapshots outgoing = new(most: 1, bytesPerSecond: 0);
+        OutgoingSnapshots outgoing = new(most: 1, bytesPerSecond: 0, electionTimeout: TimeSpan.FromSeconds(1));
         Assert.NotNull(outgoing.Begin(To(Two, 10)));
         Assert.Null(outgoing.Begin(To(Three, 20)));
         Assert.Null(outgoing.Next());
@@ -28,7 +28,7 @@ public sealed class OutgoingSnapshotsSpec
     [Fact]
     public void Peer_that_needs_another_one_must_begin_anew_and_keep_no_older_one()
     {
-        OutgoingSnapshots outgoing = new(most: 2, bytesPerSecond: 0);
+        OutgoingSnapshots outgoing = new(most: 2, bytesPerSecond: 0, electionTimeout: TimeSpan.FromSeconds(1));
         OutgoingSnapshot? first = outgoing.Begin(To(Two, 10));
         outgoing.Begin(To(Three, 20));
         Assert.Equal(new LogIndex(10), outgoing.Oldest);
@@ -41,7 +41,7 @@ public sealed class OutgoingSnapshotsSpec
     [Fact]
     public void All_transfers_must_share_the_bytes_per_second()
     {
-        OutgoingSnapshots outgoing = new(most: 2, bytesPerSecond: 1000);
+        OutgoingSnapshots outgoing = new(most: 2, bytesPerSecond: 1000, electionTimeout: TimeSpan.FromSeconds(1));
         TimeSpan now = TimeSpan.FromSeconds(5);
         Assert.Equal(now, outgoing.Reserve(now, 2000));
         Assert.Equal(now + TimeSpan.FromSeconds(2), outgoing.Reserve(now, 500));

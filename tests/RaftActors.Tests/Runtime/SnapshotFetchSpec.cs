@@ -90,6 +90,31 @@ public sealed class SnapshotFetchSpec : Akka.TestKit.Xunit2.TestKit
     }
 
     [Fact]
+    public void Copy_must_ask_again_for_all_blocks_that_a_broken_connection_has_lost()
+    {
+        Receive(Block(0) with { Blocks = 4 });
+        ExpectRequest(1);
+        ExpectRequest(2);
+
+        Advance(Settings.SnapshotRetryInterval);
+
+        ExpectRequest(1);
+        ExpectRequest(2);
+    }
+
+    [Fact]
+    public void Copy_over_a_slow_link_must_ask_for_one_block_at_a_time()
+    {
+        Advance(Settings.ElectionTimeoutMin / 2);
+        Receive(Block(0) with { Blocks = 4 });
+        ExpectRequest(1);
+
+        Advance(Settings.SnapshotRetryInterval);
+
+        ExpectRequest(1);
+    }
+
+    [Fact]
     public void Copy_with_a_wrong_checksum_must_not_become_a_snapshot()
     {
         Receive(Block(0) with { Blocks = 1 });

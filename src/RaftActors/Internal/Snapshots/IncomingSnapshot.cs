@@ -29,7 +29,7 @@ internal sealed class IncomingSnapshot(EntryId last, ulong id)
     public void Keep(Effect.StoreSnapshotBlock store)
     {
         InstallSnapshot block = store.Block;
-        if (block.Offset == _takenUpTo && !block.Data.IsEmpty && _waiting.Count < BlockWindow.Of(block.Data.Length))
+        if (block.Offset == _takenUpTo && !block.Data.IsEmpty && _waiting.Count < BlockWindow.MaxSize(block.Data.Length))
         {
             _waiting.Enqueue(store);
             _takenUpTo += block.Data.Length;

@@ -2,20 +2,19 @@ using RaftActors.Persistence;
 
 namespace RaftActors.Internal.Snapshots;
 
-/// <summary>A snapshot on its way to a peer. Each acknowledged block allows one more in flight, up to a limit.</summary>
+/// <summary>A snapshot on its way to a peer. It has a window of blocks in flight.</summary>
 /// <remarks>
 /// Up to release 0.4.0, a peer drops a block that arrives while it stores another, and refuses those after it. So after a refusal or a
 /// timeout, the transfer goes back to what the peer has, and sends single blocks for a while.
 /// </remarks>
-internal sealed class OutgoingSnapshot(SnapshotInfo snapshot) : IDisposable
+internal sealed class OutgoingSnapshot(SnapshotInfo snapshot, BlockWindow window) : IDisposable
 {
     private const int SingleBlocksAfterLoss = 64;
 
     private readonly CancellationTokenSource _ended = new();
-    private readonly Queue<long> _endsInFlight = new();
+    private readonly Queue<(long End, BlockWindow.Sent Sent)> _inFlight = new();
     private RateLimitedLog? _progress;
     private long _acknowledged;
-    private int _window = 1;
     private int _singleBlocks;
     private bool _hasHeededRefusal;
 
@@ -29,7 +28,7 @@ internal sealed class OutgoingSnapshot(SnapshotInfo snapshot) : IDisposable
     /// <summary>Where the next block begins.</summary>
     public long Offset { get; private set; }
 
-    public bool MaySend => !Reading && Offset < Header!.TotalSize && _endsInFlight.Count < _window;
+    public bool MaySend => !Reading && Offset < Header!.TotalSize && _inFlight.Count < window.Size;
 
     public int Tries { get; set; }
 
@@ -43,19 +42,19 @@ internal sealed class OutgoingSnapshot(SnapshotInfo snapshot) : IDisposable
 
     public bool IsProgressDue(TimeSpan now) => (_progress ??= RateLimitedLog.ForProgress(now)).MayWrite(now, out _);
 
-    public void OnSent(int bytes) => _endsInFlight.Enqueue(Offset += bytes);
+    public void OnSent(int bytes, TimeSpan now) => _inFlight.Enqueue((Offset += bytes, new(now, _inFlight.Count + 1)));
 
     /// <summary>The peer has so much. False if that changes nothing.</summary>
-    public bool OnAnswer(long offset, bool accepted)
+    public bool OnAnswer(long offset, bool accepted, TimeSpan now)
     {
         if (offset > _acknowledged)
         {
-            Advance(offset, accepted);
+            Advance(offset, accepted, now);
             return true;
         }
 
         // All the blocks after a gap are refused, and so is a duplicate. To send one for each refusal would multiply them.
-        bool isOfDuplicate = offset == _acknowledged && offset > 0 && _endsInFlight.Count < 2;
+        bool isOfDuplicate = offset == _acknowledged && offset > 0 && _inFlight.Count < 2;
         if (accepted || isOfDuplicate || _hasHeededRefusal)
         {
             return false;
@@ -71,8 +70,9 @@ internal sealed class OutgoingSnapshot(SnapshotInfo snapshot) : IDisposable
     public void GoBack()
     {
         Offset = Math.Min(_acknowledged, Header!.TotalSize - 1);
-        (_window, _singleBlocks, _hasHeededRefusal) = (1, SingleBlocksAfterLoss, false);
-        _endsInFlight.Clear();
+        (_singleBlocks, _hasHeededRefusal) = (SingleBlocksAfterLoss, false);
+        _inFlight.Clear();
+        window.Reset();
     }
 
     /// <summary>The block that holds the offset.</summary>
@@ -91,20 +91,21 @@ internal sealed class OutgoingSnapshot(SnapshotInfo snapshot) : IDisposable
         return Header.Blocks.Count - 1;
     }
 
-    private void Advance(long offset, bool accepted)
+    private void Advance(long offset, bool accepted, TimeSpan now)
     {
         (_acknowledged, Offset) = (offset, Math.Max(Offset, offset));
         _hasHeededRefusal &= !accepted;
-        while (_endsInFlight.TryPeek(out long end) && end <= offset)
+        BlockWindow.Sent? answered = null;
+        while (_inFlight.Count > 0 && _inFlight.Peek().End <= offset)
         {
-            _endsInFlight.Dequeue();
+            answered = _inFlight.Dequeue().Sent;
         }
 
-        // Near the end, no later block would show that one was dropped.
-        int blockBytes = Header!.Blocks[0];
-        if (accepted && --_singleBlocks < 0 && Header.TotalSize - Offset > 2L * blockBytes)
+        if (accepted && --_singleBlocks < 0 && answered is { } block)
         {
-            _window = Math.Min(_window + 1, BlockWindow.Of(blockBytes));
+            // Near the end, no later block would show that one was dropped.
+            int blockBytes = Header!.Blocks[0];
+            window.OnAnswered(block, blockBytes, now, mayGrow: Header.TotalSize - Offset > 2L * blockBytes);
         }
     }
 }

@@ -5,7 +5,8 @@ namespace RaftActors.Internal.Snapshots;
 /// <summary>Snapshots on their way to peers, and the peers that wait for their turn.</summary>
 /// <param name="most">How many may be under way.</param>
 /// <param name="bytesPerSecond">What they may send together; 0 for no limit.</param>
-internal sealed class OutgoingSnapshots(int most, long bytesPerSecond)
+/// <param name="electionTimeout">The shortest one.</param>
+internal sealed class OutgoingSnapshots(int most, long bytesPerSecond, TimeSpan electionTimeout)
 {
     private readonly Dictionary<NodeId, OutgoingSnapshot> _underWay = [];
     private readonly List<Effect.SendSnapshot> _waiting = [];
@@ -26,7 +27,7 @@ internal sealed class OutgoingSnapshots(int most, long bytesPerSecond)
             return null;
         }
 
-        OutgoingSnapshot transfer = new(send.Snapshot);
+        OutgoingSnapshot transfer = new(send.Snapshot, new BlockWindow(electionTimeout));
         _underWay.Add(send.Peer, transfer);
         return transfer;
     }

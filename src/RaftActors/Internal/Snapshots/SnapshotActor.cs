@@ -30,11 +30,14 @@ internal sealed class SnapshotActor(StreamContext member, RaftClock clock, Lazy<
     private const int ExtensionTimeouts = 3;
 
     private readonly ILoggingAdapter _log = StreamLog.Of(Context, member.Definition);
-    private readonly OutgoingSnapshots _outgoing = new(member.Settings.MaxSnapshotTransfers, member.Settings.SnapshotBytesPerSecond);
+    private readonly OutgoingSnapshots _outgoing =
+        new(member.Settings.MaxSnapshotTransfers, member.Settings.SnapshotBytesPerSecond, member.Settings.ElectionTimeoutMin);
+
     private readonly Dictionary<NodeId, (TimeSpan First, TimeSpan Last)> _extensionFailures = [];
     private SnapshotExtension? _extension;
     private IncomingSnapshot? _incoming;
     private SnapshotFetch? _fetch;
+    private TimeSpan _ignoresBlocksUntil;
     private bool _deleting;
 
     public ITimerScheduler Timers { get; set; } = null!;
@@ -263,7 +266,7 @@ internal sealed class SnapshotActor(StreamContext member, RaftClock clock, Lazy<
         }
 
         transfer.Tries = 0;
-        if (transfer.OnAnswer(acknowledged.Offset, acknowledged.Accepted))
+        if (transfer.OnAnswer(acknowledged.Offset, acknowledged.Accepted, clock.Now))
         {
             AwaitAnswer(acknowledged.Peer);
             SendNext(acknowledged.Peer, transfer);
@@ -322,7 +325,7 @@ internal sealed class SnapshotActor(StreamContext member, RaftClock clock, Lazy<
         int skip = (int)Math.Clamp(read.Transfer.Offset - begins, 0, block.Data.Length - 1);
         ReadOnlyMemory<byte> data = block.Data[skip..];
         uint checksum = skip == 0 ? block.Checksum : Crc32C.Compute(data.Span);
-        read.Transfer.OnSent(data.Length);
+        read.Transfer.OnSent(data.Length, clock.Now);
         Context.Parent.Tell(new RaftInput.SnapshotBlockRead(read.Peer, header.Info, header.Id, begins + skip, header.TotalSize, data, checksum));
         AwaitAnswer(read.Peer);
         if (read.Transfer.IsProgressDue(clock.Now))
@@ -395,9 +398,9 @@ internal sealed class SnapshotActor(StreamContext member, RaftClock clock, Lazy<
         InstallSnapshot block = store.Block;
         if (_incoming is not { } incoming || incoming.Last != block.Snapshot.Last || incoming.Id != block.Id)
         {
-            if (IsStoreBusy)
+            if (IsStoreBusy || clock.Now < _ignoresBlocksUntil)
             {
-                // The store is still busy with another snapshot; the leader sends again.
+                // The store is still busy with another snapshot, or has just been full; the leader sends again.
                 return;
             }
 
@@ -470,7 +473,12 @@ internal sealed class SnapshotActor(StreamContext member, RaftClock clock, Lazy<
             _incoming = null;
 
             // After a refusal the leader starts again at once, and after silence only when snapshot-retry-interval is over.
-            if (!stored.IsShortage)
+            if (stored.IsShortage)
+            {
+                // The blocks that are still in flight must not be refused either.
+                _ignoresBlocksUntil = clock.Now + (member.Settings.SnapshotRetryInterval / 2);
+            }
+            else
             {
                 Context.Parent.Tell(new RaftInput.SnapshotBlockStored(stored.Store.From, block, Accepted: false, 0));
             }

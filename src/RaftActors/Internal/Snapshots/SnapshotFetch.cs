@@ -22,7 +22,8 @@ internal sealed class SnapshotFetch(FetchSnapshot request, StreamContext member,
 {
     private readonly CancellationTokenSource _cancelled = new();
     private readonly RateLimitedLog _progress = RateLimitedLog.ForProgress(null);
-    private readonly ConcurrentDictionary<int, TaskCompletionSource<StateBlock?>> _asked = new();
+    private readonly ConcurrentDictionary<int, Asked> _asked = new();
+    private readonly BlockWindow _window = new(member.Settings.ElectionTimeoutMin);
     private volatile Wanted? _wanted;
     private volatile bool _hasEnded;
     private int _nextToAsk;
@@ -103,13 +104,13 @@ internal sealed class SnapshotFetch(FetchSnapshot request, StreamContext member,
     /// <summary>Blocks may be repeated or late.</summary>
     public void OnBlock(NodeId from, StateBlock block)
     {
-        if ((from, block.Snapshot) == (request.Source, Index) && !block.Data.IsEmpty && _asked.TryGetValue(block.Block, out var answer))
+        if ((from, block.Snapshot) == (request.Source, Index) && !block.Data.IsEmpty && _asked.TryGetValue(block.Block, out var asked))
         {
-            answer.TrySetResult(block);
+            asked.Answer.TrySetResult(block);
         }
     }
 
-    /// <summary>Asks again for the block that is stored next, if it has not arrived, until <c>snapshot-timeout</c>.</summary>
+    /// <summary>Asks again for the missing blocks, until the next one to store has been missing for <c>snapshot-timeout</c>.</summary>
     public void Repeat()
     {
         if (_wanted is not { Answer.Task.IsCompleted: false } wanted || _cancelled.IsCancellationRequested)
@@ -120,32 +121,42 @@ internal sealed class SnapshotFetch(FetchSnapshot request, StreamContext member,
         if (clock.Now - wanted.Since > member.Settings.SnapshotTimeout)
         {
             wanted.Answer.TrySetResult(null);
+            return;
         }
-        else
+
+        foreach (int block in _asked.Where(static asked => !asked.Value.Answer.Task.IsCompleted).Select(static asked => asked.Key).Order())
         {
-            Request(wanted.Block);
+            Request(block);
         }
     }
 
-    /// <summary>Each block that has arrived allows one more to be asked for ahead.</summary>
+    /// <summary>Also asks for the later blocks that fit into the window.</summary>
     private Task<StateBlock?> AskAsync(int block, StateBlock? previous)
     {
-        _asked.TryRemove(block - 1, out _);
-        TaskCompletionSource<StateBlock?> answer = _asked.GetOrAdd(block, static _ => new());
-        _wanted = new Wanted(block, clock.Now, answer);
-        int end = previous is null ? 1 : Math.Min(previous.Blocks, block + Math.Min(block + 1, BlockWindow.Of(previous.Data.Length)));
-        for (; _nextToAsk < end; _nextToAsk++)
+        TimeSpan now = clock.Now;
+        if (previous is not null && _asked.TryRemove(block - 1, out Asked? answered))
         {
-            _asked.TryAdd(_nextToAsk, new());
+            _window.OnAnswered(answered.Sent, previous.Data.Length, now);
+        }
+
+        TaskCompletionSource<StateBlock?> answer = Note(block).Answer;
+        _wanted = new Wanted(now, answer);
+        for (int end = Math.Min(previous?.Blocks ?? 1, block + _window.Size); _nextToAsk < end; _nextToAsk++)
+        {
+            Note(_nextToAsk);
             Request(_nextToAsk);
         }
 
         return answer.Task.WaitAsync(_cancelled.Token);
+
+        Asked Note(int number) => _asked.GetOrAdd(number, new Asked(new(now, number - block + 1), new()));
     }
 
     private void Request(int block) => actor.Tell(new SendBlockMessage(request.Source, new StateBlockWanted(Index, block)));
 
     private SnapshotFetched Failed(string reason) => new(Index, 0, reason);
 
-    private sealed record Wanted(int Block, TimeSpan Since, TaskCompletionSource<StateBlock?> Answer);
+    private sealed record Asked(BlockWindow.Sent Sent, TaskCompletionSource<StateBlock?> Answer);
+
+    private sealed record Wanted(TimeSpan Since, TaskCompletionSource<StateBlock?> Answer);
 }
