@@ -18,6 +18,7 @@ internal sealed class CommandAdmission(FeatureContext member)
     private static readonly TimeSpan MinRetentionForDated = TimeSpan.FromMinutes(10);
 
     private readonly VersionRaising _versions = member.Get<VersionRaising>();
+    private readonly LeaderRelease _leader = member.Get<LeaderRelease>();
     private readonly MigrationRound _migration = member.Get<MigrationRound>();
     private readonly LeaderTime _time = member.Get<LeaderTime>();
     private readonly FailureJudge _judge = member.Get<FailureJudge>();
@@ -56,10 +57,9 @@ internal sealed class CommandAdmission(FeatureContext member)
             return member.Leads ? Intake.Pass : Intake.Convert;
         }
 
-        bool mayBeOld = member.Leads || !_versions.HasLeaderPolled;
         bool isLoading = member.Failure is null && member.Raft.AppliedIndex < member.Raft.LogBase.Index;
-        return isLoading || (mayBeOld && !member.Leads && member.Rules.IsBlank && !IsLeaderOld(heardAt)) ? Intake.Wait
-            : mayBeOld ? Intake.Convert
+        return isLoading || (!member.Leads && _leader.AwaitSign(heardAt(member.Raft.Leader))) ? Intake.Wait
+            : member.Leads || !_leader.IsCurrent ? Intake.Convert
             : Intake.Pass;
     }
 
@@ -144,10 +144,6 @@ internal sealed class CommandAdmission(FeatureContext member)
     private bool NeedsTime(EntryKind kind, ReadOnlySpan<byte> command) =>
         (member.Machine.IsTimed || (member.Machine.IsTyped && CommandEnvelope.IsIdempotent(CommandEnvelope.Undated(command))))
         && kind == EntryKind.Normal && Rules.Format > 0;
-
-    // An old leader cannot say that it is old. It shows by sending heartbeats for a while, and no poll.
-    private bool IsLeaderOld(Func<NodeId, TimeSpan> heardAt) =>
-        member.Raft.IsQuiescent || heardAt(member.Raft.Leader) - _versions.LeaderKnownAt >= member.Options.ElectionTimeoutMin;
 }
 
 /// <summary>What happens to the commands that have arrived.</summary>

@@ -25,7 +25,6 @@ internal sealed class VersionRaising : Feature
     private TimeSpan? _readySince;
     private bool _mayFound;
     private Term _askedIn;
-    private Term _polledIn;
 
     public VersionRaising(FeatureContext member)
     {
@@ -36,11 +35,6 @@ internal sealed class VersionRaising : Feature
 
     /// <summary>Rises whenever something may have changed that the node publishes for its finalizer.</summary>
     public int Revision { get; private set; }
-
-    public TimeSpan LeaderKnownAt { get; private set; }
-
-    /// <summary>The leader is of release 0.3.0 or later, and so converts commands itself.</summary>
-    public bool HasLeaderPolled => _polledIn == _member.Raft.Term;
 
     /// <summary>The rules for the first command are not decided yet. A catalog's own commands do not wait for them.</summary>
     public bool IsFounding => _mayFound && (_rules.IsBlank || (_own.StandsForTenants && _rules.AtEnd.IsNone));
@@ -101,7 +95,6 @@ internal sealed class VersionRaising : Feature
                 OnAppended(purpose, ended.Last is not null);
                 break;
             case ReplicaEnvelope { Message: VersionPoll poll } envelope when envelope.IsFromLeader(_member.Raft):
-                _polledIn = envelope.Term;
                 _member.Peers.Send(envelope.From, Report(poll));
                 break;
             case ReplicaEnvelope { Message: VersionPoll } envelope when envelope.IsToLeader(_member.Raft):
@@ -115,7 +108,7 @@ internal sealed class VersionRaising : Feature
 
     private void OnRoleChanged()
     {
-        (LeaderKnownAt, _readySince) = (_member.Now, null);
+        _readySince = null;
         _mayFound = _member.Leads && _own.NeedsRules && _rules.IsBlank;
 
         // One round for the whole term: a founding may end without all answers, so it must not forget a lower version that it has heard of.

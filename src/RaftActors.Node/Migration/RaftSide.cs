@@ -226,13 +226,7 @@ internal sealed class RaftSide(JournalClient journal, string stream, Func<Repair
         byte[][] encoded = [.. operations.Select(static operation => operation.Encode())];
         for (int first = 0, end; first < encoded.Length; first = end)
         {
-            int room = journal.Connection.MessageBytes - encoded[first].Length;
-            end = first + 1;
-            while (end < encoded.Length && end - first < Limits.OperationsInCommand && (room -= encoded[end].Length) >= 0)
-            {
-                end++;
-            }
-
+            end = first + journal.Connection.CountThatFit(encoded.Skip(first));
             Outcome[] outcomes = await journal.Connection.ProposeAsync(encoded[first..end]).ConfigureAwait(false);
             for (int i = 0; i < outcomes.Length; i++)
             {

@@ -54,6 +54,13 @@ internal sealed class Connection
     /// <summary>Why a request was never sent: its timeout ran out while it waited behind others that failed.</summary>
     public string Unavailable => $"the journal was unavailable for {Timeout.TotalSeconds:0} s";
 
+    /// <summary>How many of these encoded operations, from the first, one command carries. The first always fits.</summary>
+    public int CountThatFit(IEnumerable<byte[]> operations)
+    {
+        int room = MessageBytes;
+        return Math.Max(1, operations.Take(Limits.OperationsInCommand).TakeWhile(operation => (room -= operation.Length) >= 0).Count());
+    }
+
     /// <summary>Applies encoded operations exactly once, in one command.</summary>
     /// <exception cref="ProposalFailedException">There was no result in time.</exception>
     public async Task<Outcome[]> ProposeAsync(IReadOnlyCollection<byte[]> operations)

@@ -88,9 +88,9 @@ internal sealed class OperationQueue(Connection connection)
             if (_waiting.Count > 0 && _inFlight < maxInFlight)
             {
                 _inFlight++;
-                batch = [_waiting.Dequeue()];
-                int room = connection.MessageBytes - batch[0].Operation.Length;
-                while (batch.Count < Limits.OperationsInCommand && _waiting.TryPeek(out var next) && (room -= next.Operation.Length) >= 0)
+                int count = connection.CountThatFit(_waiting.Select(static waiting => waiting.Operation));
+                batch = new(count);
+                while (batch.Count < count)
                 {
                     batch.Add(_waiting.Dequeue());
                 }

@@ -68,6 +68,33 @@ public sealed class IdempotencySpec
         Assert.All(cluster.Members, m => Assert.Equal(6, cluster.TypedStateMachine<Till>(m).Save()));
     }
 
+    [Theory]
+    [InlineData(MemberKind.Voter, 0)]
+    [InlineData(MemberKind.Learner, 0)]
+    [InlineData(MemberKind.Voter, 0.3)]
+    public void New_member_must_take_keyed_commands_while_it_waits_for_its_snapshot(MemberKind kind, double mutedSeconds)
+    {
+        using LocalCluster cluster = Start(6, _ => new Till(), NoReserve);
+        NodeId leader = cluster.Serving();
+        Assert.Equal(5, Once(cluster, leader, "a", 5));
+        cluster.SnapshotAll();
+        NodeId joiner = cluster.StartNode();
+        cluster.Drop<InstallSnapshot>(to: joiner);
+        cluster.BeginChangeMembership(leader, new MembershipChange.Add(cluster.AsMember(joiner, kind)));
+        cluster.Pass(3);
+
+        cluster.CutOneWay(joiner, leader);
+        ClusterCall<ProposalAnswer> first = cluster.BeginPropose(joiner, new IdempotentCommand("b", new Pay(2)));
+        cluster.Pass(mutedSeconds);
+        cluster.Heal();
+        cluster.Drop<InstallSnapshot>(to: joiner);
+
+        Assert.IsType<ProposalCommitted>(cluster.Wait(first));
+        Assert.Equal(5, Once(cluster, joiner, "a", 5));
+        Assert.Equal(7, Once(cluster, joiner, "b", 2));
+        Assert.Equal(LogIndex.Zero, cluster.Status(joiner).AppliedIndex);
+    }
+
     [Fact]
     public void Equal_commands_must_match_whatever_the_order_of_their_dictionaries()
     {

@@ -108,12 +108,11 @@ public sealed class SnapshotWindowSpec : IDisposable
     public void Member_whose_disk_is_too_small_must_get_the_snapshot_again_only_after_the_retry_interval()
     {
         const int BlocksThatFit = 100;
-        const int NoSpace = 28;
         TimeSpan retryInterval = TimeSpan.FromSeconds(2);
         List<TimeSpan> failedAt = [];
         List<TimeSpan> begunAt = [];
         _cluster.Start(_late);
-        _cluster.Local.MemberOf(_late).Store.Error = OperatingSystem.IsWindows() ? unchecked((int)0x80070070) : NoSpace;
+        _cluster.Local.MemberOf(_late).Store.Error = Storage.Shortages.NoSpace;
         _cluster.Local.Drop<InstallSnapshotReply>(when: reply =>
         {
             if (reply.Accepted && reply.Offset == BlocksThatFit * BlockBytes)

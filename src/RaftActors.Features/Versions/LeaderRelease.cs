@@ -1,0 +1,62 @@
+using RaftActors.Features.Messaging;
+using RaftActors.Features.Time;
+
+namespace RaftActors.Features.Versions;
+
+/// <summary>On a follower whose log has no rules: finds out whether the leader runs release 0.2.0 or earlier.</summary>
+/// <remarks>
+/// Such a leader cannot say that it is old. It shows by sending heartbeats for a while, and no message of a feature. A later one polls
+/// the members when it founds the stream. A member that joins afterwards has missed that poll, and may wait long for the snapshot that
+/// holds the rules. So it asks the leader for the date, which every release since 0.3.0 answers, and which changes nothing.
+/// </remarks>
+internal sealed class LeaderRelease(FeatureContext member) : Feature
+{
+    private TimeSpan _silentSince;
+    private TimeSpan? _askedAt;
+    private Term _spokeIn;
+
+    /// <summary>The leader is of release 0.3.0 or later, and so converts commands itself.</summary>
+    public bool IsCurrent => _spokeIn == member.Raft.Term;
+
+    /// <summary>The leader's log may have rules that this one lacks.</summary>
+    private bool IsBehind => member.Raft.LastEntry.Term != member.Raft.Term;
+
+    public override void Handle(IFeatureInput input)
+    {
+        switch (input)
+        {
+            case RoleChanged:
+                (_silentSince, _askedAt) = (member.Now, null);
+                break;
+            case ReplicaEnvelope { Message: VersionPoll or DateReport } envelope when envelope.IsFromLeader(member.Raft):
+                _spokeIn = envelope.Term;
+                break;
+        }
+    }
+
+    /// <summary>True while the leader may still show that it is current. Asks it, if that is needed.</summary>
+    /// <param name="heardAt">When the leader was last heard from.</param>
+    public bool AwaitSign(TimeSpan heardAt)
+    {
+        if (IsCurrent || member.Raft.IsQuiescent || !(IsBehind || member.Rules.IsBlank))
+        {
+            return false;
+        }
+
+        // An old leader logs the question as a bad frame, so a follower that is only a moment behind does not ask.
+        bool mayAsk = IsBehind && member.Now - (_askedAt ?? _silentSince) >= member.Options.HeartbeatInterval;
+        if (mayAsk && _askedAt is null)
+        {
+            _silentSince = member.Now;
+        }
+
+        bool mayAnswer = heardAt - _silentSince < member.Options.ElectionTimeoutMin;
+        if (mayAsk && mayAnswer)
+        {
+            _askedAt = member.Now;
+            member.Peers.Send(member.Raft.Leader, new DatePoll(0));
+        }
+
+        return mayAnswer;
+    }
+}
