@@ -6,11 +6,12 @@ namespace RaftActors.Features.Versions;
 /// <summary>On a follower whose log has no rules: finds out whether the leader runs release 0.2.0 or earlier.</summary>
 /// <remarks>
 /// Such a leader cannot say that it is old. It shows by sending heartbeats for a while, and no message of a feature. A later one polls
-/// the members when it founds the stream. A member that joins afterwards has missed that poll, and may wait long for the snapshot that
-/// holds the rules. So it asks the leader for the date, which every release since 0.3.0 answers, and which changes nothing.
+/// the members when it founds the stream. A member that is new or has lost its state has missed that poll, and may wait long for the
+/// snapshot that holds the rules. So it asks the leader for the date, which every release since 0.3.0 answers, and which changes nothing.
 /// </remarks>
 internal sealed class LeaderRelease(FeatureContext member) : Feature
 {
+    private readonly VersionRaising _versions = member.Get<VersionRaising>();
     private TimeSpan _silentSince;
     private TimeSpan? _askedAt;
     private Term _spokeIn;
@@ -18,8 +19,8 @@ internal sealed class LeaderRelease(FeatureContext member) : Feature
     /// <summary>The leader is of release 0.3.0 or later, and so converts commands itself.</summary>
     public bool IsCurrent => _spokeIn == member.Raft.Term;
 
-    /// <summary>The leader's log may have rules that this one lacks.</summary>
-    private bool IsBehind => member.Raft.LastEntry.Term != member.Raft.Term;
+    /// <summary>They may be in entries that this member does not have yet, or in a snapshot that it has not loaded.</summary>
+    private bool MayLackRules => member.Raft.LastEntry.Term != member.Raft.Term || !_versions.KnowsRules;
 
     public override void Handle(IFeatureInput input)
     {
@@ -38,19 +39,20 @@ internal sealed class LeaderRelease(FeatureContext member) : Feature
     /// <param name="heardAt">When the leader was last heard from.</param>
     public bool AwaitSign(TimeSpan heardAt)
     {
-        if (IsCurrent || member.Raft.IsQuiescent || !(IsBehind || member.Rules.IsBlank))
+        if (IsCurrent || !(MayLackRules || (member.Rules.IsBlank && !member.Raft.IsQuiescent)))
         {
             return false;
         }
 
         // An old leader logs the question as a bad frame, so a follower that is only a moment behind does not ask.
-        bool mayAsk = IsBehind && member.Now - (_askedAt ?? _silentSince) >= member.Options.HeartbeatInterval;
+        bool mayAsk = MayLackRules && member.Now - (_askedAt ?? _silentSince) >= member.Options.HeartbeatInterval;
         if (mayAsk && _askedAt is null)
         {
             _silentSince = member.Now;
         }
 
-        bool mayAnswer = heardAt - _silentSince < member.Options.ElectionTimeoutMin;
+        // The leader of a quiesced stream sends no heartbeats.
+        bool mayAnswer = (member.Raft.IsQuiescent ? member.Now : heardAt) - _silentSince < member.Options.ElectionTimeoutMin;
         if (mayAsk && mayAnswer)
         {
             _askedAt = member.Now;

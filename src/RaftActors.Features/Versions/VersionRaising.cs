@@ -55,7 +55,7 @@ internal sealed class VersionRaising : Feature
     public BuildGap AppliedGap => _own.NeedsRules && KnowsRules ? _own.GapTo(_rules.Applied) : BuildGap.None;
 
     /// <summary>The rules are complete: this member applies the log, and has loaded its snapshot.</summary>
-    private bool KnowsRules => _member.Raft.AppliedIndex >= _member.Raft.LogBase.Index && !HasStartedWithoutState
+    public bool KnowsRules => _member.Raft.AppliedIndex >= _member.Raft.LogBase.Index && !HasStartedWithoutState
         && _member.Raft.Membership.Find(_member.Self) is not { Kind: MemberKind.LogOnly };
 
     /// <summary>The core then counts the snapshot as applied, although its rules were never read.</summary>
