@@ -181,7 +181,7 @@ Task("Docs").Does(() =>
         CopyFiles($"src/RaftActors.{name}/bin/{configuration}/net10.0/*.{{dll,xml}}", "artifacts/api-assemblies");
     }
     CopyFiles($"{aspNetCore}/*.dll", "artifacts/api-assemblies");
-    Dotnet("tool exec docfx@2.81.0 --yes -- docs/docfx.json --logLevel warning");
+    Dotnet("tool exec docfx@2.81.0 --yes -- docs/reference/api/docfx.json --logLevel warning");
     Console.WriteLine("The API reference is in artifacts/docs/index.html.");
 });
 

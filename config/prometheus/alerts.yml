@@ -1,4 +1,4 @@
-# Alerts about the metrics of RaftActors (docs/MONITORING.md). Name this file under rule_files in prometheus.yml.
+# Alerts about the metrics of RaftActors (docs/reference/metrics.md). Name this file under rule_files in prometheus.yml.
 # The labels cluster, namespace and job tell one Raft cluster from another. Those that your targets lack do no harm.
 groups:
 - name: raftactors
@@ -43,7 +43,7 @@ groups:
             and on (cluster, namespace, job, raftactors_node_id) raftactors_ready)
     for: 1m
     labels: { catalog: "true" }
-  - alert: RaftStateDiverged         # members hold different states: see docs/VERSIONING.md
+  - alert: RaftStateDiverged         # members hold different states: see docs/reference/divergence.md
     expr: raftactors_state_diverged == 1
   - alert: RaftStateNotVerified      # a member has not matched the others for an hour: does it run another build?
     expr: |
@@ -54,7 +54,7 @@ groups:
   - alert: RaftMemberNeedsOperator   # 'raftactors status' gives the reason
     expr: raftactors_health{raftactors_health=~"failed|needs-upgrade|snapshot-mismatch|unreadable-storage|conflict"} == 1
     for: 5m
-  - alert: RaftTimersOverdue         # the leader is overloaded, read-only or withholds a timer: see docs/TIMERS.md
+  - alert: RaftTimersOverdue         # the leader is overloaded, read-only or withholds a timer: see docs/guides/timers.md
     expr: max by (cluster, namespace, job, raftactors_stream_name) (raftactors_timers_overdue_seconds) > 60
     for: 5m
   - alert: RaftTimersNearLimit       # at max-timer-bytes, commands that schedule a timer are refused

@@ -58,7 +58,7 @@ metadata:
   name: counter
 spec:
   serviceName: counter-nodes
-  # Not for scaling: the membership is stored with the data (docs/MEMBERSHIP.md).
+  # Not for scaling: the membership is stored with the data (docs/operations/membership.md).
   replicas: 3
   # Node ids begin with 1, so the names do too.
   ordinals: { start: 1 }

@@ -18,8 +18,8 @@ public static class RaftHostingExtensions
 {
     /// <summary>
     /// Makes this actor system a node that can run streams: remoting at its address, a write-ahead log and snapshot files below its data
-    /// path, health checks "raft-live" and "raft-ready". The application's own configuration takes precedence; docs/HOSTING.md lists every
-    /// change. When the host stops, readiness fails, leaderships move, open requests finish, and the actor system stops last.
+    /// path, health checks "raft-live" and "raft-ready". The application's own configuration takes precedence; docs/reference/hosting.md
+    /// lists every change. When the host stops, readiness fails, leaderships move, open requests finish, and the actor system stops last.
     /// </summary>
     /// <param name="builder">The actor system's builder.</param>
     /// <param name="configure">Sets the node's id, the nodes and the data path.</param>

@@ -10,7 +10,7 @@ public static class RaftProblemDetailsExtensions
     /// <summary>
     /// Answers this library's exceptions with RFC 9457 problem details, and lets all others pass. A rejection is 422 with the state
     /// machine's reason. An outage is 503, with <c>Retry-After</c> if the request may be repeated. For a command, the member <c>outcome</c>
-    /// is <c>not-applied</c>, <c>applied</c> or <c>unknown</c>. docs/HTTP.md lists all responses.
+    /// is <c>not-applied</c>, <c>applied</c> or <c>unknown</c>. docs/reference/http.md lists all responses.
     /// </summary>
     /// <remarks>
     /// Call it after <c>UseExceptionHandler</c>, which would otherwise catch the exceptions first. The response is written by the

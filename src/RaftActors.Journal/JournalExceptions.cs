@@ -13,14 +13,16 @@ public class JournalException : Exception
 }
 
 /// <summary>
-/// The log is damaged in a place that no crash explains, so nothing was opened and nothing changed. docs/JOURNAL.md says what to do.
+/// The log is damaged in a place that no crash explains, so nothing was opened and nothing changed. docs/reference/log-store.md says what
+/// to do.
 /// </summary>
 public sealed class JournalDamagedException : JournalException
 {
     /// <summary>Creates the exception.</summary>
     public JournalDamagedException(string file, long offset, string what)
         : base($"The journal is damaged: {file}, offset {offset}: {what} This is not a torn write after a crash, so nothing was discarded. " +
-               "Replace the node (docs/OPERATIONS.md), or run 'raftactors journal repair', which keeps only the records before the damage.")
+               "Replace the node (docs/operations/membership.md), or run 'raftactors journal repair', " +
+               "which keeps only the records before the damage.")
     {
         File = file;
         Offset = offset;

@@ -1,6 +1,6 @@
 namespace RaftActors.Node;
 
-/// <summary>What the program's exit code says. Documented in docs/CONFIGURATION.md; scripts depend on it.</summary>
+/// <summary>What the program's exit code says. Documented in docs/reference/configuration.md; scripts depend on it.</summary>
 internal static class ExitCode
 {
     public const int Ok = 0;

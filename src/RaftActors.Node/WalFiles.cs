@@ -47,7 +47,10 @@ internal static class WalFiles
             }
             catch (JournalDamagedException e)
             {
-                throw new WalFilesException($"{e.Message} 'raftactors journal verify {directory}' shows details; docs/JOURNAL.md describes the remedies.", e);
+                throw new WalFilesException(
+                    $"{e.Message} 'raftactors journal verify {directory}' shows details; "
+                    + "docs/reference/log-store.md describes the remedies.",
+                    e);
             }
             catch (Exception e) when (e is JournalException or IOException or UnauthorizedAccessException)
             {

@@ -5,8 +5,8 @@ namespace RaftActors;
 /// becomes effective. Then each of them imports the state, and keeps the timers, idempotency keys, sessions and readers.
 /// </summary>
 /// <remarks>
-/// Give this class the next <c>StateMachineVersion</c> after that of the class in memory, and never change the latter. docs/STATE.md
-/// describes the deployment.
+/// Give this class the next <c>StateMachineVersion</c> after that of the class in memory, and never change the latter.
+/// docs/guides/move-to-disk.md describes the deployment.
 /// </remarks>
 /// <typeparam name="TInMemory">The typed state machine that the stream has had so far, with the same command and result types.</typeparam>
 public interface IMovedFrom<TInMemory> : IStateOnDisk

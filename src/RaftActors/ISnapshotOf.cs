@@ -3,7 +3,7 @@ using System.ComponentModel;
 namespace RaftActors;
 
 /// <summary>A typed state machine whose whole state is one object. Each snapshot is read back and compared.</summary>
-/// <typeparam name="TState">The state. It is stored by its fields; docs/SERIALIZATION.md has the rules.</typeparam>
+/// <typeparam name="TState">The state. It is stored by its fields; docs/reference/serialization.md has the rules.</typeparam>
 public interface ISnapshotOf<TState> : IObjectSnapshots
     where TState : notnull
 {

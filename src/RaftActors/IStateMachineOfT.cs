@@ -10,7 +10,7 @@ namespace RaftActors;
 /// state that is too large for one object, <see cref="IStreamedSnapshots"/> too; without either the log is never compacted, and is replayed
 /// in full at each start.
 /// <para>Commands live in the log for as long as it is kept: a new version of the application must be able to read the old ones.
-/// docs/VERSIONING.md describes how commands, state and logic can change.</para>
+/// docs/guides/deployments.md describes how commands, state and logic can change.</para>
 /// </remarks>
 /// <typeparam name="TCommand">The base type of all commands.</typeparam>
 /// <typeparam name="TResult">The result type of all commands.</typeparam>

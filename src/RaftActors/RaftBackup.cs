@@ -7,7 +7,7 @@ namespace RaftActors;
 
 /// <summary>
 /// Backs up running streams to a file, and founds a new cluster from such files. <see cref="RaftAdmin.BackupAsync"/> backs up from
-/// outside the cluster. Data is streamed, so memory use does not depend on its size. See docs/BACKUP.md.
+/// outside the cluster. Data is streamed, so memory use does not depend on its size. See docs/operations/backup.md.
 /// </summary>
 public static class RaftBackup
 {

@@ -225,8 +225,9 @@ public sealed partial class RaftStream : IStreamOperator
     /// Continues the stream without a majority, from this member's log. Use it only when a majority is permanently lost: acknowledged
     /// writes that this member does not have are lost. This member begins a new history of the stream (a <em>generation</em>), leads it
     /// alone, and adds the other survivors as soon as they answer. Any member that is not named is fenced: it stops permanently when it
-    /// learns of the new history, and may return only with an empty disk. See PROTOCOL.md, "Forced recovery" (braft: reset_peers; DCF:
-    /// dcf_set_work_mode). Prefer <see cref="RaftAdmin.RecoverAsync"/>, which asks all survivors and picks the most up-to-date one.
+    /// learns of the new history, and may return only with an empty disk. See docs/internals/protocol.md, "Forced recovery" (braft:
+    /// reset_peers; DCF: dcf_set_work_mode). Prefer <see cref="RaftAdmin.RecoverAsync"/>, which asks all survivors and picks the most
+    /// up-to-date one.
     /// </summary>
     /// <param name="survivors">Every member that is to remain in the stream, including this one.</param>
     /// <param name="reports">The log positions of the others. The recovery is refused if one is more up to date than this member.</param>

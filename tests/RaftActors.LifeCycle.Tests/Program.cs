@@ -6,7 +6,7 @@ using RaftActors.Tests.Shared.Virtual;
 
 namespace RaftActors.LifeCycle.Tests;
 
-/// <summary>Runs lives of a service, one after the other, and prints a line for each. See docs/TESTING.md.</summary>
+/// <summary>Runs lives of a service, one after the other, and prints a line for each. See docs/internals/testing.md.</summary>
 internal static class Program
 {
     public static int Main(string[] args)

@@ -6,8 +6,8 @@ using Xunit;
 
 namespace RaftActors.Protocol.Tests;
 
-/// <summary>What docs/PROTOCOL.md names must exist: types and their members in the protocol, tests in the test projects (or worlds of the simulation), and every
-/// invariant there is.</summary>
+/// <summary>What docs/internals/protocol.md names must exist: types and their members in the protocol, tests in the test projects (or
+/// worlds of the simulation), and every invariant there is.</summary>
 [Trait("Tier", "Quick")]
 public sealed partial class ProtocolDocumentSpec
 {
@@ -57,7 +57,7 @@ public sealed partial class ProtocolDocumentSpec
     /// <summary>The rows of the tables in a chapter, without their headings.</summary>
     private static List<string[]> Rows(string chapter)
     {
-        string[] lines = File.ReadAllLines(Path.Combine(Root, "docs", "PROTOCOL.md"));
+        string[] lines = File.ReadAllLines(Path.Combine(Root, "docs/internals/protocol.md"));
         IEnumerable<string> own = lines.SkipWhile(l => l != chapter).Skip(1).TakeWhile(l => !l.StartsWith("## ", StringComparison.Ordinal));
         List<string[]> rows = [.. own.Where(l => l.StartsWith('|')).Select(l => l.Trim('|').Split(" | ", StringSplitOptions.TrimEntries)).Where(r => !r[0].StartsWith("---", StringComparison.Ordinal)).Skip(1)];
         Assert.NotEmpty(rows);

@@ -1,6 +1,8 @@
 namespace KvServer.Hosting;
 
-/// <summary>What the exit code says; the same as of <c>raftactors</c> (docs/CONFIGURATION.md). Supervisors depend on them.</summary>
+/// <summary>
+/// What the exit code says; the same as of <c>raftactors</c> (docs/reference/configuration.md). Supervisors depend on them.
+/// </summary>
 internal static class ExitCode
 {
     public const int Ok = 0;

@@ -8,7 +8,7 @@ using RaftActors.Transport;
 
 namespace RaftActors.Hosting.Health;
 
-/// <summary>What a load balancer or an orchestrator may act on. docs/MONITORING.md classifies every state.</summary>
+/// <summary>What a load balancer or an orchestrator may act on. docs/reference/health.md classifies every state.</summary>
 internal static class RaftHealth
 {
     // The description is logged at each probe, and a thousand tenants may have the same problem.

@@ -88,7 +88,8 @@ internal static class JournalCommand
         if (!acceptLoss)
         {
             await Console.Error.WriteLineAsync(
-                "raftactors: a repair discards acknowledged events after the damage. In a cluster, replace the node instead (docs/OPERATIONS.md). " +
+                "raftactors: a repair discards acknowledged events after the damage. " +
+                "In a cluster, replace the node instead (docs/operations/membership.md). " +
                 "Pass --accept-loss to continue; 'raftactors journal verify' shows where the damage is.").ConfigureAwait(false);
             return ExitCode.Usage;
         }

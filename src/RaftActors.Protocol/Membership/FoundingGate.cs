@@ -2,7 +2,7 @@ namespace RaftActors.Protocol;
 
 /// <summary>
 /// Lets a message reach the protocol only when this member's founding record is durable and the sender is known to share its history.
-/// Otherwise the message waits while the two exchange an <see cref="Introduction"/>. See docs/MEMBERSHIP.md.
+/// Otherwise the message waits while the two exchange an <see cref="Introduction"/>. See docs/reference/membership.md.
 /// </summary>
 /// <remarks>
 /// The stream's identity alone cannot do this: it exists only after the first commit, and a member without one adopts its peers'.

@@ -43,7 +43,7 @@ internal static class FoundingMigration
 #endif
         if (stored.Node != self)
         {
-            // A restore marks the journal with one of the two highest ids until it has finished (docs/FORMATS.md).
+            // A restore marks the journal with one of the two highest ids until it has finished (docs/internals/formats.md).
             throw Contradiction(stored.Node.Value >= uint.MaxValue - 1
                 ? $"a restore into this journal was interrupted, or it belongs to node {stored.Node}. Run 'raftactors restore' again"
                 : $"this journal belongs to node {stored.Node}, not to node {self}");

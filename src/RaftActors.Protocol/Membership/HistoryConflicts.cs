@@ -36,7 +36,7 @@ internal sealed class HistoryConflicts(RaftState state)
     public string? Describe(TimeSpan now) => _conflicts.Count == 0 || !Open(now).Any()
         ? null
         : string.Join("; ", Open(now).Select(c => $"node {c.Node} holds a separately founded history of this stream ({c.Evidence})"))
-            + ". Both keep their data. Decide which one to keep (docs/MEMBERSHIP.md)";
+            + ". Both keep their data. Decide which one to keep (docs/operations/membership.md)";
 
     private IEnumerable<Conflict> Open(TimeSpan now) => _conflicts.Values.OrderBy(c => c.Node).Where(c =>
         c.Tenure == TenureOf(c.Node)

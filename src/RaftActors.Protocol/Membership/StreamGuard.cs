@@ -2,7 +2,7 @@ namespace RaftActors.Protocol;
 
 /// <summary>
 /// Keeps members of other streams out. Ids and addresses are used again by other clusters, and each of them may hold a leader with a higher
-/// term; the identity of a stream (<see cref="StreamIdentity"/>) tells them apart. PROTOCOL.md, "Identity of a stream".
+/// term; the identity of a stream (<see cref="StreamIdentity"/>) tells them apart. docs/internals/protocol.md, "Identity of a stream".
 /// </summary>
 internal sealed class StreamGuard(RaftState state, LeaderReplication leader)
 {

@@ -4,7 +4,7 @@ namespace RaftActors.Protocol;
 
 /// <summary>
 /// What the members of a stream say to each other about consensus. Immutable. The sender and the stream are in the frame around it (see
-/// docs/FORMATS.md), the term in the message itself.
+/// docs/internals/formats.md), the term in the message itself.
 /// </summary>
 /// <param name="Term">The sender's term when it sent the message.</param>
 public abstract record PeerMessage(Term Term);

@@ -4,7 +4,7 @@ namespace RaftActors.Protocol;
 
 /// <summary>
 /// Going on without a majority, because an operator says so (braft: reset_peers; DCF: minority work mode), and keeping those out that the new history knows nothing of. No paper has this: it gives up
-/// durability for availability, once, and then has to keep the two histories apart. PROTOCOL.md, "Forced recovery".
+/// durability for availability, once, and then has to keep the two histories apart. docs/internals/protocol.md, "Forced recovery".
 /// </summary>
 internal sealed class ForcedRecovery
 {

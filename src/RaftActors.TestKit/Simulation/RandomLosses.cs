@@ -157,7 +157,8 @@ public sealed class RandomLosses(CoreCluster cluster, SimulationSchedule schedul
     }
 
     /// <summary>
-    /// The others know its incarnation, for certain, and are enough without it; see "A member that lost its journal" in PROTOCOL.md for what happens otherwise.
+    /// The others know its incarnation, for certain, and are enough without it; see "An empty disk" in docs/internals/protocol.md for what
+    /// happens otherwise.
     /// </summary>
     private bool MayLose(SimulatedMember victim) =>
         cluster.Leader is { Core: { } leader }

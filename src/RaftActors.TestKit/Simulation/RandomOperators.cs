@@ -99,7 +99,8 @@ public sealed class RandomOperators(CoreCluster cluster)
     private static MemberKind Kind(SimulationRandom random) => random.Pick([MemberKind.Voter, MemberKind.Voter, MemberKind.Voter, MemberKind.Learner]);
 
     /// <summary>
-    /// Only who was removed from the stream may lose its disk (PROTOCOL.md, "A member that lost its journal"): its removal is committed, and nobody is about to add it.
+    /// Only who was removed from the stream may lose its disk (docs/internals/protocol.md, "An empty disk"): its removal is committed, and
+    /// nobody is about to add it.
     /// </summary>
     private bool MayBeWiped(SimulatedMember member)
     {

@@ -4,7 +4,8 @@ namespace RaftActors.TestKit.Simulation;
 
 /// <summary>
 /// Disks of a minority lose or change something that was on them already. The journal notices when it is read, so the member refuses to start; it may not make do with what is left, or it
-/// would have forgotten votes and acknowledgements. The operator removes it from the stream, gives it an empty disk and adds it again (PROTOCOL.md, "A member that lost its journal").
+/// would have forgotten votes and acknowledgements. The operator removes it from the stream, gives it an empty disk and adds it again
+/// (docs/internals/protocol.md, "An empty disk").
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class RandomRot(CoreCluster cluster, SimulationSchedule schedule)

@@ -49,7 +49,7 @@ internal static class BenchCommand
         Option<int> election = new("--election-timeout") { Description = "The shortest election timeout in ms; the longest is twice that.", DefaultValueFactory = _ => 1000 };
         Option<string?> data = new("--data") { Description = "Folder for the nodes' data; removed afterwards. The system's temporary folder when not given." };
         Option<string?> plot = new("--plot") { Description = "SVG file for throughput against latency." };
-        Option<string?> table = new("--table") { Description = "Do the whole programme (see docs/PERFORMANCE.md) and write its table to this Markdown file." };
+        Option<string?> table = new("--table") { Description = "Do the whole programme (see tests/Benchmarks/README.md) and write its table to this Markdown file." };
         state.Validators.Add(r => OptionRules.Require(
             r, BenchOptions.ParseNumbers(r.GetValueOrDefault<string>()) is [_], "--state must be a size, 1024m for instance."));
         heap.Validators.Add(r => OptionRules.Require(

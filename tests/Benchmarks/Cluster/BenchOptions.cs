@@ -97,7 +97,7 @@ internal sealed record BenchOptions
     {
         Option<string[]> option = new("--set")
         {
-            Description = "A setting of the streams, KEY=VALUE as under raft-actors.stream-defaults (docs/CONFIGURATION.md), for instance coalesce-appends-below=0; may be given several times.",
+            Description = "A setting of the streams, KEY=VALUE as under raft-actors.stream-defaults (docs/reference/configuration.md), for instance coalesce-appends-below=0; may be given several times.",
             DefaultValueFactory = _ => [],
         };
         option.Validators.Add(r => OptionRules.Require(r, r.Tokens.All(t => IsSetting(t.Value)), "--set must be KEY=VALUE, KEY being a setting of streams."));

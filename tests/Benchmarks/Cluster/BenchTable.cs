@@ -6,7 +6,9 @@ using RaftActors.Node;
 
 namespace RaftActors.Bench;
 
-/// <summary>The whole programme behind docs/PERFORMANCE.md with one command: every load, journal and failure, as one table and one picture.</summary>
+/// <summary>
+/// The whole programme behind tests/Benchmarks/README.md with one command: every load, journal and failure, as one table and one picture.
+/// </summary>
 internal static class BenchTable
 {
     public static async Task<int> RunAsync(BenchOptions options, string file, string? plot, CancellationToken cancellation)

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Measures a service with its state in SQLite, in turns with PostgreSQL, and prints Markdown tables. Linux only.
 
-It needs free disk space of about seven times the largest size. docs/PERFORMANCE.md describes the method. Progress goes to stderr.
+It needs free disk space of about seven times the largest size. tests/Benchmarks/README.md describes the method. Progress goes to stderr.
 """
 import argparse, contextlib, glob, os, re, shutil, statistics, subprocess, sys, tempfile, time
 

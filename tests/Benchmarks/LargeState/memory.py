@@ -2,7 +2,8 @@
 """Measures a service with a large state in memory, on this build and on release 0.3.0, and prints Markdown tables. Linux only.
 
 A row is KIND:COUNT, such as records:1m, or KIND:COUNT:BUILD for one build only. The kinds are records (in a Dictionary), classes
-(mutable, in a Dictionary) and sorted (records in a SortedDictionary). docs/PERFORMANCE.md describes the method. Progress goes to stderr.
+(mutable, in a Dictionary) and sorted (records in a SortedDictionary). tests/Benchmarks/README.md describes the method.
+Progress goes to stderr.
 """
 import argparse, re, sys
 

@@ -60,7 +60,7 @@ public sealed class BackupToolSpec
         await ExpectAsync(0, "^(?s)(?!.*elsewhere).*Node 1 is restored", [.. restore, "1", "--members", "elsewhere=2"]);
         await ExpectAsync(5, "is not empty", [.. restore, "1"]);
 
-        // The second node restores itself in code, as docs/BACKUP.md shows.
+        // The second node restores itself in code, as docs/reference/backup.md shows.
         ActorSystem first = await fresh.NodeAsync(
             1, node => node.DataPath = fresh.Folder.File("data/1"), akka => akka.WithRaftStream<Tally>(Visits));
         IServiceProvider second = await fresh.StartAsync(akka =>

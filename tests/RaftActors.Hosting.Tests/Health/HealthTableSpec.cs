@@ -6,7 +6,7 @@ using RaftActors.Tests.Shared;
 
 namespace RaftActors.Hosting.Tests.Health;
 
-/// <summary>The tables of docs/MONITORING.md, as a supervisor sees them.</summary>
+/// <summary>The tables of docs/reference/health.md, as a supervisor sees them.</summary>
 [Trait("Tier", "Quick")]
 public sealed class HealthTableSpec
 {

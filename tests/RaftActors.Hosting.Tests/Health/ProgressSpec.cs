@@ -13,7 +13,7 @@ using static RaftActors.Tests.Shared.Virtual.EventLoop;
 
 namespace RaftActors.Hosting.Tests.Health;
 
-/// <summary>The section "Progress" of docs/MONITORING.md.</summary>
+/// <summary>The section "Progress" of docs/reference/health.md.</summary>
 [Collection(VirtualTime.Name)]
 public sealed class ProgressSpec
 {

@@ -23,7 +23,7 @@ public sealed partial class AlertsSpec : IDisposable
     public void Every_alert_must_fire_in_a_test_and_stand_in_the_manual()
     {
         string tests = File.ReadAllText(Path.Combine(Folder, "alerts.test.yml")).ReplaceLineEndings("\n");
-        string manual = File.ReadAllText(Path.Combine(Repository.Root, "docs", "MONITORING.md"));
+        string manual = File.ReadAllText(Path.Combine(Repository.Root, "docs/reference/metrics.md"));
         string[] alerts = [.. Alert().Matches(File.ReadAllText(Path.Combine(Folder, "alerts.yml"))).Select(m => m.Groups[1].Value)];
 
         Assert.NotEmpty(alerts);

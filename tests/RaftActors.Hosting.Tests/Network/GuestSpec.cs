@@ -101,7 +101,7 @@ public sealed class GuestSpec
     public async Task Manual_must_list_every_setting_of_Akka_that_is_changed()
     {
         await using Site site = new();
-        string manual = await File.ReadAllTextAsync(Path.Combine(Repository.Root, "docs", "HOSTING.md"));
+        string manual = await File.ReadAllTextAsync(Path.Combine(Repository.Root, "docs/reference/hosting.md"));
         Config node = site.WithRaft(new AkkaConfigurationBuilder(new ServiceCollection(), "a"), 1).Configuration.Value;
         Config client = new AkkaConfigurationBuilder(new ServiceCollection(), "a").WithRaftClient<Add>("a").Configuration.Value;
 

@@ -10,10 +10,11 @@ using RaftActors.Tests.Shared.Processes;
 
 namespace RaftActors.Hosting.Tests.Network;
 
-/// <summary>What docs/SECURITY.md prints, run as it stands.</summary>
+/// <summary>What docs/operations/security.md prints, run as it stands.</summary>
 public sealed partial class SecurityManualSpec
 {
-    private static readonly string Page = File.ReadAllText(Path.Combine(Repository.Root, "docs", "SECURITY.md")).ReplaceLineEndings("\n");
+    private static readonly string Page =
+        File.ReadAllText(Path.Combine(Repository.Root, "docs/operations/security.md")).ReplaceLineEndings("\n");
 
     [Fact]
     public async Task Certificates_and_files_of_the_manual_must_give_a_cluster_that_an_operator_can_use()

@@ -10,7 +10,7 @@ using static RaftActors.Hosting.Tests.Operations.Datacenter;
 namespace RaftActors.Hosting.Tests.Operations;
 
 /// <summary>
-/// The procedures of OPERATIONS.md, MEMBERSHIP.md and BACKUP.md on separate hosts. The operator and one client are behind NAT in the
+/// The procedures of docs/operations on separate hosts. The operator and one client are behind NAT in the
 /// office; from outside, they have only a port that is forwarded to node 1.
 /// </summary>
 [Collection(Alone.Name)]

@@ -128,7 +128,7 @@ internal sealed class Shop : IAsyncDisposable
         return folder;
     }
 
-    // Future node IDs are listed in advance, as docs/SECURITY.md advises.
+    // Future node IDs are listed in advance, as docs/operations/security.md advises.
     private RaftTlsOptions Tls(string name)
     {
         RaftTlsOptions tls = _authority.Tls(name);

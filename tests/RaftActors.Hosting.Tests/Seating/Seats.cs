@@ -8,7 +8,7 @@ public sealed record Release(string Seat) : ISeatCommand, ICommand<bool>;
 
 public sealed record HeldSeats : IQuery<string[]>;
 
-/// <summary>The state machine of docs/TIMERS.md.</summary>
+/// <summary>The state machine of docs/guides/timers.md.</summary>
 public sealed partial class Seats : IStateMachine<ISeatCommand>, ITimedApply<Hold, DateTimeOffset>, ITimedApply<Release, bool>
 {
     private HashSet<string> _held = [];

@@ -6,7 +6,7 @@ using Xunit.Abstractions;
 
 namespace RaftActors.Hosting.Tests.Stopping;
 
-/// <summary>The rolling restart of docs/OPERATIONS.md, with default settings.</summary>
+/// <summary>The rolling restart of docs/operations/production.md, with default settings.</summary>
 [Collection(Alone.Name)]
 [Trait("Tier", "Extended")]
 public sealed class RollingRestartSpec(ITestOutputHelper output) : IDisposable

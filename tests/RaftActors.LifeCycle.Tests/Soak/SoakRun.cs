@@ -5,7 +5,7 @@ using static RaftActors.LifeCycle.Tests.Soak.SoakOptions;
 
 namespace RaftActors.LifeCycle.Tests.Soak;
 
-/// <summary>One soak, from the start of the nodes to the verdict. docs/TESTING.md describes it.</summary>
+/// <summary>One soak, from the start of the nodes to the verdict. docs/internals/testing.md describes it.</summary>
 internal sealed class SoakRun(SoakOptions options) : IDisposable
 {
     private readonly SoakNodes _nodes = new(options.Service, options.Folder);

@@ -4,7 +4,7 @@ using Xunit;
 
 namespace RaftActors.Node.Tests.Documents;
 
-/// <summary>The runtime's folders depend on each other only in the order that docs/ARCHITECTURE.md lists.</summary>
+/// <summary>The runtime's folders depend on each other only in the order that docs/internals/architecture.md lists.</summary>
 [Trait("Tier", "Quick")]
 public sealed class FolderOrderSpec
 {
@@ -20,7 +20,7 @@ public sealed class FolderOrderSpec
     public void The_page_must_name_every_folder_of_every_project()
     {
         string source = Path.Combine(Repository.Root, "src");
-        string[] lines = File.ReadAllLines(Path.Combine(Repository.Root, "docs", "ARCHITECTURE.md"));
+        string[] lines = File.ReadAllLines(Path.Combine(Repository.Root, "docs/internals/architecture.md"));
 
         Assert.Empty(
             from folder in Directory.GetFiles(source, "*.cs", SearchOption.AllDirectories).Select(Path.GetDirectoryName).Distinct()
@@ -74,7 +74,7 @@ public sealed class FolderOrderSpec
 
     private static List<string> ReadOrder()
     {
-        string page = File.ReadAllText(Path.Combine(Repository.Root, "docs", "ARCHITECTURE.md"));
+        string page = File.ReadAllText(Path.Combine(Repository.Root, "docs/internals/architecture.md"));
         string table = page.Split("## Folders of the runtime")[1].Split("## ")[0].Split("| Object |")[0];
         return [.. Regex.Matches(table, @"^\| `(\w+)` \|", RegexOptions.Multiline).Select(row => row.Groups[1].Value)];
     }

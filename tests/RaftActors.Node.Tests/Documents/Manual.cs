@@ -8,12 +8,12 @@ internal static partial class Manual
 {
     private static readonly string[] Folders = ["docs", "examples", "src", "tests"];
 
-    /// <summary>Every document, from the root of the repository; OPERATIONS first, as other commands need its cluster.</summary>
+    /// <summary>Every document, from the root of the repository.</summary>
     public static IReadOnlyList<string> Files { get; } =
     [
         .. Directory.GetFiles(Repository.Root, "*.md").Concat(Folders.SelectMany(Below))
             .Select(file => Path.GetRelativePath(Repository.Root, file).Replace('\\', '/'))
-            .OrderBy(file => file != "docs/OPERATIONS.md").ThenBy(file => file, StringComparer.Ordinal),
+            .Order(StringComparer.Ordinal),
     ];
 
     public static string Text(string file) => File.ReadAllText(Path.Combine(Repository.Root, file)).ReplaceLineEndings("\n");
@@ -22,8 +22,8 @@ internal static partial class Manual
     /// What the documents print as a command that begins so: without remarks, lines that go on joined. Not what runs in a container: the
     /// tests of RaftActors.Hosting do that.
     /// </summary>
-    public static IEnumerable<string> Commands(string begin) =>
-        from file in Files
+    public static IEnumerable<string> Commands(string begin, IEnumerable<string>? files = null) =>
+        from file in files ?? Files
         from line in CommandLines(Text(file)).Split('\n')
         let command = Remark().Replace(line, string.Empty).Trim()
         where command.Contains(begin, StringComparison.Ordinal) && !command.StartsWith("kubectl ", StringComparison.Ordinal)

@@ -29,7 +29,9 @@ public sealed partial class OperatorsManualSpec(ITestOutputHelper output) : IDis
         File.WriteAllBytes(_nodes.Folder.File("state.bin"), new byte[16]);
         await UntilAsync(["status", "--nodes", _nodes.AddressOf(1)], ExitCode.Ok, "\"ready\":true");
 
-        string[] commands = [.. Manual.Commands("raftactors ")];
+        // These pages change the members, and stop the node whose log store the later ones look into.
+        string[] first = ["docs/operations/production.md", "docs/operations/membership.md"];
+        string[] commands = [.. Manual.Commands("raftactors ", first.Union(Manual.Files))];
         Assert.Contains(commands, c => c.StartsWith("raftactors members add", StringComparison.Ordinal));
         foreach (string command in commands)
         {

@@ -17,14 +17,14 @@ public sealed partial class OperatorsMessagesSpec
                 .SelectMany(folder => Directory.GetFiles(Path.Combine(Repository.Root, folder), "*.cs", SearchOption.AllDirectories))
                 .Select(file => Joint().Replace(Remark().Replace(File.ReadAllText(file), string.Empty), string.Empty)),
         ];
-        string[] messages = [.. Messages(Manual.Text("docs/OPERATIONS.md"))];
+        string[] messages = [.. Messages(Manual.Text("docs/operations/troubleshooting.md"))];
 
         Assert.NotEmpty(messages);
         Assert.All(messages, message =>
         {
             IEnumerable<string> parts = Value().Split(message).Select(part => part.Trim()).Where(part => part.Length > 0);
             Regex printed = new(string.Join(".{1,100}?", parts.Select(Regex.Escape)));
-            Assert.True(sources.Any(printed.IsMatch), $"OPERATIONS.md quotes '{message}', which nothing prints.");
+            Assert.True(sources.Any(printed.IsMatch), $"The guide quotes '{message}', which nothing prints.");
         });
     }
 

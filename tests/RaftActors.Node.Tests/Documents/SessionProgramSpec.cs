@@ -5,7 +5,7 @@ using Xunit;
 
 namespace RaftActors.Node.Tests.Documents;
 
-/// <summary>The program of docs/CLIENTS.md, as it is printed there.</summary>
+/// <summary>The program of docs/reference/clients.md, as it is printed there.</summary>
 [Trait("Tier", "Quick")]
 public sealed class SessionProgramSpec
 {

@@ -5,13 +5,14 @@ using Xunit;
 
 namespace RaftActors.Node.Tests.Documents;
 
-/// <summary>The tutorial prints the files of examples/Tutorial, and its shell commands give the output that it promises.</summary>
+/// <summary>The tutorials print the files of their examples, and their shell commands give the output that they promise.</summary>
 public sealed partial class TutorialSpec
 {
-    private const string Page = "docs/TUTORIAL.md";
-    private const string LastChapter = "\n## 10. ";
+    private const string Page = "docs/getting-started/state-machine.md";
+    private const string WalletsPage = "docs/getting-started/persistent-actors.md";
     private const string Settings = "Version1/Tickets/appsettings.json";
     private static readonly string Example = Path.Combine(Repository.Root, "examples", "Tutorial");
+    private static readonly string WalletsExample = Path.Combine(Repository.Root, "examples", "PersistenceTutorial");
 
     // Such as bin/Release/net10.0: the examples are built like this project.
     private static readonly string Output =
@@ -40,7 +41,19 @@ public sealed partial class TutorialSpec
         Assert.All(additions, lines => Assert.Contains(lines, Text("Version3/Tickets/Program.cs"), StringComparison.Ordinal));
     }
 
+    [Fact]
+    public void Page_on_persistent_actors_must_print_every_file_of_its_example_and_nothing_else()
+    {
+        IEnumerable<string> expected =
+            from project in Directory.GetDirectories(WalletsExample)
+            from file in Directory.GetFiles(project, "*.cs").Concat(Directory.GetFiles(project, "*.json"))
+            select $"// {Path.GetRelativePath(WalletsExample, file).Replace('\\', '/')}\n{Manual.Text(file)}";
+
+        Assert.Equal(expected.Order(), Blocks("csharp", WalletsPage).Concat(Blocks("json", WalletsPage)).Order());
+    }
+
     [Theory]
+    [InlineData("PersistenceTutorial/Wallets.Tests", "Wallets.Tests.dll")]
     [InlineData("Tutorial/Version1/Tickets.Tests", "Tickets1.Tests.dll")]
     [InlineData("Tutorial/Version2/Tickets.Tests", "Tickets2.Tests.dll")]
     [InlineData("StateMachineTests", "StateMachineTests.dll")]
@@ -55,42 +68,28 @@ public sealed partial class TutorialSpec
     [Trait("Tier", "Extended")]
     public async Task Commands_must_give_the_output_that_the_page_shows()
     {
-        using ProcessGroup nodes = new(output: null);
-        TemporaryFolder folder = nodes.Folder;
-        string WithFreePorts(string text) => RaftPort().Replace(text, address => $"localhost:{nodes.PortOf(0, address.Value)}");
-        foreach (string name in (string[])["Tickets", "v1", "v2", "v3"])
-        {
-            Directory.CreateDirectory(folder.File(name));
-            await File.WriteAllTextAsync(folder.File($"{name}/appsettings.json"), WithFreePorts(Text(Settings)));
-        }
+        string ProgramOf(int version) => Path.Combine(Example, $"Version{version}", "Tickets", Output, $"Tickets{version}.dll");
+        string output = await FollowAsync(
+            Page, "Tickets", Text(Settings), new() { ["v1"] = ProgramOf(1), ["v2"] = ProgramOf(2), ["v3"] = ProgramOf(3) });
 
-        foreach (int version in (int[])[1, 2, 3])
-        {
-            string program = Path.Combine(Example, $"Version{version}", "Tickets", Output, $"Tickets{version}.dll");
-            File.CreateSymbolicLink(folder.File($"v{version}/Tickets.dll"), program);
-        }
-
-        // The first block installs the packages, and the lines that begin with "dotnet" build what is built already.
-        IEnumerable<string> lines = Blocks("sh").Skip(1).SelectMany(block => block.Split('\n'))
-            .Where(line => !line.StartsWith("dotnet ", StringComparison.Ordinal))
-            .Select(line => line.Replace("raftactors status ", "raftactors status --timeout 60 ")) // The default is for an idle machine.
-            .Select(line => Promise().Replace(line, "{ ${command}; } > output || true; expect '${output}'"))
-            .Select(line => WebPort().Replace(WithFreePorts(line), "localhost:$${web[$1]}"));
-        string script = $$"""
-            set -ex
-            trap 'kill -9 $(jobs -p) 2> /dev/null || true; tail -n 20 node?.log' EXIT
-            web=(0 {{nodes.PortOf(1, "web")}} {{nodes.PortOf(2, "web")}} {{nodes.PortOf(3, "web")}})
-            raftactors() { dotnet "{{typeof(ExitCode).Assembly.Location}}" "$@"; }
-            expect() { cat output; [[ $(< output) == *"$1"* ]]; }
-            {{string.Join('\n', lines)}}
-            """;
-
-        Assert.Contains("expect 'Seat A1 is taken.'", await RunAsync(folder.Path, "bash", "-c", script), StringComparison.Ordinal);
+        Assert.Contains("expect 'Seat A1 is taken.'", output, StringComparison.Ordinal);
     }
 
     [Fact]
     [Trait("Tier", "Extended")]
-    public async Task Commands_of_the_last_chapter_must_give_the_output_that_the_page_shows()
+    public async Task Commands_on_persistent_actors_must_give_the_output_that_the_page_shows()
+    {
+        string project = Path.Combine(WalletsExample, "Wallets");
+        string settings = Manual.Text(Path.Combine(project, "appsettings.json"));
+        string program = Path.Combine(project, Output, "Wallets.dll");
+        string output = await FollowAsync(WalletsPage, "Wallets", settings, new() { ["app"] = program });
+
+        Assert.Contains("expect wallet-bob", output, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    [Trait("Tier", "Extended")]
+    public async Task Commands_of_the_complete_service_must_give_the_output_that_the_page_shows()
     {
         using ProcessGroup nodes = new(output: null);
         string folder = nodes.FolderOf(0);
@@ -98,7 +97,7 @@ public sealed partial class TutorialSpec
         string program = Path.Combine(project, Output, "Reservations.dll");
         string WithFreePorts(string text) => AnyPort().Replace(text, address => $"localhost:{nodes.PortOf(0, address.Value)}");
         await File.WriteAllTextAsync($"{folder}/appsettings.json", WithFreePorts(Text(Path.Combine(project, "appsettings.json"))));
-        IEnumerable<string> lines = Blocks("sh", ofLastChapter: true).SelectMany(block => block.Split('\n'))
+        IEnumerable<string> lines = Blocks("sh", "docs/guides/complete-service.md").SelectMany(block => block.Split('\n'))
             .Select(line => Promise().Replace(WithFreePorts(line), "{ ${command}; } > output || true; expect '${output}'"))
             .Select(line => line.Replace("run --project examples/Reservations", $"'{program}' &"));
 
@@ -113,9 +112,42 @@ public sealed partial class TutorialSpec
         Assert.Contains("Node 3 is process", await RunAsync(folder, "bash", "-c", script), StringComparison.Ordinal);
     }
 
-    // The last chapter is about examples/Reservations, and prints only excerpts of it.
-    private static IEnumerable<string> Blocks(string language, bool ofLastChapter = false) =>
-        Manual.BlocksOf(Manual.Text(Page).Split(LastChapter)[ofLastChapter ? 1 : 0], language);
+    /// <summary>Runs a page's commands, with the programs that it would publish into these folders.</summary>
+    private static async Task<string> FollowAsync(string page, string project, string settings, Dictionary<string, string> published)
+    {
+        using ProcessGroup nodes = new(output: null);
+        TemporaryFolder folder = nodes.Folder;
+        string WithFreePorts(string text) => RaftPort().Replace(text, address => $"localhost:{nodes.PortOf(0, address.Value)}");
+        foreach (string name in published.Keys.Append(project))
+        {
+            Directory.CreateDirectory(folder.File(name));
+            await File.WriteAllTextAsync(folder.File($"{name}/appsettings.json"), WithFreePorts(settings));
+        }
+
+        foreach ((string name, string program) in published)
+        {
+            File.CreateSymbolicLink(folder.File($"{name}/{project}.dll"), program);
+        }
+
+        // The first block installs the packages, and the lines that begin with "dotnet" build what is built already.
+        IEnumerable<string> lines = Blocks("sh", page).Skip(1).SelectMany(block => block.Split('\n'))
+            .Where(line => !line.StartsWith("dotnet ", StringComparison.Ordinal))
+            .Select(line => line.Replace("raftactors status ", "raftactors status --timeout 60 ")) // The default is for an idle machine.
+            .Select(line => Promise().Replace(line, "{ ${command}; } > output || true; expect '${output}'"))
+            .Select(line => WebPort().Replace(WithFreePorts(line), "localhost:$${web[$1]}"));
+        string script = $$"""
+            set -ex
+            trap 'kill -9 $(jobs -p) 2> /dev/null || true; tail -n 20 node?.log' EXIT
+            web=(0 {{nodes.PortOf(1, "web")}} {{nodes.PortOf(2, "web")}} {{nodes.PortOf(3, "web")}})
+            raftactors() { dotnet "{{typeof(ExitCode).Assembly.Location}}" "$@"; }
+            expect() { cat output; [[ $(< output) == *"$1"* ]]; }
+            {{string.Join('\n', lines)}}
+            """;
+
+        return await RunAsync(folder.Path, "bash", "-c", script);
+    }
+
+    private static IEnumerable<string> Blocks(string language, string page = Page) => Manual.BlocksOf(Manual.Text(page), language);
 
     private static string Text(string file) => Manual.Text(Path.Combine(Example, file));
 

@@ -92,7 +92,8 @@ public sealed class VisibleTypesSpec
     public void Start_page_of_the_API_reference_must_name_only_visible_types()
     {
         string[] listed = Manual.Text(List).Split('\n');
-        string[] named = [.. Manual.Text("docs/api/index.md").Split("<xref:").Skip(1).Select(link => link.Split('>')[0])];
+        string page = Manual.Text("docs/reference/api/index.md");
+        string[] named = [.. page.Split("<xref:").Skip(1).Select(link => link.Split('>')[0])];
 
         Assert.NotEmpty(named);
         Assert.All(named, type => Assert.Contains(Uri.UnescapeDataString(type), listed));

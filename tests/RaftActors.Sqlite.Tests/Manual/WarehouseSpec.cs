@@ -4,7 +4,7 @@ using RaftActors.Tests.Shared;
 
 namespace RaftActors.Sqlite.Tests.Manual;
 
-/// <summary>The programs of docs/SQLITE.md and docs/STATE.md, on a node.</summary>
+/// <summary>The programs of docs/guides/sqlite.md and docs/guides/move-to-disk.md, on a node.</summary>
 [Trait("Tier", "Quick")]
 public sealed class WarehouseSpec
 {

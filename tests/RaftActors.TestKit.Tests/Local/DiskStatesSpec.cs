@@ -10,7 +10,7 @@ namespace RaftActors.TestKit.Tests.Local;
 [Trait("Tier", "Quick")]
 public sealed class DiskStatesSpec
 {
-    private static readonly string Guide = File.ReadAllText(Path.Combine(Repository.Root, "docs", "OPERATIONS.md"));
+    private static readonly string Guide = File.ReadAllText(Path.Combine(Repository.Root, "docs/operations/troubleshooting.md"));
 
     [Fact]
     public void A_slow_disk_must_be_told_and_one_that_does_not_answer_must_not_be_ready()

@@ -4,7 +4,7 @@ using RaftActors.Tests.Support;
 
 namespace RaftActors.Tests.Values;
 
-/// <summary>The programs of docs/CLIENTS.md and docs/SERIALIZATION.md, as they are printed there.</summary>
+/// <summary>The programs of docs/guides/state-machines.md and docs/reference/serialization.md, as they are printed there.</summary>
 [Trait("Tier", "Quick")]
 public sealed class DocumentedProgramsSpec(Codecs codecs) : IClassFixture<Codecs>
 {

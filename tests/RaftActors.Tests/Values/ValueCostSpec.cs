@@ -7,7 +7,7 @@ using Xunit.Abstractions;
 
 namespace RaftActors.Tests.Values;
 
-/// <summary>Bounds what the codec allocates, and prints the times that docs/SERIALIZATION.md quotes.</summary>
+/// <summary>Bounds what the codec allocates, and prints the times that docs/reference/serialization.md quotes.</summary>
 [Collection(Alone.Name)]
 public sealed class ValueCostSpec(Codecs codecs, ITestOutputHelper output) : IClassFixture<Codecs>
 {

@@ -4,7 +4,7 @@ using RaftActors.Internal.NodeServices;
 
 namespace RaftActors.Internal.Backup;
 
-/// <summary>The bytes of a backup file, version 1. docs/FORMATS.md lists them field by field.</summary>
+/// <summary>The bytes of a backup file, version 1. docs/internals/formats.md lists them field by field.</summary>
 /// <remarks>
 /// The magic and the version, then records: for each stream a <see cref="StreamRecord"/>, its <see cref="EntriesRecord"/>s and its
 /// <see cref="SnapshotRecord"/>s; last the <see cref="EndRecord"/>. Each checksum continues the one before it, so a record that is missing

@@ -38,7 +38,7 @@ internal static class FoundingLogLines
         log.Event(63).Error(
             "Stream {Stream} node {Node}: {From} belongs to another stream with the same number, a separately founded history "
             + "({Evidence}). Both keep their data and ignore each other. Correct the address, or decide which history to keep "
-            + "(docs/MEMBERSHIP.md)",
+            + "(docs/operations/membership.md)",
             stream, node, from, evidence);
 
     public static void NewBesideIdle(ILoggingAdapter log, StreamId stream, string place, string idle) =>

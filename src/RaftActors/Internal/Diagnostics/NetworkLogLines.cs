@@ -33,7 +33,7 @@ internal sealed class NetworkLogLines(ILoggingAdapter log)
         }
     }
 
-    public void Unsafe(string problem) => log.Event(117).Warning("Unsafe remoting: {Problem}. See docs/SECURITY.md.", problem);
+    public void Unsafe(string problem) => log.Event(117).Warning("Unsafe remoting: {Problem}. See docs/operations/security.md.", problem);
 
     public void NearMiss(string key, string meant) =>
         log.Event(118).Warning("The setting {Key} is unknown and has no effect. Did you mean {Meant}?", key, meant);
@@ -46,7 +46,7 @@ internal sealed class NetworkLogLines(ILoggingAdapter log)
     public void DowningIgnoresVoters(string strategy) => log.Event(121).Warning(
         "Akka.Cluster downs nodes by the strategy {Strategy}, which knows nothing of voters. In a partition, or when one link breaks, "
         + "it can shut down their majority, and no stream serves until they are restarted. Call WithRaftLease and "
-        + "WithRaftSplitBrainResolver on every node and set no strategy, or run the voters outside the cluster. See docs/LEASES.md.",
+        + "WithRaftSplitBrainResolver on every node and set no strategy, or run the voters outside the cluster. See docs/guides/leases.md.",
         strategy);
 
     public void AdapterMissing(string section) => log.Event(119).Warning(

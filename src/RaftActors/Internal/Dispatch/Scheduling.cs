@@ -4,7 +4,7 @@ using Akka.Dispatch;
 namespace RaftActors.Internal.Dispatch;
 
 /// <summary>
-/// All that the runtime asks of its threads, apart from running actors (docs/THREADS.md). Under other dispatchers, as in virtual time,
+/// All that the runtime asks of its threads, apart from running actors (see README.md). Under other dispatchers, as in virtual time,
 /// every call declines, and the caller does the work in the ordinary way.
 /// </summary>
 internal static class Scheduling

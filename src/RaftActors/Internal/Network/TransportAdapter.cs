@@ -11,7 +11,7 @@ namespace RaftActors.Internal.Network;
 
 /// <summary>
 /// Sits between Akka.Remote and its TCP transport, and wraps each connection in an <see cref="Association"/>. It changes neither
-/// addresses nor bytes on the wire, so the peer needs no counterpart. docs/TRANSPORT.md explains what it is for.
+/// addresses nor bytes on the wire, so the peer needs no counterpart. docs/reference/transport.md explains what it is for.
 /// </summary>
 internal sealed class TransportAdapter(Transport inner, ExtendedActorSystem system) : Transport
 {

@@ -3,7 +3,7 @@ using RaftActors.Internal.NodeServices;
 
 namespace RaftActors.Internal.Streams;
 
-/// <summary>What cures a failed member. docs/MONITORING.md has the table.</summary>
+/// <summary>What cures a failed member. docs/reference/health.md has the table.</summary>
 internal enum Remedy
 {
     /// <summary>The member retries by itself.</summary>

@@ -2,7 +2,7 @@ using Microsoft.Data.SqlClient;
 
 namespace RaftActors.Persistence.Tests.Migration.SqlServer;
 
-/// <summary>Needs a real SQL Server, on which it creates and drops databases. docs/TESTING.md says how to name one.</summary>
+/// <summary>Needs a real SQL Server, on which it creates and drops databases. docs/internals/testing.md says how to name one.</summary>
 [Trait("Tier", "Extended")]
 public sealed class SqlServerMoveSpec : DatabaseMove, IAsyncLifetime
 {

@@ -1,4 +1,0 @@
-- name: Start
-  href: index.md
-- name: API
-  href: ../../artifacts/api/

@@ -1,0 +1,115 @@
+using System.Text.RegularExpressions;
+using RaftActors.Tests.Shared;
+using Xunit;
+
+namespace RaftActors.Node.Tests.Documents;
+
+/// <summary>Readers find their pages: from the index, from other pages, and from what a release has printed.</summary>
+[Trait("Tier", "Quick")]
+public sealed partial class ArrangementSpec
+{
+    private const string Index = "docs/README.md";
+
+    private static IEnumerable<string> Pages =>
+        Manual.Files.Where(file => file.StartsWith("docs/", StringComparison.Ordinal) && file != Index && !IsForwarder(file));
+
+    [Fact]
+    public void Every_link_must_lead_to_a_page_and_its_heading()
+    {
+        foreach (string file in Manual.Files)
+        {
+            Assert.All(Targets(file, Manual.Text(file)), target =>
+            {
+                Assert.True(Exists(target), $"{file} links {target}, which is not there");
+                Assert.False(IsForwarder(target.Split('#')[0]), $"{file} links {target}, which has moved");
+            });
+        }
+    }
+
+    [Fact]
+    public void Index_must_list_every_page() => Assert.Empty(Pages.Except(Targets(Index, Manual.Text(Index))));
+
+    // In messages, analyzer warnings, API documentation and sample configurations.
+    [Theory]
+    [InlineData("BACKUP CONFIGURATION FORMATS HOSTING HTTP JOURNAL LEASES MEMBERSHIP MONITORING OPERATIONS PERFORMANCE", "")]
+    [InlineData("PERSISTENCE PROTOCOL SECURITY SERIALIZATION TIMERS TRANSPORT VERSIONING", "")]
+    [InlineData("COMING-FROM", "#dcf")]
+    [InlineData("DETERMINISM", "#raft001")]
+    public void Pages_that_releases_name_must_stay(string pages, string heading) =>
+        Assert.All(pages.Split(' '), page => Assert.True(Exists($"docs/{page}.md{heading}"), page));
+
+    [Fact]
+    public void Pages_that_the_product_names_must_exist()
+    {
+        string[] named =
+        [
+            .. from folder in (string[])["src", "config", "examples"]
+               from file in Directory.EnumerateFiles(Path.Combine(Repository.Root, folder), "*", SearchOption.AllDirectories)
+               where Source().IsMatch(file)
+               from Match page in PageName().Matches(File.ReadAllText(file))
+               select page.Value,
+        ];
+
+        Assert.NotEmpty(named);
+        Assert.Empty(named.Except(Pages));
+    }
+
+    [Theory]
+    [InlineData(0)]
+    [InlineData(1)]
+    public void Reading_before_production_must_take_under_an_hour(int column)
+    {
+        const int WordsAMinute = 160;
+        string section = Manual.Text(Index).Split("## Before production")[1].Split("\n## ")[0];
+        string[] path = ["README.md", .. Targets(Index, section).Where((_, i) => i % 2 == column)];
+        int words = path.Sum(page => Manual.Text(page).Split([' ', '\n', '|'], StringSplitOptions.RemoveEmptyEntries).Length);
+
+        Assert.Contains("docs/getting-started/guarantees.md", path);
+        Assert.InRange(words / WordsAMinute, 1, 59);
+    }
+
+    [Fact]
+    public void Release_numbers_must_stand_only_on_the_pages_about_upgrades_and_formats() => Assert.Equal(
+        ["docs/internals/formats.md", "docs/operations/upgrading.md"],
+        Pages.Append("README.md").Where(page => Release().IsMatch(Manual.Text(page))));
+
+    [Fact]
+    public void Index_of_the_examples_must_name_each()
+    {
+        string index = Manual.Text("examples/README.md");
+        string[] examples = [.. Directory.GetDirectories(Path.Combine(Repository.Root, "examples")).Select(path => Path.GetFileName(path))];
+
+        Assert.All(examples.Except(["Shared"]), example => Assert.Contains($"]({example})", index, StringComparison.Ordinal));
+    }
+
+    private static bool IsForwarder(string file) => file.EndsWith(".md", StringComparison.Ordinal)
+        && Manual.Text(file).StartsWith("# Moved\n", StringComparison.Ordinal);
+
+    /// <summary>Where the links in a part of a file lead, from the root of the repository.</summary>
+    private static IEnumerable<string> Targets(string file, string text) =>
+        from Match link in Link().Matches(text)
+        let path = link.Groups["path"].Value is "" ? file : Path.Combine(Path.GetDirectoryName(file)!, link.Groups["path"].Value)
+        select Path.GetRelativePath(Repository.Root, Path.Combine(Repository.Root, path)).Replace('\\', '/') + link.Groups["heading"].Value;
+
+    private static bool Exists(string target) => target.Split('#') is var parts && Path.Exists(Path.Combine(Repository.Root, parts[0]))
+        && (parts.Length == 1 || Anchors(parts[0]).Contains(parts[1]));
+
+    private static IEnumerable<string> Anchors(string file) =>
+        Manual.Text(file).Split('\n').Where(line => line.StartsWith('#'))
+            .Select(line => NoAnchor().Replace(line.TrimStart('#').Trim().ToLowerInvariant(), string.Empty).Replace(' ', '-'));
+
+    [GeneratedRegex(@"\]\((?!https?:)(?<path>[^)\s#]*)(?<heading>#[^)\s]+)?\)")]
+    private static partial Regex Link();
+
+    [GeneratedRegex(@"[^\w\- ]")]
+    private static partial Regex NoAnchor();
+
+    [GeneratedRegex(@"(?<![\\/](bin|obj)[\\/].*)\.(cs|conf|csproj|targets|ya?ml)$")]
+    private static partial Regex Source();
+
+    [GeneratedRegex(@"docs/[\w/-]+\.md")]
+    private static partial Regex PageName();
+
+    [GeneratedRegex(@"(?<![\d.])0\.\d\.0\b")]
+    private static partial Regex Release();
+}
