@@ -9,11 +9,13 @@ public sealed class Exporter(Warehouse warehouse) : ILeaderService
         using PeriodicTimer timer = new(TimeSpan.FromMilliseconds(100));
         while (await timer.WaitForNextTickAsync(cancellationToken))
         {
-            Total total = await counter.QueryAsync<Total>("total", cancellationToken: cancellationToken);
+            Total total = await counter.QueryAsync(new GetTotal(), cancellationToken: cancellationToken);
             warehouse.Store(total.Value, fencingToken: leader.Term.Value);
         }
     }
 }
+
+public sealed record GetTotal : IQuery<Total>;
 
 /// <summary>An outside resource that checks fencing tokens.</summary>
 public sealed class Warehouse

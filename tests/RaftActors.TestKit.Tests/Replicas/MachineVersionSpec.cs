@@ -164,8 +164,8 @@ public sealed class MachineVersionSpec
     {
         using LocalCluster cluster = Start(12, _ => new Account(), members: 1);
 
-        Assert.Equal(99, cluster.Send(new Deposit(100)));
-        Assert.Equal(100, new Account().Apply(new Deposit(100), default, version: 0));
+        Assert.Equal(99, cluster.Send(new Credit(100)));
+        Assert.Equal(100, new Account().Apply(new Credit(100), default, version: 0));
     }
 
     private LocalCluster New(ulong seed) => Start(seed, id => new SavedLedger(_deployed.GetValueOrDefault(id, 1)));
@@ -179,16 +179,18 @@ public sealed class MachineVersionSpec
         }
     }
 
-    public sealed class Account : IStateMachine<Deposit, long>
+    public sealed record Credit(long Amount) : ICommand<long>;
+
+    public sealed class Account : IStateMachine<Credit>, IApply<Credit, long>
     {
         private long _balance;
 
         public int StateMachineVersion => 1;   // the default is 0
 
-        public long Apply(Deposit command, EntryId id, int version) =>
+        public long Apply(Credit command, EntryId id, int version) =>
             version == 0 ? _balance += command.Amount : Apply(command);
 
-        public long Apply(Deposit command) => _balance += command.Amount - 1;
+        public long Apply(Credit command) => _balance += command.Amount - 1;
     }
 
     private sealed class VersionEcho(int version) : IStateMachine
