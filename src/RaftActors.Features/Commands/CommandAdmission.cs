@@ -133,7 +133,7 @@ internal sealed class CommandAdmission(FeatureContext member)
     /// On the leader: true if the members convert what they forward. One that has just joined, or waits for a snapshot, may not know the
     /// finalized schema.
     /// </summary>
-    public bool TrustsPeers(Func<NodeId, TimeSpan> heardAt) => !Rules.Schema.IsEmpty && member.Raft.Peers.All(peer =>
+    public bool TrustsPeers(Func<NodeId, TimeSpan> heardAt) => !Rules.Schema.IsEmpty && !_leader.WasAsked && member.Raft.Peers.All(peer =>
         (peer.Match > LogIndex.Zero && peer.Match >= member.Raft.LogBase.Index)
         || member.Now - heardAt(peer.Id) > member.Options.LongestSilence);
 

@@ -11,13 +11,20 @@ namespace RaftActors.Features.Versions;
 /// </remarks>
 internal sealed class LeaderRelease(FeatureContext member) : Feature
 {
+    // The rounds of a leader's own polls begin with 1.
+    private const long Question = 0;
+
     private readonly VersionRaising _versions = member.Get<VersionRaising>();
     private TimeSpan _silentSince;
     private TimeSpan? _askedAt;
     private Term _spokeIn;
+    private Term _wasAskedIn;
 
     /// <summary>The leader is of release 0.3.0 or later, and so converts commands itself.</summary>
     public bool IsCurrent => _spokeIn == member.Raft.Term;
+
+    /// <summary>On the leader: a member may forward commands as they are, because it lacks the rules. Its log need not show that.</summary>
+    public bool WasAsked => _wasAskedIn == member.Raft.Term;
 
     /// <summary>They may be in entries that this member does not have yet, or in a snapshot that it has not loaded.</summary>
     private bool MayLackRules => member.Raft.LastEntry.Term != member.Raft.Term || !_versions.KnowsRules;
@@ -32,6 +39,9 @@ internal sealed class LeaderRelease(FeatureContext member) : Feature
             case ReplicaEnvelope { Message: VersionPoll or DateReport } envelope when envelope.IsFromLeader(member.Raft):
                 _spokeIn = envelope.Term;
                 break;
+            case ReplicaEnvelope { Message: DatePoll { Poll: Question } }:
+                _wasAskedIn = member.Raft.Term;
+                break;
         }
     }
 
@@ -45,20 +55,15 @@ internal sealed class LeaderRelease(FeatureContext member) : Feature
         }
 
         // An old leader logs the question as a bad frame, so a follower that is only a moment behind does not ask.
-        bool mayAsk = MayLackRules && member.Now - (_askedAt ?? _silentSince) >= member.Options.HeartbeatInterval;
-        if (mayAsk && _askedAt is null)
+        if (MayLackRules && member.Now - (_askedAt ?? _silentSince) >= member.Options.HeartbeatInterval)
         {
-            _silentSince = member.Now;
+            // Earlier questions may have been lost in an outage that is over.
+            _silentSince = member.Now - _askedAt < member.Options.ElectionTimeoutMax * 2 ? _silentSince : member.Now;
+            _askedAt = member.Now;
+            member.Peers.Send(member.Raft.Leader, new DatePoll(Question));
         }
 
         // The leader of a quiesced stream sends no heartbeats.
-        bool mayAnswer = (member.Raft.IsQuiescent ? member.Now : heardAt) - _silentSince < member.Options.ElectionTimeoutMin;
-        if (mayAsk && mayAnswer)
-        {
-            _askedAt = member.Now;
-            member.Peers.Send(member.Raft.Leader, new DatePoll(0));
-        }
-
-        return mayAnswer;
+        return (member.Raft.IsQuiescent ? member.Now : heardAt) - _silentSince < member.Options.ElectionTimeoutMin;
     }
 }

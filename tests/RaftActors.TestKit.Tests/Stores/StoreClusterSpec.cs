@@ -9,27 +9,6 @@ namespace RaftActors.TestKit.Tests.Stores;
 public sealed class StoreClusterSpec
 {
     [Fact]
-    public void Member_that_fetches_its_lost_store_must_pass_keyed_commands_on()
-    {
-        using RegisterCluster registers = new(seed: 3);
-        LocalCluster cluster = registers.Cluster;
-        NodeId member = cluster.Follower();
-        registers.Write();
-        cluster.Pass(1);
-        registers.Compact(member);
-        cluster.Crash(member);
-        Directory.Delete(Path.Combine(registers.FolderOf(member), "store"), recursive: true);
-        cluster.SetNetwork(new LocalNetworkOptions { MinDelay = TimeSpan.FromMilliseconds(50), MaxDelay = TimeSpan.FromMilliseconds(50) });
-        cluster.Restart(member);
-        cluster.RunUntil(() => !cluster.Status(member).Leader.IsNone);
-
-        ProposalAnswer answer = cluster.Wait(cluster.BeginPropose(member, new IdempotentCommand("lost", new Enter(100))));
-
-        Assert.IsType<ProposalCommitted>(answer);
-        Assert.Equal(StreamHealth.CatchingUp, cluster.Status(member).Health);
-    }
-
-    [Fact]
     public void Run_must_be_repeatable_although_the_engine_has_threads()
     {
         Assert.Equal(Run(), Run());

@@ -96,6 +96,28 @@ public sealed class IdempotencySpec
     }
 
     [Fact]
+    public void New_member_must_ask_its_leader_again_after_an_outage()
+    {
+        using LocalCluster cluster = Start(6, _ => new Till(), NoReserve);
+        NodeId leader = cluster.Serving();
+        Assert.Equal(5, Once(cluster, leader, "a", 5));
+        cluster.SnapshotAll();
+        NodeId joiner = cluster.StartNode();
+        cluster.Drop<InstallSnapshot>(to: joiner);
+        cluster.BeginChangeMembership(leader, new MembershipChange.Add(cluster.AsMember(joiner, MemberKind.Learner)));
+        cluster.Pass(3);
+
+        cluster.CutOneWay(joiner, leader);
+        Assert.True(Assert.Throws<ProposalFailedException>(() => Once(cluster, joiner, "b", 2)).IsCertainlyNotApplied);
+        cluster.Heal();
+        cluster.Drop<InstallSnapshot>(to: joiner);
+        cluster.Pass(5);
+
+        Assert.Equal(7, Once(cluster, joiner, "b", 2));
+        Assert.Equal(LogIndex.Zero, cluster.Status(joiner).AppliedIndex);
+    }
+
+    [Fact]
     public void Equal_commands_must_match_whatever_the_order_of_their_dictionaries()
     {
         using LocalCluster cluster = Start(4, _ => new Till());
