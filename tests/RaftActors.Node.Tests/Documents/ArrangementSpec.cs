@@ -110,6 +110,6 @@ public sealed partial class ArrangementSpec
     [GeneratedRegex(@"docs/[\w/-]+\.md")]
     private static partial Regex PageName();
 
-    [GeneratedRegex(@"(?<![\d.])0\.\d\.0\b")]
+    [GeneratedRegex(@"(?<![\d.])0\.[1-9]\.0\b")]
     private static partial Regex Release();
 }
