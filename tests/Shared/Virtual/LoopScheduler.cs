@@ -14,6 +14,9 @@ internal sealed class LoopScheduler(Config config, ILoggingAdapter log)
 
     public TimeProvider Time => EventLoop.Instance;
 
+    /// <summary>Work runs only at multiples of this. Akka's scheduler has 10 ms by default.</summary>
+    public int TickMilliseconds { get; set; } = 1;
+
     public override TimeSpan MonotonicClock => EventLoop.Instance.Now;
 
     public override TimeSpan HighResMonotonicClock => MonotonicClock;
@@ -42,8 +45,14 @@ internal sealed class LoopScheduler(Config config, ILoggingAdapter log)
         TimeSpan initialDelay, TimeSpan interval, IRunnable action, ICancelable? cancelable) =>
         Plan(initialDelay, action.Run, cancelable, interval);
 
+    private TimeSpan UntilTickAfter(TimeSpan delay)
+    {
+        double now = MonotonicClock.TotalMilliseconds;
+        return TimeSpan.FromMilliseconds((Math.Ceiling((now + delay.TotalMilliseconds) / TickMilliseconds) * TickMilliseconds) - now);
+    }
+
     private void Plan(TimeSpan delay, Action action, ICancelable? cancelable, TimeSpan? interval = null) =>
-        EventLoop.Instance.After(delay, () =>
+        EventLoop.Instance.After(UntilTickAfter(delay), () =>
         {
             if (!_isDisposed && cancelable is not { IsCancellationRequested: true })
             {
