@@ -2,7 +2,8 @@ namespace RaftActors.Protocol;
 
 /// <summary>
 /// Keeps members of other streams out. Ids and addresses are used again by other clusters, and each of them may hold a leader with a higher
-/// term; the identity of a stream (<see cref="StreamIdentity"/>) tells them apart. docs/internals/protocol.md, "Identity of a stream".
+/// term; the identity of a stream (<see cref="StreamIdentity"/>) tells them apart.
+/// See docs/internals/protocol.md, "A disk or address of another cluster".
 /// </summary>
 internal sealed class StreamGuard(RaftState state, LeaderReplication leader)
 {

@@ -61,7 +61,8 @@ public sealed partial class ArrangementSpec
     {
         const int WordsAMinute = 160;
         string section = Manual.Text(Index).Split("## Before production")[1].Split("\n## ")[0];
-        string[] path = ["README.md", .. Targets(Index, section).Where((_, i) => i % 2 == column)];
+        IEnumerable<string> cells = section.Split('\n').Where(line => line.StartsWith('|')).Select(row => row.Split('|')[column + 1]);
+        string[] path = ["README.md", .. cells.SelectMany(cell => Targets(Index, cell))];
         int words = path.Sum(page => Manual.Text(page).Split([' ', '\n', '|'], StringSplitOptions.RemoveEmptyEntries).Length);
 
         Assert.Contains("docs/getting-started/guarantees.md", path);

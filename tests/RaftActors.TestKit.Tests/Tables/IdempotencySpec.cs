@@ -75,13 +75,7 @@ public sealed class IdempotencySpec
     public void New_member_must_take_keyed_commands_while_it_waits_for_its_snapshot(MemberKind kind, double mutedSeconds)
     {
         using LocalCluster cluster = Start(6, _ => new Till(), NoReserve);
-        NodeId leader = cluster.Serving();
-        Assert.Equal(5, Once(cluster, leader, "a", 5));
-        cluster.SnapshotAll();
-        NodeId joiner = cluster.StartNode();
-        cluster.Drop<InstallSnapshot>(to: joiner);
-        cluster.BeginChangeMembership(leader, new MembershipChange.Add(cluster.AsMember(joiner, kind)));
-        cluster.Pass(3);
+        (NodeId leader, NodeId joiner) = JoinWithoutSnapshot(cluster, kind);
 
         cluster.CutOneWay(joiner, leader);
         ClusterCall<ProposalAnswer> first = cluster.BeginPropose(joiner, new IdempotentCommand("b", new Pay(2)));
@@ -99,13 +93,7 @@ public sealed class IdempotencySpec
     public void New_member_must_ask_its_leader_again_after_an_outage()
     {
         using LocalCluster cluster = Start(6, _ => new Till(), NoReserve);
-        NodeId leader = cluster.Serving();
-        Assert.Equal(5, Once(cluster, leader, "a", 5));
-        cluster.SnapshotAll();
-        NodeId joiner = cluster.StartNode();
-        cluster.Drop<InstallSnapshot>(to: joiner);
-        cluster.BeginChangeMembership(leader, new MembershipChange.Add(cluster.AsMember(joiner, MemberKind.Learner)));
-        cluster.Pass(3);
+        (NodeId leader, NodeId joiner) = JoinWithoutSnapshot(cluster, MemberKind.Learner);
 
         cluster.CutOneWay(joiner, leader);
         Assert.True(Assert.Throws<ProposalFailedException>(() => Once(cluster, joiner, "b", 2)).IsCertainlyNotApplied);
@@ -233,6 +221,19 @@ public sealed class IdempotencySpec
 
         CommittedEntryAnswer entry = cluster.Wait(cluster.Begin(leader, "read", s => s.ReadCommittedAsync(index), _ => null!));
         Assert.Equal(3, Assert.IsType<CommittedEntryFound>(entry).Data.Span[0]);
+    }
+
+    /// <summary>Pays 5 under the key "a", and then adds a member that never gets the snapshot.</summary>
+    private static (NodeId Leader, NodeId Joiner) JoinWithoutSnapshot(LocalCluster cluster, MemberKind kind)
+    {
+        NodeId leader = cluster.Serving();
+        Assert.Equal(5, Once(cluster, leader, "a", 5));
+        cluster.SnapshotAll();
+        NodeId joiner = cluster.StartNode();
+        cluster.Drop<InstallSnapshot>(to: joiner);
+        cluster.BeginChangeMembership(leader, new MembershipChange.Add(cluster.AsMember(joiner, kind)));
+        cluster.Pass(3);
+        return (leader, joiner);
     }
 
     private static long Once(LocalCluster cluster, NodeId member, string key, long amount) =>
