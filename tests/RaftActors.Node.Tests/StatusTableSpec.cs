@@ -28,6 +28,20 @@ public sealed class StatusTableSpec
         Assert.Equal(["orders", "3", "c:1", "follower", "7", "45", "8", "healthy"], Cells(lines, "c:1"));
     }
 
+    [Theory]
+    [InlineData(120, null, "7|50|0|healthy")]
+    [InlineData(80, null, "7|50|0|healthy")]
+    [InlineData(71, null, "7|0|healthy")]
+    [InlineData(80, "founding the stream needs all of voters 1,2,3; node 3 has not answered", "0|healthy: founding the")]
+    public void Narrow_terminal_must_get_fewer_columns_and_whole_words(int width, string? reason, string rest)
+    {
+        MemberReport member = Report(1, "follower", 50, 50) with { Stream = "raft-persistence", HealthReason = reason };
+        string[] lines = Shown(StatusTable.Make([new NodeAnswer("localhost:4001", [member], null)], width: width), width);
+
+        Assert.Equal($"raft-persistence|1|localhost:4001|follower|{rest}", string.Join('|', Cells(lines, "localhost:4001")));
+        Assert.All(reason?.Split(' ') ?? [], word => Assert.Contains(lines, line => line.Contains(word, StringComparison.Ordinal)));
+    }
+
     [Fact]
     public void Member_of_a_history_that_was_left_must_not_make_the_others_late()
     {
@@ -43,7 +57,7 @@ public sealed class StatusTableSpec
 
     [Theory]
     [InlineData(true, "Rollback: possible. Not finalized: node 4 is down")]
-    [InlineData(false, "Rollback: not possible past the finalized build. These nodes run nothing newer.")]
+    [InlineData(false, "These nodes run the finalized build. A rollback past it is not possible.")]
     public void Last_line_must_say_whether_a_rollback_is_possible(bool isPossible, string line)
     {
         MemberReport old = Report(1, "leader", 1, 1) with { RollbackPossible = false };
@@ -126,11 +140,11 @@ public sealed class StatusTableSpec
             generation,
         }))!;
 
-    private static string[] Shown(Spectre.Console.Rendering.IRenderable table)
+    private static string[] Shown(Spectre.Console.Rendering.IRenderable table, int width = 400)
     {
         StringWriter text = new();
         IAnsiConsole console = AnsiConsole.Create(new AnsiConsoleSettings { Ansi = AnsiSupport.No, Out = new AnsiConsoleOutput(text) });
-        console.Profile.Width = 400;
+        console.Profile.Width = width;
         console.Write(table);
         return text.ToString().Split('\n');
     }

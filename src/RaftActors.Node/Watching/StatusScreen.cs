@@ -15,7 +15,7 @@ internal static class StatusScreen
     public static async Task<int> ShowAsync(AskedNodes nodes, CancellationToken cancellationToken)
     {
         NodeAnswer[] answers = await Task.WhenAll(nodes.Addresses.Select(a => nodes.AskAsync(a, cancellationToken))).ConfigureAwait(false);
-        AnsiConsole.Write(StatusTable.Make(answers));
+        AnsiConsole.Write(StatusTable.Make(answers, width: AnsiConsole.Profile.Width));
         return CodeOf(answers);
     }
 
@@ -32,7 +32,8 @@ internal static class StatusScreen
         {
             while (!asking.IsCompleted)
             {
-                screen.UpdateTarget(StatusTable.Make(watch.Latest, Math.Max(1, AnsiConsole.Profile.Height - OtherLines)));
+                int rows = Math.Max(1, AnsiConsole.Profile.Height - OtherLines);
+                screen.UpdateTarget(StatusTable.Make(watch.Latest, rows, AnsiConsole.Profile.Width));
                 await Task.WhenAny(asking, Task.Delay(Pause, CancellationToken.None)).ConfigureAwait(false);
             }
         }).ConfigureAwait(false);

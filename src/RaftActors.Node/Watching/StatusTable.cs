@@ -7,6 +7,11 @@ namespace RaftActors.Node.Watching;
 /// <summary>Streams and nodes for people: a row for each member of a stream, and one for each node that does not answer.</summary>
 internal static class StatusTable
 {
+    private const string Health = "Health";
+    private const int WrappedWidth = 20;
+
+    private static readonly string[] Headings = ["Stream", "Node", "Address", "Role", "Term", "Commit", "Lag", Health, "Leader since"];
+    private static readonly string[] LeastNeeded = ["Leader since", "Commit", "Term"];
     private static readonly Style Good = new(Color.Green);
     private static readonly Style Middling = new(Color.Yellow);
     private static readonly Style Bad = new(Color.Red);
@@ -15,19 +20,31 @@ internal static class StatusTable
     /// <summary>Makes the table.</summary>
     /// <param name="answers">What the nodes said.</param>
     /// <param name="maxRows">As many rows as there is room for. What needs somebody comes first.</param>
-    public static IRenderable Make(IReadOnlyList<NodeAnswer> answers, int maxRows = int.MaxValue)
+    /// <param name="width">The terminal's. A narrow one gets fewer columns, so that names and addresses stay in one piece.</param>
+    public static IRenderable Make(IReadOnlyList<NodeAnswer> answers, int maxRows = int.MaxValue, int width = int.MaxValue)
     {
-        Table table = new Table().Border(TableBorder.Simple).AddColumns("Stream", "Node", "Address", "Role");
-        foreach (string number in (string[])["Term", "Commit", "Lag"])
+        List<Text[]> rows = [.. answers.Where(a => a.Trouble is not null).Select(RowOf), .. MembersOf(answers)];
+        Text[][] shown = [.. rows.Take(maxRows)];
+        List<int> columns = [.. Enumerable.Range(0, Headings.Length)];
+        for (int i = 0; i < LeastNeeded.Length && !Fits(); i++)
         {
-            table.AddColumn(new TableColumn(number).RightAligned());
+            columns.Remove(Array.IndexOf(Headings, LeastNeeded[i]));
         }
 
-        table.AddColumns("Health", "Leader since");
-        List<Text[]> rows = [.. answers.Where(a => a.Trouble is not null).Select(RowOf), .. MembersOf(answers)];
-        foreach (Text[] row in rows.Take(maxRows))
+        Table table = new Table().Border(TableBorder.Simple);
+        foreach (string heading in columns.Select(column => Headings[column]))
         {
-            table.AddRow(row);
+            table.AddColumn(new TableColumn(heading)
+            {
+                Alignment = heading is "Term" or "Commit" or "Lag" ? Justify.Right : Justify.Left,
+                NoWrap = heading != Health && Fits(),
+                Padding = new Padding(1, 0, 0, 0),
+            });
+        }
+
+        foreach (Text[] row in shown)
+        {
+            table.AddRow(columns.Select(column => row[column]));
         }
 
         if (rows.Count > maxRows)
@@ -36,24 +53,34 @@ internal static class StatusTable
         }
 
         return RollbackOf([.. answers.SelectMany(a => a.Reports)]) is { } line ? new Rows(table, line) : table;
+
+        // Each column has a space and a separator before it, and the table ends with one more.
+        bool Fits() => columns.Sum(column => WidthOf(column, shown) + 2) < width;
+    }
+
+    /// <summary>What a column needs. Only the reason for a health is wrapped.</summary>
+    private static int WidthOf(int column, Text[][] rows)
+    {
+        int longest = rows.Select(row => row[column].Length).Append(Headings[column].Length).Max();
+        return Headings[column] == Health ? Math.Min(longest, WrappedWidth) : longest;
     }
 
     /// <summary>Null if no node is of a release that says.</summary>
     private static Text? RollbackOf(MemberReport[] members)
     {
-        const string NotPossible = "Rollback: not possible past the finalized build.";
-
         // A node that was rolled back too late has other types than the finalized ones, like the first node of a deployment.
         if (members.Any(m => m.RollbackPossible is not null)
             && NodesOf(m => m.KnownHealth == StreamHealth.NeedsUpgrade) is { Length: > 0 } paused)
         {
-            return Cell($"{NotPossible} Deploy that build where a member needs an upgrade: {paused}", Middling);
+            return Cell(
+                $"Rollback: not possible past the finalized build. Deploy that build where a member needs an upgrade: {paused}", Middling);
         }
 
         // Only a leader that runs the new build asks the nodes.
         string waitsFor = members.Max(m => m.FinalizationWaitsFor) ?? $"the build on {NodesOf(m => m.RollbackPossible == true)}";
         return members.Any(m => m.RollbackPossible == true) ? Cell($"Rollback: possible. Not finalized: {waitsFor}", Middling)
-            : members.Any(m => m.RollbackPossible == false) ? Cell($"{NotPossible} These nodes run nothing newer.")
+            : members.Any(m => m.RollbackPossible == false)
+                ? Cell("These nodes run the finalized build. A rollback past it is not possible.")
             : null;
 
         string NodesOf(Func<MemberReport, bool> filter) =>
