@@ -68,7 +68,7 @@ public sealed class WalJournalSpec : PluginContractSpec
         journal.Tell(Write(actor, 2, 1));
         actor.ExpectMsg<WriteMessageSuccess>();
         Exception refused = actor.ExpectMsg<WriteMessagesFailed>().Cause;
-        Assert.IsType<JournalInUseException>(refused);
+        Assert.EndsWith("stop that first.", Assert.IsType<JournalInUseException>(refused).Message, StringComparison.Ordinal);
         PersistenceHealthCheckResult health = await HealthAsync(second);
         Assert.Equal((PersistenceHealthStatus.Unhealthy, refused.Message), (health.Status, health.Description));
     }

@@ -23,7 +23,9 @@ internal sealed partial class LogWriter
 
             if (Stopwatch.GetElapsedTime(begin) >= timeout)
             {
-                throw new JournalInUseException($"The journal in {directory} is in use: another process, or another journal in this one, has the lock {path}.");
+                throw new JournalInUseException(
+                    $"The journal in {directory} is in use: another process, or another journal in this one, has the lock {path}. "
+                    + "If its node is running, stop that first.");
             }
 
             Thread.Sleep(20);

@@ -368,8 +368,12 @@ internal sealed class CheckRun<TCommand, TResult>(Func<IStateMachine<TCommand, T
             : expected.AsSpan().SequenceEqual(actual);
         if (!areEqual)
         {
-            throw Mistake($"{cause} {what} is {ObjectCodec.Describe(actual)}, not {ObjectCodec.Describe(expected)}.");
+            throw Mistake($"{cause} {what} is {Shown(actual)}, not {Shown(expected)}.");
         }
+
+        // The reason for a rejection is a sentence of its own.
+        static string Shown(byte[] value) =>
+            ObjectCodec.IsRejection(value) ? $"\"{ObjectCodec.Describe(value)}\"" : ObjectCodec.Describe(value);
     }
 
     private StateMachineCheckException Mistake(string what) => new($"{_where}: {what}");

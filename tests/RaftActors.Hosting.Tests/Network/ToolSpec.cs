@@ -40,7 +40,7 @@ public sealed class ToolSpec
         RaftTlsOptions stranger = plain.Tls("stranger");
         string[] both = ["status", "--nodes", $"{secure.AddressOf(1)},{plain.AddressOf(1)}"];
 
-        await ExpectAsync(7, "requires TLS.*named 'shop', not 'other'", [.. both, "--system", "other"]);
+        await ExpectAsync(7, "requires TLS.*web server.*named 'shop', not 'other'", [.. both, "--system", "other"]);
         await ExpectAsync(7, @"node1\] is not valid.*does not use TLS", [.. both, "--config", Settings(plain, new { Tls = stranger })]);
         stranger.Authority = secure.Tls("unused").Authority;
         await ExpectAsync(7, "refuses this side's certificate", [.. both, "--config", Settings(plain, new { Tls = stranger })]);

@@ -431,7 +431,8 @@ internal sealed class Association : AssociationHandle, IHandleEventListener
             {
                 Table.RecordFailure(peer, _adapter.SchemeIdentifier.Contains("ssl", StringComparison.Ordinal)
                     ? "it closed the connection after the TLS handshake, so it probably refuses this side's certificate; its log says why"
-                    : "it closed the connection without a handshake, so it probably requires TLS, which this side is not configured for");
+                    : "it closed the connection without a handshake, so it probably requires TLS, which this side is not configured for, "
+                        + "or the port is not the node's but, for instance, its web server's");
             }
             else if (lost is not null)
             {
