@@ -35,7 +35,7 @@ public sealed class HoconSpec : IAsyncLifetime
     [InlineData("")]
     [InlineData(Local)]
     [InlineData("akka.remote.dot-netty.tcp.port = 0")]
-    [InlineData("akka.actor.ask-timeout = 1ms")]
+    [InlineData(Local + "\nakka.actor.ask-timeout = 1ms")] // Local, because Akka.Remote starts with an Ask that has this timeout.
     [InlineData("akka.persistence.journal.auto-start-journals = [akka.persistence.journal.raft]")]
     public async Task One_voter_must_keep_events_and_snapshots_over_a_restart(string hocon)
     {
