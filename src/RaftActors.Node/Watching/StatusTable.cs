@@ -26,6 +26,7 @@ internal static class StatusTable
         List<Text[]> rows = [.. answers.Where(a => a.Trouble is not null).Select(RowOf), .. MembersOf(answers)];
         Text[][] shown = [.. rows.Take(maxRows)];
         List<int> columns = [.. Enumerable.Range(0, Headings.Length)];
+        int[] widths = [.. columns.Select(column => WidthOf(column, shown))];
         for (int i = 0; i < LeastNeeded.Length && !Fits(); i++)
         {
             columns.Remove(Array.IndexOf(Headings, LeastNeeded[i]));
@@ -55,7 +56,7 @@ internal static class StatusTable
         return RollbackOf([.. answers.SelectMany(a => a.Reports)]) is { } line ? new Rows(table, line) : table;
 
         // Each column has a space and a separator before it, and the table ends with one more.
-        bool Fits() => columns.Sum(column => WidthOf(column, shown) + 2) < width;
+        bool Fits() => columns.Sum(column => widths[column] + 2) < width;
     }
 
     /// <summary>What a column needs. Only the reason for a health is wrapped.</summary>

@@ -206,14 +206,14 @@ internal static class LogLines
         {
             log.Event(37).Warning(
                 "Stream {Stream} node {Node}: node {Member} does not answer at {Address}, and no other address is known for it. If it "
-                + "has moved, configure its new address and restart this node. This is logged once for all streams",
+                + "has moved, configure its new address and restart this node. Streams that notice this together log it once",
                 stream, node, member, address);
         }
         else
         {
             log.Event(38).Warning(
                 "Stream {Stream} node {Node}: node {Member} does not answer at {Address}; trying {Next}, because the configuration and "
-                + "the log give different addresses. This is logged once for all streams",
+                + "the log give different addresses. Streams that notice this together log it once",
                 stream, node, member, address, next);
         }
     }
