@@ -72,7 +72,7 @@ internal static class Elections
     /// <summary>Repeats a query, or a command that does no harm twice, while it fails for lack of a leader.</summary>
     public static Task<T> RetryAsync<T>(Func<Task<T>> call) => Poll.RetryAsync(call, IsTransient);
 
-    private static Task<StreamStatus[]> StatusAsync(IEnumerable<RaftStream> members) =>
+    public static Task<StreamStatus[]> StatusAsync(IEnumerable<RaftStream> members) =>
         Task.WhenAll(members.Select(m => m.GetStatusAsync()));
 
     private static bool IsTransient(Exception e) =>

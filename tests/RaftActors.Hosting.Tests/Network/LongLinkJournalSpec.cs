@@ -27,9 +27,9 @@ public sealed class LongLinkJournalSpec
             new(3, streams: akka => akka.WithRaftPersistence().AddHocon(SteppedJournal.Hocon, HoconAddMode.Append));
         await cluster.StartAllAsync();
         await cluster.ElectAsync();
-        StreamStatus[] members = await Task.WhenAll(cluster.Founders
+        StreamStatus[] members = await Elections.StatusAsync(cluster.Founders
             .Select(node => RaftStreams.Get(cluster.System(node)))
-            .Select(streams => streams.GetStream(streams.Streams.Single()).GetStatusAsync()));
+            .Select(streams => streams.GetStream(streams.Streams.Single())));
         ActorSystem system = cluster.System(1 + Array.FindIndex(members, member => member.Role == role));
 
         // The journal sends one more command with each tick, so a finer tick would use up its window before a round trip is over.
