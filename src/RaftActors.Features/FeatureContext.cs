@@ -1,3 +1,4 @@
+using RaftActors.Features.Answers;
 using RaftActors.Features.Machines;
 using RaftActors.Features.Messaging;
 using RaftActors.Features.Migrations;
@@ -44,6 +45,8 @@ internal sealed class FeatureContext : EffectQueue
 
     /// <summary>Null for a host whose calls always return.</summary>
     public IRunningCommand? Running { get; init; }
+
+    public IAnswerGate Answers { get; init; } = new AnswerGate();
 
     public ReplicaPeers Peers { get; }
 

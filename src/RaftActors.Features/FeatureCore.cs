@@ -1,3 +1,4 @@
+using RaftActors.Features.Answers;
 using RaftActors.Features.Commands;
 using RaftActors.Features.Skips;
 using RaftActors.Features.Timers;
@@ -13,12 +14,14 @@ internal sealed class FeatureCore
 {
     private readonly FeatureContext _member;
     private readonly SkippedEntries _skips;
+    private readonly AnswerLimiter _answers;
 
     public FeatureCore(FeatureContext member)
     {
         _member = member;
         FeatureRegistry.CreateFeatures(member);
         _skips = member.Get<SkippedEntries>();
+        _answers = member.Get<AnswerLimiter>();
         Admission = new CommandAdmission(member);
     }
 
@@ -26,11 +29,11 @@ internal sealed class FeatureCore
     public CommandAdmission Admission { get; }
 
     /// <summary>A decision has to be carried out as soon as it is committed, so the host reports <see cref="CommitAdvanced"/>.</summary>
-    public bool AwaitsCommit => _skips.AwaitsCommit;
+    public bool AwaitsCommit => _skips.AwaitsCommit || _answers.AwaitsCommit;
 
     /// <summary>
-    /// A command has thrown, or a timer's still may. Only the running leader that wrote it can tell that it was not acknowledged, and that
-    /// takes a quorum, so a graceful stop waits.
+    /// A command has thrown, or a timer's still may. The decision takes a quorum, and may need the leader that wrote the
+    /// entry, so a graceful stop waits.
     /// </summary>
     public bool AwaitsOutcomes => Get<FailureJudge>().HoldsCommands || (_member.Failure is null
         && _member.Raft.AppliedIndex < LogIndex.Min(Get<TimerFiring>().FiredUpTo, _member.Raft.LastEntry.Index));

@@ -1,3 +1,4 @@
+using RaftActors.Features.Answers;
 using RaftActors.Features.Comparison;
 using RaftActors.Features.Deployments;
 using RaftActors.Features.Keys;
@@ -36,6 +37,7 @@ internal static class FeatureRegistry
             Node: [m => new SkippedEntries(m), m => new SkipRequests(m)],
             Machine: [s => new EntryTrial(s)],
             Decode: SkipMessages.Decode),
+        new(Node: [m => new AnswerLimiter(m)]),
         new(Node: [m => new RebuildSource(m), m => new StateRebuild(m)], Decode: RebuildMessages.Decode),
     ];
 

@@ -132,6 +132,21 @@ public enum Mutant
     /// <summary>A former leader acknowledges a command after it has let the others decide without it.</summary>
     BlockedLeaderBreaksItsPromise,
 
+    /// <summary>A leader answers as soon as it has appended a higher limit.</summary>
+    AnswersBeforeLimitIsCommitted,
+
+    /// <summary>A former leader gives a withheld answer although the log skips its command.</summary>
+    WithheldAnswerIgnoresSkip,
+
+    /// <summary>A command is skipped although a limit allows it to be answered.</summary>
+    EntryWithinLimitIsSkipped,
+
+    /// <summary>A limit counts as proof after its leader has lifted it.</summary>
+    LiftedLimitStillBinds,
+
+    /// <summary>One leader's limit counts as proof for the leaders of other terms.</summary>
+    LimitBindsOtherTerms,
+
     /// <summary>Commands enter the log between the attempt to migrate and its raise.</summary>
     CommandsPassMigration,
 

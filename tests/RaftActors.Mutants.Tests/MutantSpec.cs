@@ -35,6 +35,11 @@ public sealed class MutantSpec(ITestOutputHelper output) : IDisposable
     {
         [Mutant.FailureOfOldEntryIsSkipped] = "AcknowledgedIsNotSkipped",
         [Mutant.BlockedLeaderBreaksItsPromise] = "AcknowledgedIsNotSkipped",
+        [Mutant.AnswersBeforeLimitIsCommitted] = "AcknowledgedIsNotSkipped",
+        [Mutant.WithheldAnswerIgnoresSkip] = "AcknowledgedIsNotSkipped",
+        [Mutant.EntryWithinLimitIsSkipped] = "AcknowledgedIsNotSkipped",
+        [Mutant.LiftedLimitStillBinds] = "AcknowledgedIsNotSkipped",
+        [Mutant.LimitBindsOtherTerms] = "AcknowledgedIsNotSkipped",
         [Mutant.LeaderJudgesFailureAlone] = "OwnTroubleIsNotSkipped",
         [Mutant.FailureIgnoresVoterThatApplied] = "AppliedIsNotSkipped",
         [Mutant.ResumesBeforeDecisionIsCommitted] = "OnlyTheLogDecides",

@@ -11,10 +11,4 @@ internal interface IRunningCommand
     /// stored. Nothing more is applied until the member restarts.
     /// </summary>
     ReadOnlyMemory<byte>? Abandon(LogIndex entry);
-
-    /// <summary>
-    /// False unless a query keeps the state machine from reaching the entry. Otherwise it promises to acknowledge nothing from there on,
-    /// up to the end of that term, unless it has skipped the entry.
-    /// </summary>
-    bool TryWithhold(LogIndex entry, Term term);
 }

@@ -1,3 +1,4 @@
+using RaftActors.Features.Answers;
 using RaftActors.Features.Messaging;
 using RaftActors.Features.Readers;
 
@@ -123,10 +124,13 @@ internal sealed class FailedCommand : Feature
         return outcome;
     }
 
-    /// <summary>The decision needs this former leader's word, and its query may never end.</summary>
+    /// <summary>
+    /// Promises not to answer the entry's caller. A former leader that is blocked in a query cannot apply the entry, and the new leader may
+    /// skip it only once it is certain that nobody has acknowledged it.
+    /// </summary>
     private bool TryWithhold(LogIndex entry) =>
         !_member.Leads && _led is [.., var last] && last >= (long?)_member.Raft.TermAt(entry)?.Value
-        && _member.Running?.TryWithhold(entry, _member.Raft.Term) == true;
+        && _member.Get<AnswerLimiter>().TryWithhold(entry);
 
     private void Repeat()
     {

@@ -6,8 +6,9 @@ namespace RaftActors.Features.Skips;
 /// <summary>On the leader: decides without an operator to skip a command that has thrown, here or where this member rejects it.</summary>
 /// <remarks>
 /// A client learns of a command only from a leader that has applied an entry of its own term, at or after that command. So no effect was
-/// acknowledged if the leader of each term in the log from there on is stuck at it, has rejected it, or withholds its answers. The voters'
-/// reports add nothing to that: they tell a bad command from one member's trouble.
+/// acknowledged if the leader of each term in the log from there on is stuck at it, has rejected it, or withholds its answers. One that has
+/// died can only have left that promise in the log, as an <see cref="Answers.AnswerLimit"/>. The voters' reports add nothing to that: they
+/// tell a bad command from one member's trouble.
 /// </remarks>
 internal sealed class FailureJudge : Feature
 {
@@ -103,7 +104,6 @@ internal sealed class FailureJudge : Feature
             if (report.Outcome == EntryOutcome.Withheld)
             {
                 _withheldTerms.UnionWith(report.Led);
-                _late.Add(from);
                 _poll.TrySettle();
             }
         }
@@ -143,6 +143,8 @@ internal sealed class FailureJudge : Feature
         bool isUnacknowledged = IsUnacknowledged();
         if (isUnacknowledged && HasFailedOnQuorum())
         {
+            // A former leader that has returned must not be told to stop: the restart would make it forget which terms it has led.
+            _verdict = Undecided.NotYet;
             return _poll.Silent.All(id => _late.Contains(id) || !Raft.Membership.IsVoter(id))
                 || _member.Now - (_quorumSince ??= _member.Now) >= _member.Options.ElectionTimeoutMin / 2;
         }
@@ -219,9 +221,14 @@ internal sealed class FailureJudge : Feature
         }
 
         long[] vouched = [.. _poll.Reports.Values.Where(r => r.Outcome != EntryOutcome.Applied).SelectMany(r => r.Led ?? [])];
+        bool isCovered = _member.Rules.Limits.Covers(_case.Entry);
+#if RAFT_MUTANTS
+        isCovered &= Protocol.Mutants.Active != Mutant.EntryWithinLimitIsSkipped;
+#endif
         for (LogIndex index = _case.Entry; Raft.TermAt(index) is { } term && term != Raft.Term; index = FirstAfter(term, index))
         {
-            if (!vouched.Contains((long)term.Value) && !_withheldTerms.Contains((long)term.Value))
+            bool isWithheld = !isCovered && (_withheldTerms.Contains((long)term.Value) || _member.Rules.Limits.Binds(term));
+            if (!isWithheld && !vouched.Contains((long)term.Value))
             {
                 return false;
             }

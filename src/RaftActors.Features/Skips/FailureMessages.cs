@@ -33,7 +33,10 @@ internal enum EntryOutcome
     /// <summary>It has passed without an effect, so skipping it changes nothing. That is how a fixed build usually treats it.</summary>
     Rejected = 3,
 
-    /// <summary>A query blocks this former leader before the entry. It has promised never to acknowledge the entry's effect.</summary>
+    /// <summary>
+    /// This former leader has promised not to acknowledge the entry unless a leader logs that it has applied it. A report without terms
+    /// asks for that.
+    /// </summary>
     Withheld = 4,
 }
 

@@ -22,6 +22,9 @@ internal sealed class SkippedEntries : Feature
 
     public bool AwaitsCommit => _late.Count > 0;
 
+    /// <summary>The first entry that the log skips although the state machine was given it, and may have applied it.</summary>
+    public LogIndex? FirstLate => _late.SelectMany(late => late.Added.Skipped).Min(entry => (LogIndex?)entry);
+
     /// <summary>False while the decision about one of the entries is not committed. The host asks again after each input.</summary>
     public bool TryAdmit(EntryRun run, out SkippedEntry[]? skipped)
     {

@@ -1,3 +1,4 @@
+using RaftActors.Features.Answers;
 using RaftActors.Features.Skips;
 
 namespace RaftActors.Features.Versions;
@@ -9,11 +10,12 @@ namespace RaftActors.Features.Versions;
 internal sealed class RuleEntries
 {
     private readonly List<(EntryId Id, LogRules Rules)> _entries = [];
-    private bool _hasCommands;
     private RaftCore _raft = null!;
 
     /// <summary>They change no rule, and are in none of the other members.</summary>
     public FailureDecisions Failures { get; } = new();
+
+    public LoggedLimits Limits { get; } = new();
 
     /// <summary>What the state machine has applied, or loaded from a snapshot.</summary>
     public LogRules Applied { get; private set; } = LogRules.None;
@@ -22,7 +24,7 @@ internal sealed class RuleEntries
     public LogRules AtEnd => _entries.Count == 0 ? Applied : Unapplied.Aggregate(Applied, static (all, e) => all.Merge(e.Rules));
 
     /// <summary>The stream has no commands, no snapshot and no rules yet.</summary>
-    public bool IsBlank => !_hasCommands && _raft.Snapshot is null && AtEnd.IsNone;
+    public bool IsBlank => LastCommand == LogIndex.Zero && _raft.Snapshot is null && AtEnd.IsNone;
 
     /// <summary>A copy of the log that ends here has the decision about each of its commands that is skipped.</summary>
     public LogIndex DecidedUpTo => Failures.CutAtOrBefore(
@@ -30,6 +32,9 @@ internal sealed class RuleEntries
 
     /// <summary>No later entry is a command or changes the rules.</summary>
     public LogIndex LastChange { get; private set; }
+
+    /// <summary>The command that was appended last. Another leader may have replaced it since.</summary>
+    public LogIndex LastCommand { get; private set; }
 
     public bool MayHaveUnapplied => _entries.Count > 0;
 
@@ -50,7 +55,12 @@ internal sealed class RuleEntries
     }
 
     /// <summary>The journal has been read. Until then, only <see cref="OnAppended"/> may be used.</summary>
-    public void Attach(RaftCore raft) => Failures.Attach(_raft = raft);
+    public void Attach(RaftCore raft)
+    {
+        _raft = raft;
+        Failures.Attach(raft);
+        Limits.Attach(raft);
+    }
 
     /// <summary>The log holds a decision to skip this entry, committed or not.</summary>
     public bool Skips(LogIndex entry) => Failures.Find(entry, entry) is not null || AtEnd.Skipped.Contains(entry);
@@ -59,12 +69,13 @@ internal sealed class RuleEntries
     public LogRules? OnAppended(EntryBatch batch)
     {
         (bool hasCommands, LogRules? rules) = (HasCommands(batch), LogRules.Of(batch));
-        _hasCommands |= hasCommands;
+        LastCommand = hasCommands ? batch.LastIndex : LastCommand;
 #if RAFT_MUTANTS
         hasCommands &= Protocol.Mutants.Active != Mutant.CommandsPassMigration;
 #endif
         LastChange = hasCommands || rules is not null ? batch.LastIndex : LogIndex.Min(LastChange, batch.FirstIndex.Previous);
         Failures.OnAppended(batch);
+        Limits.OnAppended(batch);
         if (rules is { Failure: not null })
         {
             Failures.Add(batch.LastId, new(rules.Skipped[0], rules.Failure));

@@ -164,12 +164,14 @@ public sealed class FailedCommandSpec
     }
 
     [Theory]
-    [InlineData(true)]
-    [InlineData(false)]
-    public void Exception_on_one_member_must_be_that_members_failure(bool leads)
+    [InlineData(true, typeof(InvalidOperationException))]
+    [InlineData(false, typeof(InvalidOperationException))]
+    [InlineData(true, typeof(OutOfMemoryException))]
+    [InlineData(false, typeof(FileNotFoundException))]
+    public void Exception_on_one_member_must_be_that_members_failure(bool leads, Type exception)
     {
         NodeId odd = NodeId.None;
-        Array.ForEach([One, Two, Three], id => Deploy(_ => id == odd ? new InvalidOperationException("only here") : null, id));
+        Array.ForEach([One, Two, Three], id => Deploy(_ => id == odd ? (Exception)Activator.CreateInstance(exception)! : null, id));
         using LocalCluster cluster = Open(7);
         odd = leads ? cluster.Serving() : cluster.Follower();
         cluster.BeginPropose(cluster.Serving(), new Ring("a"));
@@ -179,14 +181,40 @@ public sealed class FailedCommandSpec
     }
 
     [Theory]
-    [InlineData(typeof(InsufficientMemoryException), "")]
-    [InlineData(typeof(FileNotFoundException), "")]
-    [InlineData(typeof(MissingMethodException), "")]
-    [InlineData(typeof(InvalidOperationException), StopOnException)]
-    public void Trouble_of_the_members_and_the_setting_must_stop_them(Type exception, string settings)
+    [InlineData("zone", "TimeZoneNotFoundException")]
+    [InlineData("protobuf", "InvalidProtocolBufferException")]
+    [InlineData("capacity", "OutOfMemoryException")]
+    [InlineData("type", "TypeLoadException")]
+    [InlineData("constructor", "MissingMethodException")]
+    public void Bad_input_must_fail_alone_whatever_it_throws(string input, string exception)
     {
-        Deploy(_ => new InvalidOperationException("wrapped", (Exception)Activator.CreateInstance(exception)!), One, Two, Three);
-        using LocalCluster cluster = Open(8, settings);
+        Deploy(text => Record.Exception(() => Parse(text)), One, Two, Three);
+        using LocalCluster cluster = Open(12);
+        cluster.Do(new Ring("a"));
+
+        ProposalFailedException failed = Assert.Throws<ProposalFailedException>(() => cluster.Propose(cluster.Follower(), new Ring(input)));
+
+        Assert.Contains($"the command threw {exception}", failed.Message);
+        Assert.True(failed.IsCertainlyNotApplied);
+        Assert.Equal(2, cluster.Do(new Ring("b")));
+        AssertTexts(cluster, "a", "b");
+
+        static object? Parse(string text) => text switch
+        {
+            "zone" => TimeZoneInfo.FindSystemTimeZoneById("Europe/Berln"),
+            "protobuf" => Google.Protobuf.WellKnownTypes.StringValue.Parser.ParseFrom([0x0A, 0x05, 0x61]),
+            "capacity" => new List<long>(int.MaxValue),
+            "type" => Type.GetType("Shop.Unknown", throwOnError: true),
+            "constructor" => Activator.CreateInstance<Uri>(),
+            _ => null,
+        };
+    }
+
+    [Fact]
+    public void Setting_must_stop_the_members()
+    {
+        Deploy(_ => new InvalidOperationException("oops"), One, Two, Three);
+        using LocalCluster cluster = Open(8, StopOnException);
 
         Assert.IsType<OutcomeUnknown>(cluster.Wait(cluster.BeginPropose(cluster.Serving(), new Ring("a"))));
 

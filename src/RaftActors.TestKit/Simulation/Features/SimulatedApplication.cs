@@ -1,4 +1,5 @@
 using RaftActors.Features;
+using RaftActors.Features.Answers;
 using RaftActors.Features.Commands;
 using RaftActors.Features.Comparison;
 using RaftActors.Features.Keys;
@@ -53,7 +54,10 @@ internal sealed class SimulatedApplication : IMachine
 
     public SimulatedEvents Events { get; }
 
-    public SimulatedQuery Query { get; } = new();
+    /// <summary>A slow query runs, during which nothing is applied.</summary>
+    public bool IsBlocked { get; set; }
+
+    public AnswerGate Answers { get; } = new();
 
     public ApplyStopped? Stopped { get; private set; }
 
@@ -106,12 +110,7 @@ internal sealed class SimulatedApplication : IMachine
                 return;
             }
 
-            if (Query.Withheld.MayAnswer(entry.Id) && Led.Contains(entry.Id.Term))
-            {
-                _unacknowledged.ForEach(_world.Failures.OnAcknowledged);
-                _unacknowledged.Clear();
-            }
-
+            Answer(entry.Id, hasCaller: AnswerLimit.Of(run.Batch) is null);
             AppliedIndex = index;
             State.OnApplied();
         }
@@ -241,6 +240,26 @@ internal sealed class SimulatedApplication : IMachine
         }
     }
 
+    /// <summary>The answer to an entry of its own acknowledges all that this member has applied up to there.</summary>
+    private void Answer(EntryId entry, bool hasCaller)
+    {
+        bool passes = Answers.TryPass(entry.Index);
+        if (hasCaller && Led.Contains(entry.Term))
+        {
+            SimulatedAnswers answers = new(_world, entry.Index, [.. _unacknowledged]);
+            _unacknowledged.Clear();
+            if (passes)
+            {
+                answers.Give();
+            }
+            else
+            {
+                _world.Count("answers withheld");
+                Answers.Withhold(answers);
+            }
+        }
+    }
+
     /// <summary>False if the command fails.</summary>
     private bool TryApply(in LogEntry entry, bool isSkipped)
     {
@@ -331,7 +350,6 @@ internal sealed class SimulatedApplication : IMachine
     private void LeaveOut(LogIndex index)
     {
         _world.Failures.OnSkipped(_raft, index);
-        Query.Withheld.OnSkipped(index);
         _tables.Get<ReaderTable>().Ineffective.Add(index);
         State.Rules.OnSkipped(new(index, "it threw"));
     }

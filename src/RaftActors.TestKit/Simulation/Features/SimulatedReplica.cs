@@ -1,4 +1,5 @@
 using RaftActors.Features;
+using RaftActors.Features.Answers;
 using RaftActors.Features.Commands;
 using RaftActors.Features.Comparison;
 using RaftActors.Features.Deployments;
@@ -28,9 +29,11 @@ internal sealed class SimulatedReplica : IKnownBuilds, INodeSurvey
     private readonly Queue<MachineRequest> _deferred = new();
     private (Role, Term, NodeId)? _role;
     private LogIndex _recorded;
+    private LogIndex _committed;
     private LogIndex _ownSnapshot;
     private bool _isRunningEffects;
     private bool _isRestarting;
+    private bool _watchesLag;
     private bool _awaitedDecision;
 
     public SimulatedReplica(SimulatedMember host, FeatureWorld world, RaftCore raft)
@@ -41,7 +44,7 @@ internal sealed class SimulatedReplica : IKnownBuilds, INodeSurvey
         MachineTraits traits = Application.State.Traits;
         _member = new FeatureContext(raft, FeatureWorld.Options, traits, new OwnBuild(traits, this), rules, Conditions)
         {
-            Running = Application.Query,
+            Answers = Application.Answers,
         };
         _core = new FeatureCore(_member);
         _finalizer = new Finalizer(this, FeatureWorld.Options, (long)host.Random.Next());
@@ -153,8 +156,10 @@ internal sealed class SimulatedReplica : IKnownBuilds, INodeSurvey
             Step(EntriesApplied.Instance);
         }
 
-        if (_core.AwaitsCommit)
+        WatchLag();
+        if (_core.AwaitsCommit && _committed != Raft.CommitIndex)
         {
+            _committed = Raft.CommitIndex;
             Step(new CommitAdvanced());
         }
 
@@ -188,11 +193,11 @@ internal sealed class SimulatedReplica : IKnownBuilds, INodeSurvey
     /// <summary>A slow query blocks this leader, which transfers its leadership a little later.</summary>
     public void Block(TimeSpan duration)
     {
-        if (!Application.IsPaused && !Application.Query.IsRunning)
+        if (!Application.IsPaused && !Application.IsBlocked)
         {
-            Application.Query.IsRunning = true;
+            Application.IsBlocked = true;
             _host.Later(duration / 4, () => _host.Take(new RaftInput.TransferLeadership(0, NodeId.None, duration)));
-            _host.Later(duration, () => Application.Query.IsRunning = false);
+            _host.Later(duration, () => Application.IsBlocked = false);
         }
     }
 
@@ -225,7 +230,7 @@ internal sealed class SimulatedReplica : IKnownBuilds, INodeSurvey
             _admitted.Add((run, skipped));
         }
 
-        if (Application.Query.IsRunning)
+        if (Application.IsBlocked)
         {
             return false;
         }
@@ -277,6 +282,24 @@ internal sealed class SimulatedReplica : IKnownBuilds, INodeSurvey
     }
 
     private void Later(TimeSpan delay, IFeatureInput input) => _host.Later(delay, () => Step(input));
+
+    /// <summary>In the other profiles, the state machine stops on exceptions.</summary>
+    private void WatchLag()
+    {
+        LogIndex due = Raft.CommitIndex;
+        if (_host.Cluster.Profile.Mistakes && !_watchesLag && _member is { Leads: true, Stopped: null } && Raft.AppliedIndex < due)
+        {
+            _watchesLag = true;
+            _host.Later(ApplyLags.After(SimulationProfile.HeartbeatInterval), () =>
+            {
+                _watchesLag = false;
+                if (Raft.AppliedIndex < due)
+                {
+                    Step(new ApplyLags());
+                }
+            });
+        }
+    }
 
     private EntryId? Append(IReadOnlyList<ProposedEntry> entries)
     {

@@ -20,7 +20,6 @@ internal sealed class CallbackWatch(StreamContext member, RaftClock clock) : IRu
 
     private readonly StreamContext _member = member;
     private readonly Lock _gate = new();
-    private readonly WithheldAnswers _withheld = new();
     private MachineCallKind? _kind;
     private TimeSpan _since;
     private CommittedEntries? _entries;
@@ -152,31 +151,6 @@ internal sealed class CallbackWatch(StreamContext member, RaftClock clock) : IRu
             ReadOnlyMemory<byte>? command = Find(entry);
             _isAbandoned |= command is not null;
             return command;
-        }
-    }
-
-    public bool TryWithhold(LogIndex entry, Term term)
-    {
-        lock (_gate)
-        {
-            return _kind == MachineCallKind.Query && _withheld.TryAdd(entry, term);
-        }
-    }
-
-    public void OnSkipped(LogIndex entry)
-    {
-        lock (_gate)
-        {
-            _withheld.OnSkipped(entry);
-        }
-    }
-
-    /// <inheritdoc cref="WithheldAnswers.MayAnswer"/>
-    public bool MayAnswer(EntryId last)
-    {
-        lock (_gate)
-        {
-            return _withheld.MayAnswer(last);
         }
     }
 

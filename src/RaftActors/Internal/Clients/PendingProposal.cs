@@ -143,7 +143,10 @@ internal abstract class PendingProposal(ReadOnlyMemory<byte> data, ulong key, Te
         }
     }
 
-    /// <summary>The same in two steps: from now on it counts as answered, and <see cref="DeliverLater"/> tells the client.</summary>
+    /// <summary>Like <see cref="Commit"/>, but the client never continues on this thread, and the proposal is not used again.</summary>
+    public void CommitFromNode(LogIndex index, Term term) => Answer(new ProposalCommitted(index, term, _result));
+
+    /// <summary>A commit in two steps: from now on it counts as answered, and <see cref="DeliverLater"/> tells the client.</summary>
     public void CommitForLater(LogIndex index, Term term)
     {
         if (Claim())

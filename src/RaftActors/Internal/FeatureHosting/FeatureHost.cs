@@ -85,6 +85,7 @@ internal sealed class FeatureHost(INode node, NodeEnvironment environment, Machi
             Readers = ports.Held.Positions,
             Migrations = node.Link.Status.Migrations,
             Running = ports.StateMachine.Calls,
+            Answers = ports.StateMachine.Answers,
         };
         _core = new FeatureCore(member);
         ports.Applying.Migration = _core.Get<OwnMigration>();

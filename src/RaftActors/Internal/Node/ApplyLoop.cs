@@ -1,5 +1,6 @@
 using Akka.Actor;
 using RaftActors.Features;
+using RaftActors.Features.Answers;
 using RaftActors.Internal.Clients;
 using RaftActors.Internal.Compaction;
 using RaftActors.Internal.Diagnostics;
@@ -23,7 +24,8 @@ internal sealed class ApplyLoop(
     OperatorRequests operators,
     SnapshotSchedule snapshots,
     MemberHealth health,
-    FeatureHost features)
+    FeatureHost features,
+    ApplyLagWatch lag)
 {
     private bool _lacksClassInMemory;
 
@@ -37,6 +39,7 @@ internal sealed class ApplyLoop(
         proposals.OnCommit();
         applying.Add(commit);
         Apply();
+        lag.Watch();
         operators.OnCommit();
         FetchMovedState();
     }
@@ -70,6 +73,10 @@ internal sealed class ApplyLoop(
             case ISnapshotReport report:
                 features.OnSnapshotReport(report);
                 snapshots.OnReport(report);
+                return true;
+            case ApplyLags lags:
+                OnFeatureInputs(lags);
+                lag.Watch();
                 return true;
             case IFeatureInput input:
                 OnFeatureInputs(input);

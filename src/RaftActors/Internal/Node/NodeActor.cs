@@ -104,7 +104,8 @@ internal sealed class NodeActor : UntypedActor, IWithTimers, INode
 
         FormerFollowers former = new(this, channels);
         EventStream events = Context.System.EventStream;
-        _apply = new(this, Context.Parent, _children, applying, _requests, proposals, operators, snapshots, _health, _features);
+        ApplyLagWatch lag = new(this, Self, Context.System.Scheduler.Advanced, machine, applying);
+        _apply = new(this, Context.Parent, _children, applying, _requests, proposals, operators, snapshots, _health, _features, lag);
         _roles = new(this, clock, events, _children, _peers, former, _requests, operators, _sessionTime, applying, _health, _features);
         _drain = new NodeDrain(this, _children, _requests, deadlines, pages, former, _features, EndDrained);
 

@@ -16,6 +16,9 @@ internal sealed class SessionPass
     private readonly IProposalResult?[] _replies;
     private readonly bool[] _skipped;
 
+    // By position in the batch: the answers to entries that the state machine did not get. Mostly null.
+    private ProposalAnswer?[]? _unapplied;
+
     private SessionPass(SessionTable table, ResultCache.Part forgotten, ApplyRun run)
     {
         _table = table;
@@ -72,9 +75,7 @@ internal sealed class SessionPass
             : new CommittedEntries(run.Batch, run.From, run.To, users - skipped, _replies, run.Batch.FirstIndex, skipped == 0 ? null : _skipped);
     }
 
-    /// <summary>
-    /// <paramref name="run"/>, this one or a beginning of it, is applied: the table keeps the results, and those that wait for an entry that was not applied are answered. The others are left to the caller.
-    /// </summary>
+    /// <summary><paramref name="run"/>, this one or a part of it, is applied: the table keeps the results.</summary>
     public void Complete(ApplyRun run)
     {
         for (LogIndex index = run.From; index <= run.To; index = index.Next)
@@ -89,9 +90,21 @@ internal sealed class SessionPass
             {
                 _table.Complete(verdict.Result!, ((Reply)_replies[at]!).Result);
             }
-            else if (run.Waiters?[at] is { } waiter && Answer(verdict) is { } answer)
+            else if (run.Waiters is not null && Answer(verdict) is { } answer)
             {
-                waiter.Answer(answer);
+                (_unapplied ??= new ProposalAnswer?[run.Batch.Count])[at] = answer;
+            }
+        }
+    }
+
+    /// <summary>After <see cref="Complete"/>: answers those who wait for an entry that the state machine did not get.</summary>
+    public void AnswerUnapplied(ApplyRun run)
+    {
+        for (LogIndex index = run.From; _unapplied is not null && index <= run.To; index = index.Next)
+        {
+            if (_unapplied[index - run.Batch.FirstIndex] is { } answer)
+            {
+                run.Waiters![index - run.Batch.FirstIndex].Answer(answer);
             }
         }
     }

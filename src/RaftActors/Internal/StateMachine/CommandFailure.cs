@@ -1,4 +1,3 @@
-using System.Reflection;
 using RaftActors.Internal.Clients;
 using RaftActors.Internal.Sessions;
 using RaftActors.Internal.Stores;
@@ -26,12 +25,12 @@ internal sealed record CommandFailure(ApplyRun Run, SessionPass? Pass, Exception
 
     public TimeSpan DecidedAt { get; set; }
 
-    /// <summary>Memory, files and assemblies differ between members, so their failures say nothing about the command.</summary>
+    /// <summary>
+    /// True for the runtime's own signals that this member cannot go on. The type of any other exception says nothing about its cause: bad
+    /// input can look like a missing file or a lack of memory. Whether the other members fail too decides that.
+    /// </summary>
     public static bool IsTroubleOfMember(Exception? cause) => cause is not null && (IsTroubleOfMember(cause.InnerException)
-        || cause is OutOfMemoryException or (IOException and not EndOfStreamException) or StoreFailedException or CallAbandonedException
-            or NewerVersionNeededException or WrongKindOfStateException
-            or TypeLoadException or TypeInitializationException or ReflectionTypeLoadException
-            or MissingMemberException or BadImageFormatException or InvalidProgramException or PlatformNotSupportedException);
+        || cause is StoreFailedException or CallAbandonedException or NewerVersionNeededException or WrongKindOfStateException);
 
     public static string Describe(Exception cause, string message) => $"the command threw {Summarize(cause, message)}";
 

@@ -145,7 +145,7 @@ internal sealed class CommandRunner(
             byte[] reply = ReplyTo(skipped);
             machine.Typed!.Drop(entry, reply);
             entry.Reply(reply);
-            OnSkipped(skipped);
+            features.State.Rules.OnSkipped(skipped);
             features.State.Post(new CommandUndone(entry.Data, failure.Reason, failure.Cost + (context.Clock.Now - failure.DecidedAt)));
             Complete(failed, null, pass);
             if (run.From < run.To)
@@ -249,16 +249,10 @@ internal sealed class CommandRunner(
             }
 
             entries = entries?.Without(index, reply);
-            OnSkipped(skipped);
+            features.State.Rules.OnSkipped(skipped);
         }
 
         return entries;
-    }
-
-    private void OnSkipped(SkippedEntry skipped)
-    {
-        features.State.Rules.OnSkipped(skipped);
-        machine.Calls.OnSkipped(skipped.Index);
     }
 
     private byte[] ReplyTo(SkippedEntry skipped) =>
@@ -329,11 +323,6 @@ internal sealed class CommandRunner(
 
     private void Complete(ApplyRun run, CommittedEntries? entries, SessionPass? pass)
     {
-        if (!machine.Calls.MayAnswer(new EntryId(run.Batch.Term, run.To)))
-        {
-            run.Abandon("the entry is committed, but this member has applied a command that the others may have skipped");
-        }
-
         machine.Applied = run.To;
         stored.OnApplied(run.Batch);
         if (pass is not null)
@@ -347,14 +336,13 @@ internal sealed class CommandRunner(
             entries.IsAnswered = true;
         }
 
-        if (run.Waiters is { } waiters)
+        if (run.Waiters is not null)
         {
             features.State.PublishUrgent();
             features.Report();
-            LogIndex first = run.Batch.FirstIndex;
-            (int from, int end) = ((int)(run.From - first), (int)(run.To - first) + 1);
-            ClientAnswers.Commit(waiters, from, end, first, run.Batch.Term, context.Link.Gate.Clients);
         }
+
+        context.Self.Answers.Give(run, pass, context.Link.Gate.Clients);
     }
 
     /// <summary>The entries before the cut count as applied. The rest is committed, but is not applied on this member.</summary>

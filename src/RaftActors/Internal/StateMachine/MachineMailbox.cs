@@ -39,6 +39,8 @@ internal sealed class MachineMailbox(CallbackWatch calls) : TaskScheduler, IRecu
 
     public CallbackWatch Calls => calls;
 
+    public ProposalAnswers Answers { get; } = new();
+
     /// <summary>The state machine gets no more calls, and its store is closed.</summary>
     public bool HasEnded => _hasEnded;
 

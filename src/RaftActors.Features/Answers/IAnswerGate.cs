@@ -1,0 +1,38 @@
+namespace RaftActors.Features.Answers;
+
+/// <summary>
+/// The node's side of the gate that every answer to a proposal passes. The node calls it directly, because the state machine takes no
+/// message while a command runs.
+/// </summary>
+internal interface IAnswerGate
+{
+    /// <summary>The highest index whose answer is withheld; null if no caller waits for one.</summary>
+    LogIndex? LastWithheld { get; }
+
+    /// <summary>Withholds the answers to all entries that are applied from now on.</summary>
+    /// <returns>The last entry that has been applied. No later one has been answered.</returns>
+    LogIndex Close();
+
+    /// <summary>Lets the answers up to this index through a closed gate, also those that are still to come.</summary>
+    void Release(LogIndex upTo);
+
+    /// <summary>Gives the withheld answers, and withholds no more.</summary>
+    void Open();
+
+    /// <summary>Tells the callers of the withheld answers that their outcome is unknown.</summary>
+    void Abandon();
+}
+
+/// <summary>The answers to a run of applied entries.</summary>
+internal interface IWithheldAnswers
+{
+    /// <summary>The last entry of the run.</summary>
+    LogIndex Index { get; }
+
+    /// <summary>False when all callers have timed out.</summary>
+    bool IsAwaited { get; }
+
+    void Give();
+
+    void Abandon();
+}
