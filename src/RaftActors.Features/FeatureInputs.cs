@@ -28,7 +28,11 @@ internal sealed record EntriesApplied : IFeatureInput
 /// <summary>Nothing is applied any more.</summary>
 /// <param name="Reason">Why not.</param>
 /// <param name="Suspects">One of these entries has stopped the state machine; null if something else has.</param>
-internal sealed record ApplyStopped(string Reason, EntryRun? Suspects) : IFeatureInput;
+internal sealed record ApplyStopped(string Reason, EntryRun? Suspects) : IFeatureInput
+{
+    /// <summary>An entry has killed the process, so later ones must not be tried.</summary>
+    public bool HasKilled { get; init; }
+}
 
 /// <summary>The state machine has loaded a snapshot from the leader.</summary>
 internal sealed record StateReplaced : IFeatureInput;

@@ -75,6 +75,9 @@ public sealed class CommittedEntries : IEnumerable<CommittedEntry>
     /// <summary>The entry that was enumerated last, or else the first. Thread-safe.</summary>
     internal LogIndex Reached => Volatile.Read(ref _reached) is > 0 and var index ? new LogIndex(index) : First;
 
+    /// <summary>Gets each entry as it is enumerated. Null unless the previous process may have died in one of them.</summary>
+    internal Action<LogIndex>? OnReached { get; set; }
+
     internal bool IsOver { get; set; }
 
     /// <summary>Clients that waited are being answered: from here on nobody waits for these entries.</summary>
@@ -215,6 +218,7 @@ public sealed class CommittedEntries : IEnumerable<CommittedEntry>
                     if (_isTracked)
                     {
                         Volatile.Write(ref _entries._reached, entry.Id.Index.Value);
+                        _entries.OnReached?.Invoke(entry.Id.Index);
                     }
 
                     Current = new CommittedEntry(entry, _entries.Waiter(entry.Id.Index));

@@ -36,6 +36,11 @@ public sealed partial class RaftStreams
         SnapshotStorage storage = new(
             store, SnapshotStorage.IdOf(persistenceId), Settings.StreamDefaults.SnapshotTimeout, Environment.AskSnapshotStore);
         await storage.DeleteAllAsync().WaitAsync(cancellationToken).ConfigureAwait(false);
+        if (Environment.Crashes?.FileOf(node) is { } crashes)
+        {
+            await Task.Run(() => crashes.Delete(id), cancellationToken).WaitAsync(cancellationToken).ConfigureAwait(false);
+        }
+
         if (Environment.StateDirectory is { } root && StoreFolder.PathOf(root, id, node) is var state && Directory.Exists(state))
         {
             await OwnThread.Run(() => StoreFolder.Delete(state)).WaitAsync(cancellationToken).ConfigureAwait(false);

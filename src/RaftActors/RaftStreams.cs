@@ -82,6 +82,7 @@ public sealed partial class RaftStreams : IExtension
                 Journal = new(() => JournalAccesses.Of(system, Settings, _databases.JournalPlugin)),
             };
             new ResourceWatch(system, Environment, _log).Start();
+            Environment.Crashes = ExtensionSetup.RecordCrashes(system, Environment.StateDirectory, _log);
             Builds = LocalBuilds.Of(system);
             (Backups, States, Purges) = (new BackupRequests(system, this), new StateCalls(this), new PurgeRequests(this));
             Environment.AskSnapshotStore = Backups.Pins.Guard(Environment.AskSnapshotStore);

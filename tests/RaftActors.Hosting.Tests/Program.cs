@@ -1,3 +1,4 @@
+using RaftActors.Hosting.Tests.Crashes;
 using RaftActors.Hosting.Tests.Health;
 using RaftActors.Hosting.Tests.Operations;
 using RaftActors.Hosting.Tests.Stopping;
@@ -10,6 +11,7 @@ internal static class Program
     public static Task Main(string[] args) => args switch
     {
         [nameof(BareHost), var variant, var address] => BareHost.RunAsync(variant, address),
+        [nameof(DeadlyApplication), .. var rest] => DeadlyApplication.RunAsync(rest),
         [nameof(ShopProgram)] => ShopProgram.RunAsync(),
         [nameof(StalledApplication), .. var rest] => StalledApplication.RunAsync(rest),
         [nameof(StockApplication), .. var rest] => StockApplication.RunAsync(rest),

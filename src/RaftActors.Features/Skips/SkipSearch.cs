@@ -49,6 +49,11 @@ internal sealed class SkipSearch(FeatureContext member)
             return Select(failed, Repetitions(failed), "; a state machine that hangs cannot try entries, so these are the equal commands");
         }
 
+        if (member.Stopped.HasKilled)
+        {
+            return Select(failed, Repetitions(failed), "; trying entries could kill the process, so these are the equal commands");
+        }
+
         if (_isTrying || member.Raft.CommitIndex < member.Raft.LastEntry.Index)
         {
             return null;

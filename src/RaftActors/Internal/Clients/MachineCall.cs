@@ -32,6 +32,7 @@ internal readonly record struct MachineCall(MachineCallKind Kind, TimeSpan Durat
         MachineCallKind.Store => "a call to the state store",
         MachineCallKind.Creation => "creating the state machine",
         MachineCallKind.Migration => nameof(IStateMachine.OnVersionRaised),
+        MachineCallKind.Turn => "another stream's call, which has to run apart from this stream's after a crash,",
         _ => "a callback of the state machine",
     };
 

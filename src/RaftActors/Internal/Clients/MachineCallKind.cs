@@ -13,4 +13,7 @@ internal enum MachineCallKind
     Store,
     Creation,
     Migration,
+
+    /// <summary>No call yet: after a crash, it waits for one of another stream.</summary>
+    Turn,
 }

@@ -144,7 +144,8 @@ internal sealed class ApplyLoop(
         }
 
         applying.OnFailed(failed);
-        features.Step(new ApplyStopped(failed.Reason, failed.Suspects?.ToEntryRun()));
+        bool hasKilled = failed.Cause is CallHeldException || children.StateMachine.Crashes is { HasDiedInTrial: true };
+        features.Step(new ApplyStopped(failed.Reason, failed.Suspects?.ToEntryRun()) { HasKilled = hasKilled });
         requests.RetryHeld();
         snapshots.OnStateMachineFailed();
         node.Step(new RaftInput.StateMachineFailed());

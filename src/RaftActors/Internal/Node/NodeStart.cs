@@ -56,7 +56,7 @@ internal sealed class NodeStart(
     /// </summary>
     public VerdictRecovered Verdict { get; private set; } = new(IsStoring: false, null);
 
-    /// <summary>The stored state is too new for this build. The member starts without it, because the others may need its vote.</summary>
+    /// <summary>The stored state is too new, or kills the process. The member starts without it, as others may need its vote.</summary>
     public ApplyFailed? Paused { get; private set; }
 
     public bool MayHaveUnfinishedSnapshots => _supportsSnapshots && _journal.Count > 0;
@@ -138,7 +138,8 @@ internal sealed class NodeStart(
             case StateRestored restored:
                 _restoredTo = restored.Index;
                 return MakeCoreWhenReady();
-            case ApplyFailed { Health: StreamHealth.NeedsUpgrade } paused when _isStateMachineReady:
+            case ApplyFailed paused
+                when _isStateMachineReady && paused is { Health: StreamHealth.NeedsUpgrade } or { Cause: CallHeldException }:
                 Paused = paused;
                 return MakeCoreWhenReady();
             case ApplyFailed failed:
@@ -177,12 +178,13 @@ internal sealed class NodeStart(
                 return null;
             }
 
-            if (Paused is not null && !HasOtherVoter(core))
+            if (Paused is { Cause: not CallHeldException } && !HasOtherVoter(core))
             {
                 node.Fail(Paused.Reason, Paused.Cause);
                 return null;
             }
 
+            stateMachine.Crashes?.OnRecovered(core, isLogNew: _journal.Count == 0, _options.ApplyBeforeOwnDisk);
             LogLines.Recovered(node.Log, node.Link.Id, node.Link.Self, _journaled, _readTime, core);
             return core;
         }

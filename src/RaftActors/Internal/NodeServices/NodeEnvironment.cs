@@ -23,6 +23,9 @@ internal sealed record NodeEnvironment(
     /// <summary>Where state machines keep their state on disk; null if no durable folder is known.</summary>
     public string? StateDirectory { get; init; }
 
+    /// <summary>Null without a <see cref="StateDirectory"/>, and in virtual time unless a test sets it before the first stream.</summary>
+    public NodeCrashes? Crashes { get; set; }
+
     /// <summary>Who may read a page of its journal at the start.</summary>
     public ReplayTurns ReplayTurns { get; } = new();
 

@@ -37,7 +37,7 @@ internal sealed class RemoteWatch(
     public async Task<(TAnswer Answer, LogIndex Index)> QueryWithIndexAsync<TAnswer>(IQuery<TAnswer> query, CancellationToken cancellation)
     {
         ArgumentNullException.ThrowIfNull(query);
-        AwaitedCall<ReadAnswer> call = new(CallKind.Query, Codec.EncodeQuery(query)) { Deadline = Clock.Now + timeout };
+        AwaitedCall<ReadAnswer> call = new(CallKind.Query, Codec.EncodeQuery(query)) { Deadline = Clock.Now + timeout, RunsHandler = true };
         return TypedAnswers.WithIndex<TAnswer>(Codec, await Current.SendAsync(call, cancellation).ConfigureAwait(false));
     }
 
@@ -45,7 +45,13 @@ internal sealed class RemoteWatch(
         Current.FollowAsync<TCommand>(after, cancellation);
 
     protected override Task<ReadAnswer> QueryAsync(ReadOnlyMemory<byte> query, CancellationToken cancellation) => SendAsync(
-        new AwaitedCall<ReadAnswer>(CallKind.Query, query) { Deadline = Clock.Now + timeout, IsRepeatedOnTimeout = true }, cancellation);
+        new AwaitedCall<ReadAnswer>(CallKind.Query, query)
+        {
+            Deadline = Clock.Now + timeout,
+            IsRepeatedOnTimeout = true,
+            RunsHandler = !query.Span.SequenceEqual(ObjectCodec.SchemaQuery.Span),
+        },
+        cancellation);
 
     // If members refuse the request, as those of 0.3.0 do, the caller polls.
     protected override async Task ChangeAsync(LogIndex after, CancellationToken cancellation)

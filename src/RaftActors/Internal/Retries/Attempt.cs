@@ -24,6 +24,9 @@ internal sealed class Attempt(Call call, Address? member, TimeSpan timeout, bool
     /// <summary>For its sender to count: how often the member has said that the query is running, about five times a second.</summary>
     public int Notices { get; set; }
 
+    /// <summary>For its sender: it was handed to a connection on which the member had answered, so it may have arrived.</summary>
+    public bool HasLeft { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
+
     /// <summary>If such a query fails, its member has understood it, and it is too costly for a second opinion.</summary>
     public bool HasRunLong => Notices >= 5;
 

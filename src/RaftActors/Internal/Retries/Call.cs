@@ -33,6 +33,9 @@ internal class Call(CallKind kind, ReadOnlyMemory<byte> data = default) : Client
     /// <summary>Its caller would only start over after a timeout, so an answer that keeps arriving may outlast the deadline.</summary>
     public bool IsRepeatedOnTimeout { get; init; }
 
+    /// <summary>It is a query that the application's code answers, which can kill a member's process.</summary>
+    public bool RunsHandler { get; init; }
+
     /// <summary>The request of a <see cref="CallKind.Session"/> call.</summary>
     public SessionRequest? Request { get; init; }
 
@@ -80,6 +83,12 @@ internal class Call(CallKind kind, ReadOnlyMemory<byte> data = default) : Client
 
     /// <summary>Null until a member has refused this read for good. Then the members that were asked, with their refusals.</summary>
     public Dictionary<Address, ReadFailed?>? Excluded { get; set; }
+
+    /// <summary>
+    /// For <see cref="RunsHandler"/>: the members that may have started it and have given no result, each with whether its connection was
+    /// lost afterwards. Null while there is none.
+    /// </summary>
+    public Dictionary<Address, bool>? Unfinished { get; set; }
 
     /// <summary>Its position in the order of arrival.</summary>
     public long Ticket { get; set; }

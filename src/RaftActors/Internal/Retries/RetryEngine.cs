@@ -15,6 +15,9 @@ internal sealed class RetryEngine(RetryPolicy policy, MemberRotation? members)
 {
     private const int MaxHops = 3;
 
+    // The loss of one member is an ordinary failover. If the next one is lost with the same query, the query may be the cause.
+    private const int MaxLostMembers = 2;
+
     // A client whose sessions are full opens another. Each takes one of the stream's max-sessions.
     private const int MaxSessions = 4;
 
@@ -126,7 +129,11 @@ internal sealed class RetryEngine(RetryPolicy policy, MemberRotation? members)
     }
 
     /// <summary>The connection to a member is lost, so its answers need not be waited for.</summary>
-    public void OnUnreachable(Address member, TimeSpan now) => Lose(member, now, keepsRunningQueries: false);
+    public void OnUnreachable(Address member, TimeSpan now)
+    {
+        Array.ForEach([.. _open.Where(call => MayRunOn(member, call))], query => CountLoss(query, member));
+        Lose(member, now, keepsRunningQueries: false);
+    }
 
     /// <summary>The local member has heard from a new leader, so its earlier attempts have failed because of the election.</summary>
     public void OnLocalLeaderChanged(TimeSpan now)
@@ -191,6 +198,24 @@ internal sealed class RetryEngine(RetryPolicy policy, MemberRotation? members)
     // The stream may have no room for another key, the entry none for its bytes, or the leader may not promise to keep it.
     private static bool MayConcernKey(object? answer) =>
         answer is Overloaded or ProposalRefused { Code: RefusalCode.EntryTooLarge or RefusalCode.Invalid };
+
+    private static bool MayRunOn(Address member, Call call) => call.Unfinished?.ContainsKey(member) == true
+        || (call is { RunsHandler: true, Attempt: { HasLeft: true } attempt } && member.Equals(attempt.Member));
+
+    private void CountLoss(Call query, Address member)
+    {
+        (query.Unfinished ??= [])[member] = true;
+        string[] lost = [.. query.Unfinished.Where(asked => asked.Value).Select(asked => $"{asked.Key.Host}:{asked.Key.Port}")];
+        if (lost.Length >= MaxLostMembers)
+        {
+            string why = $"the connections to {string.Join(" and ", lost)} were lost while they had this query. It is not sent to "
+                + "another member, because it may have killed their processes. Check their logs before you repeat it";
+
+            // A wait would repeat it by itself.
+            query.Attempt = null;
+            End(query, new ReadFailed(why, NodeId.None, CanRetry: !query.IsRepeatedOnTimeout));
+        }
+    }
 
     private void Lose(Address member, TimeSpan now, bool keepsRunningQueries)
     {
@@ -262,6 +287,12 @@ internal sealed class RetryEngine(RetryPolicy policy, MemberRotation? members)
         Call call = attempt.Call;
         call.IsUncertain |= answer is not (NotLeader or Overloaded or ProposalRefused);
         call.LastAnswer = answer ?? call.LastAnswer;
+        if (call.RunsHandler && attempt.HasLeft && (answer is null || attempt.Notices > 0))
+        {
+            // A process that writes a dump or runs its exit handlers closes its connections later.
+            (call.Unfinished ??= []).TryAdd(attempt.Member!, false);
+        }
+
         if (call == _opening && answer is NotLeader or Overloaded or ProposalRefused)
         {
             _whyNoSession = (ProposalAnswer)answer;

@@ -42,7 +42,7 @@ internal sealed class RemoteAttempt(StreamCaller caller, Gathered<RemoteAttempt>
     public bool IsReplaced => attempt.Call.Attempt != attempt;
 
     /// <summary>For the links: its token, once it has left in a batch.</summary>
-    public long? Token { get; set; }
+    public long? Token { get; set => (field, attempt.HasLeft) = (value, true); }
 
     /// <summary>For the links: its silence was reported, but its answer is still welcome.</summary>
     public bool IsOverdue { get; set; }
@@ -114,7 +114,11 @@ internal sealed class RemoteAttempt(StreamCaller caller, Gathered<RemoteAttempt>
     /// </summary>
     public void Greet() => caller.SelectionOf(Node).Tell(new CancelProposal(0), ActorRefs.NoSender);
 
-    public void SendAlone() => _ = ContinueAsync(AskAsync(_request.Data));
+    public void SendAlone()
+    {
+        attempt.HasLeft = true;
+        _ = ContinueAsync(AskAsync(_request.Data));
+    }
 
     // An earlier build or release refuses a query that it cannot read like one that has thrown. Asking again is harmless in both cases.
     private bool MayBeUnreadable(object? answer) =>

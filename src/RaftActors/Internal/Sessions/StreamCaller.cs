@@ -100,6 +100,7 @@ internal sealed class StreamCaller(Type commands, StreamClientOptions options, O
         AwaitedCall<ReadAnswer> call = new(CallKind.Query, codec.EncodeQuery(query), continuesInline: true)
         {
             Consistency = consistency,
+            RunsHandler = true,
             Deadline = Now + PendingRead.Limit(timeout ?? options.Timeout),
         };
         return TypedAnswers.AnswerOf<T>(codec, Checked(await SendAsync(call, cancellationToken).ConfigureAwait(false)));

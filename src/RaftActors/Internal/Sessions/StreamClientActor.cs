@@ -16,6 +16,8 @@ internal sealed class StreamClientActor : RetryActor
     // A caller outlives the restarts of its actor, because others may hold it.
     private static readonly ConditionalWeakTable<IActorRef, StreamCaller> Callers = [];
 
+    // The replicated journal's client is a system actor. Its reads run none of the application's code, and must outlast any failover.
+    private readonly bool _isApplications = Context.Self.Path.Elements is not ["system", ..];
     private readonly StreamCaller _caller;
     private readonly Gathered<SenderCall> _arrived;
     private readonly Gathered<(SenderCall Call, object Answer)> _answers;
@@ -102,6 +104,7 @@ internal sealed class StreamClientActor : RetryActor
             Sender = Sender,
             Activity = span,
             Consistency = query?.Consistency ?? default,
+            RunsHandler = query is not null && _isApplications,
             Deadline = _caller.Now + _caller.Options.Timeout,
             Span = span is { Recorded: true } ? span.Context : default,
         });

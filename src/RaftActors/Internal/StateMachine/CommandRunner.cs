@@ -23,6 +23,8 @@ internal sealed class CommandRunner(
 
     public StateRewind Rewind => field ??= new(context, machine);
 
+    private CrashGuard? Crashes => context.Self.Crashes;
+
     public void Apply(IReadOnlyList<ApplyRun> runs)
     {
         stored.ContinueBatch();
@@ -66,6 +68,8 @@ internal sealed class CommandRunner(
         SessionPass? pass = null;
         try
         {
+            using IDisposable? mark = Crashes?.WatchTrial(new EntryId(entry.Batch.Term, entry.From));
+
             // Sessions that have seen a command would take it for a repetition.
             Call(Admit(single, asksSessions: !wasBegun, ref pass, out _));
             return TrialResult.Passes;
@@ -164,8 +168,15 @@ internal sealed class CommandRunner(
     {
         for (LogIndex from = run.From; from <= run.To && !machine.HasFailed && _failure is null; from = machine.Applied.Next)
         {
+            if (Crashes?.WhyHeld(run, from) is { } held)
+            {
+                machine.Stop(StreamHealth.Failed, held.Message, held, held.MaySkip ? run with { From = from, To = from } : null);
+                return;
+            }
+
             // Skipping an entry changes the tables, which has to happen between its neighbors.
             LogIndex to = run.Skipped is not null && features.State.Tables is not null ? from : features.State.PauseWithin(from, run.To);
+            to = Crashes?.EndOfCall(run.Batch, from, to, machine.Typed is not null) ?? to;
             Apply(from == run.From && to == run.To && run.Skipped is null ? run : Part(run, from, to), null, asksSessions: true);
             OnPartApplied();
         }
@@ -266,7 +277,11 @@ internal sealed class CommandRunner(
         TimeSpan begin = context.Clock.Now;
         try
         {
-            Call(entries);
+            using (entries is null ? null : Crashes?.Watch(run, entries, machine.Typed is not null))
+            {
+                Call(entries);
+            }
+
             if (entries?.RolledBackFrom is not null || (hasNoOp && !features.State.Rules.TryApply(run.Batch)))
             {
                 return false;
@@ -325,6 +340,7 @@ internal sealed class CommandRunner(
     {
         machine.Applied = run.To;
         stored.OnApplied(run.Batch);
+        Crashes?.OnApplied(new EntryId(run.Batch.Term, run.To));
         if (pass is not null)
         {
             sessions.Complete(pass, run, features.State.Tables);

@@ -48,6 +48,7 @@ internal sealed class MachineCaller
         _machine.Failed += _migrations.End;
         _commands.BatchEnded += _queries.OnBatchEnded;
         _features.RulesAdopted += _snapshots.RetryDeferred;
+        context.Self.Crashes?.Attach(context, () => _features.State.Machine.Code);
     }
 
     /// <summary>What a message counts as, until a part says more. A task is a step of loading a snapshot.</summary>
@@ -70,6 +71,7 @@ internal sealed class MachineCaller
     public void Release()
     {
         _migrations.CloseStandIn();
+        _context.Self.Crashes?.Abandon();
         _machine.Release();
     }
 
@@ -79,6 +81,7 @@ internal sealed class MachineCaller
         _stored.CommitHeld();
         _machine.Shutdown("the stream stops", null);
         _queries.AbandonHeld();
+        _context.Self.Crashes?.End();
     }
 
     public void Receive(object message)

@@ -7,6 +7,7 @@ using RaftActors.Features.Skips;
 using RaftActors.Features.Versions;
 using RaftActors.Internal.Clients;
 using RaftActors.Internal.Diagnostics;
+using RaftActors.Internal.NodeServices;
 using RaftActors.Internal.Stores;
 using RaftActors.Internal.TypedMachines;
 using RaftActors.Internal.Values;
@@ -101,6 +102,7 @@ internal sealed class MachineFeatures(
     public void Migrate(int previous, int current, EntryId entry)
     {
         using CallbackWatch.Scope call = machine.Calls.During(MachineCallKind.Migration);
+        using IDisposable? mark = context.Self.Crashes?.WatchMigration(current, entry);
         if (move().IsDue(current))
         {
             move().Prepare(previous, current, entry);
@@ -146,6 +148,7 @@ internal sealed class MachineFeatures(
     HashReport? IMachine.Hash(bool isAtOnce)
     {
         using CallbackWatch.Scope call = machine.Calls.During(isAtOnce ? MachineCallKind.Hash : MachineCallKind.Callback);
+        using IDisposable? mark = context.Self.Crashes?.Watch(WatchedCall.Hash);
         (bool isFirst, _hasHashed, TimeSpan begin) = (!_hasHashed, true, context.Clock.Now);
         DigestLayout layout = new();
         Func<ulong, TimeSpan, HashReport> reportOf = HashReports.Begin(machine.Instance, State, machine.Applied, layout);

@@ -41,6 +41,9 @@ internal sealed class MachineMailbox(CallbackWatch calls) : TaskScheduler, IRecu
 
     public ProposalAnswers Answers { get; } = new();
 
+    /// <summary>Null on a node that records no crashes.</summary>
+    public CrashGuard? Crashes { get; init; }
+
     /// <summary>The state machine gets no more calls, and its store is closed.</summary>
     public bool HasEnded => _hasEnded;
 
@@ -231,12 +234,30 @@ internal sealed class MachineMailbox(CallbackWatch calls) : TaskScheduler, IRecu
         }
         else if (message is not Task continuation)
         {
-            _caller!.Receive(message);
+            ReceiveInTurn(message);
         }
         else if (TryExecuteTask(continuation) && _awaited is { IsCompleted: true } done)
         {
             _awaited = null;
             done.GetAwaiter().GetResult();
+        }
+    }
+
+    /// <summary>A message that has to wait for another stream stays the next one.</summary>
+    private void ReceiveInTurn(object message)
+    {
+        if (Crashes?.TakeTurn(message) is not { } turn)
+        {
+            _caller!.Receive(message);
+            Crashes?.EndTurn();
+            return;
+        }
+
+        calls.Begin(MachineCallKind.Turn);
+        _awaited = turn.ContinueWith(static _ => { }, this);
+        lock (_gate)
+        {
+            _messages = new([message, .. _messages]);
         }
     }
 

@@ -3,6 +3,7 @@ using RaftActors.Features.Tables;
 using RaftActors.Features.Versions;
 using RaftActors.Internal.Diagnostics;
 using RaftActors.Internal.Log;
+using RaftActors.Internal.NodeServices;
 using RaftActors.Internal.Snapshots;
 using RaftActors.Internal.TypedMachines;
 using RaftActors.Internal.Values;
@@ -100,7 +101,8 @@ internal sealed class MachineSnapshots(
 
         SnapshotWriteStream content = capture.Open(index);
         SnapshotContent.DeferPrefix(content, sessions.Table, features.Rules, features.State.Tables?.Capture());
-        Task written = machine.Instance.SaveSnapshotAsync(content, machine.Ending);
+        Task SaveAsync() => machine.Instance.SaveSnapshotAsync(content, machine.Ending);
+        Task written = context.Self.Crashes?.WatchSave(SaveAsync) ?? SaveAsync();
         return new SnapshotCaptured(index, content, codec is null ? written : _deferral.WatchAsync(written, codec.Form));
     }
 
@@ -177,6 +179,7 @@ internal sealed class MachineSnapshots(
             return header.TotalSize;
         }
 
+        using IDisposable? mark = context.Self.Crashes?.Watch(WatchedCall.Load, index.Value);
         await machine.Instance.LoadSnapshotAsync(source, machine.Ending).ConfigureAwait(true);
         sessions.Restore(saved, index);
         features.State.Tables?.Load(tables, index);

@@ -5,8 +5,11 @@ using Akka.Event;
 using Akka.Persistence.Journal;
 using RaftActors.Configuration;
 using RaftActors.Internal.Diagnostics;
+using RaftActors.Internal.NodeServices;
 using RaftActors.Internal.TypedMachines;
+using RaftActors.Logs;
 using RaftActors.Remoting;
+using RaftActors.Threads;
 
 namespace RaftActors.Internal.Streams;
 
@@ -26,6 +29,21 @@ internal static class ExtensionSetup
         }
 
         return (IPeerTransport)Make(type, Key, className, [system]);
+    }
+
+    /// <inheritdoc cref="NodeEnvironment.Crashes"/>
+    public static NodeCrashes? RecordCrashes(ActorSystem system, string? folder, ILoggingAdapter log)
+    {
+        if (string.IsNullOrEmpty(folder) || !OwnThread.IsAllowed(system))
+        {
+            return null;
+        }
+
+        NodeCrashes crashes =
+            new(system.Scheduler, node => CrashFile.OpenIn(folder, node), e => CrashLogLines.NotRecorded(log, folder, e.FullMessage()));
+        _ = system.WhenTerminated.ContinueWith(
+            _ => crashes.Dispose(), CancellationToken.None, TaskContinuationOptions.ExecuteSynchronously, TaskScheduler.Default);
+        return crashes;
     }
 
     public static StreamDefinition Define(ConfiguredStream stream, RaftSettings settings, ExtendedActorSystem system)

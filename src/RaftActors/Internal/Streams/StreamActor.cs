@@ -186,7 +186,10 @@ internal sealed partial class StreamActor : UntypedActor, IWithTimers
     {
         _startedAt = Now;
         (_isNodeStarting, _lacksFiles) = (true, false);
-        _machine = new MachineMailbox(_link.Calls = new CallbackWatch(_link, _environment.Clock));
+        _machine = new MachineMailbox(_link.Calls = new CallbackWatch(_link, _environment.Clock))
+        {
+            Crashes = _environment.Crashes is { } crashes ? new CrashGuard(crashes, _link) : null,
+        };
         _node = Context.Watch(Context.ActorOf(NodeActor.Props(_link, _environment, _machine), "node"));
     }
 
@@ -254,8 +257,10 @@ internal sealed partial class StreamActor : UntypedActor, IWithTimers
         }
         else
         {
+            // The tool's node must stay up for any held call: its restart would try the call again.
+            bool isAtEntry = failed.IsAtEntry || failed.Cause is CallHeldException;
             Context.System.EventStream.Publish(
-                new StreamFailed(_link.Id, _link.Self, failed.Reason, failed.Cause) { IsAtEntry = failed.IsAtEntry });
+                new StreamFailed(_link.Id, _link.Self, failed.Reason, failed.Cause) { IsAtEntry = isAtEntry });
         }
     }
 
