@@ -26,8 +26,10 @@ internal sealed class EarlierVersion(string commit)
 
     public static EarlierVersion Release030 { get; } = new("bfc5b92c6ce6aae447439f146ae5f0c6bf1a217f");
 
-    /// <summary>0.4.0, which most users upgrade from. A release changes this line.</summary>
-    public static EarlierVersion Latest { get; } = new("425b50c82d560fc94ebf80149dbb6cc4d1e5046a");
+    public static EarlierVersion Release040 { get; } = new("425b50c82d560fc94ebf80149dbb6cc4d1e5046a");
+
+    /// <summary>0.5.0, which most users upgrade from. A release changes this line.</summary>
+    public static EarlierVersion Latest { get; } = new("ed5a6fa04f0121abad272b7e5c5a19093001bc39");
 
     public string Commit => commit;
 

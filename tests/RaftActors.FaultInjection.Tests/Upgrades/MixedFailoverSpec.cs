@@ -4,7 +4,7 @@ using Xunit.Abstractions;
 
 namespace RaftActors.FaultInjection.Tests.Upgrades;
 
-/// <summary>The leader is killed under load, in a cluster whose nodes run the latest release or today's version.</summary>
+/// <summary>The leader is killed under load, in a cluster whose nodes run an earlier release or today's version.</summary>
 public sealed class MixedFailoverSpec(ITestOutputHelper output) : IDisposable
 {
     private const int WritersOfNode = 4;
@@ -16,10 +16,19 @@ public sealed class MixedFailoverSpec(ITestOutputHelper output) : IDisposable
     private int _items;
 
     [Fact]
+    public Task No_command_must_be_applied_twice_or_fail_beside_the_latest_release() =>
+        KillLeadersAsync(EarlierVersion.Latest, mayEarlierFail: false);
+
+    [Fact]
     [Trait("Tier", "Extended")]
-    public async Task No_command_must_be_applied_twice_and_none_fail_on_an_upgraded_node()
+    public Task No_command_must_be_applied_twice_and_none_fail_on_an_upgraded_node_beside_0_4_0() =>
+        KillLeadersAsync(EarlierVersion.Release040, mayEarlierFail: true);
+
+    public void Dispose() => _shops.Dispose();
+
+    private async Task KillLeadersAsync(EarlierVersion release, bool mayEarlierFail)
     {
-        (string earlier, string today) = await EarlierVersion.Latest.BuildTemplateAsync();
+        (string earlier, string today) = await release.BuildTemplateAsync();
         HashSet<int> upgraded = [3];
         Array.ForEach(All, Start);
 
@@ -40,7 +49,7 @@ public sealed class MixedFailoverSpec(ITestOutputHelper output) : IDisposable
 
             Item[] items = [.. (await writers).SelectMany(written => written)];
             _shops.Note($"Node {leader} was killed; {items.Count(item => item.Failure is not null)} writes failed");
-            Assert.All(items.Where(item => upgraded.Contains(item.Node)), item => Assert.Null(item.Failure));
+            Assert.All(items.Where(item => !mayEarlierFail || upgraded.Contains(item.Node)), item => Assert.Null(item.Failure));
             foreach (Item item in items)
             {
                 bool mayBeApplied = item.Failure?.Contains("\"not-applied\"", StringComparison.Ordinal) == false;
@@ -55,8 +64,6 @@ public sealed class MixedFailoverSpec(ITestOutputHelper output) : IDisposable
         void Start(int node) =>
             _shops.Start(node, _shops.Application(node, upgraded.Contains(node) ? today : earlier, _shops.RaftArguments(node, All)));
     }
-
-    public void Dispose() => _shops.Dispose();
 
     private Task ServedAsync(int[] nodes)
     {

@@ -4,7 +4,6 @@ using Xunit.Abstractions;
 namespace RaftActors.FaultInjection.Tests.Upgrades;
 
 /// <summary>The template's application as the earlier version compiled it, on that version's libraries and on today's.</summary>
-[Trait("Tier", "Extended")]
 public sealed class TypedUpgradeSpec(ITestOutputHelper output)
 {
     private static readonly byte[] CurrentFormat = "RaftApp/Change {"u8.ToArray();
@@ -12,6 +11,7 @@ public sealed class TypedUpgradeSpec(ITestOutputHelper output)
     private readonly Dictionary<string, int> _stock = [];
 
     [Fact]
+    [Trait("Tier", "Extended")]
     public async Task Nodes_of_both_versions_must_share_commands_and_snapshots_and_change_the_format_last()
     {
         (string earlier, string today) = await EarlierVersion.Release020.BuildTemplateAsync();
@@ -45,6 +45,7 @@ public sealed class TypedUpgradeSpec(ITestOutputHelper output)
 
     // The earlier version cannot start from the first of these keys, and merges the other two.
     [Fact]
+    [Trait("Tier", "Extended")]
     public async Task Snapshot_that_the_earlier_version_could_write_but_not_read_must_be_recovered()
     {
         (string earlier, string today) = await EarlierVersion.Release020.BuildTemplateAsync();
@@ -69,6 +70,11 @@ public sealed class TypedUpgradeSpec(ITestOutputHelper output)
         ExchangeStateAsync(EarlierVersion.Latest);
 
     [Fact]
+    [Trait("Tier", "Extended")]
+    public Task Nodes_of_0_4_0_and_today_must_get_their_state_from_each_other_too() => ExchangeStateAsync(EarlierVersion.Release040);
+
+    [Fact]
+    [Trait("Tier", "Extended")]
     public Task Nodes_of_0_3_0_and_today_must_get_their_state_from_each_other_too() => ExchangeStateAsync(EarlierVersion.Release030);
 
     private async Task ExchangeStateAsync(EarlierVersion release)

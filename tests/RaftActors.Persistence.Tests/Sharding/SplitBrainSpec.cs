@@ -49,7 +49,6 @@ public sealed class SplitBrainSpec : IAsyncLifetime
     public Task Two_voters_must_serve_them_with_all_defaults() => CutOffTwoAsync("");
 
     [Fact]
-    [Trait("Tier", "Extended")]
     public async Task A_broken_link_between_two_voters_must_cost_only_one_of_them()
     {
         await StartAsync(3, Quick);
@@ -62,7 +61,6 @@ public sealed class SplitBrainSpec : IAsyncLifetime
     }
 
     [Fact]
-    [Trait("Tier", "Extended")]
     public async Task A_partition_without_any_majority_must_down_nobody()
     {
         await StartAsync(4, Quick);

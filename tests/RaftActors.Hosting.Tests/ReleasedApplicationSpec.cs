@@ -1,0 +1,76 @@
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using RaftActors.Tests.Shared;
+using RaftActors.Tests.Shared.Processes;
+using Xunit.Abstractions;
+
+namespace RaftActors.Hosting.Tests;
+
+/// <summary>The data folders and the backup that a release has written, under their unchanged application.</summary>
+/// <param name="commit">The release, as the archive's name has it.</param>
+/// <param name="application">Its project in <c>ReleasedData</c>.</param>
+public abstract class ReleasedApplicationSpec(string commit, string application, ITestOutputHelper output) : IDisposable
+{
+    private readonly ReleasedFolders _released = new($"{commit}-{application.ToLowerInvariant()}.tar.gz");
+
+    private protected WebProcesses Nodes { get; } = new(output);
+
+    protected JsonNode Expected => field ??= JsonNode.Parse(File.ReadAllText(Released("expected.json")))!;
+
+    public void Dispose()
+    {
+        Nodes.Dispose();
+        _released.Dispose();
+    }
+
+    [Fact]
+    public Task Data_must_open_whole_on_every_node() => OpenDataAsync();
+
+    [Fact]
+    public async Task Restored_backup_must_answer_the_same()
+    {
+        string settings = Nodes.Folder.File("appsettings.json");
+        var raft = new { NodeId = 1, DataPath = Nodes.DataOf(1), Nodes = new Dictionary<int, string> { [1] = Nodes.AddressOf(1) } };
+        await File.WriteAllTextAsync(settings, JsonSerializer.Serialize(new { Raft = raft }));
+
+        (await Tool.RunAsync("restore", "--from", Released($"{application.ToLowerInvariant()}.backup"), "--config", settings)).MustBe(0);
+
+        await StartAndCheckAsync([1]);
+    }
+
+    [Fact]
+    public void Application_must_have_the_source_of_the_archive() => Assert.All(Directory.GetFiles(Released("app")), file => Assert.Equal(
+        File.ReadLines(file),
+        File.ReadLines(Path.Combine(Repository.Root, "tests/Shared/ReleasedData", application, Path.GetFileName(file)))));
+
+    protected abstract Task StartAndCheckAsync(int[] nodes, params string[] options);
+
+    protected Task OpenDataAsync(params string[] options)
+    {
+        int[] nodes = [1, 2, 3];
+        Array.ForEach(nodes, node => Directory.Move(Released($"data/{node}"), Nodes.DataOf(node)));
+        return StartAndCheckAsync(nodes, options);
+    }
+
+    protected void Start(int[] nodes, string hocon, string[] options)
+    {
+        foreach (int node in nodes)
+        {
+            string[] arguments = [.. Nodes.RaftArguments(node, nodes), $"--Raft:Hocon={Expected["hocon"]}\n{hocon}", .. options];
+            Nodes.Start(node, Nodes.Application(node, $"{application}.dll", arguments));
+        }
+    }
+
+    protected async Task AssertAnswersAsync(int node)
+    {
+        foreach ((string path, JsonNode? answer) in Expected["get"]!.AsObject())
+        {
+            Assert.Equal(answer!.ToJsonString(), AsRecorded((await Nodes.GetAsync(node, $"/{path}")).As<JsonNode>()).ToJsonString());
+        }
+    }
+
+    /// <summary>An answer in the form that <c>expected.json</c> has.</summary>
+    protected virtual JsonNode AsRecorded(JsonNode answer) => answer;
+
+    private string Released(string path) => Path.Combine(_released.Path, path);
+}
