@@ -38,6 +38,8 @@ internal sealed record TargetNode(RaftAdmin Admin, string Address, string System
         AdminReply reply = await SendAsync(AdminVerbs.Addresses, cancellationToken).ConfigureAwait(false);
         Dictionary<uint, string> addresses =
             reply.Accepted ? reply.Lines.Select(l => l.Split(' ', 2)).ToDictionary(w => Number(w[0]), w => w[1]) : [];
+        MemberReport[] own =
+            MemberReport.ReadAll(await Admin.Channel.ProbeAsync(Address, System, Timeout, cancellationToken).ConfigureAwait(false));
         MemberReport[]?[] reports = await Task.WhenAll(addresses.Select(n => AskAsync(n.Key, n.Value))).ConfigureAwait(false);
         return (new Outage(addresses.Keys.Zip(reports).ToDictionary()), addresses);
 
@@ -48,15 +50,19 @@ internal sealed record TargetNode(RaftAdmin Admin, string Address, string System
                 IReadOnlyList<string> lines =
                     await Admin.Channel.ProbeAsync(address, System, SurveyTimeout, cancellationToken).ConfigureAwait(false);
 
-                // A successor may have taken over the address.
+                // A successor or another cluster may have taken over the address.
                 MemberReport[] streams = MemberReport.ReadAll(lines);
-                return streams.Length == 0 || streams.Any(s => s.NodeId == id) ? streams : null;
+                return streams.Length == 0 || (streams.Any(s => s.NodeId == id) && !IsForeign(streams)) ? streams : null;
             }
             catch (NodeUnreachableException e)
             {
                 return e.HasAnswered ? [] : null;
             }
         }
+
+        // Each node that is asked is a member of one of this node's streams.
+        bool IsForeign(MemberReport[] streams) => ClusterIdentities.Conflict(ClusterIdentities.Of(own), ClusterIdentities.Of(streams))
+            || (streams.All(s => s.HasIdentity) && !streams.IntersectBy(own.Select(s => s.StreamId), s => s.StreamId).Any());
     }
 
     private static uint Number(string word) => uint.Parse(word, CultureInfo.InvariantCulture);

@@ -24,6 +24,7 @@ internal sealed class RaftSide(JournalClient journal, string stream, Func<Repair
     public static async Task<RaftSide> ConnectAsync(ExtendedActorSystem system, AskedNodes nodes, string stream)
     {
         (string node, StreamId id, string name) = await FindAsync(nodes, stream).ConfigureAwait(false);
+        await nodes.EnsureOneClusterAsync(id).ConfigureAwait(false);
         using CancellationTokenSource limit = new(nodes.Timeout);
         try
         {

@@ -38,6 +38,9 @@ internal static class JournalTarget
     /// <summary>Through the first node that answers. The others may be down.</summary>
     private static async Task<RemoteJournal> ConnectAsync(AskedNodes nodes, string stream)
     {
+        // Separate voters may have the ID that the name stands for, and not the name.
+        StreamId meant = StreamOption.IdIn(stream) ?? RaftStreamOptions.IdOf(stream);
+        await nodes.EnsureOneClusterAsync(meant).ConfigureAwait(false);
         List<NodeUnreachableException> troubles = [];
         await foreach (Task<RemoteJournal> attempt in Task.WhenEach(nodes.Addresses.Select(ThroughAsync)).ConfigureAwait(false))
         {
@@ -58,8 +61,6 @@ internal static class JournalTarget
 
         async Task<RemoteJournal> ThroughAsync(string address)
         {
-            // Separate voters may have the ID that the name stands for, and not the name.
-            StreamId meant = StreamOption.IdIn(stream) ?? RaftStreamOptions.IdOf(stream);
             MemberReport[] reports = MemberReport.ReadAll(await nodes.ReadAsync(address, default).ConfigureAwait(false));
             TargetNode node = new(nodes.Admin, address, nodes.SystemName, nodes.Timeout, ConfigPath: null);
             return new RemoteJournal(node.StateOf(reports.Any(report => report.StreamId == meant.Value) ? $"{meant}" : stream));

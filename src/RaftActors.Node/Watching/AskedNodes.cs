@@ -10,6 +10,8 @@ namespace RaftActors.Node.Watching;
 /// <param name="Timeout">How long to wait for each.</param>
 internal sealed record AskedNodes(RaftAdmin Admin, IReadOnlyList<string> Addresses, string SystemName, TimeSpan Timeout)
 {
+    private static readonly TimeSpan ComparisonTimeout = TimeSpan.FromSeconds(3);
+
     /// <summary>The name or id of the only stream to report; null for all.</summary>
     public string? Stream { get; init; }
 
@@ -31,6 +33,18 @@ internal sealed record AskedNodes(RaftAdmin Admin, IReadOnlyList<string> Address
         catch (NodeUnreachableException e)
         {
             return new NodeAnswer(address, [], e.Message) { IsSilent = true };
+        }
+    }
+
+    /// <summary>For a command that works through any of the nodes. Those that are down delay it by a few seconds at most.</summary>
+    /// <exception cref="NodeUnreachableException">The stream belongs to different clusters on the nodes that answer.</exception>
+    public async Task EnsureOneClusterAsync(StreamId stream)
+    {
+        if (Addresses.Count > 1)
+        {
+            AskedNodes briefly = Timeout > ComparisonTimeout ? this with { Timeout = ComparisonTimeout } : this;
+            NodeAnswer[] answers = await Task.WhenAll(Addresses.Select(node => briefly.AskAsync(node, default))).ConfigureAwait(false);
+            ClusterIdentities.EnsureOneHistory(answers.Select(a => (a.Address, a.Reports.FirstOrDefault(r => r.StreamId == stream.Value))));
         }
     }
 

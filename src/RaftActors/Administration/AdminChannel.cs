@@ -88,7 +88,25 @@ internal sealed class AdminChannel(ActorSystem system)
                 return answer;
             }
 
+            // Every request that is redirected has its stream as the second word.
+            string stream = verb.Split(' ')[1];
+            string[] own = await AskIdentitiesAsync(address, systemName, stream, cancellationToken).ConfigureAwait(false);
+            await CheckLeaderAsync(leader, systemName, stream, own, cancellationToken).ConfigureAwait(false);
             address = leader;
+        }
+    }
+
+    /// <summary>A member may still name a leader that has stopped, and whose address has passed to another cluster.</summary>
+    /// <exception cref="NodeUnreachableException">The node does not answer, or the stream has another identity there.</exception>
+    public async Task CheckLeaderAsync(string leader, string systemName, string stream, string[] own, CancellationToken token)
+    {
+        if (ClusterIdentities.Differ(own, await AskIdentitiesAsync(leader, systemName, stream, token).ConfigureAwait(false), stream))
+        {
+            throw new NodeUnreachableException(
+                $"{leader}, where the leader was, belongs to another cluster. The command was not sent. Repeat it when there is a leader.")
+            {
+                HasAnswered = true,
+            };
         }
     }
 
@@ -132,6 +150,11 @@ internal sealed class AdminChannel(ActorSystem system)
         };
         return problem is null ? peer : throw new NodeUnreachableException(problem + consequence);
     }
+
+    /// <summary>See <see cref="StateRouter.Describe"/>. Empty for release 0.4.0 and earlier.</summary>
+    private async Task<string[]> AskIdentitiesAsync(string address, string systemName, string stream, CancellationToken token) =>
+        await SendAsync(address, systemName, $"{StateCalls.Verb} where {stream}", AnswerMargin, token).ConfigureAwait(false)
+            is { Accepted: true, Lines: [_, _, _, var identities, ..] } ? identities.Split(' ') : [];
 
     private async Task<IReadOnlyList<string>> ReadPagesAsync(
         string nodeAddress, string systemName, string verb, TimeSpan timeout, CancellationToken cancellationToken)

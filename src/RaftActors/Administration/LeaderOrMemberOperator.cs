@@ -14,7 +14,8 @@ internal sealed class LeaderOrMemberOperator(RaftAdmin admin, RaftStream member)
     {
         MembershipAnswer answer = await member.ChangeMembershipAsync(change, timeout, cancellationToken).ConfigureAwait(false);
         return answer is MembershipNotChanged { Refusal: ChangeRefusal.NotLeader, LeaderAddress: { } leader }
-            ? await At(leader).ChangeMembershipAsync(change, timeout, cancellationToken).ConfigureAwait(false)
+            ? await (await AtAsync(leader, cancellationToken).ConfigureAwait(false))
+                .ChangeMembershipAsync(change, timeout, cancellationToken).ConfigureAwait(false)
             : answer;
     }
 
@@ -22,7 +23,8 @@ internal sealed class LeaderOrMemberOperator(RaftAdmin admin, RaftStream member)
     {
         TransferAnswer answer = await member.TransferLeadershipAsync(target, timeout, cancellationToken).ConfigureAwait(false);
         return answer is LeadershipNotTransferred { Outcome: TransferOutcome.NotLeader, LeaderAddress: { } leader }
-            ? await At(leader).TransferLeadershipAsync(target, timeout, cancellationToken).ConfigureAwait(false)
+            ? await (await AtAsync(leader, cancellationToken).ConfigureAwait(false))
+                .TransferLeadershipAsync(target, timeout, cancellationToken).ConfigureAwait(false)
             : answer;
     }
 
@@ -30,7 +32,8 @@ internal sealed class LeaderOrMemberOperator(RaftAdmin admin, RaftStream member)
     {
         PauseAnswer answer = await member.PauseReplicationAsync(peer, duration, cancellationToken).ConfigureAwait(false);
         return answer is ReplicationNotPaused { Outcome: PauseOutcome.NotLeader, LeaderAddress: { } leader }
-            ? await At(leader).PauseReplicationAsync(peer, duration, cancellationToken).ConfigureAwait(false)
+            ? await (await AtAsync(leader, cancellationToken).ConfigureAwait(false))
+                .PauseReplicationAsync(peer, duration, cancellationToken).ConfigureAwait(false)
             : answer;
     }
 
@@ -53,12 +56,19 @@ internal sealed class LeaderOrMemberOperator(RaftAdmin admin, RaftStream member)
     {
         RepairAnswer answer = await member.SkipEntryAsync(index, confirm, cancellationToken).ConfigureAwait(false);
         return answer.LeaderAddress is { } leader
-            ? await At(leader).SkipEntryAsync(index, confirm, cancellationToken).ConfigureAwait(false)
+            ? await (await AtAsync(leader, cancellationToken).ConfigureAwait(false))
+                .SkipEntryAsync(index, confirm, cancellationToken).ConfigureAwait(false)
             : answer;
     }
 
     public Task<RepairAnswer> RebuildAsync(TimeSpan? timeout, CancellationToken cancellationToken) =>
         member.RebuildAsync(timeout, cancellationToken);
 
-    private IStreamOperator At(string leader) => admin.OperatorAt(leader, admin.Channel.System.Name, Id);
+    private async Task<IStreamOperator> AtAsync(string leader, CancellationToken cancellationToken)
+    {
+        string system = admin.Channel.System.Name;
+        await admin.Channel.CheckLeaderAsync(leader, system, $"{Id}", ClusterIdentities.Of([member]), cancellationToken)
+            .ConfigureAwait(false);
+        return admin.OperatorAt(leader, system, Id);
+    }
 }

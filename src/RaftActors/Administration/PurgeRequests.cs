@@ -1,6 +1,8 @@
 using Akka.Actor;
 using Akka.Event;
+using RaftActors.Configuration;
 using RaftActors.Internal.Diagnostics;
+using RaftActors.Internal.Network;
 using RaftActors.Internal.Purging;
 using RaftActors.Internal.Timing;
 using RaftActors.Logs;
@@ -37,19 +39,33 @@ internal sealed class PurgeRequests(RaftStreams node)
             return words is [Nodes] ? ListAsync() : AdminVerbs.Malformed;
         }
 
-        if (ClusterIdentities.Conflict(ClusterIdentities.Of(node), identities))
-        {
-            return Task.FromResult(new AdminReply(false, ["its address is that of a node of another cluster"]));
-        }
-
         if (way == "at" && step != NodePurge.Step.Preview && Interlocked.Exchange(ref _loggedRun, run) != run)
         {
             PurgeLogLines.Requested(Logging.GetLogger(node.ActorSystem, typeof(RaftStreams)), AdminVerbs.Identify(node, sender));
         }
 
-        return at == node.NodeId || node.All.Any(member => member.NodeId == at) ? PollAsync(run, step, string.Join(' ', stream))
-            : way == "at" ? ForwardAsync(at, words[1..])
-            : Task.FromResult(new AdminReply(false, [$"its address is that of node {node.NodeId}"]));
+        bool isHere = at == node.NodeId || node.All.Any(member => member.NodeId == at);
+        return way == "at" && !isHere ? ForwardAsync(at, words[1..]) : RunHereAsync();
+
+        async Task<AdminReply> RunHereAsync() =>
+            way != "at" && !await IsOfThisClusterAsync(identities, sender).ConfigureAwait(false)
+                ? new AdminReply(false, ["its address is that of a node of another cluster"])
+            : isHere ? await PollAsync(run, step, string.Join(' ', stream)).ConfigureAwait(false)
+            : new AdminReply(false, [$"its address is that of node {node.NodeId}"]);
+    }
+
+    /// <summary>
+    /// A purge covers all streams and cannot be undone, so it takes evidence: the forwarding node has no other history of any stream, and
+    /// it either shares a stream with this one or is among the nodes that this one knows.
+    /// </summary>
+    private async Task<bool> IsOfThisClusterAsync(string[] theirs, Address? sender)
+    {
+        string[] own = ClusterIdentities.Of(node);
+        return !ClusterIdentities.Differ(own, theirs)
+            && (own.Intersect(theirs).Any() || (await FindNodesAsync().ConfigureAwait(false)).Values.Any(IsSender));
+
+        bool IsSender(string address) => sender is not null && PeerAddress.IsValid(address)
+            && Endpoint.Of(PeerAddress.Resolve(address, sender)) == Endpoint.Of(sender);
     }
 
     private async Task<AdminReply> ListAsync() =>

@@ -78,6 +78,7 @@ public sealed partial class RaftAdmin
     /// <param name="stream">The stream.</param>
     /// <param name="timeout">How long to wait for each answer.</param>
     /// <param name="cancellationToken">Cancels the operation.</param>
+    /// <exception cref="NodeUnreachableException">The survivors belong to different clusters.</exception>
     public async Task<RecoveryPlan> PlanRecoveryAsync(
         IReadOnlyDictionary<NodeId, string> survivors,
         string systemName,
@@ -89,6 +90,7 @@ public sealed partial class RaftAdmin
         MemberReport?[] answers = await Task.WhenAll(
             survivors.Select(s => Channel.FindMemberAsync(s.Value, systemName, stream, s.Key, timeout, cancellationToken)))
             .ConfigureAwait(false);
+        ClusterIdentities.EnsureOneHistory(survivors.Select(s => s.Value).Zip(answers));
         return RecoveryPlanner.Plan(stream, [.. survivors.Keys.Order()], answers.OfType<MemberReport>());
     }
 
@@ -104,7 +106,7 @@ public sealed partial class RaftAdmin
     /// <param name="on">The survivor to force it on; null for the most up-to-date one that answers.</param>
     /// <param name="acceptShorterLog">True to proceed although another survivor has a more up-to-date log or a higher commit index.</param>
     /// <param name="cancellationToken">Cancels the operation.</param>
-    /// <exception cref="NodeUnreachableException">Nobody answered, or the node does not accept such requests.</exception>
+    /// <exception cref="NodeUnreachableException">Nobody answered, the node refused, or the survivors are of two clusters.</exception>
     public async Task<RecoveryAnswer> RecoverAsync(
         IReadOnlyDictionary<NodeId, string> survivors,
         string systemName,

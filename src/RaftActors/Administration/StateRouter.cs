@@ -67,7 +67,9 @@ internal sealed class StateRouter(RaftStreams node, StateRequest request)
     {
         string[] own = ClusterIdentities.Of(node, Find(node, _request.Stream));
         string[] theirs = place.Lines[3].Split(' ');
-        return node.Settings.Nodes.Values.Contains(place.Address) ? ClusterIdentities.Conflict(own, theirs) : !own.Intersect(theirs).Any();
+        return ClusterIdentities.Differ(own, theirs, place.Lines[0]) || (node.Settings.Nodes.Values.Contains(place.Address)
+            ? ClusterIdentities.Conflict(own, theirs)
+            : !own.Intersect(theirs).Any());
     }
 
     private async Task<StateOutcome> RouteAsync(ReadOnlyMemory<byte> bytes, CancellationToken ending)

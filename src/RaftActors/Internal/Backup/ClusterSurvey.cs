@@ -107,8 +107,7 @@ internal sealed class ClusterSurvey(ActorSystem system, RaftStreams? local, Addr
 
         return ([], problem);
 
-        static string[] IdentitiesOf(SurveyedReplica[] replicas) =>
-            [.. replicas.Where(r => r.Report.HasIdentity).Select(r => $"{r.Stream}:{r.Report.Identity}")];
+        static string[] IdentitiesOf(SurveyedReplica[] replicas) => ClusterIdentities.Of(replicas.Select(r => r.Report));
     }
 
     private async Task<SurveyedReplica[]> AskAsync(AdminChannel admin, Address node, CancellationToken cancellation)
