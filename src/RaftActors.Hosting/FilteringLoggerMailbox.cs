@@ -1,9 +1,11 @@
 using Akka.Actor;
 using Akka.Configuration;
+using Akka.DependencyInjection;
 using Akka.Dispatch;
 using Akka.Dispatch.MessageQueues;
 using Akka.Event;
 using RaftActors.Hosting.Logs;
+using RaftActors.Hosting.Starting;
 using RaftActors.Remoting;
 
 namespace RaftActors.Hosting;
@@ -15,13 +17,22 @@ namespace RaftActors.Hosting;
 internal sealed class FilteringLoggerMailbox(Settings settings, Config config)
     : MailboxType(settings, config), IProducesMessageQueue<FilteringLoggerMailbox.LogQueue>
 {
+    private bool _hasSeenSystem;
+
     public static string Setting { get; } =
         $"akka.actor.mailbox.logger-queue.mailbox-type = \"{typeof(FilteringLoggerMailbox).FullName}, RaftActors.Hosting\"";
 
     public override IMessageQueue Create(IActorRef owner, ActorSystem system)
     {
-        // No other code of ours sees the system before its first lines are written.
+        // No other code of ours sees the system before its first lines are written, and before remoting starts.
         (Settings.StdoutLogger as HostLogger)?.Attach(system);
+        if (!Interlocked.Exchange(ref _hasSeenSystem, true) && Settings.Setup.Get<DependencyResolverSetup>() is { HasValue: true } setup
+            && setup.Value.DependencyResolver is ServiceProviderDependencyResolver container)
+        {
+            RemotingStart.Watch((ExtendedActorSystem)system);
+            StartExit.OnMistake(container.ServiceProvider);
+        }
+
         return new LogQueue(Settings);
     }
 

@@ -10,6 +10,7 @@ using Microsoft.Extensions.Options;
 using RaftActors.Configuration;
 using RaftActors.Hosting.Health;
 using RaftActors.Hosting.Logs;
+using RaftActors.Hosting.Starting;
 using RaftActors.Internal.Diagnostics;
 using RaftActors.Internal.Readers;
 
@@ -77,7 +78,7 @@ internal sealed class HostShutdown : IExtension
         }
 
         IHostedService[] services = HostedServices();
-        int akka = Array.FindIndex(services, service => service is AkkaHostedService);
+        int akka = Array.FindIndex(services, service => service is AkkaHostedService or AkkaStart);
         if (akka > 0 && ReferenceEquals(services, HostedServices()))
         {
             IHostedService[] reordered = [services[akka], .. services[..akka]];

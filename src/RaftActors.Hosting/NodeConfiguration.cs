@@ -1,8 +1,11 @@
+extern alias Journal;
+
 using System.Globalization;
 using Akka.Actor;
 using Akka.Configuration;
 using Microsoft.Extensions.Configuration;
 using RaftActors.Configuration;
+using Journal::RaftActors.Journal;
 
 namespace RaftActors.Hosting;
 
@@ -62,6 +65,34 @@ internal static class NodeConfiguration
         {
             // Without the value, which may hold a password.
             throw new RaftConfigurationException(option, null, e.Message, e);
+        }
+    }
+
+    /// <summary>Akka.Persistence does not tell a stream that its plugin has refused a setting, so the start would only time out.</summary>
+    /// <exception cref="RaftConfigurationException">A setting of the write-ahead log or of the snapshot files is invalid.</exception>
+    public static void CheckPlugins(Config config)
+    {
+        if (config.GetString("raft-actors.journal.plugin") == RaftJournal.JournalPluginId)
+        {
+            ReadPlugin(config, RaftJournal.JournalPluginId, WalSettings.From);
+        }
+
+        if (config.GetString("raft-actors.journal.snapshot-plugin") == RaftJournal.SnapshotStorePluginId)
+        {
+            ReadPlugin(config, RaftJournal.SnapshotStorePluginId, FileSnapshotSettings.From);
+        }
+    }
+
+    /// <exception cref="RaftConfigurationException">A setting in the plugin's section is invalid.</exception>
+    public static T ReadPlugin<T>(Config config, string plugin, Func<Config, T> read)
+    {
+        try
+        {
+            return read(config.GetConfig(plugin));
+        }
+        catch (ConfigurationException e)
+        {
+            throw new RaftConfigurationException(plugin, null, e.Message, e);
         }
     }
 

@@ -3,6 +3,7 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
 using RaftActors.Hosting.Catalog;
+using RaftActors.Hosting.Starting;
 
 namespace RaftActors.Hosting;
 
@@ -36,6 +37,7 @@ public static class RaftCatalogExtensions
             throw new RaftConfigurationException("name of catalog", name, "must be unique, but was added twice");
         }
 
+        AkkaStart.AddTo(services);
         services.AddKeyedSingleton(name, (provider, _) => new CatalogHost(
             provider,
             new CatalogLink(provider.GetRequiredService<ActorSystem>(), name, options),

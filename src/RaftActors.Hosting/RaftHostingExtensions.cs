@@ -7,6 +7,7 @@ using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using RaftActors.Hosting.Health;
+using RaftActors.Hosting.Starting;
 using RaftActors.Hosting.Testing;
 using RaftActors.Internal.Stores;
 using RaftActors.Remoting;
@@ -35,7 +36,12 @@ public static class RaftHostingExtensions
         }
 
         builder.AddHocon(TestNode.Current?.Replace(builder, options) ?? options.ToConfig(), HoconAddMode.Append).WithRaftHealthChecks();
-        builder.WithActors((system, _) => NodeConfiguration.CheckAddress((ExtendedActorSystem)system));
+        builder.WithActors((system, _) => AkkaStart.RunStepAsync(() =>
+        {
+            NodeConfiguration.CheckAddress((ExtendedActorSystem)system);
+            NodeConfiguration.CheckPlugins(system.Settings.Config);
+            return Task.CompletedTask;
+        }));
         builder.WithActors((system, _) => WatchedDataFolder.Report(system));
 
         // The application's own filter stays: only one can be there.
@@ -89,13 +95,13 @@ public static class RaftHostingExtensions
         }
 
         TaskCompletionSource<RaftStream> started = DeclaredStreams.Declare(builder, name);
-        return HostShutdown.AddTo(builder).AddStartup(async (system, _) =>
+        return HostShutdown.AddTo(builder).AddStartup((system, _) => AkkaStart.RunStepAsync(async () =>
         {
             IServiceProvider services = ((ServiceProviderDependencyResolver)DependencyResolver.For(system).Resolver).ServiceProvider;
             Func<IStateMachine> machine = TypedStreams.StateMachineOf(system, () => ActivatorUtilities.CreateInstance<TStateMachine>(services));
             started.TrySetResult(await HostShutdown.Of(system).Start
                 .StartAsync(streams => options.Define(name, streams.Settings, machine)).ConfigureAwait(false));
-        });
+        }));
     }
 
     /// <summary>
@@ -157,6 +163,7 @@ public static class RaftHostingExtensions
     {
         ArgumentNullException.ThrowIfNull(services);
         ArgumentException.ThrowIfNullOrWhiteSpace(name);
+        AkkaStart.AddTo(services);
         services.TryAddKeyedSingleton(
             name, (provider, _) => DeclaredStreams.Resolve<TCommand, TResult>(provider.GetRequiredService<ActorSystem>(), name));
         object[] names =

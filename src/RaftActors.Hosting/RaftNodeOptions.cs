@@ -1,7 +1,9 @@
+extern alias Journal;
+
 using System.Globalization;
 using Akka.Configuration;
 using RaftActors.Configuration;
-using RaftActors.Journal;
+using Journal::RaftActors.Journal;
 using RaftActors.Transport;
 
 namespace RaftActors.Hosting;

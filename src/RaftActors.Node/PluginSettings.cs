@@ -1,4 +1,5 @@
 using Akka.Configuration;
+using RaftActors.Hosting;
 using RaftActors.Journal;
 
 namespace RaftActors.Node;
@@ -59,14 +60,7 @@ internal static class PluginSettings
     private static string Read(Config config, string plugin, Func<Config, string> read)
     {
         CheckKeys(config, plugin);
-        try
-        {
-            return read(config.GetConfig(plugin));
-        }
-        catch (ConfigurationException e)
-        {
-            throw new RaftConfigurationException(plugin, null, e.Message, e);
-        }
+        return NodeConfiguration.ReadPlugin(config, plugin, read);
     }
 
     private static void CheckKeys(Config config, string plugin)

@@ -1,6 +1,7 @@
 using RaftActors.Hosting.Tests.Crashes;
 using RaftActors.Hosting.Tests.Health;
 using RaftActors.Hosting.Tests.Operations;
+using RaftActors.Hosting.Tests.Starting;
 using RaftActors.Hosting.Tests.Stopping;
 
 namespace RaftActors.Hosting.Tests;
@@ -12,6 +13,7 @@ internal static class Program
     {
         [nameof(BareHost), var variant, var address] => BareHost.RunAsync(variant, address),
         [nameof(DeadlyApplication), .. var rest] => DeadlyApplication.RunAsync(rest),
+        [nameof(MistakenApplication), .. var rest] => MistakenApplication.RunAsync(rest),
         [nameof(ShopProgram)] => ShopProgram.RunAsync(),
         [nameof(StalledApplication), .. var rest] => StalledApplication.RunAsync(rest),
         [nameof(StockApplication), .. var rest] => StockApplication.RunAsync(rest),

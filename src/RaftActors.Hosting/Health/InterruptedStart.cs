@@ -1,17 +1,12 @@
-using System.Diagnostics;
 using Akka.Actor;
-using Microsoft.Extensions.Hosting;
+using RaftActors.Hosting.Logs;
+using RaftActors.Hosting.Starting;
 
 namespace RaftActors.Hosting.Health;
 
 /// <summary>
 /// A host's start that does not finish, because it fails or the host is told to stop: loading a large snapshot can take minutes.
 /// </summary>
-/// <remarks>
-/// When a host is stopped during its start, <c>Run</c> throws the <see cref="OperationCanceledException"/> of whichever service was
-/// starting. Few programs catch it, so the process would abort with exit code 134, and its supervisor would report a crash. A program that
-/// does catch it is not affected.
-/// </remarks>
 internal sealed class InterruptedStart
 {
     private readonly ActorSystem _system;
@@ -24,12 +19,14 @@ internal sealed class InterruptedStart
         _stopping = stopping;
         stopping.Register(() => _cause.TrySetResult(new OperationCanceledException(stopping)));
         _ = system.WhenTerminated.ContinueWith(_ => _cause.TrySetResult(new OperationCanceledException()), TaskScheduler.Default);
-        ExitCleanly(stopping, started);
+        StartExit.OnInterruption(stopping, started);
     }
 
     /// <summary>Starts a stream, and stops waiting for it when the host is told to stop.</summary>
     public async Task<RaftStream> StartAsync(Func<RaftStreams, StreamDefinition> define)
     {
+        TaskCompletionSource<Exception?> failure = new();
+        (_system.Settings.StdoutLogger as HostLogger)?.LeaveToHost(failure.Task);
         try
         {
             _stopping.ThrowIfCancellationRequested();
@@ -39,7 +36,12 @@ internal sealed class InterruptedStart
         catch (Exception e)
         {
             _cause.TrySetResult(e);
+            failure.SetResult(e);
             throw;
+        }
+        finally
+        {
+            failure.TrySetResult(null);
         }
     }
 
@@ -53,29 +55,4 @@ internal sealed class InterruptedStart
                 : $"The host failed before {what} started: {cause.Result.Message}",
             cause.Result)),
         TaskScheduler.Default);
-
-    // Static, so that the process keeps nothing of a host that has never started.
-    private static void ExitCleanly(CancellationToken stopping, CancellationToken started)
-    {
-        UnhandledExceptionEventHandler exit = (_, unhandled) =>
-        {
-            if (stopping.IsCancellationRequested && unhandled.ExceptionObject is Exception e && IsCancellation(e) && CameFromHost(e))
-            {
-                Environment.Exit(Environment.ExitCode);
-            }
-        };
-        AppDomain.CurrentDomain.UnhandledException += exit;
-        started.Register(() => AppDomain.CurrentDomain.UnhandledException -= exit);
-    }
-
-    // Any other cancellation that nobody catches is a crash, and must look like one. The state machine of an async method is a nested type.
-    private static bool CameFromHost(Exception e) => new StackTrace(e).GetFrames()
-        .Any(static frame => frame.GetMethod()?.DeclaringType?.DeclaringType?.IsAssignableTo(typeof(IHost)) == true);
-
-    private static bool IsCancellation(Exception? e) => e switch
-    {
-        OperationCanceledException => true,
-        AggregateException all => all.InnerExceptions.All(IsCancellation),
-        _ => e is not null && IsCancellation(e.InnerException),
-    };
 }

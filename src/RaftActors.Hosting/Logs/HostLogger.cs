@@ -30,11 +30,16 @@ internal sealed class HostLogger : StandardOutLogger
         {FilteringLoggerMailbox.Setting}
         """);
 
+    private static readonly TimeSpan MaxDelay = TimeSpan.FromSeconds(15);
+
     private readonly ConcurrentDictionary<Type, ILogger> _loggers = new();
     private volatile ILoggerFactory? _factory;
 
     // The logger without a category, unless the application has switched all logging off.
     private volatile ILogger? _default;
+
+    // The outcome of the latest start of a stream that the host waits for: its exception, or null.
+    private volatile Task<Exception?> _startFailure = Task.FromResult<Exception?>(null);
 
     /// <summary>May be called more than once.</summary>
     public static AkkaConfigurationBuilder AddTo(AkkaConfigurationBuilder builder) => builder.AddHocon(Fallback, HoconAddMode.Append);
@@ -61,7 +66,33 @@ internal sealed class HostLogger : StandardOutLogger
         }
     }
 
+    /// <summary>The host logs the exception that ends its start, so our errors with the same cause are left out.</summary>
+    public void LeaveToHost(Task<Exception?> startFailure) => _startFailure = startFailure;
+
     protected override void Log(object message)
+    {
+        if (message is Error { Cause: not null, LogClass.Namespace: { } area } error && area.StartsWith(Ours, StringComparison.Ordinal))
+        {
+            _ = WriteUnlessThrownAsync(error, _startFailure);
+        }
+        else
+        {
+            Write(message);
+        }
+    }
+
+    /// <summary>A member logs its failure a moment before its start throws. Synchronous, except while a stream starts.</summary>
+    private async Task WriteUnlessThrownAsync(Error error, Task<Exception?> startFailure)
+    {
+        await ((Task)startFailure).WaitAsync(MaxDelay).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        Exception? thrown = startFailure.IsCompleted ? await startFailure.ConfigureAwait(false) : null;
+        if (thrown?.GetBaseException() != error.Cause!.GetBaseException())
+        {
+            Write(error);
+        }
+    }
+
+    private void Write(object message)
     {
         if (_factory is not { } factory || message is not LogEvent line)
         {
