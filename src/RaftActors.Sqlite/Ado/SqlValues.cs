@@ -7,12 +7,13 @@ using RaftActors.Sqlite.Native;
 namespace RaftActors.Sqlite.Ado;
 
 /// <summary>
-/// Converts between the types of .NET and SQLite's long, double, string and bytes. The stored forms are those of Microsoft.Data.Sqlite,
-/// and nothing depends on the machine's culture, time zone or runtime.
+/// Converts between the types of .NET and SQLite's long, double, string and bytes. It stores and reads as Microsoft.Data.Sqlite does,
+/// but nothing depends on the machine's culture, time zone or runtime.
 /// </summary>
 internal static class SqlValues
 {
     private const double UnixEpochAsJulianDay = 2440587.5;
+    private const double MillisecondsPerDay = 86_400_000;
     private const DateTimeStyles Universal = DateTimeStyles.AssumeUniversal | DateTimeStyles.AdjustToUniversal;
 
     private static readonly CultureInfo Invariant = CultureInfo.InvariantCulture;
@@ -69,23 +70,37 @@ internal static class SqlValues
 
     private static object As(object stored, Type type) => stored switch
     {
-        _ when type.IsEnum => Enum.ToObject(type, Convert.ToInt64(stored, Invariant)),
+        _ when type.IsEnum => Enum.ToObject(type, As(stored, Enum.GetUnderlyingType(type))),
+        string { Length: 1 } text when type == typeof(char) => text[0],
+
+        // Microsoft.Data.Sqlite reads 'true' as false. Existing applications and their logs rely on true.
+        string text when type == typeof(bool) && bool.TryParse(text, out bool flag) => flag,
+        _ when type == typeof(ulong) => (ulong)IntegerOf(stored),
+        _ when Type.GetTypeCode(type) is >= TypeCode.Boolean and <= TypeCode.Int64 =>
+            Convert.ChangeType(stored is long ? stored : IntegerOf(stored), type, Invariant),
+        _ when type == typeof(double) => RealOf(stored),
+        _ when type == typeof(float) => (float)RealOf(stored),
+        _ when type == typeof(byte[]) => BytesOf(stored),
+        _ when type == typeof(Stream) => new MemoryStream(BytesOf(stored), writable: false),
         byte[] { Length: 16 } bytes when type == typeof(Guid) => new Guid(bytes),
-        byte[] bytes => As(Encoding.UTF8.GetString(bytes), type),
-        string text => Parse(text, type),
-        long number when type == typeof(ulong) => (ulong)number,
-        _ when type == typeof(DateTime) => TimeOf(stored),
-        _ when type == typeof(DateTimeOffset) => new DateTimeOffset(TimeOf(stored)),
-        _ when type == typeof(DateOnly) => DateOnly.FromDateTime(TimeOf(stored)),
-        _ when type == typeof(TimeSpan) => TimeSpan.FromDays(Convert.ToDouble(stored, Invariant)),
+        long or double when type == typeof(DateTime) => TimeOf(stored),
+        long or double when type == typeof(DateTimeOffset) => new DateTimeOffset(TimeOf(stored)),
+        long or double when type == typeof(DateOnly) => DateOnly.FromDateTime(TimeOf(stored)),
+        long or double when type == typeof(TimeSpan) => TimeSpan.FromDays(RealOf(stored)),
+        long number when type == typeof(decimal) => (decimal)number,
         double number when type == typeof(decimal) => StableDecimal.Of(number),
-        double number when type == typeof(long) || type == typeof(int) => Convert.ChangeType(Math.Truncate(number), type, Invariant),
-        _ => Convert.ChangeType(stored, type, Invariant),
+        _ => Parse(stored as string ?? Encoding.UTF8.GetString(BytesOf(stored)), type),
     };
+
+    private static long IntegerOf(object stored) => stored as long? ?? SqlCasts.ToInteger(stored);
+
+    private static double RealOf(object stored) => stored as double? ?? stored as long? ?? SqlCasts.ToReal(stored);
+
+    private static byte[] BytesOf(object stored) =>
+        stored is string text ? Encoding.UTF8.GetBytes(text) : stored as byte[] ?? SqlCasts.ToBytes(stored);
 
     private static object Parse(string text, Type type) =>
         type == typeof(Guid) ? Guid.Parse(text)
-        : type == typeof(byte[]) ? Encoding.UTF8.GetBytes(text)
         : type == typeof(decimal) ? decimal.Parse(text, NumberStyles.Number | NumberStyles.AllowExponent, Invariant)
         : type == typeof(DateTime) ? DateTime.Parse(text, Invariant, Universal)
         : type == typeof(DateTimeOffset) ? (object)DateTimeOffset.Parse(text, Invariant, DateTimeStyles.AssumeUniversal)
@@ -96,6 +111,6 @@ internal static class SqlValues
 
     private static double JulianDayOf(DateTime time) => (time - DateTime.UnixEpoch).TotalDays + UnixEpochAsJulianDay;
 
-    private static DateTime TimeOf(object julianDay) =>
-        DateTime.UnixEpoch.AddMilliseconds(Math.Round((Convert.ToDouble(julianDay, Invariant) - UnixEpochAsJulianDay) * 86_400_000));
+    private static DateTime TimeOf(object julianDay) => DateTime.UnixEpoch.AddMilliseconds(
+        Math.Floor((RealOf(julianDay) * MillisecondsPerDay) + 0.5) - (UnixEpochAsJulianDay * MillisecondsPerDay));
 }

@@ -188,7 +188,8 @@ internal sealed class StateReader : DbDataReader, IOpenReader
         return count;
     }
 
-    public override T GetFieldValue<T>(int ordinal) => SqlValues.As<T>(GetValue(ordinal));
+    public override T GetFieldValue<T>(int ordinal) =>
+        typeof(T) == typeof(TextReader) ? (T)(object)GetTextReader(ordinal) : SqlValues.As<T>(GetValue(ordinal));
 
     public override bool IsDBNull(int ordinal) => GetValue(ordinal) is DBNull;
 
