@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Collections.ObjectModel;
 using System.Reflection;
 using RaftActors.EntityFrameworkCore.Models;
@@ -31,6 +32,14 @@ public abstract class DbContextStateMachine<TContext> : SqliteStateMachine, IGen
             .Where(static c => c.GetParameters() is [var only] && only.ParameterType.IsAssignableFrom(typeof(DbContextOptions<TContext>)))
             .Select(ConstructorInvoker.Create).FirstOrDefault();
 
+    private static readonly Lazy<SharedModel> SharedModel = new(Services.SharedModel.Create);
+
+    // The classes of state machine and context in which LocalValues has found nothing.
+    private static readonly ConcurrentDictionary<(Type, Type), bool> Deterministic = [];
+
+    private MigrationPlan? _plan;
+    private ReplicatedClock? _time;
+
     /// <summary>Creates the state machine. EF Core is first used when the member opens its store.</summary>
     protected DbContextStateMachine() => State.AllowsNestedTransactions = true;
 
@@ -56,7 +65,7 @@ public abstract class DbContextStateMachine<TContext> : SqliteStateMachine, IGen
             if (CurrentScope() is not { } scope)
             {
                 // Reading the history may move a query to another session.
-                scope = new ContextScope(Create(Plan.OlderSchemaOf(State, Create)));
+                scope = new ContextScope(Create(CurrentSchema()));
                 State.Session!.UnitOfWork = scope;
             }
 
@@ -64,9 +73,15 @@ public abstract class DbContextStateMachine<TContext> : SqliteStateMachine, IGen
         }
     }
 
+    /// <summary>
+    /// The clock for the context and its interceptors; pass it on in <see cref="CreateContext"/>. In a command, a timer or a migration it
+    /// shows <see cref="IApplyContext.Now"/>, and elsewhere the member's own time. Its time zone is UTC, and it has no timers.
+    /// </summary>
+    protected TimeProvider ReplicatedTime => _time ??= new ReplicatedClock();
+
     private StateConnection State => (StateConnection)Connection;
 
-    private MigrationPlan Plan => field ??= MigrationPlan.Of(GetType(), StateMachineVersion, Migrations, () => Create(null));
+    private MigrationPlan Plan => _plan ??= MigrationPlan.Of(GetType(), StateMachineVersion, Migrations, () => Create(null));
 
     /// <summary>Runs the migrations up to that of <paramref name="current"/>. An override calls it before its own steps.</summary>
     /// <param name="previous">The version of the schema so far; 0 for an empty or an imported database.</param>
@@ -98,11 +113,34 @@ public abstract class DbContextStateMachine<TContext> : SqliteStateMachine, IGen
     {
         // This builds the model, so that no command has to wait for that.
         MigrationPlan plan = Plan;
+        string folder = ((SqliteStore)store).Folder;
         if (store.Get([RecordKeys.Rules]) is { } rules && LogRules.Decode(rules) is { Version: > 0 and var version })
         {
             Action<int, int> raise = OnVersionRaised;
             plan.CheckDatabase(version, hasOwnSteps: raise.Method.DeclaringType != typeof(DbContextStateMachine<TContext>), Create);
-            _ = plan.OlderSchemaOf(State, Create);
+            OlderSchema? schema = CurrentSchema();
+            if (version < StateMachineVersion)
+            {
+                using TContext context = Create(schema);
+                plan.CheckLogic(context, folder, version);
+            }
+        }
+
+        plan.Logic.Save(folder, StateMachineVersion);
+    }
+
+    private OlderSchema? CurrentSchema()
+    {
+        string? migration = Plan.LastMigrationOf(State);
+        try
+        {
+            return Plan.SchemaAfter(migration, Create);
+        }
+        catch (InvalidOperationException refusal) when (State.Session is { Phase: Phase.Command } session)
+        {
+            // A replay has reached a schema that this build cannot run on. The member must stop even if the handler catches this.
+            session.Classify(refusal);
+            throw;
         }
     }
 
@@ -120,7 +158,7 @@ public abstract class DbContextStateMachine<TContext> : SqliteStateMachine, IGen
 
     private TContext Create(OlderSchema? schema, int version)
     {
-        StateExtension extension = new(State, NewGuid, schema);
+        StateExtension extension = new(State, NewGuid, schema) { SharedModel = _plan?.HasOlderSchemas == true ? SharedModel.Value : null };
         TContext context = CreateContext((DbContextOptions<TContext>)CommonOptions.WithExtension(extension), version);
         if (context.GetService<IDbContextOptions>().FindExtension<StateExtension>() != extension
             || context.Database.GetDbConnection() != State)
@@ -128,6 +166,12 @@ public abstract class DbContextStateMachine<TContext> : SqliteStateMachine, IGen
             throw new InvalidOperationException(
                 $"{context.GetType().Name} does not use the member's database. Create a new context each time, with the options that "
                 + $"{nameof(CreateContext)} gets, and without a service provider of your own.");
+        }
+
+        if (!Deterministic.ContainsKey((GetType(), context.GetType())))
+        {
+            LocalValues.Refuse(context, this, _time);
+            Deterministic[(GetType(), context.GetType())] = true;
         }
 
         return context;

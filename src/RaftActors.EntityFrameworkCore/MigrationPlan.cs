@@ -29,7 +29,7 @@ internal sealed class MigrationPlan
         (_machine, _ids, _hasSeeding) = (machine, [.. assembly.Migrations.Keys.Order(IdOrder)], options?.Seeder is not null);
         _historySql = (HistoryOf(context).FindSql, HistoryOf(context).LastSql);
         _named = [.. migrations.OrderBy(static named => named.Key).Select(named => (named.Key, IdOf(named.Value)))];
-        LocalValues.Refuse(context);
+        Logic = new ModelLogic(context);
         if (_named.Any(named => named.Version < 1 || named.Version > version))
         {
             throw Mistake($"{machine}.Migrations may have only versions from 1 to its StateMachineVersion, which is {version}.");
@@ -60,6 +60,14 @@ internal sealed class MigrationPlan
             ?? throw Mistake($"{machine}.Migrations names {name}, but {context.GetType().Name} has no such migration.");
     }
 
+    public bool HasOlderSchemas => _ids.Length > 1;
+
+    /// <summary>That of the latest model.</summary>
+    public ModelLogic Logic { get; }
+
+    private string Remedy =>
+        $"Override {_machine}.CreateContext to return, up to that version, a derived context that has the old build's configuration.";
+
     /// <exception cref="InvalidOperationException">The model or the migrations would make members differ.</exception>
     public static MigrationPlan Of(Type machine, int version, IReadOnlyDictionary<int, string> migrations, Func<DbContext> create)
     {
@@ -76,10 +84,10 @@ internal sealed class MigrationPlan
         }
     }
 
-    /// <summary>The schema that the database has; null if that is the latest.</summary>
-    public OlderSchema? OlderSchemaOf(DbConnection connection, Func<OlderSchema?, DbContext> create)
+    /// <summary>The migration whose schema the database has; null if this build knows only one schema.</summary>
+    public string? LastMigrationOf(DbConnection connection)
     {
-        if (_ids.Length < 2)
+        if (!HasOlderSchemas)
         {
             return null;
         }
@@ -89,7 +97,42 @@ internal sealed class MigrationPlan
         bool hasHistory = command.ExecuteScalar() is not null;
         command.CommandText = _historySql.Last;
         string? last = hasHistory ? command.ExecuteScalar() as string : null;
-        return SchemaAfter(Array.FindLast(_ids, id => IdOrder.Compare(id, last) <= 0) ?? _ids[0], create);
+        return Array.FindLast(_ids, id => IdOrder.Compare(id, last) <= 0) ?? _ids[0];
+    }
+
+    /// <summary>Null for the latest schema.</summary>
+    /// <exception cref="InvalidOperationException">This build would not store there what the build of that schema did.</exception>
+    public OlderSchema? SchemaAfter(string? id, Func<OlderSchema?, DbContext> create)
+    {
+        OlderSchema? schema = null;
+        if (id is null || id == _ids[^1] || _older.TryGetValue(id, out schema))
+        {
+            return schema;
+        }
+
+        lock (_older)
+        {
+            if (!_older.TryGetValue(id, out schema))
+            {
+                using DbContext latest = create(null);
+                schema = new OlderSchema(
+                    _named.First(named => IdOrder.Compare(named.Id, id) > 0).Version - 1,
+                    latest.GetService<IModelRuntimeInitializer>().Initialize(MigrationOf(latest, id).TargetModel),
+                    latest.GetService<IDesignTimeModel>().Model,
+                    _ids.Where(later => IdOrder.Compare(later, id) > 0).SelectMany(later => MigrationOf(latest, later).UpOperations));
+                if (schema.WhyUnfit(create) is { } why)
+                {
+                    throw Mistake(
+                        $"This build must still work on the schema of version {schema.Version} ({id}), until the deployment is finalized "
+                        + $"and when a log is replayed, but {why}. {Remedy} If that build had this model already, correct the "
+                        + "migration's Designer file instead.");
+                }
+
+                _older[id] = schema;
+            }
+
+            return schema;
+        }
     }
 
     /// <summary>Refuses a build that has changed the schema of a version that is in effect.</summary>
@@ -107,6 +150,18 @@ internal sealed class MigrationPlan
         if (_ids.Length == 0 && !hasOwnSteps)
         {
             CheckColumns(context);
+        }
+    }
+
+    /// <summary>Refuses a build whose context, for an earlier version, acts differently from the one that this member has run.</summary>
+    public void CheckLogic(DbContext context, string folder, int version)
+    {
+        if (new ModelLogic(context).ChangeSince(folder, version) is { } change)
+        {
+            throw Mistake(
+                $"This build must act like version {version} until the deployment is finalized and when a log is replayed, but {change} "
+                + $"has changed. {Remedy} The new version needs a migration for that, which may be empty. If the results are the same, "
+                + $"give the model HasAnnotation(\"{ModelLogic.Exemption}\", {version}) instead.");
         }
     }
 
@@ -210,30 +265,4 @@ internal sealed class MigrationPlan
 
     private IEnumerable<string> Unapplied(DbContext context, string target) =>
         _ids.Where(id => IdOrder.Compare(id, target) <= 0).Except(context.Database.GetAppliedMigrations(), IdOrder);
-
-    private OlderSchema? SchemaAfter(string id, Func<OlderSchema?, DbContext> create)
-    {
-        if (_older.TryGetValue(id, out OlderSchema? schema) || id == _ids[^1])
-        {
-            return schema;
-        }
-
-        lock (_older)
-        {
-            if (!_older.TryGetValue(id, out schema))
-            {
-                using DbContext latest = create(null);
-                schema = new OlderSchema(
-                    _named.First(named => IdOrder.Compare(named.Id, id) > 0).Version - 1,
-                    latest.GetService<IModelRuntimeInitializer>().Initialize(MigrationOf(latest, id).TargetModel),
-                    _ids.Where(later => IdOrder.Compare(later, id) > 0).SelectMany(later => MigrationOf(latest, later).UpOperations));
-                _older[id] = schema.WhyUnfit(create) is not { } why ? schema : throw Mistake(
-                    $"This build must still work on the schema of version {schema.Version} ({id}), until the deployment is finalized "
-                    + $"and when a log is replayed, but {why}. Override {_machine}.CreateContext to return, up to that version, a "
-                    + "derived context that maps that schema.");
-            }
-
-            return schema;
-        }
-    }
 }

@@ -68,6 +68,31 @@ public sealed class EfCoreSpec
         """);
 
     [Fact]
+    public Task Replicated_time_must_not_be_reported() => Sample.CheckAsync(Model + """
+        class Shop(TimeProvider injected) : DbContextStateMachine<ShopContext>, IStateMachine<Place>, IApply<Place, int>
+        {
+            protected override ShopContext CreateContext(DbContextOptions<ShopContext> options, int version) =>
+                new(new DbContextOptionsBuilder(options).AddInterceptors(new Audit(ReplicatedTime)).Options);
+            public int Apply(Place c)
+            {
+                Db.Add(new Order { At = ReplicatedTime.GetUtcNow().UtcDateTime });
+                Db.Add(new Order { At = injected.GetUtcNow().UtcDateTime }); // RAFT001
+                return Db.SaveChanges();
+            }
+        }
+        class Audit(TimeProvider clock) : SaveChangesInterceptor
+        {
+            public override InterceptionResult<int> SavingChanges(DbContextEventData data, InterceptionResult<int> result)
+            {
+                Order order = data.Context.ChangeTracker.Entries<Order>().First().Entity;
+                order.At = clock.GetUtcNow().UtcDateTime;
+                order.At = TimeProvider.System.GetUtcNow().UtcDateTime; // RAFT001
+                return result;
+            }
+        }
+        """);
+
+    [Fact]
     public Task Context_on_a_plain_connection_must_be_reported_once_for_its_keys() => Sample.CheckAsync(Model + """
         class Shop(Crm crm) : SqliteStateMachine, IStateMachine<Place>, IApply<Place, int>
         {

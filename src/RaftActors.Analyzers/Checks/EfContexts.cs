@@ -14,10 +14,13 @@ internal sealed class EfContexts
     // Those that a plain SqliteStateMachine creates on its Connection.
     private readonly List<ITypeSymbol> _onConnection;
 
+    private readonly bool _hasReplicatedTime;
+
     public EfContexts(CallGraph graph, List<EntryPoint> entries)
     {
         (_graph, _entries) = (graph, entries);
         _ofMachines = [.. entries.Select(entry => EntryPoint.ContextOf(entry.Machine)).OfType<ITypeSymbol>()];
+        _hasReplicatedTime = _ofMachines.Count > 0 && graph.Routines.Any(routine => routine.Operations.Any(IsReplicatedTime));
         _onConnection =
         [
             .. from routine in graph.Routines
@@ -49,12 +52,25 @@ internal sealed class EfContexts
         // On the member's database they complete at once.
         Rule.Tasks => member.IsIn("Microsoft.EntityFrameworkCore"),
 
+        // Which clock a context or an interceptor was given is checked when the member starts.
+        Rule.Clock when _hasReplicatedTime && finding.At is IInvocationOperation { Instance: { Type.Name: "TimeProvider" } clock } =>
+            IsReplicatedTime(clock) || IsGivenToContext(clock),
+
         // These become SQL, which has no culture, and the replicated time.
         Rule.Culture => member.ContainingType.Name == "Queryable"
             || (member.ContainingType.Name is "String" or "Enumerable" && member.Name is not ("Format" or "Join") && IsInQuery(finding.At)),
         Rule.Clock => member is { Name: "UtcNow", ContainingType.Name: "DateTime" } && IsInQuery(finding.At),
         _ => false,
     };
+
+    private static bool IsReplicatedTime(IOperation operation) =>
+        operation is IPropertyReferenceOperation { Property: { Name: "ReplicatedTime", ContainingType.Name: "DbContextStateMachine" } };
+
+    private static bool IsGivenToContext(IOperation clock) =>
+        ((clock as IParameterReferenceOperation)?.Parameter ?? (clock as IMemberReferenceOperation)?.Member)
+            is { IsStatic: false, ContainingType: { } owner }
+        && (owner.Is(DbContext) || owner.Is("Microsoft.EntityFrameworkCore.ValueGeneration.ValueGenerator")
+            || owner.AllInterfaces.Any(contract => contract.Name == "IInterceptor"));
 
     private static bool IsInQuery(IOperation operation) => operation.AndAncestors()
         .Any(outer => outer is IAnonymousFunctionOperation && outer.Parent?.Type.Is("System.Linq.Expressions.Expression") == true);

@@ -1,5 +1,6 @@
 using System.Reflection;
 using System.Reflection.Emit;
+using System.Runtime.CompilerServices;
 using Microsoft.EntityFrameworkCore.ChangeTracking;
 using RaftActors.Internal.Queries;
 
@@ -9,44 +10,64 @@ namespace RaftActors.EntityFrameworkCore.Models;
 /// Finds entities, value generators, interceptors and contexts that put a new GUID, the clock or a random number into a mapped property.
 /// It reads their compiled code, because they are often in another project than the state machine, where the analyzer does not look.
 /// </summary>
-internal sealed class LocalValues
+internal sealed class LocalValues(ContextParts parts)
 {
-    /// <summary>The annotation of a property that commands always overwrite.</summary>
+    /// <summary>The annotation of a property that commands always overwrite. On the model, it covers change tracker entries.</summary>
     private const string Exemption = "RaftActors:SetByCommands";
 
-    private const int MaxDepth = 4;
+    private const string EntryValue = "an entry's CurrentValue";
+    private const int MaxDepth = 6;
 
     private readonly Dictionary<MethodBase, string?> _results = [];
+    private readonly Dictionary<MethodBase, List<Instruction>> _code = [];
 
+    // The fields that are known to get such a value, with its source.
+    private readonly Dictionary<(Module, int), string> _fields = [];
+
+    /// <param name="context">A context as handlers get it.</param>
+    /// <param name="machine">The state machine that has created it.</param>
+    /// <param name="time">Its replicated clock, if it has asked for that.</param>
     /// <exception cref="InvalidOperationException">There is such a property.</exception>
-    public static void Refuse(DbContext context)
+    public static void Refuse(DbContext context, object machine, TimeProvider? time)
     {
-        LocalValues values = new();
         IProperty[] properties =
             [.. context.Model.GetEntityTypes().SelectMany(static t => t.GetFlattenedProperties()).Where(static p => p[Exemption] is null)];
+        (IProperty Property, object Generator)[] generators =
+        [
+            .. from property in properties
+               let generator = property.GetValueGeneratorFactory()?.Invoke(property, property.DeclaringType)
+               where generator is not null
+               select (property, generator),
+        ];
         CoreOptionsExtension? options = context.GetService<IDbContextOptions>().FindExtension<CoreOptionsExtension>();
-        object[] parts = [context, .. options?.Interceptors ?? []];
+        object[] roots = [context, .. options?.Interceptors ?? [], .. generators.Select(static g => g.Generator)];
+        Type[] entities = [.. properties.Select(static p => p.DeclaringType.ClrType).Distinct()];
+        LocalValues values = new(new ContextParts(time is null ? roots : [.. roots, time], machine, entities));
+        IEnumerable<MethodBase> ofContext = roots.SelectMany(static root => MethodsOf(root.GetType()))
+            .Concat(MethodsOf(machine.GetType()).Where(static method => method.Name == "CreateContext"));
+        MethodBase[] methods = [.. entities.SelectMany(MethodsOf).Union(values.WithCallees(ofContext))];
+        values.FollowFields(methods);
         IEnumerable<(MethodBase Method, string Source, string Target)> stored =
-            from method in properties.Select(static p => p.DeclaringType.ClrType)
-                .Concat(parts.Select(static part => part.GetType())).Distinct().SelectMany(MethodsOf).Distinct()
+            from method in methods
             from use in values.UsesIn(method, 0)
-            from target in use.End.Member is { Name: "set_CurrentValue" } set && typeof(MemberEntry).IsAssignableFrom(set.DeclaringType)
-                ? ["an entry's CurrentValue"]
+            from target in IsStoreToEntry(use.End) && context.Model[Exemption] is null
+                ? [EntryValue]
                 : properties.Where(property => IsStoreTo(property, use.End)).Select(NameOf)
             select (method, use.Source, target);
         IEnumerable<(MethodBase Method, string Source, string Target)> generated =
-            from property in properties
-            from method in MethodsOf(property.GetValueGeneratorFactory()?.Invoke(property, property.DeclaringType).GetType())
+            from used in generators
+            from method in MethodsOf(used.Generator.GetType())
             let source = values.ResultOf(method, 0)
             where source is not null
-            select (method, source, NameOf(property));
+            select (method, source, NameOf(used.Property));
         if (stored.Concat(generated).FirstOrDefault() is ({ } culprit, var what, var place))
         {
             throw new InvalidOperationException(
                 $"{culprit.DeclaringType!.Name}{(culprit is ConstructorInfo ? "" : $".{culprit.Name}")} sets {place} from {what}, so each "
                 + "member would store another value. Remove that. "
-                + "Let EF Core generate a GUID (a key, or ValueGeneratedOnAdd), and take a time from IApplyContext.Now or from "
-                + "HasDefaultValueSql(\"CURRENT_TIMESTAMP\"). If no command keeps that value, give the property "
+                + "Let EF Core generate a GUID (a key, or ValueGeneratedOnAdd). Take a time from IApplyContext.Now, or from the state "
+                + "machine's ReplicatedTime, a TimeProvider that CreateContext can pass to the context and its interceptors. "
+                + $"If no command keeps that value, give the {(place == EntryValue ? "model" : "property")} "
                 + $"HasAnnotation(\"{Exemption}\", true).");
         }
     }
@@ -63,11 +84,19 @@ internal sealed class LocalValues
         end.Member?.DeclaringType?.IsAssignableFrom(property.DeclaringType.ClrType) == true
         && end.Member.Name == (end.Member is FieldInfo ? property.FieldInfo?.Name : $"set_{property.Name}");
 
-    private static List<Instruction> CodeOf(MethodBase method)
+    private static bool IsStoreToEntry(Instruction end) => end.Member is { DeclaringType: { } owner } set
+        && ((set.Name == "set_CurrentValue" && owner.IsAssignableTo(typeof(MemberEntry)))
+            || (set.Name is "set_Item" or "SetValues" && owner == typeof(PropertyValues)));
+
+    // The clocks of Microsoft.Extensions and ASP.NET Core are read like the application's own.
+    private static bool IsReadable(MethodBase method) =>
+        method.DeclaringType is { IsArray: false } owner && (ReachableCode.IsOfApplication(owner) || method.Name == "get_UtcNow");
+
+    private List<Instruction> CodeOf(MethodBase method)
     {
         try
         {
-            return Instruction.AllOf(method);
+            return _code.TryGetValue(method, out List<Instruction>? code) ? code : _code[method] = Instruction.AllOf(method);
         }
         catch (Exception e) when (e is IOException or TypeLoadException or MissingMemberException or ArgumentException)
         {
@@ -76,8 +105,42 @@ internal sealed class LocalValues
         }
     }
 
+    /// <summary>Adds the application's methods that these call, such as a helper that stamps all entries.</summary>
+    private HashSet<MethodBase> WithCallees(IEnumerable<MethodBase> methods)
+    {
+        HashSet<MethodBase> all = [];
+        for (int depth = 0; depth < MaxDepth; depth++)
+        {
+            methods = [.. methods.Where(all.Add).SelectMany(CalleesOf).Where(IsReadable)];
+        }
+
+        return all;
+
+        IEnumerable<MethodBase> CalleesOf(MethodBase method) => CodeOf(method).SelectMany((_, at) => parts.TargetsOf(CodeOf(method), at))
+            .Concat(MethodsOf(method.GetCustomAttribute<StateMachineAttribute>()?.StateMachineType));
+    }
+
+    /// <summary>Notes the fields of the context's parts, and the captured variables, through which such values pass.</summary>
+    private void FollowFields(MethodBase[] methods)
+    {
+        for (int known = -1; known < _fields.Count; _results.Clear())
+        {
+            known = _fields.Count;
+            foreach ((string source, Instruction end) in methods.SelectMany(method => UsesIn(method, 0)))
+            {
+                // A field that holds a clock is judged by the clock that it has, whatever its default is.
+                if (end.Member is FieldInfo { DeclaringType: { } owner } field && field.FieldType != typeof(TimeProvider)
+                    && !field.FieldType.IsSubclassOf(typeof(Delegate))
+                    && (field.IsStatic || owner.Name.StartsWith('<') || parts.Has(owner)))
+                {
+                    _fields.TryAdd((field.Module, field.MetadataToken), source);
+                }
+            }
+        }
+    }
+
     /// <summary>Follows the value that an instruction pushes, and what is computed from it, to where it is stored or returned.</summary>
-    private static IEnumerable<Instruction> EndsOf(List<Instruction> code, int load, int depth, HashSet<int> variables)
+    private IEnumerable<Instruction> EndsOf(List<Instruction> code, int load, int depth, HashSet<int> variables)
     {
         List<Instruction> ends = [];
         HashSet<int> seen = [];
@@ -91,11 +154,16 @@ internal sealed class LocalValues
                 continue;
             }
 
-            if (depth < MaxDepth && next.Member is MethodBase { DeclaringType: { IsArray: false } owner } called
-                && ReachableCode.IsOfApplication(owner))
+            foreach (MethodBase called in depth < MaxDepth ? parts.TargetsOf(code, at).Where(IsReadable) : [])
             {
                 int argument = next.Pops - above - (next.Code == OpCodes.Newobj ? 0 : 1);
                 ends.AddRange(EndsOfVariable(CodeOf(called), "ldarg", argument, depth + 1, []).Where(static end => end.Verb != "ret"));
+            }
+
+            if (next.Code == OpCodes.Newobj && parts.Has(next.Member!.DeclaringType!))
+            {
+                // The value is in a field of the context or of a service now, which says nothing about the other fields.
+                return ends;
             }
 
             if (next.Pushes == 0)
@@ -111,7 +179,7 @@ internal sealed class LocalValues
         return ends;
     }
 
-    private static IEnumerable<Instruction> EndsOfVariable(List<Instruction> code, string verb, int number, int depth, HashSet<int> seen) =>
+    private IEnumerable<Instruction> EndsOfVariable(List<Instruction> code, string verb, int number, int depth, HashSet<int> seen) =>
         code.Index().Where(load => load.Item.Verb.StartsWith(verb, StringComparison.Ordinal) && load.Item.Number == number)
             .SelectMany(load => EndsOf(code, load.Index, depth, seen));
 
@@ -119,7 +187,9 @@ internal sealed class LocalValues
     {
         List<Instruction> code = CodeOf(method);
         return from call in code.Index()
-               let source = call.Item.Member is MethodBase called ? ResultOf(called, depth + 1) : null
+               let source = call.Item is { Member: FieldInfo field, Pushes: 1 }
+                   ? _fields.GetValueOrDefault((field.Module, field.MetadataToken))
+                   : parts.TargetsOf(code, call.Index).Select(called => ResultOf(called, depth + 1)).FirstOrDefault(s => s is not null)
                where source is not null
                from end in EndsOf(code, call.Index, 0, [])
                select (source, end);
@@ -131,15 +201,14 @@ internal sealed class LocalValues
         if ((method.DeclaringType?.FullName, method.Name)
             is ("System.Guid", "NewGuid" or "CreateVersion7") or ("System.Ulid", "NewUlid") or ("System.Random", "get_Shared")
             or ("System.DateTime" or "System.DateTimeOffset", "get_Now" or "get_UtcNow" or "get_Today")
-            or ("System.TimeProvider", "get_System")
+            or ("System.TimeProvider", "get_System" or "GetUtcNow" or "GetTimestamp")
             or ("System.Security.Cryptography.RandomNumberGenerator", "GetInt32" or "GetBytes" or "GetHexString" or "GetString")
             || (method is ConstructorInfo && method.DeclaringType == typeof(Random) && method.GetParameters() is []))
         {
             return $"{method.DeclaringType!.Name}.{method.Name.Replace("get_", "", StringComparison.Ordinal)}";
         }
 
-        if (depth > MaxDepth || method is not MethodInfo { DeclaringType: { IsArray: false } owner } function
-            || function.ReturnType == typeof(void) || !ReachableCode.IsOfApplication(owner))
+        if (depth > MaxDepth || method is not MethodInfo function || function.ReturnType == typeof(void) || !IsReadable(method))
         {
             return null;
         }

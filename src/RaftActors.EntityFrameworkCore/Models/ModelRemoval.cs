@@ -1,5 +1,3 @@
-using System.Linq.Expressions;
-
 namespace RaftActors.EntityFrameworkCore.Models;
 
 /// <summary>Takes types and properties out of a model, with everything that refers to them, as if they had been ignored.</summary>
@@ -55,8 +53,6 @@ internal static class ModelRemoval
 
                 RemoveFrom(type, properties);
             }
-
-            Array.ForEach([.. all.Except(types)], RemoveFilters);
         }
     }
 
@@ -79,52 +75,5 @@ internal static class ModelRemoval
                 type.RemoveComplexProperty(part);
             }
         }
-    }
-
-    // Such as that of a soft delete, which comes with its column.
-    private static void RemoveFilters(IMutableEntityType type)
-    {
-        foreach (IQueryFilter filter in type.GetDeclaredQueryFilters().Where(f => new IgnoredUse(type).IsIn(f.Expression)).ToArray())
-        {
-            if (filter.Key is null)
-            {
-                type.SetQueryFilter(null);
-            }
-            else
-            {
-                type.SetQueryFilter(filter.Key, null);
-            }
-        }
-    }
-
-    private sealed class IgnoredUse(IMutableEntityType filtered) : ExpressionVisitor
-    {
-        private bool _isFound;
-
-        public bool IsIn(Expression? expression)
-        {
-            Visit(expression);
-            return _isFound;
-        }
-
-        protected override Expression VisitMember(MemberExpression node)
-        {
-            Note(node.Expression, node.Member.Name);
-            return base.VisitMember(node);
-        }
-
-        protected override Expression VisitMethodCall(MethodCallExpression node)
-        {
-            if (node.Method.DeclaringType == typeof(EF) && node.Arguments is [var entity, ConstantExpression { Value: string name }])
-            {
-                Note(entity, name);
-            }
-
-            return base.VisitMethodCall(node);
-        }
-
-        // The entity may be cast to an interface.
-        private void Note(Expression? entity, string name) => _isFound |= entity is not null && filtered.Model.GetEntityTypes()
-            .Any(type => type.ClrType == ((entity as UnaryExpression)?.Operand ?? entity).Type && type.IsIgnored(name));
     }
 }

@@ -4,95 +4,88 @@ namespace RaftActors.EntityFrameworkCore.Models;
 
 /// <summary>
 /// The schema after a migration that is not the last. A new build runs on it until its deployment is finalized, and in a replay, and must
-/// then read and write what the old build did. Its model gets the former names, and loses what later migrations add.
+/// then read and write what the old build did. Its model gets the former names, and loses what later migrations add. Whatever
+/// difference from the migration's own model remains after that is refused.
 /// </summary>
 internal sealed class OlderSchema
 {
-    private static readonly string[] Defaults =
-        [RelationalAnnotationNames.DefaultValue, RelationalAnnotationNames.DefaultValueSql, RelationalAnnotationNames.ComputedColumnSql];
+    private const string ReducedMark = "RaftActors:Reduced";
+    private const int MaxNamedDifferences = 5;
 
-    private readonly Dictionary<Place, IReadOnlyProperty> _stored = [];
+    private readonly ILookup<Place, IReadOnlyProperty> _stored;
     private readonly HashSet<string> _tables;
-    private readonly MigrationOperation[] _renamesBackwards;
+    private readonly IModel _model;
+    private readonly IModel _latest;
+    private readonly LaterMigrations _later;
 
     /// <param name="version">The highest version that has it.</param>
     /// <param name="model">The migration's target model.</param>
+    /// <param name="latest">The model of this build.</param>
     /// <param name="later">What the later migrations do.</param>
-    public OlderSchema(int version, IModel model, IEnumerable<MigrationOperation> later)
+    public OlderSchema(int version, IModel model, IModel latest, IEnumerable<MigrationOperation> later)
     {
-        Version = version;
-        _renamesBackwards = [.. later.Where(static operation => operation is RenameTableOperation or RenameColumnOperation).Reverse()];
-        foreach ((IReadOnlyProperty property, Place place) in Place.AllOf(model))
-        {
-            _stored.TryAdd(place, property);
-        }
-
-        _tables = new(_stored.Keys.Select(static place => place.Table), StringComparer.Ordinal);
+        (Version, _model, _latest, _later) = (version, model, latest, new(later));
+        _stored = Place.AllOf(model).ToLookup(static stored => stored.Place, static stored => stored.Property);
+        _tables = new(_stored.Select(static column => column.Key.Table), StringComparer.Ordinal);
     }
 
     public int Version { get; }
 
     public void Restrict(IMutableModel model)
     {
+        AssignUniqueNames(model);
         RestoreNames(model);
         HashSet<IReadOnlyProperty> added = [.. Place.AllOf(model).Select(static stored => stored.Property)];
         foreach ((IReadOnlyProperty property, Place place) in Place.AllOf(model).ToArray())
         {
-            if (_stored.TryGetValue(place, out IReadOnlyProperty? former))
+            // Several types may share a column.
+            if (_stored[place].MaxBy(old => old.DeclaringType.ShortName() == property.DeclaringType.ShortName()) is { } former)
             {
                 added.Remove(property);
-                RestoreFacets((IMutableProperty)property, former);
+                FormerFacets.Restore((IMutableProperty)property, former);
             }
         }
 
+        // A hierarchy with a table for each type has a discriminator only until the model is finalized. That is no new column.
+        added.ExceptWith(model.GetEntityTypes().Where(HasOwnTable).Select(static type => type.FindDiscriminatorProperty()!));
         ModelRemoval.Remove(model, [.. model.GetEntityTypes().Where(entity => IsAdded(entity, added))], added);
+        FormerFacets.RestoreDeleteBehaviors(model, _model);
+        FormerFacets.RestoreUniqueIndexes(model, _model);
+        new FilterReduction(model, _latest, _later).ReduceAll();
+        model.SetAnnotation(ReducedMark, true);
     }
 
     /// <summary>Null if the context's model would store what the build of that version has stored.</summary>
     public string? WhyUnfit(Func<OlderSchema, DbContext> create)
     {
-        (IReadOnlyProperty Property, Place Place)[] mapped;
         try
         {
             using DbContext context = create(this);
-            mapped = [.. Place.AllOf(context.Model)];
-        }
-        catch (InvalidOperationException e)
-        {
-            return $"its model is invalid without the newer properties ({e.Message})";
-        }
-
-        foreach ((IReadOnlyProperty property, Place place) in mapped)
-        {
-            string? why = !_stored.TryGetValue(place, out IReadOnlyProperty? former) ? $"that has no {place}"
-                : place.JsonPath.Length == 0 && former.GetColumnType() != property.GetColumnType() ? $"{place} has another type there"
-                : HasDefault(former) && !HasDefault(property) && !property.IsKey() ? $"{place} has a default there"
-                : null;
-            if (why is not null)
+            if (context.Model[ReducedMark] is null)
             {
-                return why;
+                return "its model cannot be reduced, because it is compiled, or IModelCustomizer or IModelCacheKeyFactory is replaced";
             }
-        }
 
-        return _stored.Keys.Except(mapped.Select(static m => m.Place))
-            .Where(place => mapped.Any(m => m.Place.Table == place.Table))
-            .Where(place => place.JsonPath.Length > 0 || !(_stored[place].IsColumnNullable() || HasDefault(_stored[place])))
-            .Select(static place => $"its model no longer writes {place}").FirstOrDefault();
+            ModelFacts facts = new(context.GetService<IDesignTimeModel>().Model);
+            return string.Join("; ", facts.DifferencesFrom(new(_model)).Take(MaxNamedDifferences)) is not "" and var all ? all : null;
+        }
+        catch (Exception e) when (e is InvalidOperationException or FormatException or InvalidCastException)
+        {
+            return $"its model cannot be reduced to that ({e.Message})";
+        }
     }
 
-    private static bool HasDefault(IReadOnlyProperty property) => Defaults.Any(name => property[name] is not null);
-
-    private static void RestoreFacets(IMutableProperty property, IReadOnlyProperty former)
+    /// <summary>Properties with one name in the types of a table get their own columns only when a model is finalized.</summary>
+    private void AssignUniqueNames(IMutableModel model)
     {
-        if (HasDefault(property) && !HasDefault(former))
+        foreach (IMutableProperty property in model.GetEntityTypes().Where(static t => t.BaseType is not null && !HasOwnTable(t))
+            .SelectMany(static t => t.GetDeclaredProperties()).Where(static p => p[RelationalAnnotationNames.ColumnName] is null))
         {
-            Array.ForEach(Defaults, name => property.RemoveAnnotation(name));
-            property.ValueGenerated = former.ValueGenerated;
-        }
-
-        if (former.IsNullable && !property.IsKey() && !property.ClrType.IsValueType)
-        {
-            property.IsNullable = true;
+            if (_latest.FindEntityType(property.DeclaringType.Name) is { } type && type.FindProperty(property.Name) is { } final
+                && ModelFacts.ColumnOf(type, final) is var column && column != final.GetColumnName())
+            {
+                property.SetColumnName(column);
+            }
         }
     }
 
@@ -102,7 +95,7 @@ internal sealed class OlderSchema
         (IMutableEntityType Entity, string? Table)[] tables = [.. model.GetEntityTypes().Select(static e => (e, e.GetTableName()))];
         foreach ((IReadOnlyProperty property, Place place) in Place.AllOf(model).ToArray())
         {
-            if (place.JsonPath.Length == 0 && Former(place).Column is var column && column != place.Column)
+            if (place.JsonPath.Length == 0 && _later.Former(place).Column is var column && column != place.Column)
             {
                 ((IMutableProperty)property).SetColumnName(column);
             }
@@ -110,19 +103,12 @@ internal sealed class OlderSchema
 
         foreach ((IMutableEntityType entity, string? table) in tables)
         {
-            if (table is not null && !entity.IsMappedToJson() && Former(new(table, "", "")).Table is var former && former != table)
+            if (table is not null && !entity.IsMappedToJson() && _later.Former(new(table, "", "")).Table is var old && old != table)
             {
-                entity.SetTableName(former);
+                entity.SetTableName(old);
             }
         }
     }
-
-    private Place Former(Place place) => _renamesBackwards.Aggregate(place, static (at, operation) => operation switch
-    {
-        RenameTableOperation table when table.NewName == at.Table => at with { Table = table.Name },
-        RenameColumnOperation column when column.Table == at.Table && column.NewName == at.Column => at with { Column = column.Name },
-        _ => at,
-    });
 
     private bool IsAdded(IReadOnlyEntityType entity, HashSet<IReadOnlyProperty> added) =>
         (entity.GetTableName() is { } table && !_tables.Contains(table))
@@ -130,6 +116,8 @@ internal sealed class OlderSchema
             && (IsAdded(parent, added) || (entity.FindDiscriminatorProperty() is { } discriminator && added.Contains(discriminator))))
         || (entity.FindOwnership()?.PrincipalEntityType is { } owner
             && (IsAdded(owner, added) || (owner.GetTableName() == entity.GetTableName() && !HasOlderPart(entity, added))));
+
+    private static bool HasOwnTable(IReadOnlyEntityType entity) => entity.GetTableName() != entity.GetRootType().GetTableName();
 
     private static bool HasOlderPart(IReadOnlyEntityType owned, HashSet<IReadOnlyProperty> added) =>
         Place.AllOf(owned).Any(stored => !stored.Property.IsPrimaryKey() && !added.Contains(stored.Property))

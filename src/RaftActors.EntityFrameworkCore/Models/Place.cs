@@ -11,7 +11,8 @@ internal readonly record struct Place(string Table, string Column, string JsonPa
 
     /// <summary>With those of its complex properties.</summary>
     public static IEnumerable<(IReadOnlyProperty Property, Place Place)> AllOf(IReadOnlyEntityType entity) =>
-        entity.GetTableName() is { } table ? AllOf(entity, StoreObjectIdentifier.Table(table, entity.GetSchema())) : [];
+        entity.GetTableName() is not { } name ? [] : entity.GetMappingFragments(StoreObjectType.Table).Select(static f => f.StoreObject)
+            .Prepend(StoreObjectIdentifier.Table(name, entity.GetSchema())).SelectMany(table => AllOf(entity, table));
 
     public override string ToString() => $"{Table}.{Column}{JsonPath}";
 
@@ -35,7 +36,7 @@ internal readonly record struct Place(string Table, string Column, string JsonPa
         }
     }
 
-    private static string PathOf(IReadOnlyTypeBase type) => type switch
+    public static string PathOf(IReadOnlyTypeBase type) => type switch
     {
         IReadOnlyComplexType { ComplexProperty: var part } when part.DeclaringType.IsMappedToJson() =>
             $"{PathOf(part.DeclaringType)}.{part.GetJsonPropertyName()}",

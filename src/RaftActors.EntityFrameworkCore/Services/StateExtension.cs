@@ -17,6 +17,9 @@ internal sealed class StateExtension(DbConnection connection, Func<Guid> newGuid
     /// <summary>Null if the database has the schema of the context's own model.</summary>
     public OlderSchema? Schema => schema;
 
+    /// <summary>Null if the context has only one schema.</summary>
+    public SharedModel? SharedModel { get; init; }
+
     private DbConnection Connection => connection;
 
     public static StateExtension Of(IDbContextOptions options) => options.FindExtension<StateExtension>()!;
@@ -25,6 +28,8 @@ internal sealed class StateExtension(DbConnection connection, Func<Guid> newGuid
 
     public void ApplyServices(IServiceCollection services)
     {
+        StateContextServices.AddTo(services);
+        services.Replace(ServiceDescriptor.Scoped<IDatabase, StateDatabase>());
         services.Replace(ServiceDescriptor.Scoped<IRelationalDatabaseCreator, StateDatabaseCreator>());
         services.Replace(ServiceDescriptor.Scoped<IHistoryRepository, StateHistory>());
         services.Replace(ServiceDescriptor.Scoped<IValueGeneratorSelector, StateValueGenerators>());

@@ -23,6 +23,10 @@ internal class Session : IDisposable
         Meter = new WorkMeter(db, () => ProducedBytes, () => MustStop() || IsMoving);
     }
 
+    /// <summary>The replicated time of the command that this thread is applying; null if there is none.</summary>
+    [field: ThreadStatic]
+    public static DateTimeOffset? NowOfThread { get; private set; }
+
     public Database Database { get; }
 
     public Lock Gate { get; }
@@ -52,7 +56,7 @@ internal class Session : IDisposable
     protected List<IOpenReader> Readers { get; } = [];
 
     /// <summary>The replicated time; null outside of a command.</summary>
-    protected DateTimeOffset? Now { get; set; }
+    protected DateTimeOffset? Now { get; set => NowOfThread = field = value; }
 
     protected long MaxSteps { get; }
 

@@ -40,6 +40,19 @@ internal class NextCrm(params (int Version, string Name)[] migrations)
     }
 
     public string[] Answer(Dump query) => Dump.Of(Connection);
+
+    protected override Next.CrmContext CreateContext(DbContextOptions<Next.CrmContext> options, int version) =>
+        version < StateMachineVersion ? new WithFax(options) : new Next.CrmContext(options);
+}
+
+/// <summary>Maps the column that the second migration drops.</summary>
+internal class WithFax(DbContextOptions options) : Next.CrmContext(options)
+{
+    protected override void OnModelCreating(ModelBuilder modelBuilder)
+    {
+        base.OnModelCreating(modelBuilder);
+        modelBuilder.Entity<Next.Customer>().Property<double?>("Fax");
+    }
 }
 
 internal sealed class MigratedContext(DbContextOptions options) : Previous.CrmContext(options)

@@ -7,7 +7,6 @@ using RaftActors.Tests.Shared;
 namespace RaftActors.Sqlite.Tests.EntityFramework;
 
 /// <summary>Deployments with migrations that <c>dotnet ef</c> has generated, in virtual time.</summary>
-[Trait("Tier", "Extended")]
 public sealed partial class MigrationSpec
 {
     [Theory]
@@ -62,7 +61,8 @@ public sealed partial class MigrationSpec
 
         Assert.Contains("Version 1 is in effect without the migration", WhyFailed(() => new NextCrm((1, "Second"))));
         Assert.Contains("Add [2] = \"Second\" to NextCrm.Migrations", WhyFailed(() => new NextCrm((1, "Initial"))));
-        Assert.Contains("no longer writes Orders.Total. Override Forgetful.CreateContext", WhyFailed(() => new Forgetful()));
+        Assert.Contains("no longer has Orders.Total. Override Forgetful.CreateContext", WhyFailed(() => new Forgetful()));
+        Assert.Contains("no longer has Customers.Fax. Override Faxless.CreateContext", WhyFailed(() => new Faxless()));
         members.Restart(member, () => new PreviousCrm<MigratedContext>());
         AssertAgree(members, version: 1);
 
@@ -71,6 +71,25 @@ public sealed partial class MigrationSpec
             members.Restart(member, build);
             return members.Until(status => status.Node == member && status.Health == StreamHealth.Failed).FailureReason;
         }
+    }
+
+    [Fact]
+    public void Replay_must_stop_at_a_schema_that_the_build_cannot_run_on_even_if_the_handler_catches_everything()
+    {
+        using BankCluster members = new(() => new PreviousCrm<MigratedContext>());
+        Enroll(members, "a");
+        members.Deploy(() => new NextCrm((1, "Initial"), (2, "Second")));
+        AssertAgree(members, version: 2);
+        NodeId member = members.Follower;
+        members.Deploy(() => new Faxless(), member);
+        members.Cluster.Stop(member);
+        Directory.Delete(members.Cluster.StateDirectoryOf(member), recursive: true);
+
+        members.Start(member);
+
+        Assert.Contains("no longer has Customers.Fax", members.Until(status => status.Health == StreamHealth.Failed).FailureReason);
+        members.Restart(member, () => new NextCrm((1, "Initial"), (2, "Second")));
+        AssertAgree(members, version: 2);
     }
 
     [Fact]
@@ -144,13 +163,20 @@ public sealed partial class MigrationSpec
     [GeneratedRegex(@"[0-9A-F-]{36}|(?<=^__EFMigrationsHistory.*\|).*")]
     private static partial Regex Generated();
 
+    private sealed class Faxless() : NextCrm((1, "Initial"), (2, "Second")), IApply<Enroll, decimal>
+    {
+        decimal IApply<Enroll, decimal>.Apply(Enroll command) => Record.Exception(() => Apply(command)) is null ? 1 : 0;
+
+        protected override Next.CrmContext CreateContext(DbContextOptions<Next.CrmContext> options, int version) => new(options);
+    }
+
     private sealed class Forgetful() : NextCrm((1, "Initial"), (2, "Second"))
     {
         protected override Next.CrmContext CreateContext(DbContextOptions<Next.CrmContext> options, int version) =>
             version < 2 ? new WithoutTotal(options) : new Next.CrmContext(options);
     }
 
-    private sealed class WithoutTotal(DbContextOptions options) : Next.CrmContext(options)
+    private sealed class WithoutTotal(DbContextOptions options) : WithFax(options)
     {
         protected override void OnModelCreating(ModelBuilder modelBuilder)
         {

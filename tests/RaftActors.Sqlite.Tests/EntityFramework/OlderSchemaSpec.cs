@@ -18,7 +18,7 @@ public sealed class OlderSchemaSpec
         Array.ForEach([expected, actual], connection => connection.Open());
         using Before plain = new(Options(expected, null)), creating = new(Options(actual, null));
         Array.ForEach([plain, creating], context => context.Database.EnsureCreated());
-        OlderSchema schema = SchemaOf(plain);
+        OlderSchema schema = SchemaOf(plain, typeof(Added));
         using Added reduced = new(Options(actual, schema));
 
         foreach (DbContext context in (DbContext[])[plain, reduced])
@@ -35,20 +35,27 @@ public sealed class OlderSchemaSpec
     }
 
     [Theory]
-    [InlineData(typeof(Retyped), "Ship.Tons has another type there")]
-    [InlineData(typeof(WithoutJsonProperty), "no longer writes Ship.Hull.Length")]
+    [InlineData(typeof(Retyped), "Ship.Tons is stored as Int64 in INTEGER only there")]
+    [InlineData(typeof(WithoutJsonProperty), "no longer has Ship.Hull.Length")]
     [InlineData(typeof(Rekeyed), "Ship.Code")]
     public void Other_changes_must_be_named(Type context, string reason)
     {
         using SqliteConnection connection = new("Data Source=:memory:");
         using Before before = new(Options(connection, null));
 
-        string? why = SchemaOf(before).WhyUnfit(older => (DbContext)Activator.CreateInstance(context, Options(connection, older))!);
+        string? why = SchemaOf(before, context).WhyUnfit(older => Create(context, Options(connection, older)));
 
         Assert.Contains(reason, why);
     }
 
-    private static OlderSchema SchemaOf(DbContext context) => new(1, context.GetService<IDesignTimeModel>().Model, []);
+    private static OlderSchema SchemaOf(DbContext before, Type next)
+    {
+        using DbContext latest = Create(next, Options((SqliteConnection)before.Database.GetDbConnection(), null));
+        IModel from = before.GetService<IDesignTimeModel>().Model, to = latest.GetService<IDesignTimeModel>().Model;
+        return new(1, from, to, Builds.Differences(from, to));
+    }
+
+    private static DbContext Create(Type context, DbContextOptions options) => (DbContext)Activator.CreateInstance(context, options)!;
 
     private static DbContextOptions Options(SqliteConnection connection, OlderSchema? schema) =>
         new DbContextOptionsBuilder().UseSqlite().Options.WithExtension(new StateExtension(connection, Guid.NewGuid, schema));
@@ -66,11 +73,10 @@ public sealed class OlderSchemaSpec
         {
             modelBuilder.Entity<Ship>(ship =>
             {
-                ship.UseTptMappingStrategy();
                 ship.Property(s => s.Tons).HasDefaultValue(5);
                 ship.Property(s => s.Day).HasConversion<string>().IsConcurrencyToken();
                 ship.HasAlternateKey(s => new { s.Name, s.Day });
-                ship.HasQueryFilter("open", s => s.Port!.Id > 0);
+                ship.HasQueryFilter("open", s => s.Day != DayOfWeek.Monday);
                 ship.HasOne(s => s.Port).WithMany(p => p.Ships).IsRequired();
                 ship.Navigation(s => s.Port).AutoInclude();
                 ship.OwnsMany(s => s.Crew);
@@ -78,7 +84,6 @@ public sealed class OlderSchemaSpec
                 ship.ComplexProperty(s => s.Hull).ToJson();
                 ship.ComplexCollection(s => s.Spares).ToJson();
             });
-            modelBuilder.Entity<Ferry>();
             modelBuilder.Entity<Port>().HasData(new Port { Id = 1 });
         }
     }
@@ -111,7 +116,7 @@ public sealed class OlderSchemaSpec
         }
     }
 
-    private class Ship
+    private sealed class Ship
     {
         public int Id { get; set; }
 
@@ -131,8 +136,6 @@ public sealed class OlderSchemaSpec
 
         public List<Hull> Spares { get; set; } = [];
     }
-
-    private sealed class Ferry : Ship;
 
     private sealed class Hull
     {
