@@ -79,7 +79,11 @@ public sealed class MutantSpec(ITestOutputHelper output) : IDisposable
             Mutant.SkipIgnoresSilentMembers => 113,
             Mutant.TransferIgnoresBacklog => 118,
             Mutant.GroupsIgnored => 91,
-            Mutant.BlockedLeaderBreaksItsPromise => 85,
+            Mutant.BlockedLeaderBreaksItsPromise => 177,
+            Mutant.AnswersBeforeLimitIsCommitted => 229,
+            Mutant.LiftedLimitStillBinds => 300,
+            Mutant.LimitBindsOtherTerms => 96,
+            Mutant.WithheldAnswerIgnoresSkip => 177,
             _ => 1,
         };
         return Enumerable.Range(1, Seeds).OrderBy(seed => seed != hint).Select(seed => (ulong)seed);

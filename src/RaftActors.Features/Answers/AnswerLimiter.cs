@@ -64,6 +64,10 @@ internal sealed class AnswerLimiter : Feature
             case EntriesApplied or CommitAdvanced:
                 Review();
                 break;
+#if RAFT_MUTANTS
+            case StateReplaced when Protocol.Mutants.Active == Mutant.WithheldAnswerIgnoresSkip:
+                break;
+#endif
             case StateReplaced:
                 // The snapshot may have replaced a decision to skip one of those entries.
                 Gate.Abandon();

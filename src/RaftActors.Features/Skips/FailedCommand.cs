@@ -119,14 +119,15 @@ internal sealed class FailedCommand : Feature
         // A member that has stopped for no entry in particular may have answered more than it has reported as applied.
         EntryOutcome outcome = OutcomeOf(entry);
         bool isExact = outcome != EntryOutcome.Failed || entry == Current?.Entry || entry >= _member.Stopped?.Suspects?.From;
-        EntryOutcome told = outcome == EntryOutcome.Pending && TryWithhold(entry) ? EntryOutcome.Withheld : outcome;
-        _member.Peers.Send(_member.Raft.Leader, new OutcomeReport(entry, told, isExact ? [.. _led] : []));
+        bool withholds = outcome is EntryOutcome.Pending or EntryOutcome.Failed && TryWithhold(entry);
+        EntryOutcome told = outcome == EntryOutcome.Pending && withholds ? EntryOutcome.Withheld : outcome;
+        _member.Peers.Send(_member.Raft.Leader, new OutcomeReport(entry, told, isExact ? [.. _led] : []) { WithholdsAll = withholds });
         return outcome;
     }
 
     /// <summary>
-    /// Promises not to answer the entry's caller. A former leader that is blocked in a query cannot apply the entry, and the new leader may
-    /// skip it only once it is certain that nobody has acknowledged it.
+    /// Promises not to answer the callers of this entry and the later ones. The new leader may skip a command only once it is certain that
+    /// nobody has acknowledged it, and this former leader may be blocked in a query, or be gone before it reaches the next bad command.
     /// </summary>
     private bool TryWithhold(LogIndex entry) =>
         !_member.Leads && _led is [.., var last] && last >= (long?)_member.Raft.TermAt(entry)?.Value

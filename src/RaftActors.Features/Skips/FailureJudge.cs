@@ -19,7 +19,9 @@ internal sealed class FailureJudge : Feature
 
     // Voters that were waited for in vain. One that is down would otherwise delay every decision.
     private readonly HashSet<NodeId> _late = [];
-    private readonly HashSet<long> _withheldTerms = [];
+
+    // By term: the entries whose answers its leader has promised to withhold. The promise holds even if that member has stopped since.
+    private readonly Dictionary<long, (LogIndex From, bool HasAllLater)> _promises = [];
     private CommandThrew? _case;
     private Undecided _verdict;
     private TimeSpan _leaderHeardAt;
@@ -46,6 +48,7 @@ internal sealed class FailureJudge : Feature
         {
             case RoleChanged:
                 _late.Clear();
+                _promises.Clear();
                 Begin(_own.Current);
                 break;
             case CommandThrew:
@@ -68,7 +71,6 @@ internal sealed class FailureJudge : Feature
     private void Begin(CommandThrew? failure)
     {
         (_case, _verdict, _leaderHeardAt, _quorumSince) = (failure, Undecided.NotYet, _member.Now, null);
-        _withheldTerms.Clear();
         _poll.End();
         _retry.Cancel();
         if (IsOpen)
@@ -83,6 +85,11 @@ internal sealed class FailureJudge : Feature
 
     private void OnReport(NodeId from, OutcomeReport report)
     {
+        if (report.Entry == _case?.Entry && (report.WithholdsAll || report.Outcome == EntryOutcome.Withheld))
+        {
+            Array.ForEach(report.Led!, term => _promises[term] = (report.Entry, report.WithholdsAll));
+        }
+
         if (report.Outcome == EntryOutcome.Failed && report.Entry != _case?.Entry && IsUndecided(report.Entry) && _own.Current is null
             && (!IsOpen || _verdict != Undecided.NotYet) && _own.OutcomeOf(report.Entry) == EntryOutcome.Rejected)
         {
@@ -101,11 +108,7 @@ internal sealed class FailureJudge : Feature
         else if (report.Entry == _case?.Entry && report.Led is [.., var last] && last >= (long?)Raft.TermAt(report.Entry)?.Value)
         {
             _leaderHeardAt = _member.Now;
-            if (report.Outcome == EntryOutcome.Withheld)
-            {
-                _withheldTerms.UnionWith(report.Led);
-                _poll.TrySettle();
-            }
+            _poll.TrySettle();
         }
 
         if (report is { Outcome: EntryOutcome.Failed, Led: not null } && VerdictFor(from, report.Entry) is { } why)
@@ -227,7 +230,7 @@ internal sealed class FailureJudge : Feature
 #endif
         for (LogIndex index = _case.Entry; Raft.TermAt(index) is { } term && term != Raft.Term; index = FirstAfter(term, index))
         {
-            bool isWithheld = !isCovered && (_withheldTerms.Contains((long)term.Value) || _member.Rules.Limits.Binds(term));
+            bool isWithheld = !isCovered && (IsPromised(term, _case.Entry) || _member.Rules.Limits.Binds(term));
             if (!isWithheld && !vouched.Contains((long)term.Value))
             {
                 return false;
@@ -236,6 +239,9 @@ internal sealed class FailureJudge : Feature
 
         return true;
     }
+
+    private bool IsPromised(Term term, LogIndex entry) =>
+        _promises.TryGetValue((long)term.Value, out var promise) && (promise.HasAllLater ? entry >= promise.From : entry == promise.From);
 
     /// <summary>The first entry of a later term. The log ends with one of this leader's.</summary>
     private LogIndex FirstAfter(Term term, LogIndex within)

@@ -55,7 +55,10 @@ internal sealed record OutcomePoll(LogIndex Entry) : ReplicaMessage
 /// </param>
 internal sealed record OutcomeReport(LogIndex Entry, EntryOutcome Outcome, long[]? Led) : ReplicaMessage
 {
-    public override MessageFields Encode() => new(4, [-Entry.Value, 0, (long)Outcome, .. Led ?? []]);
+    /// <summary>The sender withholds its answers to this entry and to all later ones of those terms. Not from release 0.5.0.</summary>
+    public bool WithholdsAll { get; init; }
+
+    public override MessageFields Encode() => new(4, [-Entry.Value, WithholdsAll ? 2 : 0, (long)Outcome, .. Led ?? []]);
 }
 
 /// <summary>Why there is no decision in the log. The numbers are part of the wire format.</summary>
@@ -79,8 +82,8 @@ internal static class FailureMessages
         (3, [< 0, > 0 and var entry, ..]) => new OutcomePoll(new(entry)),
         (4, [< 0 and > long.MinValue and var poll, var hasStopped]) =>
             new OutcomeReport(new(-poll), hasStopped == 1 ? EntryOutcome.Failed : EntryOutcome.Pending, null),
-        (4, [< 0 and > long.MinValue and var poll, _, >= 0 and <= 4 and var outcome, .. var led]) =>
-            new OutcomeReport(new(-poll), (EntryOutcome)outcome, led),
+        (4, [< 0 and > long.MinValue and var poll, var flags, >= 0 and <= 4 and var outcome, .. var led]) =>
+            new OutcomeReport(new(-poll), (EntryOutcome)outcome, led) { WithholdsAll = (flags & 2) != 0 },
         (16, [> 0 and var entry, >= 0 and <= 2 and var why, ..]) => new FailureVerdict(new(entry), (Undecided)why),
         _ => null,
     };

@@ -85,7 +85,10 @@ public sealed class SimulationSpec(ITestOutputHelper output)
     public void Runs_with_mistakes_reach_every_outcome() => Assert.Subset(
         Enumerable.Range(1, 20)
             .SelectMany(seed => Simulator.Run(SimulationSchedule.Of((ulong)seed, "mistakes")).Cluster.Features!.Seen.Keys).ToHashSet(),
-        new HashSet<string> { "resumed", "stopped: another member has applied it", "stopped: it may have been acknowledged" });
+        new HashSet<string>
+        {
+            "resumed", "stopped: another member has applied it", "stopped: it may have been acknowledged", "answers withheld",
+        });
 
     [Fact]
     public void Sessions_are_used_in_earnest()

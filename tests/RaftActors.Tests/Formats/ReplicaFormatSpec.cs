@@ -1,3 +1,4 @@
+using RaftActors.Features.Answers;
 using RaftActors.Features.Commands;
 using RaftActors.Features.Comparison;
 using RaftActors.Features.Deployments;
@@ -46,6 +47,7 @@ public sealed class ReplicaFormatSpec
         (new SkipReport(3, true, "a"), "0402" + N3 + N1 + "61"),
         (new OutcomePoll(Seven), "0302" + Minus7 + N7),
         (new OutcomeReport(Seven, EntryOutcome.Withheld, [2]), "0404" + Minus7 + "0000000000000000" + "0400000000000000" + N2),
+        (new OutcomeReport(Seven, EntryOutcome.Failed, [3]) { WithholdsAll = true }, "0404" + Minus7 + N2 + N1 + N3),
         (new OutcomeReport(Seven, EntryOutcome.Failed, [2, 3]), "0405" + Minus7 + "0000000000000000" + N1 + N2 + N3),
         (new FailureVerdict(Seven, Undecided.AppliedElsewhere), "1002" + N7 + N2),
         (new HashPoll(Seven), "0501" + N7),
@@ -170,6 +172,20 @@ public sealed class ReplicaFormatSpec
         Assert.Equal(frozen, Convert.ToHexString((LogRules.Skip(Seven) with { Failure = "a" }).Encode()));
         LogRules read = LogRules.Decode(Convert.FromHexString(frozen))!;
         Assert.Equal((Seven, "a"), (read.Skipped.Single(), read.Failure));
+    }
+
+    [Theory]
+    [InlineData(true, "0000000041" + N7 + "01")]
+    [InlineData(false, "0000000041" + N7 + "00")]
+    public void Answer_limit_must_stay_as_frozen_and_be_a_plain_no_op_to_earlier_releases(bool isBinding, string frozen)
+    {
+        AnswerLimit limit = new(Seven, isBinding);
+        EntryBatch extended = EntryBatch.Create(new Term(1), Seven.Next, [new(EntryKind.NoOp, Convert.FromHexString(frozen + "FF"))]);
+
+        Assert.Equal(frozen, Convert.ToHexString(limit.ToEntry().Data.Span));
+        Assert.Equal(limit, AnswerLimit.Of(extended));
+        Assert.Null(LogRules.Of(extended));
+        Assert.Equal(default, extended.Identity);
     }
 
     [Theory]

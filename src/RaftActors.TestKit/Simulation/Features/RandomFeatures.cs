@@ -13,6 +13,7 @@ namespace RaftActors.TestKit.Simulation.Features;
 internal sealed class RandomFeatures(CoreCluster cluster, SimulationSchedule schedule, FeatureWorld world)
 {
     private static readonly TimeSpan OperatorPause = TimeSpan.FromMilliseconds(120);
+    private static readonly TimeSpan Outage = 2 * SimulationProfile.ElectionTimeoutMax;
 
     private readonly SimulationRandom _random = new SimulationRandom(schedule.Seed).Fork(350);
     private Trouble _trouble;
@@ -32,6 +33,11 @@ internal sealed class RandomFeatures(CoreCluster cluster, SimulationSchedule sch
 
     // In half of the runs. It goes by the seed, because a draw would also change the other half, which has a regression test.
     private bool BlocksLeaders => schedule.Seed % 2 == 1;
+
+    // In a third of the runs with mistakes, bad commands come in series, and leaders are lost right after a command that only they apply.
+    private bool LosesLeaders => cluster.Profile.Mistakes && schedule.Seed % 3 == 0;
+
+    private bool IsBetweenSeries => LosesLeaders && cluster.Time.Now.Milliseconds >= 300;
 
     private SimulatedReplica? Leader => Running(cluster.Leader);
 
@@ -54,6 +60,10 @@ internal sealed class RandomFeatures(CoreCluster cluster, SimulationSchedule sch
             () => Propose(Running(_random.Pick([.. cluster.Members.Where(m => m.IsLeader).DefaultIfEmpty()]))));
         cluster.Time.Repeat(
             () => _random.Between(TimeSpan.Zero, 2 * OperatorPause), () => _isRepaired, () => Operate(_random.Pick(cluster.Members)));
+        if (LosesLeaders)
+        {
+            cluster.Time.Repeat(() => _random.Between(Outage, 2 * Outage), () => !IsHostile, LoseLeader);
+        }
     }
 
     /// <summary>Waits until the operator has repaired everything and every timer has fired. Null if that happens.</summary>
@@ -83,7 +93,7 @@ internal sealed class RandomFeatures(CoreCluster cluster, SimulationSchedule sch
             return;
         }
 
-        if (cluster.Profile.Mistakes && _random.Chance(0.15))
+        if (cluster.Profile.Mistakes && !IsBetweenSeries && _random.Chance(0.15))
         {
             if (BlocksLeaders && _random.Chance(0.1))
             {
@@ -91,7 +101,7 @@ internal sealed class RandomFeatures(CoreCluster cluster, SimulationSchedule sch
             }
 
             // Mostly a plain bug. Otherwise it passes everywhere until a bad build comes, or only on some members.
-            byte passesOn = _random.Pick<byte>([0, 0, 0, 0, 0, byte.MaxValue, byte.MaxValue, (byte)_random.Below(256)]);
+            byte passesOn = _random.Pick<byte>([0, 0, 0, 0, 0, byte.MaxValue, byte.MaxValue, (byte)_random.Below(LosesLeaders ? 1 : 256)]);
             leader?.Propose((add with { Operation = SimulatedOperation.Throw, Argument = passesOn }).Encode());
             return;
         }
@@ -102,6 +112,25 @@ internal sealed class RandomFeatures(CoreCluster cluster, SimulationSchedule sch
             2 => (add with { Operation = SimulatedOperation.Cancel }).Encode(),
             < 6 => (add with { Operation = SimulatedOperation.Schedule }).Encode(),
             _ => CommandEnvelope.Wrap(EnvelopeKind.Idempotent, 0, $"key {_random.Below(12)}", add.Encode()),
+        });
+    }
+
+    /// <summary>Cuts the leader off between applying such a command and committing the next entry, or a little later.</summary>
+    private void LoseLeader()
+    {
+        if (!IsHostile || cluster.Leader is not { } leader || Running(leader)?.Propose(
+            new SimulatedCommand(SimulatedOperation.Throw, cluster.NextValue(), 1, (byte)(1 << (int)leader.Id.Value)).Encode()) is null)
+        {
+            return;
+        }
+
+        cluster.Time.In(_random.Between(TimeSpan.Zero, 2 * (cluster.Profile.MaxDelay + cluster.Profile.MaxDisk)), () =>
+        {
+            if (IsHostile)
+            {
+                cluster.Partition([leader]);
+                cluster.Time.In(Outage, cluster.Network.Heal);
+            }
         });
     }
 
