@@ -79,11 +79,8 @@ public sealed class MutantSpec(ITestOutputHelper output) : IDisposable
             Mutant.SkipIgnoresSilentMembers => 113,
             Mutant.TransferIgnoresBacklog => 118,
             Mutant.GroupsIgnored => 91,
-            Mutant.BlockedLeaderBreaksItsPromise => 177,
-            Mutant.AnswersBeforeLimitIsCommitted => 229,
-            Mutant.LiftedLimitStillBinds => 300,
-            Mutant.LimitBindsOtherTerms => 96,
-            Mutant.WithheldAnswerIgnoresSkip => 177,
+            Mutant.BlockedLeaderBreaksItsPromise or Mutant.AnswersBeforeLimitIsCommitted or Mutant.WithheldAnswerIgnoresSkip => 15,
+            Mutant.LiftedLimitStillBinds or Mutant.LimitBindsOtherTerms => 27,
             _ => 1,
         };
         return Enumerable.Range(1, Seeds).OrderBy(seed => seed != hint).Select(seed => (ulong)seed);

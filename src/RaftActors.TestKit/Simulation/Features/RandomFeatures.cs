@@ -37,7 +37,7 @@ internal sealed class RandomFeatures(CoreCluster cluster, SimulationSchedule sch
     // In a third of the runs with mistakes, bad commands come in series, and leaders are lost right after a command that only they apply.
     private bool LosesLeaders => cluster.Profile.Mistakes && schedule.Seed % 3 == 0;
 
-    private bool IsBetweenSeries => LosesLeaders && cluster.Time.Now.Milliseconds >= 300;
+    private bool IsBetweenSeries => LosesLeaders && !BlocksLeaders && cluster.Time.Now.Milliseconds >= 300;
 
     private SimulatedReplica? Leader => Running(cluster.Leader);
 
@@ -115,23 +115,28 @@ internal sealed class RandomFeatures(CoreCluster cluster, SimulationSchedule sch
         });
     }
 
-    /// <summary>Cuts the leader off between applying such a command and committing the next entry, or a little later.</summary>
+    /// <summary>Cuts the leader off as soon as it has applied such a command.</summary>
     private void LoseLeader()
     {
-        if (!IsHostile || cluster.Leader is not { } leader || Running(leader)?.Propose(
-            new SimulatedCommand(SimulatedOperation.Throw, cluster.NextValue(), 1, (byte)(1 << (int)leader.Id.Value)).Encode()) is null)
+        if (cluster.Leader is not { } leader || Running(leader) is not { } replica)
         {
             return;
         }
 
-        cluster.Time.In(_random.Between(TimeSpan.Zero, 2 * (cluster.Profile.MaxDelay + cluster.Profile.MaxDisk)), () =>
+        SimulatedCommand odd = new(SimulatedOperation.Throw, cluster.NextValue(), Timer: 1, Argument: (byte)(1 << (int)leader.Id.Value));
+        EntryId? entry = null;
+        bool isCutOff = false;
+        cluster.Time.Repeat(() => TimeSpan.FromMilliseconds(1), () => isCutOff || !MayGoOn(), () =>
         {
-            if (IsHostile)
+            if (MayGoOn() && replica.Application.AppliedIndex >= (entry ??= replica.Propose(odd.Encode()))?.Index)
             {
+                isCutOff = true;
                 cluster.Partition([leader]);
                 cluster.Time.In(Outage, cluster.Network.Heal);
             }
         });
+
+        bool MayGoOn() => IsHostile && leader.IsLeader && Running(leader) == replica && replica.Failure is null;
     }
 
     /// <summary>As <c>HoldLogAsync</c> does: records the position, and then asks whether all members still have it.</summary>
