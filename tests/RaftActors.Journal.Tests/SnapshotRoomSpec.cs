@@ -50,7 +50,9 @@ public sealed class SnapshotRoomSpec : IDisposable
         Assert.IsType<SnapshotCompleted>(await again.Stream.TakeSnapshotAsync());
     }
 
-    private static int FilesIn(string folder) => Directory.GetFiles(folder, "*", SearchOption.AllDirectories).Length;
+    // Without a state-directory, the node records its crashes in the same folder.
+    private static int FilesIn(string folder) =>
+        Directory.GetFiles(folder, "*", SearchOption.AllDirectories).Count(file => Path.GetFileName(file) != "crashes-1");
 
     private Config PluginsOf(string store, string snapshots) => ConfigurationFactory.ParseString($$"""
         akka.persistence.snapshot-store { plugin = "{{store}}", local.dir = {{TestHocon.Quote(snapshots)}} }

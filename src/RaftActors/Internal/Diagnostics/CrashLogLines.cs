@@ -11,6 +11,6 @@ internal static class CrashLogLines
     public static void NotRecorded(ILoggingAdapter log, string folder, string reason) =>
         log.Event(1021).Warning(
             "Crashes cannot be recorded in {Folder}, so a command that kills the process may do so at every start. "
-            + "Make the folder writable, and restart: {Reason}",
+            + "Free disk space or make the folder writable, and restart: {Reason}",
             folder, reason);
 }

@@ -45,8 +45,8 @@ internal sealed class CrashGuard(NodeCrashes node, StreamLink link)
     public void OnRecovered(RaftCore core, bool isLogNew, bool appliesBeforeOwnDisk) => (_isLogNew, _logEnd) = (
         isLogNew, appliesBeforeOwnDisk && core.VotedFor == link.Self ? new(core.Term, core.LastEntry.Index + MaxAhead) : core.LastEntry);
 
-    /// <summary>What the message has to wait for; null if it can be handled now. <see cref="EndTurn"/> follows that.</summary>
-    public Task? TakeTurn(object message)
+    /// <summary>What the message has to wait for. <see cref="EndTurn"/> follows when it has been handled.</summary>
+    public Task TakeTurnAsync(object message)
     {
         if (_turn is null && (message is ApplyRuns ? Record : _record) is not null)
         {
@@ -54,7 +54,7 @@ internal sealed class CrashGuard(NodeCrashes node, StreamLink link)
             _turn = isAlone || HasWatchedCommand(message) ? node.Turns.Enter(isAlone) : null;
         }
 
-        return _turn?.Begun.Task is { IsCompleted: false } wait ? wait : null;
+        return _turn?.Begun.Task ?? Task.CompletedTask;
     }
 
     public void EndTurn()
@@ -124,12 +124,14 @@ internal sealed class CrashGuard(NodeCrashes node, StreamLink link)
         try
         {
             using IDisposable? capturing = Watch(WatchedCall.Save);
-            return written = save();
+            written = save();
         }
         finally
         {
             _ = writing is null ? null : written.ContinueWith(_ => writing.Dispose(), TaskScheduler.Default);
         }
+
+        return written;
     }
 
     /// <summary>Does no IO.</summary>

@@ -246,7 +246,7 @@ internal sealed class MachineMailbox(CallbackWatch calls) : TaskScheduler, IRecu
     /// <summary>A message that has to wait for another stream stays the next one.</summary>
     private void ReceiveInTurn(object message)
     {
-        if (Crashes?.TakeTurn(message) is not { } turn)
+        if (Crashes?.TakeTurnAsync(message) is not { IsCompleted: false } turn)
         {
             _caller!.Receive(message);
             Crashes?.EndTurn();
