@@ -137,6 +137,7 @@ internal sealed class OwnVerdicts : Feature
         if (!_isDisputed)
         {
             _isDisputed = true;
+            _member.AskMachine(new DisputeChanged(true));
             ComparisonLogLines.Disputed(_member, why);
         }
 
@@ -145,7 +146,12 @@ internal sealed class OwnVerdicts : Feature
 
     private void EndDispute()
     {
-        _isDisputed = false;
+        if (_isDisputed)
+        {
+            _isDisputed = false;
+            _member.AskMachine(new DisputeChanged(false));
+        }
+
         _member.Emit(new ShowDispute(null));
     }
 

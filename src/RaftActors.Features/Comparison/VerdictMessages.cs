@@ -1,3 +1,5 @@
+using RaftActors.Features.Machines;
+
 namespace RaftActors.Features.Comparison;
 
 /// <summary>The node has started, and has read this from the snapshot store.</summary>
@@ -16,3 +18,9 @@ internal sealed record DoubtState(string Reason) : FeatureEffect;
 
 /// <summary>Show in the status that the states differ and no majority agrees; null when they agree again.</summary>
 internal sealed record ShowDispute(string? Reason) : FeatureEffect;
+
+/// <summary>This member has become disputed, or is no longer.</summary>
+internal sealed record DisputeChanged(bool IsDisputed) : MachineRequest
+{
+    public override void Run(AppliedState state) => state.OnDisputeChanged(IsDisputed);
+}

@@ -13,11 +13,11 @@ internal sealed class AppliedState : EffectQueue
 {
     private readonly MachinePart[] _parts;
 
-    public AppliedState(IMachine machine, MachineTraits traits, FeatureOptions options, StreamTables? tables)
+    public AppliedState(IMachine machine, MachineTraits traits, FeatureOptions options, StreamTables? tables, params MachinePart[] ofHost)
     {
         (Machine, Traits, Options, Tables) = (machine, traits, options, tables);
         Rules = new RulesInForce(this);
-        _parts = FeatureRegistry.CreateParts(this);
+        _parts = [.. ofHost, .. FeatureRegistry.CreateParts(this)];
     }
 
     public IMachine Machine { get; }
@@ -57,6 +57,8 @@ internal sealed class AppliedState : EffectQueue
             part.OnApplied();
         }
     }
+
+    public void OnDisputeChanged(bool isDisputed) => Array.ForEach(_parts, part => part.OnDisputeChanged(isDisputed));
 
     /// <summary>Posts what has changed in the tables. To be called before the node learns that the entries are applied.</summary>
     public void Publish() => Tables?.Publish(this, Options);

@@ -10,4 +10,9 @@ internal abstract class MachinePart
     public virtual void OnApplied()
     {
     }
+
+    /// <inheritdoc cref="Comparison.DisputeChanged"/>
+    public virtual void OnDisputeChanged(bool isDisputed)
+    {
+    }
 }

@@ -17,6 +17,10 @@ internal sealed class CheckRun<TCommand, TResult>(Func<IStateMachine<TCommand, T
     private const string NotDeterministic =
         "Two members that applied the same commands differ. Apply must not depend on a clock, randomness or static fields.";
 
+    private const string NotSeparate =
+        "Applying it to one instance has changed another. Keep the state in fields of the state machine, and none of it in a static field "
+        + "or in an object that the factory gives to several instances.";
+
     private const string NotRestored =
         "A member that restarted from a snapshot differs. Save and Load must cover the whole state, and nothing may depend on the order "
         + "of a Dictionary or HashSet.";
@@ -170,6 +174,7 @@ internal sealed class CheckRun<TCommand, TResult>(Func<IStateMachine<TCommand, T
         Replica<TCommand, TResult> second = Start(version), follower = Start(version);
         Replica<TCommand, TResult> restarted = Start(version), lagging = Start(version);
         (string notRestored, string notReplaced) = first.Disk is null ? (NotRestored, NotReplaced) : (NotReopened, NotImported);
+        Replica<TCommand, TResult>? idle = first.Disk is null ? Start(version) : null;
         List<StoredSample.Step> steps = [];
         foreach ((int step, TCommand command) in commands.Index())
         {
@@ -183,7 +188,15 @@ internal sealed class CheckRun<TCommand, TResult>(Func<IStateMachine<TCommand, T
             }
 
             (ulong?, ulong) before = (first.Digest, first.Machine.StateHash());
+            ulong?[] earlier = Observe(idle), untouched = Observe(idle);
             byte[] result = first.Apply(entry, step, version);
+
+            // What differs between any two looks, as after a query that writes, is not the command's doing.
+            if (earlier.SequenceEqual(untouched) && !untouched.SequenceEqual(Observe(idle)))
+            {
+                throw Mistake(NotSeparate);
+            }
+
             steps.Add(new(ObjectCodec.Describe(entry), entry, result, first.Events));
             Compare("The result", result, second.Apply(entry, step, version), NotDeterministic);
             CompareEvents(first.Events, second.Events, NotDeterministic);
@@ -216,6 +229,26 @@ internal sealed class CheckRun<TCommand, TResult>(Func<IStateMachine<TCommand, T
 
         byte[]? schema = _events is [] ? null : [.. Codec.Finalized.Schema.Bytes];
         return new StoredSample(version, steps, await first.SaveAsync().ConfigureAwait(false), schema);
+    }
+
+    /// <summary>All that shows of a state in memory. A query may throw while the state is empty.</summary>
+    private ulong?[] Observe(Replica<TCommand, TResult>? replica)
+    {
+        return replica is null ? [] : [.. queries.Select(AnswerTo), replica.Digest, replica.Machine.StateHash()];
+
+        ulong? AnswerTo(object query)
+        {
+            try
+            {
+                return replica.Answer(objects.EncodeQuery(query)) is [ValueFormat.Kind, ..] answer
+                    ? ValueDigest.Of(answer, Likeness.Content)
+                    : null;
+            }
+            catch (Exception)
+            {
+                return null;
+            }
+        }
     }
 
     private IEnumerable<string> AlwaysRejected(IEnumerable<StoredSample.Step> steps) =>

@@ -23,11 +23,8 @@ internal sealed class MachineFields
         _machine = machine;
         _handlers =
         [
-            .. from contract in machine.GetInterfaces()
-               let map = machine.GetInterfaceMap(contract)
-               from pair in map.InterfaceMethods.Zip(map.TargetMethods)
-               where pair.Second is not null && contract.Assembly == typeof(IStateMachine).Assembly
-               select (pair.First.Name is "Answer" or "Query" ? pair.First.GetParameters()[0].ParameterType : null, pair.Second),
+            .. from pair in HandlersOf(machine)
+               select (pair.Contract.Name is "Answer" or "Query" ? pair.Contract.GetParameters()[0].ParameterType : null, pair.Method),
         ];
         IEnumerable<MemberInfo> members = ReachableCode.WithBases(machine).SelectMany(static t => t.GetMembers(ReachableCode.Declared));
         _all = new(machine, members.OfType<MethodBase>());
@@ -41,6 +38,14 @@ internal sealed class MachineFields
 
     /// <summary>The mutable fields of commands, migrations and callbacks.</summary>
     public FieldInfo[] OfCommands { get; }
+
+    /// <summary>The methods of this library's interfaces, each with the one that implements it for the class.</summary>
+    public static IEnumerable<(MethodInfo Contract, MethodInfo Method)> HandlersOf(Type machine) =>
+        from contract in machine.GetInterfaces()
+        let map = machine.GetInterfaceMap(contract)
+        from pair in map.InterfaceMethods.Zip(map.TargetMethods)
+        where pair.Second is not null && contract.Assembly == typeof(IStateMachine).Assembly
+        select pair;
 
     /// <summary>One of the first fields that may lead to the same data as one of the others.</summary>
     public static FieldInfo? Shared(FieldInfo[] first, FieldInfo[] others) => Array.Find(first, a => Array.Exists(

@@ -13,12 +13,21 @@ internal sealed class ReachableCode
 
     private static readonly ConcurrentDictionary<Assembly, bool> Assemblies = new();
 
+    // How the names of the framework's methods begin that change a collection.
+    private static readonly string[] Mutators =
+    [
+        "set_Item", "Add", "TryAdd", "GetOrAdd", "TryUpdate", "Insert", "Remove", "TryRemove", "Clear", "Enqueue", "Dequeue", "TryDequeue",
+        "Push", "Pop", "TryPop", "TryTake", "UnionWith", "ExceptWith", "IntersectWith",
+    ];
+
     private readonly Type _machine;
     private readonly HashSet<(Module, int)> _seen = [];
+    private readonly HashSet<(Module, int)> _used = [];
     private readonly HashSet<(Module, int)> _written = [];
     private readonly HashSet<(Module, int)> _touched = [];
     private readonly HashSet<MethodBase> _called = [];
     private readonly Stack<MethodBase> _unread = [];
+    private bool _writesArrays;
 
     public ReachableCode(Type machine, IEnumerable<MethodBase> roots)
     {
@@ -43,6 +52,16 @@ internal sealed class ReachableCode
 
     public static IEnumerable<Type> WithBases(Type? type) =>
         type is null || type == typeof(object) ? [] : [type, .. WithBases(type.BaseType)];
+
+    /// <summary>Whether it may read or assign the field, of whichever object.</summary>
+    public bool Uses(FieldInfo field) => _used.Contains((field.Module, field.MetadataToken));
+
+    /// <summary>Whether it may change some collection of this type of the framework.</summary>
+    public bool Changes(Type collection) => collection.IsArray
+        ? _writesArrays
+        : collection.Namespace != "System.Collections.Immutable" && _called.Any(method => method.Name == "GetValueRefOrAddDefault"
+            ? method.GetParameters()[0].ParameterType == collection
+            : collection.IsAssignableTo(method.DeclaringType) && Mutators.Any(m => method.Name.StartsWith(m, StringComparison.Ordinal)));
 
     /// <summary>Whether it may assign the field outside of a constructor.</summary>
     public bool Writes(FieldInfo field) => !field.IsInitOnly && _written.Contains((field.Module, field.MetadataToken));
@@ -72,6 +91,7 @@ internal sealed class ReachableCode
         List<Instruction> code = Instruction.AllOf(method);
         foreach ((int at, Instruction instruction) in code.Index())
         {
+            _writesArrays |= instruction.Verb is "ldelema" or "stelem";
             if (instruction.Member is FieldInfo field)
             {
                 bool isInitialization = method is ConstructorInfo && method.DeclaringType!.IsAssignableTo(field.DeclaringType);
@@ -92,6 +112,7 @@ internal sealed class ReachableCode
     private void OnField(FieldInfo field, bool mayWrite)
     {
         Type owner = field.DeclaringType!;
+        _used.Add((field.Module, field.MetadataToken));
         if (mayWrite)
         {
             _written.Add((field.Module, field.MetadataToken));

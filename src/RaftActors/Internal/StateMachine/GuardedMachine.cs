@@ -36,6 +36,8 @@ internal sealed class GuardedMachine(CallerContext context, ObserverCalls observ
 
     public LeadershipCalls Leadership { get; } = new(context.NodeId, observer, context.Link.Status.Leading, context.Events);
 
+    public ReplayGuard Replays => field ??= new(context, this);
+
     /// <summary>The last entry whose effects the state holds.</summary>
     public LogIndex Applied { get; set; }
 
@@ -51,13 +53,22 @@ internal sealed class GuardedMachine(CallerContext context, ObserverCalls observ
         _machine = context.Link.Definition.StateMachine()
             ?? throw new InvalidOperationException("StreamDefinition.StateMachine returned null.");
         Typed = _machine as ITypedMachine;
+        Replays.OnCreated();
     }
 
-    /// <summary>Replaces the application's object of a typed state machine. False if its factory has returned the same one.</summary>
-    public bool Renew()
+    /// <summary>Replaces the application's object of a typed state machine. Stops if the new one is not empty.</summary>
+    /// <param name="loadsState">It is going to load a snapshot or a copy.</param>
+    public void Renew(bool loadsState)
     {
         Retire("the state is restored after a failed command");
-        return Typed!.Renew();
+        if (Typed!.Renew() || loadsState)
+        {
+            Replays.OnRenewed(loadsState);
+        }
+        else
+        {
+            FailForFactory("a failed command or migration cannot be undone");
+        }
     }
 
     /// <summary>The factory of a byte state machine returns the object that is in use. Only for one that is about to end.</summary>
@@ -152,6 +163,7 @@ internal sealed class GuardedMachine(CallerContext context, ObserverCalls observ
         }
 
         Failure = cause;
+        Replays.OnEnded(isStateWrong: health is StreamHealth.Diverged or StreamHealth.CatchingUp);
         context.Link.Gate.OnFailure(cause);
         LastCall(machine => machine.OnError(cause));
         Leadership.End(why, LastCall);
@@ -181,6 +193,7 @@ internal sealed class GuardedMachine(CallerContext context, ObserverCalls observ
         Leadership.End(reason, LastCall);
         LastCall(static machine => machine.OnShutdown(), LogLines.ShutdownFailed);
         LastCall(_ => Typed?.Movable?.ShutDownUnused(), LogLines.ShutdownFailed);
+        Replays.OnReleased();
         callbacks.Begin(MachineCallKind.Store);
         CloseStore();
     }
@@ -190,6 +203,7 @@ internal sealed class GuardedMachine(CallerContext context, ObserverCalls observ
     {
         HangLogLines.Abandoned(context.Log, context.Id, context.NodeId, $"{callbacks.Call}");
         _ = _ending.CancelAsync();
+        Replays.OnReleased();
         CloseStore();
     }
 

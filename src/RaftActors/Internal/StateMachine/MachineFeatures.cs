@@ -47,8 +47,8 @@ internal sealed class MachineFeatures(
 
     LogIndex IMachine.AppliedIndex => machine.Applied;
 
-    public void Start() =>
-        State = new(this, MachineDescription.Of(machine.Instance), context.Link.Settings.ToFeatureOptions(), machine.Typed?.Tables);
+    public void Start() => State = new(
+        this, MachineDescription.Of(machine.Instance), context.Link.Settings.ToFeatureOptions(), machine.Typed?.Tables, machine.Replays);
 
     /// <summary>Tells the node what has changed in the tables.</summary>
     public void Publish()
@@ -90,7 +90,7 @@ internal sealed class MachineFeatures(
             Migrate(previous, current, entry);
         }
 
-        IsMigrated = false;
+        IsMigrated = machine.Replays.IsMigrating = false;
         if (move().IsDue(current))
         {
             using CallbackWatch.Scope call = machine.Calls.During(MachineCallKind.Migration);
@@ -152,11 +152,12 @@ internal sealed class MachineFeatures(
         (bool isFirst, _hasHashed, TimeSpan begin) = (!_hasHashed, true, context.Clock.Now);
         DigestLayout layout = new();
         Func<ulong, TimeSpan, HashReport> reportOf = HashReports.Begin(machine.Instance, State, machine.Applied, layout);
+        Action<HashReport>? mark = machine.Replays.ChecksReplays ? machine.Replays.Mark.Begin() : null;
         Task<ulong> hash = StateDigest.OfAsync(machine.Instance, machine.Ending, isAtOnce, layout).AsTask();
         if (hash.IsCompletedSuccessfully)
         {
             TimeSpan cost = context.Clock.Now - begin - (isFirst ? WarmUp : TimeSpan.Zero);
-            return reportOf(hash.Result, cost > TimeSpan.Zero ? cost : TimeSpan.Zero);
+            return Complete(hash.Result, cost > TimeSpan.Zero ? cost : TimeSpan.Zero);
         }
 
         ITypedMachine typed = machine.Typed!;
@@ -164,7 +165,7 @@ internal sealed class MachineFeatures(
         _ = hash.ContinueWith(
             done =>
             {
-                HashReport? report = done.IsCompletedSuccessfully ? reportOf(done.Result, context.Clock.Now - begin) : null;
+                HashReport? report = done.IsCompletedSuccessfully ? Complete(done.Result, context.Clock.Now - begin) : null;
                 Exception? failure = done.Exception?.InnerException;
                 if (!machine.Ending.IsCancellationRequested)
                 {
@@ -175,6 +176,13 @@ internal sealed class MachineFeatures(
             TaskContinuationOptions.ExecuteSynchronously,
             TaskScheduler.Default);
         return null;
+
+        HashReport Complete(ulong value, TimeSpan cost)
+        {
+            HashReport report = reportOf(value, cost);
+            mark?.Invoke(report);
+            return report;
+        }
     }
 
     List<byte[]> IMachine.CollectTimers(long now, out string? whyWithheld) =>

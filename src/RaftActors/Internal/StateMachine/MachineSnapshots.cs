@@ -26,6 +26,7 @@ internal sealed class MachineSnapshots(
             return machine.HasFailed ? new SnapshotNotTaken("the state machine has failed", machine.Failure, Never: true)
                 : !machine.Instance.SupportsSnapshots
                     ? new SnapshotNotTaken("the state machine does not support snapshots", null, Never: true)
+                : machine.Replays.IsPending ? new SnapshotNotTaken("the replay after a restart is not checked yet", null, Never: false)
                 : machine.Store is null ? CaptureMemory(capture)
                 : CaptureStore(capture);
         }
@@ -73,6 +74,7 @@ internal sealed class MachineSnapshots(
         }
 
         machine.Applied = restore.Index;
+        machine.Replays.OnLoaded(restore.Index, bytes);
         context.Node.Tell(new StateRestored(restore.Index, bytes));
         machine.Call(m => (m as ILogForwarder)?.OnBeginBehind(restore.Index), "the application cannot continue after a snapshot");
     }
@@ -99,6 +101,7 @@ internal sealed class MachineSnapshots(
             return new SnapshotNotTaken(deferred.Message, deferred, Never: false);
         }
 
+        machine.Replays.OnSaving();
         SnapshotWriteStream content = capture.Open(index);
         SnapshotContent.DeferPrefix(content, sessions.Table, features.Rules, features.State.Tables?.Capture());
         Task SaveAsync() => machine.Instance.SaveSnapshotAsync(content, machine.Ending);

@@ -20,6 +20,7 @@ internal sealed class StandIn : IRunningQuery
     private readonly CallerContext _context;
     private readonly ITypedMachine _machine;
     private readonly IMigrationStore? _store;
+    private readonly MachineOrigin? _origin;
     private readonly LogIndex _applied;
     private readonly NodeId _leader;
     private readonly FinalizedForm? _form;
@@ -42,7 +43,7 @@ internal sealed class StandIn : IRunningQuery
     private StandIn(CallerContext context, GuardedMachine machine, IMigrationStore? store, object? state)
     {
         (_context, _machine, _store, _state) = (context, machine.Typed!, store, state);
-        (_applied, _leader) = (machine.Applied, machine.Leadership.Now.Leader);
+        (_applied, _leader, _origin) = (machine.Applied, machine.Leadership.Now.Leader, machine.Replays.Origin);
         (_form, _schema) = (_machine.Finalized.Form, _machine.Finalized.Rules.Schema.AsMemory());
         _eventsInMemory = store is null ? _machine.Tables.Get<ReaderTable>().Events.Copy() : null;
     }
@@ -267,7 +268,7 @@ internal sealed class StandIn : IRunningQuery
                 }
 
                 (object? state, _state) = (_state, null);
-                Volatile.Write(ref _second, _machine.CreateSecond(state));
+                Volatile.Write(ref _second, _machine.CreateSecond(state, second => _origin!.FindShared(second)));
             }
             catch (Exception e)
             {

@@ -35,6 +35,7 @@ internal sealed class StateMove(
     {
         machine.Store!.Dispose();
         Movable.UseMemory();
+        machine.Replays.OnCreated();
         context.Link.Status.IsOnDisk = false;
 
         // A damaged store may have been read in part.

@@ -12,6 +12,7 @@ namespace RaftActors.Internal.StateMachine;
 /// <summary>
 /// Replaces a state in memory that a command or a migration may have half changed: a new instance loads an earlier state, and replays the
 /// log up to the applied index. Failures come in series, so it leaves a copy from which the next rewind is short.
+/// The <see cref="ReplayGuard"/> stops the member if the result is not the state that it had.
 /// </summary>
 internal sealed class StateRewind(CallerContext context, GuardedMachine machine)
 {
@@ -19,6 +20,7 @@ internal sealed class StateRewind(CallerContext context, GuardedMachine machine)
     private LogIndex _at;
     private int _version;
     private RateLimitedLog _progress = null!;
+    private OutcomeTrail _outcomes = null!;
     private bool _cannotCopy;
 
     private IRewindable Memory => machine.Typed!.Memory;
@@ -34,9 +36,11 @@ internal sealed class StateRewind(CallerContext context, GuardedMachine machine)
 
         Step(() =>
         {
-            machine.Renew();
-            Memory.LoadCopy();
-            (_at, _version) = copy;
+            if (TryRenew(copy.Index, copy.Version, loadsState: true))
+            {
+                Memory.LoadCopy();
+                machine.Replays.OnReplayed(_at, _outcomes);
+            }
         });
     }
 
@@ -44,20 +48,14 @@ internal sealed class StateRewind(CallerContext context, GuardedMachine machine)
     {
         try
         {
-            (_at, _version) = (start.Index, 0);
-            if (!machine.Renew() && _at == LogIndex.Zero)
-            {
-                machine.FailForFactory("a failed command or migration cannot be undone");
-                _onRewound();
-                return;
-            }
-
-            if (_at > LogIndex.Zero)
+            bool hasSnapshot = start.Index > LogIndex.Zero;
+            if (TryRenew(start.Index, 0, hasSnapshot) && hasSnapshot)
             {
                 StoredSnapshotHeader header = await start.Storage.Value.LoadHeaderAsync(_at).ConfigureAwait(true);
                 SnapshotReadStream source = new(start.Storage.Value, header);
                 await SnapshotContent.ReadPrefixAsync(source, rules => _version = rules.Version, []).ConfigureAwait(true);
                 await machine.Instance.LoadSnapshotAsync(source, machine.Ending).ConfigureAwait(true);
+                machine.Replays.OnReplayed(_at, _outcomes);
             }
         }
         catch (Exception e) when (e is not CallAbandonedException)
@@ -74,8 +72,13 @@ internal sealed class StateRewind(CallerContext context, GuardedMachine machine)
     {
         foreach (EntryBatch batch in entries.Batches)
         {
-            LogIndex to = LogIndex.Min(batch.LastIndex, machine.Applied);
-            (_version, _at) = (Memory.Replay(new EntryRun(batch, _at.Next, to), _version), to);
+            LogIndex last = LogIndex.Min(batch.LastIndex, machine.Applied);
+            while (_at < last && !machine.HasFailed)
+            {
+                LogIndex to = machine.Replays.Mark.Latest?.Index is { } mark && mark > _at ? LogIndex.Min(mark, last) : last;
+                (_version, _at) = (Memory.Replay(new EntryRun(batch, _at.Next, to), _version, _outcomes), to);
+                machine.Replays.OnReplayed(_at, _outcomes);
+            }
         }
 
         if (_progress.MayWrite(context.Clock.Now, out _))
@@ -83,6 +86,13 @@ internal sealed class StateRewind(CallerContext context, GuardedMachine machine)
             FailureLogLines.Rewinding(context.Log, context.Id, context.NodeId, _at, machine.Applied);
         }
     });
+
+    private bool TryRenew(LogIndex at, int version, bool loadsState)
+    {
+        (_at, _version, _outcomes) = (at, version, new());
+        machine.Renew(loadsState);
+        return !machine.HasFailed;
+    }
 
     private void Step(Action step)
     {
@@ -101,7 +111,11 @@ internal sealed class StateRewind(CallerContext context, GuardedMachine machine)
 
     private void Continue()
     {
-        if (_at < Memory.KnownAfter)
+        if (machine.HasFailed)
+        {
+            _onRewound();
+        }
+        else if (_at < Memory.KnownAfter)
         {
             context.Node.Tell(new ReplayFailed($"it no longer knows which entries after {_at} took effect", _at, machine.Applied));
         }
@@ -111,6 +125,7 @@ internal sealed class StateRewind(CallerContext context, GuardedMachine machine)
         }
         else
         {
+            machine.Replays.OnSaving();
             TakeCopy();
             machine.Call(machine.Leadership.Introduce, "a callback of the state machine failed");
             _onRewound();

@@ -128,14 +128,14 @@ internal sealed class ApplyContext(TimerTable timers, MachineCodec codec, bool i
     }
 
     /// <summary>Runs a command again, for the state machine alone: the timers have its changes already.</summary>
-    public void Replay<TCommand, TResult>(
+    public byte[] Replay<TCommand, TResult>(
         IStateMachine<TCommand, TResult> machine, ReadOnlyMemory<byte> encoded, EntryId id, int version, long? time, List<string>? refused)
         where TCommand : notnull
     {
         (_isReplaying, RefusedTimers) = (true, refused);
         try
         {
-            Apply(machine, encoded, id, version, isWanted: false, time);
+            return Apply(machine, encoded, id, version, isWanted: false, time);
         }
         finally
         {

@@ -11,6 +11,15 @@ internal interface IRewindable
     /// <summary>Where the private copy of the state was taken; null if there is none.</summary>
     (LogIndex Index, int Version)? Copy { get; }
 
+    /// <summary>The outcomes that the commands have had when they were first applied.</summary>
+    OutcomeTrail Trail { get; }
+
+    /// <summary>For an object that has applied nothing; null unless its state is one object.</summary>
+    InitialState? SaveInitialState();
+
+    /// <summary>The application's part of <see cref="ITypedMachine.DigestAsync"/>, at once; null if it is not computed.</summary>
+    ulong? Hash(bool onlyIfSmall);
+
     /// <summary>Makes the copy the state, which uses it up.</summary>
     void LoadCopy();
 
@@ -20,6 +29,6 @@ internal interface IRewindable
     /// <summary>Keeps a copy of the state, if it is one object that can be copied.</summary>
     void TakeCopy(LogIndex applied, int version);
 
-    /// <summary>Repeats the calls that these entries have led to. Returns the version after them.</summary>
-    int Replay(EntryRun run, int version);
+    /// <summary>Repeats the calls that these entries have led to, and adds their outcomes. Returns the version after them.</summary>
+    int Replay(EntryRun run, int version, OutcomeTrail outcomes);
 }

@@ -66,7 +66,9 @@ internal interface ITypedMachine
     bool Renew();
 
     /// <summary>Has the factory create another object, which loads this copy of a state in memory. Thread-safe.</summary>
-    ISecondInstance CreateSecond(object? state);
+    /// <param name="state">The copy; null for a state on disk.</param>
+    /// <param name="findShared">Names the state that the new object has in common with the first. Loading would overwrite that.</param>
+    ISecondInstance CreateSecond(object? state, Func<object, string?> findShared);
 
     ISecondInstance Share();
 

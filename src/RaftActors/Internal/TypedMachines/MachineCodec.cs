@@ -88,6 +88,14 @@ internal sealed class MachineCodec
 
     public object CopyState(object state) => _codec.Values.Copy(state, _state);
 
+    /// <summary>The state in this build's own form, for this process only.</summary>
+    public byte[] EncodeOwnState(object state, bool readsBack)
+    {
+        byte[] bytes = _codec.Values.EncodeState(state, _state, exact: true, out Action? readBack);
+        (readsBack ? readBack : null)?.Invoke();
+        return bytes;
+    }
+
     public byte[] EncodeResult(object? result, ReadOnlySpan<byte> command, Func<Exception, string?>? whyRejected = null) =>
         _codec.EncodeReply(
             result, _result, command, "The command was applied, but its result cannot be returned.", Finalized.Form, whyRejected);

@@ -2,6 +2,7 @@ using RaftActors.Features;
 using RaftActors.Features.Commands;
 using RaftActors.Features.Readers;
 using RaftActors.Features.Versions;
+using RaftActors.Internal.Codecs;
 
 namespace RaftActors.Internal.TypedMachines;
 
@@ -17,6 +18,10 @@ internal sealed class MemoryHistory<TCommand, TResult>(
     public LogIndex KnownAfter => ineffective.KnownAfter;
 
     public (LogIndex Index, int Version)? Copy { get; private set; }
+
+    public OutcomeTrail Trail { get; } = new();
+
+    private IObjectSnapshots? Snapshots => adapter.Machine is IObjectSnapshots snapshots and not IStreamedSnapshots ? snapshots : null;
 
     /// <summary>The handler has run although the entry counts as ineffective, or has seen something that the entry does not say.</summary>
     public void Note(LogIndex entry, long time, List<string>? refusedTimers) => _notes[entry] = (time, refusedTimers);
@@ -43,18 +48,31 @@ internal sealed class MemoryHistory<TCommand, TResult>(
         DropCopy();
     }
 
-    public object? CopyState() =>
-        adapter.Machine is IObjectSnapshots snapshots and not IStreamedSnapshots ? codec.CopyState(snapshots.SaveObject()) : null;
+    public object? CopyState() => Snapshots is { } snapshots ? codec.CopyState(snapshots.SaveObject()) : null;
+
+    public InitialState? SaveInitialState() => Snapshots is { } snapshots ? new(codec, snapshots) : null;
+
+    public ulong? Hash(bool onlyIfSmall)
+    {
+        if (adapter.OwnHash is not null)
+        {
+            return adapter.Machine.StateHash();
+        }
+
+        Func<CancellationToken, ulong?> digest = codec.BeginDigest(Snapshots!.SaveObject, out bool isLarge);
+        return isLarge && onlyIfSmall ? null : digest(CancellationToken.None);
+    }
 
     public void TakeCopy(LogIndex applied, int version)
     {
         if (CopyState() is { } state)
         {
             (_state, Copy) = (state, (applied, version));
+            Trail.OnCopy();
         }
     }
 
-    public int Replay(EntryRun run, int version)
+    public int Replay(EntryRun run, int version, OutcomeTrail outcomes)
     {
         if (LogRules.Of(run.Batch) is { Version: var raised } && raised > version)
         {
@@ -69,7 +87,9 @@ internal sealed class MemoryHistory<TCommand, TResult>(
             {
                 CommandEnvelope envelope = CommandEnvelope.Read(entry.Data);
                 long? time = isNoted && envelope.Time is not null ? note.Time : envelope.Time;
-                context.Replay(adapter.Machine, CommandVersion.Unwrap(envelope.Command), entry.Id, version, time, note.RefusedTimers);
+                byte[] reply =
+                    context.Replay(adapter.Machine, CommandVersion.Unwrap(envelope.Command), entry.Id, version, time, note.RefusedTimers);
+                outcomes.Add(entry.Id.Index, ObjectCodec.IsRejection(reply) ? null : context.Outcome, context.CountsFields);
             }
         }
 

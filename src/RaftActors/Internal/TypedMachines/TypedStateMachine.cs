@@ -134,7 +134,7 @@ internal sealed class TypedStateMachine<TCommand, TResult> : IStateMachine, ITyp
         return !ReferenceEquals(previous, Machine);
     }
 
-    public ISecondInstance CreateSecond(object? state)
+    public ISecondInstance CreateSecond(object? state, Func<object, string?> findShared)
     {
         var second = (Store is null ? _movable?.CreateInMemory() : null) ?? (IStateMachine<TCommand, TResult>)_create();
         if (ReferenceEquals(second, Machine))
@@ -144,6 +144,11 @@ internal sealed class TypedStateMachine<TCommand, TResult> : IStateMachine, ITyp
 
         if (state is not null)
         {
+            if (findShared(second) is { } shared)
+            {
+                throw new RaftActorsException($"A second {TypeNames.Display(second.GetType())} shares {shared} with the first.");
+            }
+
             ((IObjectSnapshots)second).LoadObject(state);
         }
 
@@ -231,6 +236,7 @@ internal sealed class TypedStateMachine<TCommand, TResult> : IStateMachine, ITyp
     public async Task SaveSnapshotAsync(Stream destination, CancellationToken cancellationToken)
     {
         Outcomes.Reset();
+        Memory.Trail.OnSnapshot();
         if (Streamed is not null)
         {
             await Streamed.SaveSnapshotAsync(destination, cancellationToken).ConfigureAwait(false);
@@ -335,6 +341,7 @@ internal sealed class TypedStateMachine<TCommand, TResult> : IStateMachine, ITyp
         bool isRejected = ObjectCodec.IsRejection(reply);
         HasAppliedCommand |= !isRejected && !isChange;
         Outcomes.Add(entry.Index, isRejected ? null : Context.Outcome);
+        Memory.Trail.Add(entry.Index, isRejected ? null : Context.Outcome, Context.CountsFields);
         if ((isRejected || isStampOld || Context.RefusedTimers is not null) && Store is null)
         {
             Memory.Note(entry.Index, Tables.Time, Context.RefusedTimers);

@@ -1,0 +1,136 @@
+using System.Collections;
+using System.Collections.Concurrent;
+using System.Reflection;
+using System.Runtime.CompilerServices;
+using static RaftActors.Hashing.SplitMix64;
+
+namespace RaftActors.Internal.Queries;
+
+/// <summary>
+/// Finds the state that a new object of a state machine has in common with the first one, in static fields and in injected objects.
+/// State is what commands change and queries only read. That leaves out loggers and metrics, which no query reads, options, which no
+/// command changes, and caches, which queries fill too. Only the application's own fields are read. Thread-safe.
+/// </summary>
+internal sealed class SharedFields
+{
+    private const int MaxDepth = 6;
+
+    private static readonly ConcurrentDictionary<(Type Machine, string Names), ReachableCode> Codes = new();
+
+    private readonly Type _machine;
+    private readonly ReachableCode _commands;
+    private readonly ReachableCode _queries;
+
+    // Weak, so that the state of the first object can be collected with it.
+    private readonly ConditionalWeakTable<object, object?> _ofFirst = [];
+    private readonly Dictionary<string, ulong> _initial = [];
+
+    /// <param name="first">An object that has applied nothing.</param>
+    public SharedFields(object first)
+    {
+        _machine = first.GetType();
+        (_commands, _queries) = (CodeOf("Apply OnVersionRaised"), CodeOf("Answer Query StateHash"));
+        foreach (Part part in PartsOf(first))
+        {
+            if (part.Value is not (null or string or ValueType))
+            {
+                _ofFirst.TryAdd(part.Value, null);
+            }
+
+            if (IsState(part, _queries))
+            {
+                _initial[part.Path] = HashOf(part.Value, MaxDepth, new(ReferenceEqualityComparer.Instance));
+            }
+        }
+
+        _ofFirst.TryAdd(first, null);
+    }
+
+    /// <summary>The name of a shared field of the state that no longer has its initial content; null if there is none.</summary>
+    /// <param name="machine">A new object.</param>
+    /// <param name="loadsState">It is going to load a state, so the fields that loading uses are left out.</param>
+    public string? FindChanged(object machine, bool loadsState) => PartsOf(machine).Find(part =>
+        IsShared(part) && _initial.TryGetValue(part.Path, out ulong initial)
+        && !(loadsState && CodeOf("Load LoadSnapshotAsync").Uses(part.Field))
+        && initial != HashOf(part.Value, MaxDepth, new(ReferenceEqualityComparer.Instance)))?.Name;
+
+    /// <summary>The name of a shared field that commands change and <c>Save</c> reads; null if there is none.</summary>
+    /// <param name="machine">A new object.</param>
+    /// <param name="isAssigned">Only a field that <c>Load</c> assigns. A collection might be divided among the objects.</param>
+    public string? FindSaved(object machine, bool isAssigned) => PartsOf(machine).Find(part =>
+        IsShared(part) && IsState(part, CodeOf("Save"))
+        && (!isAssigned || (HasSharedOwner(part) && CodeOf("Load").Writes(part.Field))))?.Name;
+
+    private static bool IsCollection(object? value) => value is Array
+        || (value is IEnumerable && value.GetType().Namespace?.StartsWith("System.Collections", StringComparison.Ordinal) == true);
+
+    private static IEnumerable<FieldInfo> FieldsOf(Type type) => ReachableCode.WithBases(type).Where(ReachableCode.IsOfApplication)
+        .SelectMany(static t => t.GetFields(ReachableCode.Declared & ~BindingFlags.Static));
+
+    private ReachableCode CodeOf(string names) => Codes.GetOrAdd((_machine, names), static key => new(
+        key.Machine,
+        MachineFields.HandlersOf(key.Machine).Where(h => key.Names.Split(' ').Contains(h.Contract.Name)).Select(h => h.Method)));
+
+    private bool HasSharedOwner(Part part) => part.Owner is null || _ofFirst.TryGetValue(part.Owner, out _);
+
+    private bool IsShared(Part part) => HasSharedOwner(part) || (IsChangedInPlace(part.Value) && _ofFirst.TryGetValue(part.Value!, out _));
+
+    private bool IsState(Part part, ReachableCode reader) => reader.Uses(part.Field) && !reader.Writes(part.Field)
+        && !(IsCollection(part.Value) && reader.Changes(part.Value!.GetType()))
+        && (_commands.Writes(part.Field) || IsChangedInPlace(part.Value));
+
+    private bool IsChangedInPlace(object? value) => IsCollection(value) && value!.GetType() is var type
+        && (_commands.Changes(type) || type.GenericTypeArguments.SelectMany(FieldsOf).Any(_commands.Writes));
+
+    /// <summary>The fields that commands use, from the object and the static fields down to the first collection or foreign type.</summary>
+    private List<Part> PartsOf(object machine)
+    {
+        List<Part> parts = [];
+        HashSet<object> visited = new(ReferenceEqualityComparer.Instance) { machine };
+        Add(machine, FieldsOf(_machine), string.Empty, MaxDepth);
+        Add(null, _commands.Fields.Where(static f => f.IsStatic && !f.DeclaringType!.ContainsGenericParameters), string.Empty, MaxDepth);
+        return parts;
+
+        void Add(object? owner, IEnumerable<FieldInfo> fields, string path, int depth)
+        {
+            // Reading a static field runs its initializer, which is left to the commands if nothing else uses the field.
+            foreach (FieldInfo field in fields.Where(f => _commands.Uses(f) && (_queries.Uses(f) || CodeOf("Save").Uses(f))))
+            {
+                Part part = new($"{path}/{field.DeclaringType}.{field.Name}", owner, field, field.GetValue(owner));
+                parts.Add(part);
+                if (depth > 0 && part.Value is { } value && visited.Add(value))
+                {
+                    Add(value, FieldsOf(value.GetType()), part.Path, depth - 1);
+                }
+            }
+        }
+    }
+
+    /// <summary>Valid within this process. It ignores the order of collections, and the content of foreign classes.</summary>
+    private ulong HashOf(object? value, int depth, HashSet<object> visited)
+    {
+        if (value is null || depth == 0)
+        {
+            return 0;
+        }
+
+        Type type = value.GetType();
+        if (value is string or Enum || (type is { IsValueType: true, IsGenericType: false } && !ReachableCode.IsOfApplication(type)))
+        {
+            return Mix((ulong)value.GetHashCode());
+        }
+
+        IEnumerable<object?> children = !visited.Add(value) ? []
+            : value is IDictionary map && IsCollection(value) ? map.Keys.Cast<object?>().Concat(map.Values.Cast<object?>())
+            : IsCollection(value) ? ((IEnumerable)value).Cast<object?>()
+            : FieldsOf(type).Where(field => !_queries.Writes(field)).Select(field => field.GetValue(value));
+        return children.Aggregate(1UL, (sum, child) => sum + Mix(1 + HashOf(child, depth - 1, visited)));
+    }
+
+    /// <summary>A field of one object, or without an owner a static one. The path is the same for all objects of the class.</summary>
+    private sealed record Part(string Path, object? Owner, FieldInfo Field, object? Value)
+    {
+        // The compiler puts the name of a property or a constructor's parameter in angle brackets.
+        public string Name => $"{Field.DeclaringType!.Name}.{Field.Name.TrimStart('<').Split('>')[0]}";
+    }
+}

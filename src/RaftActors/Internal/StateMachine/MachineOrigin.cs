@@ -1,0 +1,115 @@
+using System.Collections.Concurrent;
+using System.Runtime.CompilerServices;
+using Akka.Event;
+using RaftActors.Internal.Queries;
+using RaftActors.Internal.TypedMachines;
+
+namespace RaftActors.Internal.StateMachine;
+
+/// <summary>
+/// Remembers the first object that a factory has made on this node, so that later ones begin in the same state. They do not by themselves
+/// if the state is in a singleton or a static field. The tenants of a catalog have one factory, and so one origin. Thread-safe.
+/// </summary>
+internal sealed class MachineOrigin
+{
+    // By actor system, for which its event stream stands, then by factory and class. An origin outlives the streams that use it.
+    private static readonly ConditionalWeakTable<EventStream, ConditionalWeakTable<Delegate, ConcurrentDictionary<Type, MachineOrigin>>>
+        Origins = [];
+
+    // The members that have used the factory, each with the context of its current run, or with null once that has ended.
+    private readonly ConcurrentDictionary<StreamId, CallerContext?> _members = new();
+    private readonly InitialState? _state;
+    private readonly SharedFields? _fields;
+
+    private MachineOrigin(ITypedMachine first) =>
+        (_state, _fields) = (Attempt(first.Memory.SaveInitialState), Attempt(() => new SharedFields(first.Application)));
+
+    /// <param name="member">A member that starts.</param>
+    /// <param name="machine">Its new state machine.</param>
+    /// <param name="isFirst">That has become the origin.</param>
+    public static MachineOrigin Of(CallerContext member, ITypedMachine machine, out bool isFirst)
+    {
+        MachineOrigin? made = null;
+        MachineOrigin origin = Origins.GetOrCreateValue(member.Events).GetOrCreateValue(member.Link.Definition.StateMachine)
+            .GetOrAdd(machine.TypeInUse, _ =>
+            {
+                made = new(machine);
+                made._members[member.Id] = member;
+                return made;
+            });
+        isFirst = origin == made;
+        return origin;
+    }
+
+    public void Leave(CallerContext member) => _members.TryUpdate(member.Id, null, member);
+
+    /// <summary>Brings a member's new object into the initial state. Returns why that is impossible, or null.</summary>
+    /// <param name="member">The member.</param>
+    /// <param name="machine">Its state machine.</param>
+    /// <param name="unlessLoaded">The reason no longer holds once the object has loaded a snapshot or a copy.</param>
+    public string? Reset(CallerContext member, ITypedMachine machine, out bool unlessLoaded)
+    {
+        unlessLoaded = false;
+        object created = machine.Application;
+        bool isUsed = IsUsed(created), hasRun = _members.ContainsKey(member.Id);
+        string? saved = FindSaved(created, isUsed);
+        if (saved is not null && _members.FirstOrDefault(m => m.Key != member.Id && m.Value is not null).Value is { } other)
+        {
+            return $"it shares {saved} with stream {other.Link.Definition.Label}";
+        }
+
+        _members[member.Id] = member;
+
+        // Without a shared field, the constructor may be what makes the objects of different streams differ.
+        if (_state is not null && (_members.Count == 1 ? isUsed || FindChanged(created) is not null : isUsed && saved is not null))
+        {
+            _state.LoadInto(created);
+
+            // With a StateHash, Save may return more than the state, such as the time of the call.
+            if (machine.OwnHash is null && IsUsed(created) && FindSaved(created, isUsed: true) is { } kept)
+            {
+                return $"{kept} still holds the state of its predecessor, and Load adds to that instead of replacing it";
+            }
+        }
+
+        if (!hasRun || FindChanged(created) is not { } changed)
+        {
+            return null;
+        }
+
+        string? unsaved = FindChanged(created, loadsState: true);
+        unlessLoaded = unsaved is null;
+        return $"{unsaved ?? changed} still holds the state of its predecessor";
+    }
+
+    /// <summary>The part of the state that a new object has in common with the one that applies the log; null for none.</summary>
+    public string? FindShared(object second)
+    {
+        bool isUsed = IsUsed(second);
+        return FindSaved(second, isUsed) ?? FindChanged(second) ?? (isUsed ? "what Save returns" : null);
+    }
+
+    /// <summary>
+    /// Save may throw before the first version raise, and another thread may be changing a shared collection. Neither proves anything.
+    /// </summary>
+    private static T? Attempt<T>(Func<T?> inspect)
+    {
+        try
+        {
+            return inspect();
+        }
+        catch (Exception e) when (e is not OutOfMemoryException)
+        {
+            return default;
+        }
+    }
+
+    // The first object could be saved, so one that cannot is not in the initial state.
+    private bool IsUsed(object machine) => _state is not null && !Attempt(() => _state.IsHeldBy(machine));
+
+    // Save may return a shared object without reading any of its fields.
+    private string? FindSaved(object machine, bool isUsed) =>
+        Attempt(() => _fields?.FindSaved(machine, isAssigned: !isUsed)) ?? (isUsed ? FindChanged(machine) : null);
+
+    private string? FindChanged(object machine, bool loadsState = false) => Attempt(() => _fields?.FindChanged(machine, loadsState));
+}

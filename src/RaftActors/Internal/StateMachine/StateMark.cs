@@ -1,0 +1,100 @@
+using RaftActors.Features.Comparison;
+using RaftActors.Internal.Clients;
+using RaftActors.Internal.TypedMachines;
+using RaftActors.Internal.Values;
+
+namespace RaftActors.Internal.StateMachine;
+
+/// <summary>
+/// The latest hash of the application's state in memory, which a replay within this process has to reach again when it passes that index.
+/// It comes from the comparisons and checkpoints. Only a small state is also hashed for this purpose alone.
+/// </summary>
+internal sealed class StateMark(CallerContext context, GuardedMachine machine)
+{
+    // The first commands usually come before the first comparison, so the state is hashed after them, at growing distances.
+    private const int EarlyCommands = 256;
+
+    // Checks may take one part in this many of the time.
+    private const int CostFactor = 20;
+
+    private static readonly TimeSpan MaxCost = TimeSpan.FromMilliseconds(250);
+
+    // A hash that is computed in the background sets it from that thread.
+    private volatile Hashed? _latest;
+    private long _nextEarly = 1;
+    private int _loads;
+    private bool _isLarge;
+
+    // The time from which all checks so far are within their share.
+    private TimeSpan _paidAt;
+
+    /// <summary>Null if there is no hash of the present state's history that is cheap enough to check.</summary>
+    public Hashed? Latest => _latest is { } latest && latest.Loads == _loads && latest.Cost <= MaxCost
+        && _paidAt - context.Clock.Now <= MaxCost * CostFactor ? latest : null;
+
+    private ITypedMachine Typed => machine.Typed!;
+
+    // A digest leaves out what is not finalized, so it changes with the finalization.
+    private FinalizedForm? Form => Typed.Finalized.HasFinalizedState ? Typed.Finalized.Form : null;
+
+    /// <summary>A hash begins at the applied index. The result takes its report, on any thread.</summary>
+    public Action<HashReport> Begin()
+    {
+        // A rewind leaves the tables as they are, so their part is taken out.
+        (ulong tables, Hashed begun) = (Typed.Tables.Digest, Describe(0));
+        return report => _latest = report.IsOfOutcomes ? null : begun with { Hash = report.Hash - tables, Cost = report.Cost };
+    }
+
+    public void OnLoaded(long bytes) => (_loads, _isLarge) = (_loads + 1, CapturedState.IsLarge(int.CreateSaturating(bytes)));
+
+    public void OnApplied()
+    {
+        if (_nextEarly <= EarlyCommands && Typed.Memory.Trail.Count is var count && count >= _nextEarly)
+        {
+            _nextEarly = count + 1 + (count / 4);
+            TakeIfSmall();
+        }
+    }
+
+    public void TakeIfSmall()
+    {
+        // Nothing tells in advance how long the application's own StateHash takes.
+        if (!_isLarge && Typed is { CanDigest: true, OwnHash: null } && Latest?.Index != machine.Applied && !(_latest?.Cost > MaxCost))
+        {
+            ulong? hash = TryHash(onlyIfSmall: true);
+            (_isLarge, _latest) = hash is null ? (true, _latest) : (false, Describe(hash.Value));
+        }
+    }
+
+    /// <summary>A replay has come to the index of this hash. True if the state differs.</summary>
+    public bool IsMissed(Hashed had)
+    {
+        if (had.Form != Form)
+        {
+            return false;
+        }
+
+        TimeSpan begin = context.Clock.Now;
+        ulong? hash = TryHash(onlyIfSmall: false);
+        _paidAt = (_paidAt > begin ? _paidAt : begin) + ((context.Clock.Now - begin) * CostFactor);
+        return hash is not null && hash != had.Hash;
+    }
+
+    private Hashed Describe(ulong hash) => new(machine.Applied, hash, TimeSpan.Zero, Form, _loads, Typed.Memory.Trail.Clone());
+
+    private ulong? TryHash(bool onlyIfSmall)
+    {
+        try
+        {
+            return Typed.Memory.Hash(onlyIfSmall);
+        }
+        catch (Exception e) when (e is not CallAbandonedException)
+        {
+            // Hashing changes nothing, and the regular comparison logs why it fails.
+            return null;
+        }
+    }
+
+    /// <summary>One hash, with the number of snapshots that had been loaded and the commands that had run before it.</summary>
+    internal sealed record Hashed(LogIndex Index, ulong Hash, TimeSpan Cost, FinalizedForm? Form, int Loads, OutcomeTrail Trail);
+}

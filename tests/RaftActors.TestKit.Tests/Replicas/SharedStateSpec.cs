@@ -1,0 +1,192 @@
+using RaftActors.Protocol;
+using RaftActors.TestKit.Tests.Tables;
+using static RaftActors.TestKit.Tests.Replicas.Clusters;
+using static RaftActors.TestKit.Tests.Replicas.SharedTills;
+
+namespace RaftActors.TestKit.Tests.Replicas;
+
+/// <summary>A new object within a living process reaches the state that the member had, or the member stops and says why.</summary>
+[Trait("Tier", "Quick")]
+public sealed class SharedStateSpec
+{
+    private const string LeftOver = "Book.Balance still holds the state of its predecessor";
+
+    private static readonly Pay Bug = new(-7);
+
+    // The singleton of each member's process.
+    private readonly Dictionary<NodeId, Book> _books = new() { [One] = new(), [Two] = new(), [Three] = new() };
+
+    [Theory]
+    [InlineData(typeof(Saved), false, "")]
+    [InlineData(typeof(Saved), true, "")]
+    [InlineData(typeof(Saved), false, "state-check-interval = 0")]
+    [InlineData(typeof(Live), false, "")]
+    [InlineData(typeof(Streamed), true, "")]
+    [InlineData(typeof(Metered), false, "")]
+    public void Undo_must_give_the_balance_before_the_command(Type till, bool hasSnapshot, string settings)
+    {
+        using LocalCluster cluster = Paid(till, hasSnapshot, settings);
+        foreach (long balance in (long[])[300, 400, 500])
+        {
+            Assert.True(Assert.Throws<ProposalFailedException>(() => cluster.Send(Bug)).IsCertainlyNotApplied);
+            AssertServes(cluster, balance);
+            cluster.Send(new Pay(100));
+            cluster.Pass(6);
+        }
+    }
+
+    [Theory]
+    [InlineData(typeof(Silent), false, LeftOver)]
+    [InlineData(typeof(Streamed), false, LeftOver)]
+    [InlineData(typeof(Omitting), false, LeftOver)]
+    [InlineData(typeof(Listed), false, "Listed.Lines still holds")]
+    [InlineData(typeof(Merging), false, "Load adds to that")]
+    [InlineData(typeof(Merging), true, "Load adds to that")]
+    [InlineData(typeof(Hidden), false, "other results")]
+    [InlineData(typeof(Numbered), false, "has not led to the state")]
+    public void Undo_that_gives_another_state_must_stop_the_members_until_their_processes_restart(Type till, bool hasSnapshot, string why)
+    {
+        using LocalCluster cluster = Paid(till, hasSnapshot);
+        cluster.BeginPropose(cluster.Serving(), Bug);
+
+        AssertStops(cluster, why);
+        RestartProcesses(cluster);
+        AssertServes(cluster, 300);
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void Load_that_forgets_the_state_must_stop_an_undo_from_a_snapshot_or_a_copy(bool hasSnapshot)
+    {
+        using LocalCluster cluster = Paid(typeof(Forgetful), hasSnapshot);
+        if (!hasSnapshot)
+        {
+            Assert.Throws<ProposalFailedException>(() => cluster.Send(Bug));
+            AssertServes(cluster, 300);
+        }
+
+        cluster.BeginPropose(cluster.Serving(), Bug);
+
+        AssertStops(cluster, "Save and Load must cover all of it");
+    }
+
+    [Theory]
+    [InlineData(typeof(SavedStatic), null)]
+    [InlineData(typeof(Static<SharedStateSpec>), "Balance still holds")]
+    public void Static_field_must_count_like_a_singleton(Type till, string? why)
+    {
+        using LocalCluster cluster = Start(1, _ => Activator.CreateInstance(till)!, members: 1);
+        cluster.Send(new Pay(300));
+        cluster.Wait(cluster.BeginPropose(One, Bug));
+
+        AssertRestoredUnless(cluster, why);
+    }
+
+    [Theory]
+    [InlineData(typeof(Saved), null)]
+    [InlineData(typeof(Metered), null)]
+    [InlineData(typeof(Silent), LeftOver)]
+    [InlineData(typeof(Streamed), LeftOver)]
+    [InlineData(typeof(Hidden), "other results")]
+    [InlineData(typeof(Numbered), "has not led to the state")]
+    public void Restart_after_a_skip_must_give_the_balance_or_stop(Type till, string? why)
+    {
+        using LocalCluster cluster = Paid(till, settings: StopOnException);
+        LogIndex entry = cluster.Status(cluster.Serving()).LastEntry.Index.Next;
+        cluster.BeginPropose(cluster.Serving(), Bug);
+        cluster.UntilAll(status => status.Health == StreamHealth.Failed);
+
+        Assert.Equal(RepairOutcome.Done, cluster.Skip(entry).Outcome);
+
+        cluster.Pass(10);
+        AssertRestoredUnless(cluster, why);
+    }
+
+    [Theory]
+    [InlineData(true, 300)]
+    [InlineData(false, 600)]
+    public void Migration_must_be_kept_or_undone_while_queries_arrive(bool fails, long balance)
+    {
+        using LocalCluster cluster = Paid(typeof(Saved));
+        RestartProcesses(cluster, version: 1, fails);
+        byte[] query = cluster.CodecOf(One).EncodeQuery("balance");
+        cluster.RunUntil(() => _books.Values.Any(book => book.Balance == 600));
+        cluster.Members.ToList().ForEach(member => cluster.BeginQuery(member, query));
+        cluster.Pass(3);
+
+        Assert.All(cluster.Members, member => Assert.Equal(balance, cluster.Query<long>(member, "balance")));
+    }
+
+    [Fact]
+    public void Member_that_is_known_not_to_repeat_its_results_must_keep_serving()
+    {
+        using LocalCluster cluster = Start(1, id => new Numbered(_books[id]), members: 1);
+        cluster.Send(new Pay(300));
+        cluster.Stop(One);
+        cluster.Restart(One);
+        cluster.Until(One, StreamHealth.Disputed);
+
+        Assert.True(Assert.Throws<ProposalFailedException>(() => cluster.Send(Bug)).IsCertainlyNotApplied);
+
+        Assert.Equal(300, cluster.Query<long>(One, "balance"));
+    }
+
+    [Theory]
+    [InlineData(typeof(Saved))]
+    [InlineData(typeof(Silent))]
+    public async Task Check_must_find_a_shared_state_that_no_result_shows(Type till)
+    {
+        StateMachineCheckException found = await Assert.ThrowsAsync<StateMachineCheckException>(() => StateMachineCheck.RunAsync(
+            () => (IStateMachine<Pay, long>)Activator.CreateInstance(till, _books[One])!, [new Pay(100)], ["balance"]));
+
+        Assert.Contains("has changed another", found.Message, StringComparison.Ordinal);
+    }
+
+    private static void AssertRestoredUnless(LocalCluster cluster, string? why)
+    {
+        if (why is null)
+        {
+            AssertServes(cluster, 300);
+        }
+        else
+        {
+            AssertStops(cluster, why);
+        }
+    }
+
+    private static void AssertServes(LocalCluster cluster, long balance)
+    {
+        cluster.UntilAll(status => status.Health == StreamHealth.Healthy);
+        Assert.All(cluster.Members, member => Assert.Equal(balance, cluster.Query<long>(member, "balance")));
+    }
+
+    private static void AssertStops(LocalCluster cluster, string why) => Assert.All(
+        cluster.Members, m => Assert.Contains(why, cluster.Until(m, StreamHealth.Failed).FailureReason, StringComparison.Ordinal));
+
+    private void RestartProcesses(LocalCluster cluster, int version = 0, bool failsMigration = false)
+    {
+        foreach (NodeId member in cluster.Members)
+        {
+            cluster.Crash(member);
+            _books[member] = new() { Version = version, FailsMigration = failsMigration };
+        }
+
+        cluster.Members.ToList().ForEach(cluster.Restart);
+    }
+
+    private LocalCluster Paid(Type till, bool hasSnapshot = false, string settings = "")
+    {
+        LocalCluster cluster = Start(1, id => Activator.CreateInstance(till, _books[id])!, settings);
+        cluster.Send(new Pay(100));
+        cluster.Send(new Pay(100));
+        if (hasSnapshot)
+        {
+            cluster.SnapshotAll();
+        }
+
+        cluster.Send(new Pay(100));
+        AssertServes(cluster, 300);
+        return cluster;
+    }
+}

@@ -1,0 +1,176 @@
+using System.Collections.Concurrent;
+
+namespace RaftActors.TestKit.Tests.Replicas;
+
+/// <summary>State machines that are given a singleton. A negative payment is booked, and then throws.</summary>
+internal static class SharedTills
+{
+    internal sealed record Pay(long Amount);
+
+    internal sealed class Book
+    {
+        public long Balance { get; set; }
+
+        public List<long> Lines { get; } = [];
+
+        public ConcurrentDictionary<string, long> Cache { get; } = new();
+
+        public long Calls { get; set; }
+
+        public int Version { get; set; }
+
+        public bool FailsMigration { get; set; }
+    }
+
+    /// <summary>Has neither results nor snapshots.</summary>
+    internal class Silent(Book book) : IStateMachine<Pay, long>
+    {
+        public int StateMachineVersion => book.Version;
+
+        protected Book Book => book;
+
+        public long Apply(Pay command) => Check(command, book.Balance += command.Amount) * 0;
+
+        public object? Query(object query) => book.Balance;
+
+        public void OnVersionRaised(int previous, int current)
+        {
+            book.Balance *= 2;
+            Check(new(book.FailsMigration ? -1 : 0), 0);
+        }
+    }
+
+    internal sealed class Saved(Book book) : Silent(book), ISnapshotOf<long>
+    {
+        public long Save() => Book.Balance;
+
+        public void Load(long state) => Book.Balance = state;
+    }
+
+    internal sealed class Merging(Book book) : Silent(book), ISnapshotOf<long>
+    {
+        public long Save() => Book.Balance;
+
+        public void Load(long state) => Book.Balance += state;
+    }
+
+    internal sealed class Omitting(Book book) : Silent(book), ISnapshotOf<long>
+    {
+        public long Save() => 0;
+
+        public void Load(long state)
+        {
+        }
+    }
+
+    internal sealed class Streamed(Book book) : Silent(book), IStreamedSnapshots
+    {
+        public Task SaveSnapshotAsync(Stream destination, CancellationToken cancellationToken) =>
+            destination.WriteAsync(BitConverter.GetBytes(Book.Balance), cancellationToken).AsTask();
+
+        public async Task LoadSnapshotAsync(Stream source, CancellationToken cancellationToken)
+        {
+            byte[] bytes = new byte[sizeof(long)];
+            await source.ReadExactlyAsync(bytes, cancellationToken);
+            Book.Balance = BitConverter.ToInt64(bytes);
+        }
+    }
+
+    internal class Listed(Book book) : IStateMachine<Pay, long>
+    {
+        protected List<long> Lines { get; } = book.Lines;
+
+        public long Apply(Pay command)
+        {
+            Lines.Add(command.Amount);
+            return Check(command, 0);
+        }
+
+        public object? Query(object query) => Lines.Sum();
+    }
+
+    /// <summary>Saves the singleton's own list.</summary>
+    internal sealed class Live(Book book) : Listed(book), ISnapshotOf<List<long>>
+    {
+        public List<long> Save() => Lines;
+
+        public void Load(List<long> state)
+        {
+            Lines.Clear();
+            Lines.AddRange(state);
+        }
+    }
+
+    /// <summary>Reaches the singleton through a delegate, so only its results show it.</summary>
+    internal sealed class Hidden(Book book) : IStateMachine<Pay, long>
+    {
+        private readonly Func<long, long> _add = amount => book.Balance += amount;
+
+        public long Apply(Pay command) => Check(command, _add(command.Amount));
+
+        public object? Query(object query) => _add(0);
+    }
+
+    /// <summary>Takes numbers from the singleton, so only the hash of its state shows it.</summary>
+    internal sealed class Numbered(Book book) : IStateMachine<Pay, long>, ISnapshotOf<Dictionary<long, long>>
+    {
+        private Dictionary<long, long> _payments = [];
+
+        public long Apply(Pay command) => Check(command, _payments[++book.Calls] = command.Amount);
+
+        public object? Query(object query) => _payments.Values.Sum();
+
+        public Dictionary<long, long> Save() => _payments;
+
+        public void Load(Dictionary<long, long> state) => _payments = state;
+    }
+
+    /// <summary>Is correct: it uses the singleton for metrics, a cache and an option.</summary>
+    internal class Metered(Book book) : IStateMachine<Pay, long>
+    {
+        protected long Balance { get; set; }
+
+        public long Apply(Pay command)
+        {
+            book.Lines.Add(command.Amount);
+            Balance += command.Amount * Rate($"{command}");
+            return Check(command, 0);
+        }
+
+        public object? Query(object query) => Balance * Rate($"{query}");
+
+        private long Rate(string key)
+        {
+            book.Calls++;
+            return book.Cache.GetOrAdd(key, 1) + book.Version;
+        }
+    }
+
+    internal sealed class Forgetful(Book book) : Metered(book), ISnapshotOf<long>
+    {
+        public long Save() => Balance;
+
+        public void Load(long state)
+        {
+        }
+    }
+
+    /// <summary>Each type argument has a balance of its own.</summary>
+    internal class Static<T> : IStateMachine<Pay, long>
+    {
+        protected static long Balance { get; set; }
+
+        public long Apply(Pay command) => Check(command, Balance += command.Amount) * 0;
+
+        public object? Query(object query) => Balance;
+    }
+
+    internal sealed class SavedStatic : Static<SavedStatic>, ISnapshotOf<long>
+    {
+        public long Save() => Balance;
+
+        public void Load(long state) => Balance = state;
+    }
+
+    private static long Check(Pay command, long result) => command.Amount < 0 ? throw new InvalidOperationException("oops") : result;
+}
