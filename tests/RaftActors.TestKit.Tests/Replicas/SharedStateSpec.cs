@@ -15,12 +15,14 @@ public sealed class SharedStateSpec
 
     // The singleton of each member's process.
     private readonly Dictionary<NodeId, Book> _books = new() { [One] = new(), [Two] = new(), [Three] = new() };
+    private int _instances;
 
     [Theory]
     [InlineData(typeof(Saved), false, "")]
     [InlineData(typeof(Saved), true, "")]
     [InlineData(typeof(Saved), false, "state-check-interval = 0")]
     [InlineData(typeof(Live), false, "")]
+    [InlineData(typeof(Resetting), false, "")]
     [InlineData(typeof(Streamed), true, "")]
     [InlineData(typeof(Metered), false, "")]
     public void Undo_must_give_the_balance_before_the_command(Type till, bool hasSnapshot, string settings)
@@ -104,17 +106,20 @@ public sealed class SharedStateSpec
     }
 
     [Theory]
-    [InlineData(true, 300)]
-    [InlineData(false, 600)]
-    public void Migration_must_be_kept_or_undone_while_queries_arrive(bool fails, long balance)
+    [InlineData(typeof(Saved), true, 300)]
+    [InlineData(typeof(Saved), false, 600)]
+    [InlineData(typeof(Resetting), false, 600)]
+    public void Migration_must_be_kept_or_undone_while_queries_arrive(Type till, bool fails, long balance)
     {
-        using LocalCluster cluster = Paid(typeof(Saved));
+        using LocalCluster cluster = Paid(till);
         RestartProcesses(cluster, version: 1, fails);
         byte[] query = cluster.CodecOf(One).EncodeQuery("balance");
         cluster.RunUntil(() => _books.Values.Any(book => book.Balance == 600));
+        int before = _instances;
         cluster.Members.ToList().ForEach(member => cluster.BeginQuery(member, query));
         cluster.Pass(3);
 
+        Assert.Equal(till == typeof(Saved), _instances > before);
         Assert.All(cluster.Members, member => Assert.Equal(balance, cluster.Query<long>(member, "balance")));
     }
 
@@ -177,7 +182,7 @@ public sealed class SharedStateSpec
 
     private LocalCluster Paid(Type till, bool hasSnapshot = false, string settings = "")
     {
-        LocalCluster cluster = Start(1, id => Activator.CreateInstance(till, _books[id])!, settings);
+        LocalCluster cluster = Start(1, Create, settings);
         cluster.Send(new Pay(100));
         cluster.Send(new Pay(100));
         if (hasSnapshot)
@@ -188,5 +193,11 @@ public sealed class SharedStateSpec
         cluster.Send(new Pay(100));
         AssertServes(cluster, 300);
         return cluster;
+
+        object Create(NodeId member)
+        {
+            _instances++;
+            return Activator.CreateInstance(till, _books[member])!;
+        }
     }
 }

@@ -40,11 +40,17 @@ internal static class SharedTills
         }
     }
 
-    internal sealed class Saved(Book book) : Silent(book), ISnapshotOf<long>
+    internal class Saved(Book book) : Silent(book), ISnapshotOf<long>
     {
         public long Save() => Book.Balance;
 
         public void Load(long state) => Book.Balance = state;
+    }
+
+    internal sealed class Resetting : Saved
+    {
+        public Resetting(Book book)
+            : base(book) => book.Balance = 0;
     }
 
     internal sealed class Merging(Book book) : Silent(book), ISnapshotOf<long>

@@ -61,6 +61,18 @@ internal sealed class SharedFields
         IsShared(part) && IsState(part, CodeOf("Save"))
         && (!isAssigned || (HasSharedOwner(part) && CodeOf("Load").Writes(part.Field))))?.Name;
 
+    /// <summary>The name of a static or injected field of the state that merely creating another object may change; null if none.</summary>
+    public string? FindResetByConstructor(object machine)
+    {
+        ConstructorInfo[] constructors = _machine.GetConstructors(ReachableCode.Declared & ~BindingFlags.Static);
+        Type[] injected = [.. constructors.SelectMany(static c => c.GetParameters()).Select(static p => p.ParameterType)];
+        ReachableCode creation = new(_machine, constructors);
+        return PartsOf(machine).Find(part => (part.Owner is null || injected.Any(type => type.IsInstanceOfType(part.Owner)))
+            && IsState(part, CodeOf("Save")) && creation.Uses(part.Field)
+            && (part.Owner is null || creation.Writes(part.Field) || (IsCollection(part.Value) && creation.Changes(part.Value!.GetType()))))
+            ?.Name;
+    }
+
     private static bool IsCollection(object? value) => value is Array
         || (value is IEnumerable && value.GetType().Namespace?.StartsWith("System.Collections", StringComparison.Ordinal) == true);
 

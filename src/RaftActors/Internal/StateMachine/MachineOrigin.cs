@@ -89,6 +89,9 @@ internal sealed class MachineOrigin
         return FindSaved(second, isUsed) ?? FindChanged(second) ?? (isUsed ? "what Save returns" : null);
     }
 
+    /// <inheritdoc cref="SharedFields.FindResetByConstructor"/>
+    public string? FindResetByConstructor(object machine) => Attempt(() => _fields?.FindResetByConstructor(machine));
+
     /// <summary>
     /// Save may throw before the first version raise, and another thread may be changing a shared collection. Neither proves anything.
     /// </summary>

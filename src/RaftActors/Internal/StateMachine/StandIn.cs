@@ -60,6 +60,12 @@ internal sealed class StandIn : IRunningQuery
         try
         {
             using CallbackWatch.Scope call = machine.Calls.During(MachineCallKind.Migration);
+            if (!isOnlyRead && machine.Store is null
+                && machine.Replays.Origin?.FindResetByConstructor(machine.Typed!.Application) is { } reset)
+            {
+                throw new RaftActorsException($"The constructor of a second instance would change {reset} of the first.");
+            }
+
             return isOnlyRead ? new StandIn(context, machine, null, null) { _second = machine.Typed!.Share() }
                 : machine.Store?.Queries is IMigrationStore store ? new StandIn(context, machine, store, null)
                 : machine is { Store: null, Typed: { } typed } && typed.Memory.CopyState() is { } state
