@@ -298,6 +298,10 @@ public sealed record StreamSettings
     [Setting(Min = 0)]
     public int HistoryRevision { get; init; }
 
+    /// <summary><c>read-only-when-disputed</c>.</summary>
+    [Setting]
+    public bool ReadOnlyWhenDisputed { get; init; }
+
     /// <summary><c>stop-on-exception</c>.</summary>
     [Setting]
     public bool StopOnException { get; init; }

@@ -280,6 +280,8 @@ internal sealed class Proposals(
     private ProposalRefused? WhyNot(PendingProposal proposal) =>
         applying.Failure is { } failure ? new ProposalRefused(RefusalCode.StateMachineFailed, failure)
         : node.Link.Status.IsReadOnly && !IsAllowedReadOnly(proposal) ? ReadOnlyAnswer
+        : applying.Dispute is { } dispute && node.Link.Settings.ReadOnlyWhenDisputed && !IsAllowedReadOnly(proposal)
+            ? new ProposalRefused(RefusalCode.ReadOnly, $"read-only-when-disputed is on, and {dispute}")
         : gate?.WhyNot(proposal);
 
     /// <summary>Sessions that are open may be kept and closed: the mode must not cost a client what it has.</summary>
