@@ -36,7 +36,7 @@ public sealed class InjectedStateSpec
         CatalogStream<Move> first = await catalog.CreateAsync("first");
         Assert.Equal(300, await first.ProposeAsync(new Move(300)));
 
-        await Assert.ThrowsAnyAsync<RaftActorsException>(async () => await (await catalog.CreateAsync("second")).ProposeAsync(new Move(1)));
+        await Assert.ThrowsAsync<TimeoutException>(() => catalog.CreateAsync("second"));
 
         StreamStatus second = await RaftStreams.Get(cluster.System(1)).GetStream((await catalog.GetAsync("second")).Id).GetStatusAsync();
         Assert.Contains("it shares Book.Balance with stream", second.FailureReason, StringComparison.Ordinal);

@@ -116,7 +116,11 @@ public sealed class SharedStateSpec
         byte[] query = cluster.CodecOf(One).EncodeQuery("balance");
         cluster.RunUntil(() => _books.Values.Any(book => book.Balance == 600));
         int before = _instances;
-        cluster.Members.ToList().ForEach(member => cluster.BeginQuery(member, query));
+
+        // Only a migration that stays open for a while gets a second instance.
+        cluster.Members.ToList().ForEach(member => cluster.DelayJournal(member, TimeSpan.FromSeconds(0.6)));
+        cluster.Pass(0.5);
+        cluster.Members.ToList().ForEach(member => cluster.BeginQuery(member, query, ReadConsistency.Stale));
         cluster.Pass(3);
 
         Assert.Equal(till == typeof(Saved), _instances > before);
