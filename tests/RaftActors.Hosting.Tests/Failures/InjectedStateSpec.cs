@@ -38,8 +38,7 @@ public sealed class InjectedStateSpec
 
         await Assert.ThrowsAsync<TimeoutException>(() => catalog.CreateAsync("second"));
 
-        StreamStatus second = await RaftStreams.Get(cluster.System(1)).GetStream((await catalog.GetAsync("second")).Id).GetStatusAsync();
-        Assert.Contains("it shares Book.Balance with stream", second.FailureReason, StringComparison.Ordinal);
+        Assert.True(cluster.HasLogged("it shares Book.Balance with stream tills/first"));
         Assert.Equal(300, await first.QueryAsync(new Balance()));
     }
 

@@ -152,7 +152,7 @@ internal sealed class MachineFeatures(
         (bool isFirst, _hasHashed, TimeSpan begin) = (!_hasHashed, true, context.Clock.Now);
         DigestLayout layout = new();
         Func<ulong, TimeSpan, HashReport> reportOf = HashReports.Begin(machine.Instance, State, machine.Applied, layout);
-        Action<HashReport>? mark = machine.Replays.ChecksReplays ? machine.Replays.Mark.Begin() : null;
+        Action<HashReport>? remember = machine.Replays.ChecksReplays ? machine.Replays.Mark.Begin() : null;
         Task<ulong> hash = StateDigest.OfAsync(machine.Instance, machine.Ending, isAtOnce, layout).AsTask();
         if (hash.IsCompletedSuccessfully)
         {
@@ -180,7 +180,7 @@ internal sealed class MachineFeatures(
         HashReport Complete(ulong value, TimeSpan cost)
         {
             HashReport report = reportOf(value, cost);
-            mark?.Invoke(report);
+            remember?.Invoke(report);
             return report;
         }
     }

@@ -17,7 +17,7 @@ internal sealed class MachineOrigin
         Origins = [];
 
     // The members that have used the factory, each with the context of its current run, or with null once that has ended.
-    private readonly ConcurrentDictionary<StreamId, CallerContext?> _members = new();
+    private readonly ConcurrentDictionary<(StreamId, NodeId), CallerContext?> _members = new();
     private readonly InitialState? _state;
     private readonly SharedFields? _fields;
 
@@ -34,14 +34,14 @@ internal sealed class MachineOrigin
             .GetOrAdd(machine.TypeInUse, _ =>
             {
                 made = new(machine);
-                made._members[member.Id] = member;
+                made._members[KeyOf(member)] = member;
                 return made;
             });
         isFirst = origin == made;
         return origin;
     }
 
-    public void Leave(CallerContext member) => _members.TryUpdate(member.Id, null, member);
+    public void Leave(CallerContext member) => _members.TryUpdate(KeyOf(member), null, member);
 
     /// <summary>Brings a member's new object into the initial state. Returns why that is impossible, or null.</summary>
     /// <param name="member">The member.</param>
@@ -51,14 +51,14 @@ internal sealed class MachineOrigin
     {
         unlessLoaded = false;
         object created = machine.Application;
-        bool isUsed = IsUsed(created), hasRun = _members.ContainsKey(member.Id);
+        bool isUsed = IsUsed(created), hasRun = _members.ContainsKey(KeyOf(member));
         string? saved = FindSaved(created, isUsed);
-        if (saved is not null && _members.FirstOrDefault(m => m.Key != member.Id && m.Value is not null).Value is { } other)
+        if (saved is not null && _members.FirstOrDefault(m => m.Key != KeyOf(member) && m.Value is not null).Value is { } other)
         {
             return $"it shares {saved} with stream {other.Link.Definition.Label}";
         }
 
-        _members[member.Id] = member;
+        _members[KeyOf(member)] = member;
 
         // Without a shared field, the constructor may be what makes the objects of different streams differ.
         if (_state is not null && (_members.Count == 1 ? isUsed || FindChanged(created) is not null : isUsed && saved is not null))
@@ -91,6 +91,8 @@ internal sealed class MachineOrigin
 
     /// <inheritdoc cref="SharedFields.FindResetByConstructor"/>
     public string? FindResetByConstructor(object machine) => Attempt(() => _fields?.FindResetByConstructor(machine));
+
+    private static (StreamId, NodeId) KeyOf(CallerContext member) => (member.Id, member.NodeId);
 
     /// <summary>
     /// Save may throw before the first version raise, and another thread may be changing a shared collection. Neither proves anything.

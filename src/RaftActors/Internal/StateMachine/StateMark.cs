@@ -1,5 +1,6 @@
 using RaftActors.Features.Comparison;
 using RaftActors.Internal.Clients;
+using RaftActors.Internal.NodeServices;
 using RaftActors.Internal.TypedMachines;
 using RaftActors.Internal.Values;
 
@@ -86,6 +87,7 @@ internal sealed class StateMark(CallerContext context, GuardedMachine machine)
     {
         try
         {
+            using IDisposable? watch = context.Self.Crashes?.Watch(WatchedCall.Hash);
             return Typed.Memory.Hash(onlyIfSmall);
         }
         catch (Exception e) when (e is not CallAbandonedException)
