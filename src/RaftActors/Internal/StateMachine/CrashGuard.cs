@@ -34,6 +34,9 @@ internal sealed class CrashGuard(NodeCrashes node, StreamLink link)
     /// <summary>The preview of a skip has killed the process. For the node's actor, after the state machine has stopped.</summary>
     public bool HasDiedInTrial => _record?[WatchedCall.Trial].IsHeld == true;
 
+    /// <summary>The process has died while it hashed or saved the state. Hashing an earlier state would clear that suspicion.</summary>
+    public bool SuspectsState => Record[WatchedCall.Hash].Deaths > 0 || Record[WatchedCall.Save].Deaths > 0;
+
     /// <summary>Opened at its first use, after the log: a second process that is started on the same folder never gets this far.</summary>
     private CrashRecord Record => _record ??= Open();
 

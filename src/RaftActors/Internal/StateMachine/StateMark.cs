@@ -60,7 +60,8 @@ internal sealed class StateMark(CallerContext context, GuardedMachine machine)
     public void TakeIfSmall()
     {
         // Nothing tells in advance how long the application's own StateHash takes.
-        if (!_isLarge && Typed is { CanDigest: true, OwnHash: null } && Latest?.Index != machine.Applied && !(_latest?.Cost > MaxCost))
+        if (!_isLarge && Typed is { CanDigest: true, OwnHash: null } && Latest?.Index != machine.Applied && !(_latest?.Cost > MaxCost)
+            && context.Self.Crashes?.SuspectsState != true)
         {
             ulong? hash = TryHash(onlyIfSmall: true);
             (_isLarge, _latest) = hash is null ? (true, _latest) : (false, Describe(hash.Value));
