@@ -102,6 +102,12 @@ internal sealed class ReachableCode
                     _touched.Add((field.Module, field.MetadataToken));
                 }
             }
+            else if (instruction.Member is ConstructorInfo chained && instruction.Code == OpCodes.Call
+                && _machine.IsAssignableTo(method.DeclaringType) && _machine.IsAssignableTo(chained.DeclaringType))
+            {
+                // A constructor of the state machine calls that of its base class, which creates no further object.
+                Add([chained]);
+            }
             else if (instruction.Member is MethodBase called)
             {
                 OnCall(called);
