@@ -9,6 +9,7 @@ var configuration = Argument("configuration", "Release");
 var filter = Argument("filter", "");
 var project = Argument("project", "");
 var all = HasArgument("all") || target.Equals("verify", StringComparison.OrdinalIgnoreCase);
+var rest = HasArgument("rest");
 var extended = HasArgument("extended");
 
 const string Solution = "RaftActors.sln";
@@ -21,6 +22,9 @@ int Dotnet(string arguments, bool mayFail = false)
     var info = new ProcessStartInfo("dotnet", arguments) { UseShellExecute = false };
     if (arguments.Split(' ')[0] is "build" or "pack")
     {
+        // Directory.Build.props leaves them to this script.
+        info.Environment.TryAdd("RunAnalyzers", "true");
+
         // The compiler ends before profile-guided compilation pays, and its server GC needs spare cores. The size is hexadecimal.
         info.Environment["DOTNET_TieredPGO"] = "0";
         if (System.Environment.ProcessorCount <= 2)
@@ -47,7 +51,7 @@ Task("Build").Does(() => Dotnet($"build {Solution} -c {configuration} -v quiet -
 
 // The full tier starts hundreds of processes, and each would JIT-compile the same libraries. ReadyToRun does that once.
 // The next build copies the original files back.
-Task("Precompile").IsDependentOn("Build").WithCriteria(all || extended).Does(() =>
+Task("Precompile").IsDependentOn("Build").WithCriteria(all || rest || extended).Does(() =>
 {
     // Not every library: the compiler does not finish LanguageExt.Core, and what few processes load costs less in the JIT.
     var wanted = new Regex(@"^(RaftActors|KvServer|Akka|DotNetty|Google\.Protobuf|Newtonsoft|linq2db|Microsoft\.Data\.Sqlite|Spectre"
@@ -94,7 +98,10 @@ Task("Precompile").IsDependentOn("Build").WithCriteria(all || extended).Does(() 
 Task("Test").IsDependentOn("Precompile").Does(() =>
 {
     // What is asked for by name need not be quick.
-    var tiers = extended ? (all ? "All" : "Extended") : all || filter != "" || project != "" ? "QuickAndFull" : "Quick";
+    var tiers = all ? (extended ? "All" : "QuickAndFull")
+        : rest ? (extended ? "FullAndExtended" : "Full")
+        : extended ? "Extended"
+        : filter != "" || project != "" ? "QuickAndFull" : "Quick";
     var jobs = Argument("jobs", $"{System.Environment.ProcessorCount + 1}");
     var program = $"tests/Runner/bin/{configuration}/net10.0/Runner.dll";
     using var runner = Process.Start("dotnet", [program, configuration, tiers, project, filter, jobs]);

@@ -7,10 +7,10 @@ export DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_NOLOGO=1 DOTNET_SKIP_FIRST_TIME_EXPE
 # The list stands here and not in build.cake, so that it is there at once, without the SDK too.
 targets() {
   cat <<'EOF'
-  ./build.sh build    compile everything, warnings are errors
+  ./build.sh build    compile everything with the analyzers, warnings are errors
                       --configuration=Debug|Release
   ./build.sh test     the quick tests; closes with the slowest classes and 'N passed, N failed, N skipped'
-                      --all (also real processes, packages, released data and examples)
+                      --all (also real processes, packages, released data and examples) --rest (only those)
                       --extended (instead, long seed runs, other runtimes and older releases; with --all, everything)
                       --project=NAME (part of a project's name) --filter=EXPRESSION (as in dotnet test): not only quick tests
                       --jobs=N (projects at once; the default is one more than there are cores)

@@ -8,14 +8,16 @@ internal sealed class Selection(Tiers tiers, string name, string expression)
     public string Filter => string.Join('&', new[] { TierFilter, expression }.Where(part => part != "").Select(part => $"({part})"));
 
     /// <summary>After this, a test counts as hung. An extended one may publish for four platforms and then run under an emulator.</summary>
-    public string HangTimeout => tiers is Tiers.Extended or Tiers.All ? "45m" : "10m";
+    public string HangTimeout => tiers is Tiers.Extended or Tiers.FullAndExtended or Tiers.All ? "45m" : "10m";
 
     // A test has the traits of its class too, and the slowest tier counts.
     private string TierFilter => tiers switch
     {
         Tiers.Quick => "Tier=Quick&Tier!=Full&Tier!=Extended",
+        Tiers.Full => "(Tier!=Quick|Tier=Full)&Tier!=Extended",
         Tiers.QuickAndFull => "Tier!=Extended",
         Tiers.Extended => "Tier=Extended",
+        Tiers.FullAndExtended => "Tier!=Quick|Tier=Full|Tier=Extended",
         _ => "",
     };
 

@@ -4,7 +4,9 @@ namespace RaftActors.Runner;
 internal enum Tiers
 {
     Quick,
+    Full,
     QuickAndFull,
     Extended,
+    FullAndExtended,
     All,
 }
