@@ -134,6 +134,7 @@ internal sealed class MachineCaller
         switch (message)
         {
             case ApplyRuns apply:
+                _machine.Replays.BeforeChange();
                 _commands.Apply(apply.Runs);
                 break;
             case ReplayFromSnapshot start:
@@ -162,6 +163,7 @@ internal sealed class MachineCaller
                 _context.Node.Tell(_snapshots.Capture(capture));
                 break;
             case RestoreSnapshot restore:
+                _machine.Replays.BeforeChange();
                 Restore(restore);
                 break;
             case CreateStateMachine:

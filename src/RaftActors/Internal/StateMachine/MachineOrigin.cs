@@ -18,11 +18,12 @@ internal sealed class MachineOrigin
 
     // The members that have used the factory, each with the context of its current run, or with null once that has ended.
     private readonly ConcurrentDictionary<(StreamId, NodeId), CallerContext?> _members = new();
-    private readonly InitialState? _state;
     private readonly SharedFields? _fields;
+    private readonly Lock _gate = new();
+    private volatile InitialState? _state;
+    private bool _hasBegun;
 
-    private MachineOrigin(ITypedMachine first) =>
-        (_state, _fields) = (Attempt(first.Memory.SaveInitialState), Attempt(() => new SharedFields(first.Application)));
+    private MachineOrigin(ITypedMachine first) => _fields = Attempt(() => new SharedFields(first.Application));
 
     /// <param name="member">A member that starts.</param>
     /// <param name="machine">Its new state machine.</param>
@@ -39,6 +40,15 @@ internal sealed class MachineOrigin
             });
         isFirst = origin == made;
         return origin;
+    }
+
+    /// <summary>A member is about to apply or load something. The first one to do so still has the initial state, and saves it.</summary>
+    public void Begin(Func<InitialState?> save)
+    {
+        lock (_gate)
+        {
+            (_state, _hasBegun) = (_hasBegun ? _state : Attempt(save), true);
+        }
     }
 
     public void Leave(CallerContext member) => _members.TryUpdate(KeyOf(member), null, member);

@@ -1,6 +1,7 @@
 using System.Runtime.CompilerServices;
 using RaftActors.Features.Machines;
 using RaftActors.Internal.MemberState;
+using RaftActors.Internal.NodeServices;
 using RaftActors.Internal.TypedMachines;
 using RaftActors.Internal.Values;
 
@@ -29,6 +30,7 @@ internal sealed class ReplayGuard(CallerContext context, GuardedMachine machine)
 
     // A disputed member is known not to repeat its results, reports that, and is meant to serve all the same.
     private bool _isDisputed;
+    private bool _hasBegun;
     private bool _hasEnded;
 
     /// <summary>Null unless the member has begun with a typed state in memory.</summary>
@@ -62,6 +64,16 @@ internal sealed class ReplayGuard(CallerContext context, GuardedMachine machine)
             {
                 throw NotEmpty(why);
             }
+        }
+    }
+
+    /// <summary>Entries or a snapshot follow. Save is not called any earlier, because a crash in it could not be recorded yet.</summary>
+    public void BeforeChange()
+    {
+        if (!_hasBegun && machine is { Store: null, HasFailed: false })
+        {
+            _hasBegun = true;
+            Origin?.Begin(SaveInitialState);
         }
     }
 
@@ -153,6 +165,17 @@ internal sealed class ReplayGuard(CallerContext context, GuardedMachine machine)
     {
         OnEnded();
         Origin?.Leave(context);
+    }
+
+    private InitialState? SaveInitialState()
+    {
+        if (context.Self.Crashes is { SuspectsState: true })
+        {
+            return null;
+        }
+
+        using IDisposable? watch = context.Self.Crashes?.Watch(WatchedCall.Save);
+        return machine.Typed!.Memory.SaveInitialState();
     }
 
     /// <summary>After a miss the expectation stays, so that a further restart within this process is held to it too.</summary>
