@@ -42,11 +42,46 @@ public sealed class InjectedStateSpec
         Assert.Equal(300, await first.QueryAsync(new Balance()));
     }
 
+    [Fact]
+    public async Task Metric_outside_of_the_declared_state_must_be_named_and_stop_nothing()
+    {
+        await using VirtualHosts cluster = new(1, host => host.Services.AddSingleton<Book>(), akka => akka.WithRaftStream<Metered>("till"));
+        await cluster.StartAllAsync();
+        RaftStream<Move> till = cluster.System(1).GetRaftStream<Move>("till");
+        await till.ProposeAsync(new Move(300));
+
+        await FailedCallSpec.FailsAsync(till.ProposeAsync(new Move(-1000)));
+
+        Assert.Equal(300, await till.ProposeAsync(new Move(0)));
+        Assert.True(cluster.HasLogged("replays commands that change Book.Calls"));
+    }
+
+    private sealed record Calls : IQuery<long>;
+
     private sealed record Balance : IQuery<long>;
 
     private sealed class Book
     {
         public long Balance { get; set; }
+
+        public long Calls { get; set; }
+    }
+
+    private sealed class Metered(IServiceProvider services) : IStateMachine<Move>, IApply<Move, int>, IAnswer<Calls, long>, ISnapshotOf<int>
+    {
+        private int _balance;
+
+        public int Apply(Move command)
+        {
+            services.GetRequiredService<Book>().Calls++;
+            return (_balance += command.By) >= 0 ? _balance : throw new InvalidOperationException();
+        }
+
+        public long Answer(Calls query) => services.GetRequiredService<Book>().Calls;
+
+        public int Save() => _balance;
+
+        public void Load(int state) => _balance = state;
     }
 
     private sealed class Till(Book book) : IStateMachine<Move>, IApply<Move, int>, IAnswer<Balance, long>, ISnapshotOf<long>

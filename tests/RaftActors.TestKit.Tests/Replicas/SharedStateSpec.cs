@@ -25,6 +25,11 @@ public sealed class SharedStateSpec
     [InlineData(typeof(Resetting), false, "")]
     [InlineData(typeof(Streamed), true, "")]
     [InlineData(typeof(Metered), false, "")]
+    [InlineData(typeof(Declared), false, "")]
+    [InlineData(typeof(Declared), true, "")]
+    [InlineData(typeof(Logging), false, "")]
+    [InlineData(typeof(Invalidating), false, "")]
+    [InlineData(typeof(Memoizing), false, "")]
     public void Undo_must_give_the_balance_before_the_command(Type till, bool hasSnapshot, string settings)
     {
         using LocalCluster cluster = Paid(till, hasSnapshot, settings);
@@ -46,6 +51,12 @@ public sealed class SharedStateSpec
     [InlineData(typeof(Merging), true, "Load adds to that")]
     [InlineData(typeof(Hidden), false, "other results")]
     [InlineData(typeof(Numbered), false, "has not led to the state")]
+    [InlineData(typeof(Printing), false, "Book._exact still holds")]
+    [InlineData(typeof(Atomic), false, "Book._atomic still holds")]
+    [InlineData(typeof(Filtering), false, "Listed.Lines still holds")]
+    [InlineData(typeof(Opening), false, "Book.Accounts still holds")]
+    [InlineData(typeof(Keyed), false, "the replay has changed it again")]
+    [InlineData(typeof(Locating), false, LeftOver)]
     public void Undo_that_gives_another_state_must_stop_the_members_until_their_processes_restart(Type till, bool hasSnapshot, string why)
     {
         using LocalCluster cluster = Paid(till, hasSnapshot);
@@ -92,6 +103,8 @@ public sealed class SharedStateSpec
     [InlineData(typeof(Streamed), LeftOver)]
     [InlineData(typeof(Hidden), "other results")]
     [InlineData(typeof(Numbered), "has not led to the state")]
+    [InlineData(typeof(Declared), null)]
+    [InlineData(typeof(Keyed), "the replay has changed it again")]
     public void Restart_after_a_skip_must_give_the_balance_or_stop(Type till, string? why)
     {
         using LocalCluster cluster = Paid(till, settings: StopOnException);

@@ -1,4 +1,6 @@
 using System.Collections.Concurrent;
+using System.Globalization;
+using Microsoft.Extensions.DependencyInjection;
 
 namespace RaftActors.TestKit.Tests.Replicas;
 
@@ -9,6 +11,15 @@ internal static class SharedTills
 
     internal sealed class Book
     {
+        private decimal _exact;
+        private long _atomic;
+
+        public string Printed => _exact.ToString(CultureInfo.InvariantCulture);
+
+        public long Atomic => Interlocked.Read(ref _atomic);
+
+        public ConcurrentDictionary<string, Book> Accounts { get; } = new();
+
         public long Balance { get; set; }
 
         public List<long> Lines { get; } = [];
@@ -20,6 +31,10 @@ internal static class SharedTills
         public int Version { get; set; }
 
         public bool FailsMigration { get; set; }
+
+        public long AddExact(long amount) => (long)(_exact += amount);
+
+        public long AddAtomic(long amount) => Interlocked.Add(ref _atomic, amount);
     }
 
     /// <summary>Has neither results nor snapshots.</summary>
@@ -159,6 +174,104 @@ internal static class SharedTills
         public void Load(long state)
         {
         }
+    }
+
+    /// <summary>Its query takes the address of a struct.</summary>
+    internal sealed class Printing(Book book) : IStateMachine<Pay, long>
+    {
+        public long Apply(Pay command) => Check(command, book.AddExact(command.Amount)) * 0;
+
+        public object? Query(object query) => long.Parse(book.Printed, CultureInfo.InvariantCulture);
+    }
+
+    /// <summary>Its query passes the balance by reference.</summary>
+    internal sealed class Atomic(Book book) : IStateMachine<Pay, long>
+    {
+        public long Apply(Pay command) => Check(command, book.AddAtomic(command.Amount)) * 0;
+
+        public object? Query(object query) => book.Atomic;
+    }
+
+    /// <summary>Its query may open the account too.</summary>
+    internal sealed class Opening(Book book) : IStateMachine<Pay, long>
+    {
+        private Book Account => book.Accounts.GetOrAdd("a", _ => new());
+
+        public long Apply(Pay command) => Check(command, Account.Balance += command.Amount) * 0;
+
+        public object? Query(object query) => Account.Balance;
+    }
+
+    /// <summary>Only a replay tells its dictionary from a memo.</summary>
+    internal sealed class Keyed(Book book) : IStateMachine<Pay, long>
+    {
+        public long Apply(Pay command) => Check(command, book.Cache["a"] = book.Cache.GetOrAdd("a", 0) + command.Amount) * 0;
+
+        public object? Query(object query) => book.Cache.GetOrAdd("a", 0);
+    }
+
+    /// <summary>Asks a service provider for the singleton.</summary>
+    internal sealed class Locating(Book book) : IStateMachine<Pay, long>
+    {
+        private readonly IServiceProvider _services = new ServiceCollection().AddSingleton(book).BuildServiceProvider();
+
+        public long Apply(Pay command) => Check(command, _services.GetRequiredService<Book>().Balance += command.Amount) * 0;
+
+        public object? Query(object query) => _services.GetRequiredService<Book>().Balance;
+    }
+
+    /// <summary>Its query fills another list of the same type.</summary>
+    internal sealed class Filtering(Book book) : Listed(book), IStateMachine<Pay, long>
+    {
+        public new object? Query(object query)
+        {
+            List<long> positive = [];
+            positive.AddRange(Lines.Where(line => line > 0));
+            return positive.Sum();
+        }
+    }
+
+    /// <summary>Is correct: it saves its whole state, and a query returns its metric.</summary>
+    internal class Declared(Book book) : IStateMachine<Pay, long>, ISnapshotOf<long>
+    {
+        protected Book Book => book;
+
+        protected long Balance { get; private set; }
+
+        public virtual long Apply(Pay command)
+        {
+            book.Calls++;
+            return Check(command, Balance += command.Amount);
+        }
+
+        public virtual object? Query(object query) => query is "calls" ? book.Calls : Balance;
+
+        public long Save() => Balance;
+
+        public void Load(long state) => Balance = state;
+    }
+
+    internal sealed class Logging(Book book) : Declared(book)
+    {
+        public override object? Query(object query)
+        {
+            TextWriter.Null.WriteLine(Book.Calls);
+            return Balance;
+        }
+    }
+
+    internal sealed class Invalidating(Book book) : Declared(book)
+    {
+        public override object? Query(object query) => Book.Cache.GetOrAdd($"{Book.Calls}", Balance);
+    }
+
+    internal sealed class Memoizing(Book book) : Declared(book)
+    {
+        private static readonly ConcurrentDictionary<long, long> Memo = new();
+
+        public override long Apply(Pay command) => base.Apply(new(Memo.GetOrAdd(command.Amount, amount => amount)));
+
+        public override object? Query(object query) => Balance + Memo.GetValueOrDefault(0);
     }
 
     /// <summary>Each type argument has a balance of its own.</summary>

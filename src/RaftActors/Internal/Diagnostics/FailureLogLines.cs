@@ -16,4 +16,12 @@ internal static class FailureLogLines
     public static void NotCopied(ILoggingAdapter log, Exception cause, StreamId stream, NodeId node) =>
         log.Event(932).Warning(
             cause, "Stream {Stream} node {Node} cannot copy its state, so undoing each failed command replays the log", stream, node);
+
+    public static void NotRestored(ILoggingAdapter log, StreamId stream, NodeId node, string field) =>
+        log.Event(1010).Warning(
+            "Stream {Stream} node {Node} replays commands that change {Field}, which is shared and outside of Save and Load. That is "
+            + "harmless for a cache or a metric. If it is state, it is now wrong: restart this process, and add it to Save and Load",
+            stream,
+            node,
+            field);
 }

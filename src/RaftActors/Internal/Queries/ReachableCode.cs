@@ -24,6 +24,7 @@ internal sealed class ReachableCode
     private readonly HashSet<(Module, int)> _seen = [];
     private readonly HashSet<(Module, int)> _used = [];
     private readonly HashSet<(Module, int)> _written = [];
+    private readonly HashSet<(Module, int)> _assigned = [];
     private readonly HashSet<(Module, int)> _touched = [];
     private readonly HashSet<MethodBase> _called = [];
     private readonly Stack<MethodBase> _unread = [];
@@ -43,6 +44,11 @@ internal sealed class ReachableCode
     public HashSet<FieldInfo> Fields { get; } = [];
 
     public bool UsesThreads { get; private set; }
+
+    /// <summary>The application's types that it asks a service provider for.</summary>
+    public IEnumerable<Type> Services => _called
+        .Where(static m => m is { IsGenericMethod: true, Name: "GetService" or "GetRequiredService" })
+        .Select(static m => m.GetGenericArguments()[0]).Where(static type => !type.ContainsGenericParameters && IsOfApplication(type));
 
     public static bool IsOfApplication(Type type) => Assemblies.GetOrAdd(
         type.Assembly,
@@ -66,6 +72,11 @@ internal sealed class ReachableCode
     /// <summary>Whether it may assign the field outside of a constructor.</summary>
     public bool Writes(FieldInfo field) => !field.IsInitOnly && _written.Contains((field.Module, field.MetadataToken));
 
+    /// <summary>Like <see cref="Writes"/>, but taking the field's address is not enough: reading a struct does that too.</summary>
+    public bool Assigns(FieldInfo field) => _assigned.Contains((field.Module, field.MetadataToken));
+
+    public bool Creates(Type type) => _called.Any(method => method.IsConstructor && method.DeclaringType == type);
+
     /// <summary>Whether it does nothing with one of its <see cref="Fields"/> but look into the collection there.</summary>
     public bool OnlyLooksInto(FieldInfo field) => !_touched.Contains((field.Module, field.MetadataToken));
 
@@ -73,6 +84,11 @@ internal sealed class ReachableCode
     public IEnumerable<Type> SubtypesOf(Type type) => type.IsSealed ? [] : WithBases(_machine).Append(type).Where(IsOfApplication)
         .Select(static t => t.Assembly).Distinct().SelectMany(ApplicationTypes.TypesIn)
         .Where(t => WithBases(t.BaseType).Concat(t.GetInterfaces()).Any(type.HasSameMetadataDefinitionAs));
+
+    // Whether the next call after taking a field's address counts atomically.
+    private static bool IsCountedAt(List<Instruction> code, int at) =>
+        code.Skip(at).FirstOrDefault(static next => next.Member is MethodBase)?.Member is { Name: "Increment" or "Add" } called
+        && called.DeclaringType == typeof(Interlocked);
 
     private void Add(IEnumerable<MethodBase> methods)
     {
@@ -97,6 +113,11 @@ internal sealed class ReachableCode
                 bool isInitialization = method is ConstructorInfo && method.DeclaringType!.IsAssignableTo(field.DeclaringType);
                 bool isLoad = instruction.Code == OpCodes.Ldfld || instruction.Code == OpCodes.Ldsfld;
                 OnField(field, mayWrite: !isLoad && !isInitialization);
+                if (!isLoad && !isInitialization && (instruction.Verb is "stfld" or "stsfld" || IsCountedAt(code, at)))
+                {
+                    _assigned.Add((field.Module, field.MetadataToken));
+                }
+
                 if (Fields.Contains(field) && !(isLoad && Lookups.OnlyRead(code, at)))
                 {
                     _touched.Add((field.Module, field.MetadataToken));

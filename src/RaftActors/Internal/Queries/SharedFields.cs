@@ -8,8 +8,8 @@ namespace RaftActors.Internal.Queries;
 
 /// <summary>
 /// Finds the state that a new object of a state machine has in common with the first one, in static fields and in injected objects.
-/// State is what commands change and queries only read. That leaves out loggers and metrics, which no query reads, options, which no
-/// command changes, and caches, which queries fill too. Only the application's own fields are read. Thread-safe.
+/// State is what commands change and queries use, except for counters that queries advance too, and for memos, whose entries keep their
+/// values in a replay. Only the application's own fields are read. Thread-safe.
 /// </summary>
 internal sealed class SharedFields
 {
@@ -39,7 +39,7 @@ internal sealed class SharedFields
 
             if (IsState(part, _queries))
             {
-                _initial[part.Path] = HashOf(part.Value, MaxDepth, new(ReferenceEqualityComparer.Instance));
+                _initial[part.Path] = HashOf(part.Value);
             }
         }
 
@@ -51,8 +51,28 @@ internal sealed class SharedFields
     /// <param name="loadsState">It is going to load a state, so the fields that loading uses are left out.</param>
     public string? FindChanged(object machine, bool loadsState) => PartsOf(machine).Find(part =>
         IsShared(part) && _initial.TryGetValue(part.Path, out ulong initial)
-        && !(loadsState && CodeOf("Load LoadSnapshotAsync").Uses(part.Field))
-        && initial != HashOf(part.Value, MaxDepth, new(ReferenceEqualityComparer.Instance)))?.Name;
+        && !(loadsState && IsLoaded(part)) && initial != HashOf(part.Value))?.Name;
+
+    /// <summary>Records the shared fields that may be memos. The result names one in which an entry has since changed its value.</summary>
+    /// <inheritdoc cref="FindChanged" path="/param"/>
+    public Func<string?>? WatchMemos(object machine, bool loadsState)
+    {
+        List<(Part Part, Dictionary<object, ulong> Entries)> memos =
+        [
+            .. from part in PartsOf(machine)
+               where IsShared(part) && IsChangedFor(part, _queries) && MayBeMemo(part, _queries) && !(loadsState && IsLoaded(part))
+               select (part, EntriesOf(part)),
+        ];
+
+        // Entries may come and go meanwhile, because other threads use a memo too.
+        return memos.Count == 0 ? null : () => memos.Find(memo => EntriesOf(memo.Part)
+            .Any(now => memo.Entries.TryGetValue(now.Key, out ulong before) && before != now.Value)).Part?.Name;
+    }
+
+    /// <summary>Whether <c>Save</c> or <c>Load</c> of a new object uses anything that commands may change.</summary>
+    public bool SavesChanges(object machine) => PartsOf(machine).Exists(part => CodeOf("Save Load").Uses(part.Field)
+        && (_commands.Writes(part.Field) || IsChangedInPlace(part.Value)
+            || (part.Value is not (null or string or ValueType) && !_ofFirst.TryGetValue(part.Value, out _))));
 
     /// <summary>The name of a shared field that commands change and <c>Save</c> reads; null if there is none.</summary>
     /// <param name="machine">A new object.</param>
@@ -79,6 +99,25 @@ internal sealed class SharedFields
     private static IEnumerable<FieldInfo> FieldsOf(Type type) => ReachableCode.WithBases(type).Where(ReachableCode.IsOfApplication)
         .SelectMany(static t => t.GetFields(ReachableCode.Declared & ~BindingFlags.Static));
 
+    // Code that creates objects of the class may be assigning the field of those only, as in a copy for a result.
+    private static bool Updates(ReachableCode code, FieldInfo field) =>
+        code.Assigns(field) && (field.IsStatic || !code.Creates(field.DeclaringType!));
+
+    private static bool IsCounter(FieldInfo field, ReachableCode reader) => field.FieldType.IsValueType && Updates(reader, field);
+
+    private static object? Resolve(IServiceProvider services, Type type)
+    {
+        try
+        {
+            return services.GetService(type);
+        }
+        catch (Exception e) when (e is not OutOfMemoryException)
+        {
+            // It needs a scope, or cannot be created yet. The other fields are still checked.
+            return null;
+        }
+    }
+
     private ReachableCode CodeOf(string names) => Codes.GetOrAdd((_machine, names), static key => new(
         key.Machine,
         MachineFields.HandlersOf(key.Machine).Where(h => key.Names.Split(' ').Contains(h.Contract.Name)).Select(h => h.Method)));
@@ -87,9 +126,17 @@ internal sealed class SharedFields
 
     private bool IsShared(Part part) => HasSharedOwner(part) || (IsChangedInPlace(part.Value) && _ofFirst.TryGetValue(part.Value!, out _));
 
-    private bool IsState(Part part, ReachableCode reader) => reader.Uses(part.Field) && !reader.Writes(part.Field)
-        && !(IsCollection(part.Value) && reader.Changes(part.Value!.GetType()))
-        && (_commands.Writes(part.Field) || IsChangedInPlace(part.Value));
+    private bool IsLoaded(Part part) => CodeOf("Load LoadSnapshotAsync").Uses(part.Field);
+
+    private bool IsState(Part part, ReachableCode reader) => IsChangedFor(part, reader) && !MayBeMemo(part, reader);
+
+    private bool IsChangedFor(Part part, ReachableCode reader) =>
+        reader.Uses(part.Field) && !IsCounter(part.Field, reader) && (_commands.Writes(part.Field) || IsChangedInPlace(part.Value));
+
+    /// <summary>The reader may fill it too: a lazy field, or a dictionary whose entries have no field that only commands assign.</summary>
+    private bool MayBeMemo(Part part, ReachableCode reader) => Updates(reader, part.Field)
+        || (part.Value is IDictionary && part.Value.GetType() is var type && reader.Changes(type)
+            && type.GenericTypeArguments.SelectMany(FieldsOf).Where(_commands.Assigns).All(reader.Assigns));
 
     private bool IsChangedInPlace(object? value) => IsCollection(value) && value!.GetType() is var type
         && (_commands.Changes(type) || type.GenericTypeArguments.SelectMany(FieldsOf).Any(_commands.Writes));
@@ -106,17 +153,57 @@ internal sealed class SharedFields
         void Add(object? owner, IEnumerable<FieldInfo> fields, string path, int depth)
         {
             // Reading a static field runs its initializer, which is left to the commands if nothing else uses the field.
-            foreach (FieldInfo field in fields.Where(f => _commands.Uses(f) && (_queries.Uses(f) || CodeOf("Save").Uses(f))))
+            foreach (FieldInfo field in fields.Where(IsOfInterest))
             {
-                Part part = new($"{path}/{field.DeclaringType}.{field.Name}", owner, field, field.GetValue(owner));
-                parts.Add(part);
-                if (depth > 0 && part.Value is { } value && visited.Add(value))
+                Follow(new($"{path}/{field.DeclaringType}.{field.Name}", owner, field, field.GetValue(owner)), depth);
+            }
+        }
+
+        void Follow(Part part, int depth)
+        {
+            parts.Add(part);
+            if (depth == 0 || part.Value is not { } value || !visited.Add(value))
+            {
+                return;
+            }
+
+            Add(value, FieldsOf(value.GetType()), part.Path, depth - 1);
+            if (value is IServiceProvider services)
+            {
+                // Resolving may create the service, so it is done only for those that may hold state.
+                foreach (Type type in _commands.Services.Where(MayHoldState))
                 {
-                    Add(value, FieldsOf(value.GetType()), part.Path, depth - 1);
+                    Follow(part with { Path = $"{part.Path}/{type}", Value = Resolve(services, type) }, depth - 1);
                 }
             }
         }
     }
+
+    private bool IsOfInterest(FieldInfo field) => _commands.Uses(field) && (_queries.Uses(field) || CodeOf("Save").Uses(field));
+
+    private bool MayHoldState(Type service) => _commands.SubtypesOf(service).Append(service).SelectMany(FieldsOf).Any(IsOfInterest);
+
+    /// <summary>The hashes of the field's present values by key. Anything but a dictionary is one entry.</summary>
+    private Dictionary<object, ulong> EntriesOf(Part part)
+    {
+        Dictionary<object, ulong> entries = [];
+        object? value = part.Field.GetValue(part.Owner);
+        if (value is IDictionary map)
+        {
+            foreach (DictionaryEntry entry in map)
+            {
+                entries[entry.Key] = HashOf(entry.Value);
+            }
+        }
+        else if (value is not null)
+        {
+            entries[part.Path] = HashOf(value);
+        }
+
+        return entries;
+    }
+
+    private ulong HashOf(object? value) => HashOf(value, MaxDepth, new(ReferenceEqualityComparer.Instance));
 
     /// <summary>Valid within this process. It ignores the order of collections, and the content of foreign classes.</summary>
     private ulong HashOf(object? value, int depth, HashSet<object> visited)
@@ -135,7 +222,7 @@ internal sealed class SharedFields
         IEnumerable<object?> children = !visited.Add(value) ? []
             : value is IDictionary map && IsCollection(value) ? map.Keys.Cast<object?>().Concat(map.Values.Cast<object?>())
             : IsCollection(value) ? ((IEnumerable)value).Cast<object?>()
-            : FieldsOf(type).Where(field => !_queries.Writes(field)).Select(field => field.GetValue(value));
+            : FieldsOf(type).Where(field => !IsCounter(field, _queries)).Select(field => field.GetValue(value));
         return children.Aggregate(1UL, (sum, child) => sum + Mix(1 + HashOf(child, depth - 1, visited)));
     }
 

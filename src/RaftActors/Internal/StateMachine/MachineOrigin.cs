@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Runtime.CompilerServices;
 using Akka.Event;
+using RaftActors.Internal.Diagnostics;
 using RaftActors.Internal.Queries;
 using RaftActors.Internal.TypedMachines;
 
@@ -22,6 +23,7 @@ internal sealed class MachineOrigin
     private readonly Lock _gate = new();
     private volatile InitialState? _state;
     private bool _hasBegun;
+    private bool _hasWarned;
 
     private MachineOrigin(ITypedMachine first) => _fields = Attempt(() => new SharedFields(first.Application));
 
@@ -87,10 +89,24 @@ internal sealed class MachineOrigin
             return null;
         }
 
+        if (HasDeclaredState(created))
+        {
+            if (!Interlocked.Exchange(ref _hasWarned, true))
+            {
+                FailureLogLines.NotRestored(member.Log, member.Id, member.NodeId, changed);
+            }
+
+            return null;
+        }
+
         string? unsaved = FindChanged(created, loadsState: true);
         unlessLoaded = unsaved is null;
         return $"{unsaved ?? changed} still holds the state of its predecessor";
     }
+
+    /// <inheritdoc cref="SharedFields.WatchMemos"/>
+    public Func<string?>? WatchMemos(object machine, bool loadsState) =>
+        Attempt(() => _fields?.WatchMemos(machine, loadsState)) is { } find && !HasDeclaredState(machine) ? () => Attempt(find) : null;
 
     /// <summary>The part of the state that a new object has in common with the one that applies the log; null for none.</summary>
     public string? FindShared(object second)
@@ -121,6 +137,10 @@ internal sealed class MachineOrigin
 
     // The first object could be saved, so one that cannot is not in the initial state.
     private bool IsUsed(object machine) => _state is not null && !Attempt(() => _state.IsHeldBy(machine));
+
+    // Save says what the state is, and shows that the new object is empty. Whatever else is shared is then no state.
+    private bool HasDeclaredState(object created) =>
+        _state is not null && Attempt(() => _fields?.SavesChanges(created)) == true && !IsUsed(created);
 
     // Save may return a shared object without reading any of its fields.
     private string? FindSaved(object machine, bool isUsed) =>

@@ -28,6 +28,9 @@ internal sealed class ReplayGuard(CallerContext context, GuardedMachine machine)
     // Set while a new object holds the state of its predecessor, and loading a snapshot may still replace that.
     private string? _leftOver;
 
+    // Set during a replay. It names a shared field that might have been a memo, but in which the replay has changed a value.
+    private Func<string?>? _findRewritten;
+
     // A disputed member is known not to repeat its results, reports that, and is meant to serve all the same.
     private bool _isDisputed;
     private bool _hasBegun;
@@ -64,6 +67,11 @@ internal sealed class ReplayGuard(CallerContext context, GuardedMachine machine)
             {
                 throw NotEmpty(why);
             }
+
+            if (_expected is not null)
+            {
+                WatchMemos(loadsState: false);
+            }
         }
     }
 
@@ -83,6 +91,7 @@ internal sealed class ReplayGuard(CallerContext context, GuardedMachine machine)
     {
         string? why = Reset() ?? (loadsState ? null : _leftOver);
         (_leftOver, IsMigrating) = (null, false);
+        WatchMemos(loadsState);
         if (why is not null)
         {
             Stop(NotEmpty(why));
@@ -95,6 +104,10 @@ internal sealed class ReplayGuard(CallerContext context, GuardedMachine machine)
         (_leftOver, _expected) = (null, _expected?.NextAfter(index) is not null ? _expected : null);
         machine.Typed?.Memory.Trail.OnSnapshot();
         Mark.OnLoaded(bytes);
+        if (_findRewritten is not null)
+        {
+            WatchMemos(loadsState: true);
+        }
     }
 
     /// <summary>The state is about to be saved or copied. Its hash will show whether <c>Load</c> brings all of it back.</summary>
@@ -137,6 +150,10 @@ internal sealed class ReplayGuard(CallerContext context, GuardedMachine machine)
         else if (ChecksReplays && Mark.Latest is { } mark && mark.Index == index && Mark.IsMissed(mark))
         {
             Stop(Differs(index, OtherState));
+        }
+        else if (index == machine.Applied)
+        {
+            CheckMemos();
         }
     }
 
@@ -192,8 +209,21 @@ internal sealed class ReplayGuard(CallerContext context, GuardedMachine machine)
         }
         else if (had.NextAfter(index) is null)
         {
-            _expected = null;
+            CheckMemos();
+            _expected = machine.HasFailed ? had : null;
         }
+    }
+
+    private void WatchMemos(bool loadsState) => _findRewritten = IsOn ? Origin!.WatchMemos(machine.Typed!.Application, loadsState) : null;
+
+    private void CheckMemos()
+    {
+        if (_findRewritten?.Invoke() is { } name)
+        {
+            Stop(NotEmpty($"{name} still holds the state of its predecessor, and the replay has changed it again"));
+        }
+
+        _findRewritten = null;
     }
 
     /// <summary>Returns why the member has to stop at once, or null.</summary>
@@ -204,7 +234,8 @@ internal sealed class ReplayGuard(CallerContext context, GuardedMachine machine)
         return IsOn && _leftOver is null ? why : null;
     }
 
-    private RaftActorsException NotEmpty(string why) => new($"A new {Name} is not empty: {why}. {Remedy}.");
+    private RaftActorsException NotEmpty(string why) => new(
+        $"A new {Name} is not empty: {why}. {Remedy}. If that field is only a cache or a metric, declare the state with ISnapshotOf.");
 
     private RaftActorsException Differs(LogIndex index, string how) => new(
         $"Replaying the log up to entry {index} in a new {Name} {how}. {Remedy}. Save and Load must cover all of it, only Apply may change "
