@@ -161,7 +161,8 @@ internal sealed class MigrationPlan
             throw Mistake(
                 $"This build must act like version {version} until the deployment is finalized and when a log is replayed, but {change} "
                 + $"has changed. {Remedy} The new version needs a migration for that, which may be empty. If the results are the same, "
-                + $"give the model HasAnnotation(\"{ModelLogic.Exemption}\", {version}) instead.");
+                + $"put HasAnnotation(\"{ModelLogic.Exemption}\", {version}) on that property or entity type instead. "
+                + "In an enum, keep the numbers of the existing members, because commands may contain them.");
         }
     }
 

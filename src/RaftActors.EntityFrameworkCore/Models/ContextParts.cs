@@ -12,7 +12,8 @@ internal sealed class ContextParts
     private const int MaxDepth = 5;
 
     private readonly HashSet<object> _objects = new(ReferenceEqualityComparer.Instance);
-    private readonly List<(FieldInfo Field, object Value)> _fields = [];
+    private readonly List<(FieldInfo Field, object? Value)> _fields = [];
+    private readonly Dictionary<MethodBase, MethodFlow> _flows = [];
 
     // What the state machine has. These count as the receiver of a call if no part can be, as when an event handler has captured it.
     private readonly HashSet<object> _ofMachine = new(ReferenceEqualityComparer.Instance);
@@ -32,9 +33,25 @@ internal sealed class ContextParts
 
     public bool Has(Type type) => ReachableCode.IsOfApplication(type) && _objects.Any(type.IsInstanceOfType);
 
+    public bool IsEntity(Type type) => _entities.Any(type.IsAssignableFrom);
+
+    /// <summary>Whether values are followed through each field of the type. A struct or a generic container counts as one value.</summary>
+    public bool HasSeparateFields(Type type) => type.Name.StartsWith('<') || Has(type)
+        || (type is { IsClass: true, IsGenericType: false } && ReachableCode.IsOfApplication(type) && !IsEntity(type));
+
+    /// <summary>Whether some known object has this field, and none has null in it.</summary>
+    public bool IsSet(FieldInfo field) => ValuesOf(field) is [_, ..] values && values.All(static value => value is not null);
+
+    /// <summary>Whether it is the right side of <c>field ?? fallback</c>, and the field is set.</summary>
+    public bool IsUnusedFallback(MethodFlow flow, int at) =>
+        flow.IsFallback(at) && flow.OriginsOf(at - 1, 0).All(left => flow.Code[left].Member is FieldInfo field && IsSet(field));
+
+    public MethodFlow FlowOf(MethodBase method) => _flows.TryGetValue(method, out MethodFlow? flow) ? flow : _flows[method] = new(method);
+
     /// <summary>The methods that an instruction may call.</summary>
-    public IEnumerable<MethodBase> TargetsOf(List<Instruction> code, int at)
+    public IEnumerable<MethodBase> TargetsOf(MethodFlow flow, int at)
     {
+        List<Instruction> code = flow.Code;
         if (code[at].Member is not MethodBase { DeclaringType: { IsArray: false } owner } called)
         {
             return [];
@@ -48,9 +65,12 @@ internal sealed class ContextParts
             return [called];
         }
 
-        // Without arguments, the instruction before has loaded the receiver.
-        object[] known = code[at].Pops == 1 && code[at - 1].Member is FieldInfo field ? ValuesOf(field, called) : [];
-        object[] receivers = [.. (known is [] ? _objects.AsEnumerable() : known).Where(owner.IsInstanceOfType)];
+        object[] receivers =
+        [
+            .. flow.OriginsOf(at, 0).Where(origin => !IsUnusedFallback(flow, origin))
+                .Select(origin => code[origin].Member is FieldInfo field ? ValuesOf(field, called) : [])
+                .SelectMany(known => known is [] ? _objects.AsEnumerable() : known).Where(owner.IsInstanceOfType),
+        ];
         receivers = receivers is [] ? [.. _ofMachine.Where(owner.IsInstanceOfType)] : receivers;
         if (owner.IsSubclassOf(typeof(Delegate)))
         {
@@ -87,7 +107,10 @@ internal sealed class ContextParts
         && called is MethodInfo { ReturnType.Name: nameof(DateTime) or nameof(DateTimeOffset) or nameof(Guid) }
         && field.GetValue(null) is { } value
             ? [value]
-            : [.. _fields.Where(read => read.Field.HasSameMetadataDefinitionAs(field)).Select(static read => read.Value)];
+            : [.. ValuesOf(field).OfType<object>()];
+
+    private object?[] ValuesOf(FieldInfo field) =>
+        [.. _fields.Where(read => read.Field.HasSameMetadataDefinitionAs(field)).Select(static read => read.Value)];
 
     private IEnumerable<object> ReadFields(object part)
     {
@@ -99,9 +122,10 @@ internal sealed class ContextParts
         foreach (FieldInfo field in ReachableCode.WithBases(part.GetType()).Where(ReachableCode.IsOfApplication)
             .SelectMany(static type => type.GetFields(ReachableCode.Declared & ~BindingFlags.Static)))
         {
-            if (!field.FieldType.IsValueType && field.GetValue(part) is { } value and not string)
+            object? value = field.FieldType.IsValueType ? null : field.GetValue(part);
+            _fields.Add((field, value));
+            if (value is not (null or string))
             {
-                _fields.Add((field, value));
                 yield return value;
             }
         }

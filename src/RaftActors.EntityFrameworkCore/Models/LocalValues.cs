@@ -1,5 +1,5 @@
+using System.Data;
 using System.Reflection;
-using System.Reflection.Emit;
 using System.Runtime.CompilerServices;
 using Microsoft.EntityFrameworkCore.ChangeTracking;
 using RaftActors.Internal.Queries;
@@ -12,14 +12,14 @@ namespace RaftActors.EntityFrameworkCore.Models;
 /// </summary>
 internal sealed class LocalValues(ContextParts parts)
 {
-    /// <summary>The annotation of a property that commands always overwrite. On the model, it covers change tracker entries.</summary>
+    /// <summary>The annotation of a property that commands always overwrite. On the model, it covers all other targets.</summary>
     private const string Exemption = "RaftActors:SetByCommands";
 
-    private const string EntryValue = "an entry's CurrentValue";
-    private const int MaxDepth = 6;
+    private const string UnknownClock = "a TimeProvider that is not known to be ReplicatedTime";
 
-    private readonly Dictionary<MethodBase, string?> _results = [];
-    private readonly Dictionary<MethodBase, List<Instruction>> _code = [];
+    private readonly Dictionary<MethodBase, (string Source, Instruction End)[]> _results = [];
+    private readonly ValueTrace.Cache _traces = [];
+    private readonly HashSet<(Module, int)> _assigned = [];
 
     // The fields that are known to get such a value, with its source.
     private readonly Dictionary<(Module, int), string> _fields = [];
@@ -30,8 +30,8 @@ internal sealed class LocalValues(ContextParts parts)
     /// <exception cref="InvalidOperationException">There is such a property.</exception>
     public static void Refuse(DbContext context, object machine, TimeProvider? time)
     {
-        IProperty[] properties =
-            [.. context.Model.GetEntityTypes().SelectMany(static t => t.GetFlattenedProperties()).Where(static p => p[Exemption] is null)];
+        IProperty[] mapped = [.. context.Model.GetEntityTypes().SelectMany(static t => t.GetFlattenedProperties())];
+        IProperty[] properties = [.. mapped.Where(static p => p[Exemption] is null)];
         (IProperty Property, object Generator)[] generators =
         [
             .. from property in properties
@@ -46,18 +46,18 @@ internal sealed class LocalValues(ContextParts parts)
         IEnumerable<MethodBase> ofContext = roots.SelectMany(static root => MethodsOf(root.GetType()))
             .Concat(MethodsOf(machine.GetType()).Where(static method => method.Name == "CreateContext"));
         MethodBase[] methods = [.. entities.SelectMany(MethodsOf).Union(values.WithCallees(ofContext))];
-        values.FollowFields(methods);
+        values.FollowFields(methods, [.. mapped.Select(static p => p.FieldInfo).OfType<FieldInfo>().Select(KeyOf)]);
         IEnumerable<(MethodBase Method, string Source, string Target)> stored =
             from method in methods
             from use in values.UsesIn(method, 0)
-            from target in IsStoreToEntry(use.End) && context.Model[Exemption] is null
-                ? [EntryValue]
+            from target in context.Model[Exemption] is null && values.IndirectTargetOf(use.End) is { } indirect
+                ? [indirect]
                 : properties.Where(property => IsStoreTo(property, use.End)).Select(NameOf)
             select (method, use.Source, target);
         IEnumerable<(MethodBase Method, string Source, string Target)> generated =
             from used in generators
             from method in MethodsOf(used.Generator.GetType())
-            let source = values.ResultOf(method, 0)
+            let source = values.OutputsOf(method, 0).FirstOrDefault(static use => use.End.Verb == "ret").Source
             where source is not null
             select (method, source, NameOf(used.Property));
         if (stored.Concat(generated).FirstOrDefault() is ({ } culprit, var what, var place))
@@ -67,7 +67,7 @@ internal sealed class LocalValues(ContextParts parts)
                 + "member would store another value. Remove that. "
                 + "Let EF Core generate a GUID (a key, or ValueGeneratedOnAdd). Take a time from IApplyContext.Now, or from the state "
                 + "machine's ReplicatedTime, a TimeProvider that CreateContext can pass to the context and its interceptors. "
-                + $"If no command keeps that value, give the {(place == EntryValue ? "model" : "property")} "
+                + $"If no command keeps that value, give the {(properties.Any(p => NameOf(p) == place) ? "property" : "model")} "
                 + $"HasAnnotation(\"{Exemption}\", true).");
         }
     }
@@ -84,119 +84,10 @@ internal sealed class LocalValues(ContextParts parts)
         end.Member?.DeclaringType?.IsAssignableFrom(property.DeclaringType.ClrType) == true
         && end.Member.Name == (end.Member is FieldInfo ? property.FieldInfo?.Name : $"set_{property.Name}");
 
-    private static bool IsStoreToEntry(Instruction end) => end.Member is { DeclaringType: { } owner } set
-        && ((set.Name == "set_CurrentValue" && owner.IsAssignableTo(typeof(MemberEntry)))
-            || (set.Name is "set_Item" or "SetValues" && owner == typeof(PropertyValues)));
+    private static (Module, int) KeyOf(FieldInfo field) => (field.Module, field.MetadataToken);
 
-    // The clocks of Microsoft.Extensions and ASP.NET Core are read like the application's own.
-    private static bool IsReadable(MethodBase method) =>
-        method.DeclaringType is { IsArray: false } owner && (ReachableCode.IsOfApplication(owner) || method.Name == "get_UtcNow");
-
-    private List<Instruction> CodeOf(MethodBase method)
-    {
-        try
-        {
-            return _code.TryGetValue(method, out List<Instruction>? code) ? code : _code[method] = Instruction.AllOf(method);
-        }
-        catch (Exception e) when (e is IOException or TypeLoadException or MissingMemberException or ArgumentException)
-        {
-            // It names something that is not deployed, so it cannot run either.
-            return [];
-        }
-    }
-
-    /// <summary>Adds the application's methods that these call, such as a helper that stamps all entries.</summary>
-    private HashSet<MethodBase> WithCallees(IEnumerable<MethodBase> methods)
-    {
-        HashSet<MethodBase> all = [];
-        for (int depth = 0; depth < MaxDepth; depth++)
-        {
-            methods = [.. methods.Where(all.Add).SelectMany(CalleesOf).Where(IsReadable)];
-        }
-
-        return all;
-
-        IEnumerable<MethodBase> CalleesOf(MethodBase method) => CodeOf(method).SelectMany((_, at) => parts.TargetsOf(CodeOf(method), at))
-            .Concat(MethodsOf(method.GetCustomAttribute<StateMachineAttribute>()?.StateMachineType));
-    }
-
-    /// <summary>Notes the fields of the context's parts, and the captured variables, through which such values pass.</summary>
-    private void FollowFields(MethodBase[] methods)
-    {
-        for (int known = -1; known < _fields.Count; _results.Clear())
-        {
-            known = _fields.Count;
-            foreach ((string source, Instruction end) in methods.SelectMany(method => UsesIn(method, 0)))
-            {
-                // A field that holds a clock is judged by the clock that it has, whatever its default is.
-                if (end.Member is FieldInfo { DeclaringType: { } owner } field && field.FieldType != typeof(TimeProvider)
-                    && !field.FieldType.IsSubclassOf(typeof(Delegate))
-                    && (field.IsStatic || owner.Name.StartsWith('<') || parts.Has(owner)))
-                {
-                    _fields.TryAdd((field.Module, field.MetadataToken), source);
-                }
-            }
-        }
-    }
-
-    /// <summary>Follows the value that an instruction pushes, and what is computed from it, to where it is stored or returned.</summary>
-    private IEnumerable<Instruction> EndsOf(List<Instruction> code, int load, int depth, HashSet<int> variables)
-    {
-        List<Instruction> ends = [];
-        HashSet<int> seen = [];
-        for (int at = load + 1, above = 0; at < code.Count && seen.Add(at); at++)
-        {
-            Instruction next = code[at];
-            if (next.Pops <= above)
-            {
-                above += next.Pushes - next.Pops;
-                at = next.Code.FlowControl == FlowControl.Branch ? code.FindIndex(target => target.Offset == next.Number) - 1 : at;
-                continue;
-            }
-
-            foreach (MethodBase called in depth < MaxDepth ? parts.TargetsOf(code, at).Where(IsReadable) : [])
-            {
-                int argument = next.Pops - above - (next.Code == OpCodes.Newobj ? 0 : 1);
-                ends.AddRange(EndsOfVariable(CodeOf(called), "ldarg", argument, depth + 1, []).Where(static end => end.Verb != "ret"));
-            }
-
-            if (next.Code == OpCodes.Newobj && parts.Has(next.Member!.DeclaringType!))
-            {
-                // The value is in a field of the context or of a service now, which says nothing about the other fields.
-                return ends;
-            }
-
-            if (next.Pushes == 0)
-            {
-                return next.Verb == "stloc" && variables.Add(next.Number)
-                    ? ends.Concat(EndsOfVariable(code, "ldloc", next.Number, depth, variables))
-                    : above == 0 ? ends.Append(next) : ends;
-            }
-
-            above = next.Pushes - 1;
-        }
-
-        return ends;
-    }
-
-    private IEnumerable<Instruction> EndsOfVariable(List<Instruction> code, string verb, int number, int depth, HashSet<int> seen) =>
-        code.Index().Where(load => load.Item.Verb.StartsWith(verb, StringComparison.Ordinal) && load.Item.Number == number)
-            .SelectMany(load => EndsOf(code, load.Index, depth, seen));
-
-    private IEnumerable<(string Source, Instruction End)> UsesIn(MethodBase method, int depth)
-    {
-        List<Instruction> code = CodeOf(method);
-        return from call in code.Index()
-               let source = call.Item is { Member: FieldInfo field, Pushes: 1 }
-                   ? _fields.GetValueOrDefault((field.Module, field.MetadataToken))
-                   : parts.TargetsOf(code, call.Index).Select(called => ResultOf(called, depth + 1)).FirstOrDefault(s => s is not null)
-               where source is not null
-               from end in EndsOf(code, call.Index, 0, [])
-               select (source, end);
-    }
-
-    /// <summary>What makes the method's result differ between members; null if nothing is known to.</summary>
-    private string? ResultOf(MethodBase method, int depth)
+    /// <summary>What makes the result of a library's method differ between members; null if nothing is known to.</summary>
+    private static string? SourceOf(MethodBase method)
     {
         if ((method.DeclaringType?.FullName, method.Name)
             is ("System.Guid", "NewGuid" or "CreateVersion7") or ("System.Ulid", "NewUlid") or ("System.Random", "get_Shared")
@@ -208,16 +99,120 @@ internal sealed class LocalValues(ContextParts parts)
             return $"{method.DeclaringType!.Name}.{method.Name.Replace("get_", "", StringComparison.Ordinal)}";
         }
 
-        if (depth > MaxDepth || method is not MethodInfo function || function.ReturnType == typeof(void) || !IsReadable(method))
+        return method is MethodInfo function && function.ReturnType == typeof(TimeProvider)
+            && (method.IsAbstract || !ValueTrace.IsReadable(method)) && method.Module != typeof(LocalValues).Module
+            ? UnknownClock
+            : null;
+    }
+
+    /// <summary>Describes a call that may store its argument, although the code does not show in which property.</summary>
+    private string? IndirectTargetOf(Instruction end) =>
+        end.Member is not MethodBase { DeclaringType: { } owner } call ? null : call.Name switch
         {
-            return null;
+            "set_CurrentValue" when owner.IsAssignableTo(typeof(MemberEntry)) => "an entry's CurrentValue",
+            "set_Item" or "SetValues" when owner == typeof(PropertyValues) => "an entry's CurrentValue",
+            "SetValue" or "Invoke" when owner.IsAssignableTo(typeof(MemberInfo)) => "a member by reflection",
+            "set_Value" when owner.IsAssignableTo(typeof(IDataParameter)) => "a value in SQL",
+            "AddWithValue" when owner.IsAssignableTo(typeof(IDataParameterCollection)) => "a value in SQL",
+            "SetProperty" when owner.Assembly == typeof(DbContext).Assembly => "a value in SQL",
+            _ when owner == typeof(RelationalDatabaseFacadeExtensions) && call.Name.StartsWith("ExecuteSql", StringComparison.Ordinal) =>
+                "a value in SQL",
+            _ when (owner.IsSubclassOf(typeof(Delegate)) || (call.IsAbstract && ValueTrace.IsReadable(call)))
+                && call.GetParameters() is [_, _, ..] all && all[0].ParameterType.Name != "ILogger"
+                && all.Any(p => p.ParameterType != typeof(object) && parts.IsEntity(p.ParameterType)) =>
+                $"an argument of {owner.Name}.{call.Name}, which also gets an entity,",
+            _ => null,
+        };
+
+    /// <summary>Adds the application's methods that these call, such as a helper that stamps all entries.</summary>
+    private HashSet<MethodBase> WithCallees(IEnumerable<MethodBase> methods)
+    {
+        HashSet<MethodBase> all = [];
+        for (int depth = 0; depth < ValueTrace.MaxDepth; depth++)
+        {
+            methods = [.. methods.Where(all.Add).SelectMany(CalleesOf).Where(ValueTrace.IsReadable)];
         }
 
-        if (_results.TryAdd(method, null))
+        return all;
+
+        IEnumerable<MethodBase> CalleesOf(MethodBase method) => parts.FlowOf(method).Code
+            .SelectMany((_, at) => parts.TargetsOf(parts.FlowOf(method), at))
+            .Concat(MethodsOf(method.GetCustomAttribute<StateMachineAttribute>()?.StateMachineType));
+    }
+
+    /// <summary>Notes the fields and the captured variables through which such values pass.</summary>
+    private void FollowFields(MethodBase[] methods, HashSet<(Module, int)> mapped)
+    {
+        _assigned.UnionWith(methods.SelectMany(method => parts.FlowOf(method).Code).Where(static store => store.Verb == "stfld")
+            .Select(static store => KeyOf((FieldInfo)store.Member!)));
+        for (int known = -1; known < _fields.Count; _results.Clear())
         {
-            _results[method] = UsesIn(method, depth).FirstOrDefault(static use => use.End.Verb == "ret").Source;
+            known = _fields.Count;
+            foreach ((string source, Instruction end) in methods.SelectMany(method => UsesIn(method, 0)))
+            {
+                if (end.Member is FieldInfo { DeclaringType: { } owner } field && !HasKnownClock(field) && !mapped.Contains(KeyOf(field))
+                    && (field.IsStatic || parts.HasSeparateFields(owner) || parts.IsEntity(owner)))
+                {
+                    _fields.TryAdd(KeyOf(field), source);
+                }
+            }
+        }
+    }
+
+    // A field that holds a clock is judged by the clock that it has, whatever its default is.
+    private bool HasKnownClock(FieldInfo field) =>
+        (field.FieldType == typeof(TimeProvider) || field.FieldType.IsSubclassOf(typeof(Delegate)))
+        && (field.IsStatic || parts.IsSet(field));
+
+    private IEnumerable<(string Source, Instruction End)> UsesIn(MethodBase method, int depth)
+    {
+        MethodFlow flow = parts.FlowOf(method);
+        int[] used = [.. flow.IndexesOf(static next => next.Member is not null).Where(at => !IsDefault(at))];
+        return (from at in used
+                from called in parts.TargetsOf(flow, at)
+                from output in OutputsOf(called, depth + 1)
+                from end in Trace().Resume(at, called, output.End).Ends
+                select (output.Source, end))
+            .Concat(
+                from at in used
+                let source = SourceOfLoad(flow.Code[at]) ?? parts.TargetsOf(flow, at).Select(SourceOf).FirstOrDefault(s => s is not null)
+                where source is not null
+                from end in Trace().Follow(at).Ends
+                select (source, end));
+
+        ValueTrace Trace() => new(parts, flow, 0, _traces);
+
+        bool IsDefault(int at) => parts.IsUnusedFallback(flow, at)
+            || (flow.IsFallback(at) && flow.Code[at + 1].Member is FieldInfo { DeclaringType.Name: not ['<', ..] } field
+                && field.FieldType == typeof(TimeProvider));
+    }
+
+    /// <summary>The values that differ between members, and that the method returns or writes into its arguments.</summary>
+    private (string Source, Instruction End)[] OutputsOf(MethodBase method, int depth)
+    {
+        if (depth > ValueTrace.MaxDepth || !ValueTrace.IsReadable(method) || SourceOf(method) is not null)
+        {
+            return [];
+        }
+
+        if (_results.TryAdd(method, []))
+        {
+            _results[method] = [.. UsesIn(method, depth).Where(static use => use.End.Member is null).DistinctBy(static use => use.End)];
         }
 
         return _results[method];
     }
+
+    // A clock counts as local if its origin is out of sight, as in a service that a container has created.
+    private string? SourceOfLoad(Instruction load) => load.Member switch
+    {
+        Type cast when cast == typeof(TimeProvider) => UnknownClock,
+        FieldInfo field when load.Pushes == 1 => _fields.GetValueOrDefault(KeyOf(field)) ?? field switch
+        {
+            _ when field.FieldType != typeof(TimeProvider) || field.DeclaringType!.ContainsGenericParameters => null,
+            { IsStatic: true } => field.GetValue(null) == TimeProvider.System ? "TimeProvider.System" : null,
+            _ => parts.IsSet(field) || _assigned.Contains(KeyOf(field)) ? null : UnknownClock,
+        },
+        _ => null,
+    };
 }

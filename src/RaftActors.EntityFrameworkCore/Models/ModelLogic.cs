@@ -11,18 +11,23 @@ namespace RaftActors.EntityFrameworkCore.Models;
 /// </summary>
 internal sealed class ModelLogic
 {
-    /// <summary>The annotation by which a model declares that it acts like that of a version, although it is written differently.</summary>
+    /// <summary>
+    /// The annotation by which an entity type or a property declares that it acts as in a version, although it is written differently.
+    /// That of an entity type does not cover its properties.
+    /// </summary>
     public const string Exemption = "RaftActors:SameAsVersion";
 
     private readonly SortedDictionary<string, string> _parts = new(StringComparer.Ordinal);
+    private readonly ILookup<string, (string Subject, string Text, object? SameAs)> _declared;
     private readonly IModel _model;
 
     public ModelLogic(DbContext context)
     {
         _model = context.GetService<IDesignTimeModel>().Model;
-        foreach (IGrouping<string, string> part in _model.GetEntityTypes().SelectMany(PartsOf).GroupBy(p => p.Subject, p => p.Text))
+        _declared = _model.GetEntityTypes().SelectMany(PartsOf).ToLookup(static part => part.Subject);
+        foreach (string subject in _declared.Select(static parts => parts.Key))
         {
-            _parts[part.Key] = string.Join("; ", part.Except([""]).Order(StringComparer.Ordinal));
+            _parts[subject] = string.Join("; ", _declared[subject].Select(static p => p.Text).Except([""]).Order(StringComparer.Ordinal));
         }
     }
 
@@ -42,9 +47,8 @@ internal sealed class ModelLogic
     }
 
     /// <summary>What differs from the last build of that version on this member; null if nothing is known to.</summary>
-    public string? ChangeSince(string folder, int version) => Equals(_model[Exemption], version)
-        ? null
-        : Load(folder, version).FirstOrDefault(former => _parts.GetValueOrDefault(former.Key, former.Value) != former.Value).Key;
+    public string? ChangeSince(string folder, int version) => Load(folder, version)
+        .FirstOrDefault(former => _parts.GetValueOrDefault(former.Key, former.Value) != former.Value && !IsExempt(former.Key, version)).Key;
 
     private static string FileOf(string folder, int version) => Path.Combine(folder, $"ef-model-{version}.json");
 
@@ -72,7 +76,17 @@ internal sealed class ModelLogic
     private static string TextOf(object? value) =>
         value is IConvertible ? Convert.ToString(value is Enum number ? number.ToString("D") : value, CultureInfo.InvariantCulture)! : "?";
 
-    private IEnumerable<(string Subject, string Text)> PartsOf(IEntityType entity)
+    // Types that share a table share its subjects, and none of them can exempt what another declares.
+    private bool IsExempt(string subject, int version) =>
+        _declared[subject].Where(part => part.Text.Length > 0 || _parts[subject].Length == 0).All(part => Equals(part.SameAs, version));
+
+    private IEnumerable<(string Subject, string Text, object? SameAs)> PartsOf(IEntityType entity) =>
+        OwnPartsOf(entity).Select(part => (part.Subject, part.Text, entity[Exemption])).Concat(
+            from stored in Place.AllOf(entity)
+            from part in PartsOf(stored.Property, stored.Place)
+            select (part.Subject, part.Text, stored.Property[Exemption]));
+
+    private IEnumerable<(string Subject, string Text)> OwnPartsOf(IEntityType entity)
     {
         string name = ModelFacts.NameOf(entity);
         return
@@ -83,15 +97,18 @@ internal sealed class ModelLogic
                 .Where(static n => n.IsEagerLoaded).Select(static n => ModelFacts.NameOf(n.TargetEntityType)).Append("")
                 .Select(target => ($"AutoInclude of {name}", target)),
             .. entity.GetDeclaredForeignKeys().Select(static key => ($"OnDelete of {ModelFacts.NameOf(key)}", $"{key.DeleteBehavior}")),
-            .. Place.AllOf(entity).SelectMany(stored => ConversionOf(stored.Property.GetTypeMapping().Converter, stored.Place)),
-            .. Place.AllOf(entity).Where(static stored => FormerFacets.HasDefault(stored.Property))
-                .Select(static stored => ($"the sentinel of {stored.Place}", TextOf(stored.Property.Sentinel))),
         ];
     }
 
-    private IEnumerable<(string Subject, string Text)> ConversionOf(ValueConverter? converter, Place place)
+    private IEnumerable<(string Subject, string Text)> PartsOf(IReadOnlyProperty property, Place place)
     {
+        if (FormerFacets.HasDefault(property))
+        {
+            yield return ($"the sentinel of {place}", TextOf(property.Sentinel));
+        }
+
         // The expressions of EF Core's own converters may change with its version.
+        ValueConverter? converter = property.GetTypeMapping().Converter;
         Type? type = converter?.GetType();
         bool isOfEf = type?.Assembly == typeof(ValueConverter).Assembly && type.Name != typeof(ValueConverter<,>).Name;
         yield return (
@@ -99,6 +116,7 @@ internal sealed class ModelLogic
             converter is null ? "" : isOfEf ? type!.Name : ShapeOf(converter.ConvertToProviderExpression));
         if (isOfEf && converter is { ModelClrType.IsEnum: true } && converter.ProviderClrType == typeof(string))
         {
+            // The numbers matter too: a command in the log may have one, which must still be stored under the same name.
             foreach (object value in Enum.GetValues(converter.ModelClrType))
             {
                 yield return ($"the name of the value {TextOf(value)} in {place}", $"{value}");

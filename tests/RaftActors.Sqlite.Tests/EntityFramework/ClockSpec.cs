@@ -1,7 +1,14 @@
+using System.Diagnostics.Metrics;
+using System.Globalization;
+using System.Text;
+using System.Text.Json;
 using Microsoft.EntityFrameworkCore;
 using Microsoft.EntityFrameworkCore.ChangeTracking;
 using Microsoft.EntityFrameworkCore.Diagnostics;
 using Microsoft.EntityFrameworkCore.ValueGeneration;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Logging.Abstractions;
 using RaftActors.EntityFrameworkCore;
 using RaftActors.Sqlite.Tests.Moves;
 using RaftActors.Tests.Shared;
@@ -28,6 +35,8 @@ public sealed class ClockSpec
     [InlineData(typeof(BehindDelegate))]
     [InlineData(typeof(InHelper))]
     [InlineData(typeof(Generated))]
+    [InlineData(typeof(WithFallback))]
+    [InlineData(typeof(Observing))]
     public void Clock_of_the_member_must_be_refused_at_the_start_and_the_replicated_one_be_stored(Type context)
     {
         Type machine = typeof(Diary<>).MakeGenericType(context);
@@ -42,6 +51,33 @@ public sealed class ClockSpec
         Assert.All(members.Cluster.Members, member => Assert.Equal(now, members.Cluster.Query(member, new Ask(""))));
     }
 
+    [Theory]
+    [InlineData(typeof(InNullable))]
+    [InlineData(typeof(FromTicks))]
+    [InlineData(typeof(Interpolated))]
+    [InlineData(typeof(InBuilder))]
+    [InlineData(typeof(InArray))]
+    [InlineData(typeof(InSpan))]
+    [InlineData(typeof(InList))]
+    [InlineData(typeof(InJson))]
+    [InlineData(typeof(InOutParameter))]
+    [InlineData(typeof(InTask))]
+    [InlineData(typeof(ByReflection))]
+    [InlineData(typeof(BySql))]
+    public void Time_must_be_followed_through_other_values(Type context)
+    {
+        Assert.Contains("from TimeProvider.GetUtcNow", WhyRefused(context, TimeProvider.System));
+        Assert.Null(WhyRefused(context, null));
+    }
+
+    [Theory]
+    [InlineData(typeof(Resolved))]
+    [InlineData(typeof(ResolvedForHelper))]
+    [InlineData(typeof(InResolvedService))]
+    [InlineData(typeof(FallsBack))]
+    public void Other_clock_must_be_refused_although_the_context_has_the_replicated_one(Type context) =>
+        Assert.Matches("from (TimeProvider.System|a TimeProvider that is not known)", WhyRefused(context, null));
+
     [Fact]
     public void Time_that_CreateContext_passes_must_be_refused() =>
         Assert.Contains("sets Page.At from TimeProvider.GetUtcNow", WhyRefused(new PassesTime(TimeProvider.System)));
@@ -49,6 +85,9 @@ public sealed class ClockSpec
     [Fact]
     public void Clock_that_handlers_set_must_be_accepted_beside_one_that_is_not_stored() =>
         Assert.Null(WhyRefused(new Diary<Measuring>(new Settable())));
+
+    private static string? WhyRefused(Type context, TimeProvider? injected) =>
+        WhyRefused(Activator.CreateInstance(typeof(Diary<>).MakeGenericType(context), [injected])!);
 
     private static string? WhyRefused(object machine)
     {
@@ -180,6 +219,160 @@ public sealed class ClockSpec
 
         protected override void OnModelCreating(ModelBuilder modelBuilder) =>
             modelBuilder.Entity<Page>().Property(page => page.At).HasValueGenerator<Times>();
+    }
+
+    private abstract class Stamping(DbContextOptions options, TimeProvider clock) : Pages(options)
+    {
+        protected static IServiceProvider Services { get; } =
+            new ServiceCollection().AddSingleton(TimeProvider.System).AddSingleton<IClock, Adapter>().BuildServiceProvider();
+
+        protected TimeProvider Clock => clock;
+
+        public override int SaveChanges()
+        {
+            Stamp(Added);
+            return base.SaveChanges();
+        }
+
+        protected static DateTimeOffset Parse(string text) => DateTimeOffset.Parse(text, CultureInfo.InvariantCulture);
+
+        protected abstract void Stamp(Page page);
+    }
+
+    private sealed class InNullable(DbContextOptions options, TimeProvider clock) : Stamping(options, clock)
+    {
+        protected override void Stamp(Page page)
+        {
+            DateTimeOffset? now = Clock.GetUtcNow();
+            page.At = now.Value;
+        }
+    }
+
+    private sealed class FromTicks(DbContextOptions options, TimeProvider clock) : Stamping(options, clock)
+    {
+        protected override void Stamp(Page page)
+        {
+            DateTimeOffset now = new(Clock.GetUtcNow().Ticks, TimeSpan.Zero);
+            page.At = now.ToUniversalTime();
+        }
+    }
+
+    private sealed class Interpolated(DbContextOptions options, TimeProvider clock) : Stamping(options, clock)
+    {
+        protected override void Stamp(Page page) => page.At = Parse($" {Clock.GetUtcNow():O}");
+    }
+
+    private sealed class InBuilder(DbContextOptions options, TimeProvider clock) : Stamping(options, clock)
+    {
+        protected override void Stamp(Page page)
+        {
+            StringBuilder text = new();
+            text.Append(' ').Append(Clock.GetUtcNow());
+            page.At = Parse(text.ToString());
+        }
+    }
+
+    private sealed class InArray(DbContextOptions options, TimeProvider clock) : Stamping(options, clock)
+    {
+        protected override void Stamp(Page page) => page.At = new[] { page.At, Clock.GetUtcNow() }.Max();
+    }
+
+    private sealed class InSpan(DbContextOptions options, TimeProvider clock) : Stamping(options, clock)
+    {
+        protected override void Stamp(Page page) => page.At = Parse(string.Join(' ', "", "", Clock.GetUtcNow()));
+    }
+
+    private sealed class InList(DbContextOptions options, TimeProvider clock) : Stamping(options, clock)
+    {
+        protected override void Stamp(Page page)
+        {
+            List<DateTimeOffset> times = [Clock.GetUtcNow()];
+            times.ForEach(time => page.At = time);
+        }
+    }
+
+    private sealed class InJson(DbContextOptions options, TimeProvider clock) : Stamping(options, clock)
+    {
+        protected override void Stamp(Page page) => page.At = Parse(JsonSerializer.Serialize(new Visit { Start = Clock.GetUtcNow() }));
+    }
+
+    private sealed class InOutParameter(DbContextOptions options, TimeProvider clock) : Stamping(options, clock)
+    {
+        protected override void Stamp(Page page)
+        {
+            Read(out DateTimeOffset now);
+            page.At = now;
+        }
+
+        private void Read(out DateTimeOffset now) => now = Clock.GetUtcNow();
+    }
+
+    private sealed class InTask(DbContextOptions options, TimeProvider clock) : Stamping(options, clock)
+    {
+        protected override void Stamp(Page page) => page.At = ReadAsync().Result;
+
+        private async Task<DateTimeOffset> ReadAsync() => await Task.FromResult(Clock.GetUtcNow());
+    }
+
+    private sealed class ByReflection(DbContextOptions options, TimeProvider clock) : Stamping(options, clock)
+    {
+        protected override void Stamp(Page page) => typeof(Page).GetProperty("At")!.SetValue(page, Clock.GetUtcNow());
+    }
+
+    private sealed class BySql(DbContextOptions options, TimeProvider clock) : Stamping(options, clock)
+    {
+        protected override void Stamp(Page page) => Database.ExecuteSql($"UPDATE Page SET At = {Clock.GetUtcNow()}");
+    }
+
+    private sealed class WithFallback(DbContextOptions options, TimeProvider clock) : Stamping(options, clock)
+    {
+        private readonly TimeProvider? _optional = clock;
+
+        protected override void Stamp(Page page) => page.At = (_optional ?? TimeProvider.System).GetUtcNow();
+    }
+
+    private sealed class Resolved(DbContextOptions options, TimeProvider clock) : Stamping(options, clock)
+    {
+        protected override void Stamp(Page page) => page.At = Services.GetRequiredService<TimeProvider>().GetUtcNow();
+    }
+
+    private sealed class ResolvedForHelper(DbContextOptions options, TimeProvider clock) : Stamping(options, clock)
+    {
+        protected override void Stamp(Page page) => StampAll(ChangeTracker, (TimeProvider)Services.GetService(typeof(TimeProvider))!);
+    }
+
+    private sealed class InResolvedService(DbContextOptions options, TimeProvider clock) : Stamping(options, clock)
+    {
+        protected override void Stamp(Page page) => page.At = Services.GetRequiredService<IClock>().Now;
+    }
+
+    private sealed class FallsBack(DbContextOptions options, TimeProvider clock) : Stamping(options, clock)
+    {
+        private readonly TimeProvider? _optional = clock as Skewed;
+
+        protected override void Stamp(Page page) => page.At = (_optional ?? TimeProvider.System).GetUtcNow();
+    }
+
+    private sealed class Observing(DbContextOptions options, TimeProvider clock) : Stamping(options, clock)
+    {
+        private static readonly Action<ILogger, string, Exception?> Log = LoggerMessage.Define<string>(LogLevel.Debug, 0, "{Text}");
+        private readonly Dictionary<int, DateTimeOffset> _starts = [];
+
+        protected override void Stamp(Page page)
+        {
+            Visit visit = new() { Start = TimeProvider.System.GetUtcNow(), Stamp = Clock.GetUtcNow() };
+            _starts[page.Id] = visit.Start;
+            Log(NullLogger.Instance, $"Saving at {DateTimeOffset.UtcNow.UtcDateTime:O}", null);
+            page.At = Parse($" {visit.Stamp.UtcDateTime:O}");
+            Services.GetService<Histogram<double>>()?.Record((DateTimeOffset.UtcNow - _starts[page.Id]).TotalSeconds);
+        }
+    }
+
+    private sealed class Visit
+    {
+        public DateTimeOffset Start { get; init; }
+
+        public DateTimeOffset Stamp { get; init; }
     }
 
     private sealed class Times : ValueGenerator<DateTimeOffset>

@@ -15,6 +15,7 @@ namespace RaftActors.Sqlite.Tests.EntityFramework;
 /// <summary>On the schema before it, each change of a model either gives the old model's results and rows, or is refused by name.</summary>
 public sealed class ModelChangeSpec : IDisposable
 {
+    private const string SameAs = "RaftActors:SameAsVersion";
     private const string UnknownFilter = "the query filter of Note depends on the new";
 
     private static readonly Dictionary<string, Change> Changes = new()
@@ -44,8 +45,16 @@ public sealed class ModelChangeSpec : IDisposable
         ["filled by SQL"] = Filter(_ => n => !n.IsDeleted, UnknownFilter) with { Sql = "UPDATE Notes SET IsDeleted = IsPinned" },
         ["filter replaced"] = Filter(_ => n => !n.IsDeleted, "the query filter of Notes"),
         ["filter on an older column"] = Filter(db => n => n.Tenant == db.Tenant && !n.IsDeleted && n.IsPinned, "the query filter of Notes"),
-        ["filter declared the same"] = new((note, db) =>
-            note.HasQueryFilter(n => db.Tenant == n.Tenant).Metadata.Model.SetAnnotation("RaftActors:SameAsVersion", 1)),
+        ["filter declared the same"] = new((note, db) => note.HasQueryFilter(n => db.Tenant == n.Tenant).HasAnnotation(SameAs, 1)),
+        ["converter declared the same"] = new((note, _) => Trim(note).HasAnnotation(SameAs, 1)),
+        ["the same as another version"] = new((note, _) => Trim(note).HasAnnotation(SameAs, 2), "value converter of Notes.Text"),
+        ["only the type declared the same"] = new((note, _) => Trim(note.HasAnnotation(SameAs, 1)), "value converter of Notes.Text"),
+        ["only the converter declared the same"] = new(
+            (note, _) => Trim(note.HasQueryFilter(n => n.IsPinned)).HasAnnotation(SameAs, 1), "the query filter of Notes"),
+        ["only the model declared the same"] = new(
+            (note, _) => note.HasQueryFilter(n => n.IsPinned).Metadata.Model.SetAnnotation(SameAs, 1), "the query filter of Notes"),
+        ["enum renumbered"] = new(AsText<Renumbered>, "the name of the value 1 in Notes.Stage", AsText<Stage>),
+        ["enum extended"] = new(AsText<Extended>, Before: AsText<Stage>),
         ["column renamed"] = new((note, _) => note.ToTable("Memos").Property(n => n.Tenant).HasColumnName("Owner")),
         ["cascade added"] = new(OnDelete(DeleteBehavior.Cascade)),
         ["cascade removed"] = new(OnDelete(DeleteBehavior.Restrict)) { Before = OnDelete(DeleteBehavior.Cascade) },
@@ -92,6 +101,26 @@ public sealed class ModelChangeSpec : IDisposable
     private readonly SqliteConnection _connection = new("Data Source=:memory:");
 
     private delegate void Configure(EntityTypeBuilder<Note> note, Notebook db);
+
+    private enum Stage
+    {
+        Open,
+        Done,
+    }
+
+    private enum Renumbered
+    {
+        Open,
+        Review,
+        Done,
+    }
+
+    private enum Extended
+    {
+        Open = 0,
+        Review = 2,
+        Done = 1,
+    }
 
     public static TheoryData<string> Names => [.. Changes.Keys];
 
@@ -154,6 +183,10 @@ public sealed class ModelChangeSpec : IDisposable
         note.HasOne(n => n.Original).WithMany();
         return note;
     }
+
+    private static PropertyBuilder Trim(EntityTypeBuilder<Note> note) => note.Property(n => n.Text).HasConversion(t => t!.Trim(), t => t);
+
+    private static void AsText<TEnum>(EntityTypeBuilder<Note> note, Notebook _) => note.Property<TEnum>("Stage").HasConversion<string>();
 
     private static void FilterBinders(EntityTypeBuilder<Note> note, Expression<Func<Binder, bool>> filter) =>
         note.Metadata.Model.FindEntityType(typeof(Binder))!.SetQueryFilter(filter);
