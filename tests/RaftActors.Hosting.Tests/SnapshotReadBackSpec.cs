@@ -10,12 +10,16 @@ public sealed class SnapshotReadBackSpec
     private static readonly TaskCompletionSource ReadingBack = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private static readonly ManualResetEventSlim MayFinish = new();
 
+    // The initial state is read back too, at the start.
+    private static volatile bool _hasStarted;
+
     [Fact]
     public async Task Commands_must_be_applied_while_a_snapshot_is_read_back()
     {
         await using HostCluster node = await CounterApp.StartAloneAsync<KeyedCounter>("keyed");
         Assert.Equal(3, await node.Counter(1, "keyed").ProposeAsync(new Add(3)));
 
+        _hasStarted = true;
         Task<SnapshotAnswer> snapshot = node.Stream(1, "keyed").TakeSnapshotAsync();
         await ReadingBack.Task.WaitAsync(Poll.Limit);
         Assert.Equal(7, await node.Counter(1, "keyed").ProposeAsync(new Add(4)));
@@ -32,7 +36,7 @@ public sealed class SnapshotReadBackSpec
 
         public override int GetHashCode()
         {
-            if (!ReferenceEquals(this, Original))
+            if (_hasStarted && !ReferenceEquals(this, Original))
             {
                 ReadingBack.TrySetResult();
                 MayFinish.Wait(Poll.Limit);
