@@ -59,7 +59,7 @@ internal sealed class AnswerLimiter : Feature
                 BindFor(_member.Options.ElectionTimeoutMax);
                 break;
             case ApplyLags when _member.Rules.AtEnd.Format > 0 && _member.Rules.LastCommand > Raft.AppliedIndex:
-                BindFor(2 * _member.Options.HeartbeatInterval);
+                BindFor(4 * ApplyLags.After(_member.Options));
                 break;
             case EntriesApplied or CommitAdvanced:
                 Review();

@@ -290,7 +290,7 @@ internal sealed class SimulatedReplica : IKnownBuilds, INodeSurvey
         if (_host.Cluster.Profile.Mistakes && !_watchesLag && _member is { Leads: true, Stopped: null } && Raft.AppliedIndex < due)
         {
             _watchesLag = true;
-            _host.Later(ApplyLags.After(SimulationProfile.HeartbeatInterval), () =>
+            _host.Later(ApplyLags.After(FeatureWorld.Options), () =>
             {
                 _watchesLag = false;
                 if (Raft.AppliedIndex < due)

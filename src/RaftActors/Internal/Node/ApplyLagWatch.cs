@@ -11,7 +11,7 @@ namespace RaftActors.Internal.Node;
 /// </summary>
 internal sealed class ApplyLagWatch(INode node, IActorRef self, IActionScheduler scheduler, MachineView machine, Applying applying)
 {
-    private readonly TimeSpan _interval = ApplyLags.After(node.Link.Settings.HeartbeatInterval);
+    private readonly TimeSpan _interval = ApplyLags.After(node.Link.Settings.ToFeatureOptions());
     private readonly Lock _lock = new();
     private LogIndex _committed;
 
