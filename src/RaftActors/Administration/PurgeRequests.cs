@@ -56,13 +56,14 @@ internal sealed class PurgeRequests(RaftStreams node)
 
     /// <summary>
     /// A purge covers all streams and cannot be undone, so it takes evidence: the forwarding node has no other history of any stream, and
-    /// it either shares a stream with this one or is among the nodes that this one knows.
+    /// it either shares a stream with this one or is among the nodes that this one knows. A node that has yet to join has no
+    /// history, and belongs to the cluster that its settings name.
     /// </summary>
     private async Task<bool> IsOfThisClusterAsync(string[] theirs, Address? sender)
     {
         string[] own = ClusterIdentities.Of(node);
-        return !ClusterIdentities.Differ(own, theirs)
-            && (own.Intersect(theirs).Any() || (await FindNodesAsync().ConfigureAwait(false)).Values.Any(IsSender));
+        return theirs.Length == 0 || (!ClusterIdentities.Differ(own, theirs)
+            && (own.Intersect(theirs).Any() || (await FindNodesAsync().ConfigureAwait(false)).Values.Any(IsSender)));
 
         bool IsSender(string address) => sender is not null && PeerAddress.IsValid(address)
             && Endpoint.Of(PeerAddress.Resolve(address, sender)) == Endpoint.Of(sender);
