@@ -51,7 +51,7 @@ internal static class Second
         public int Apply(PlantBugs command, IApplyContext context) =>
             SetTimers(command.Id, command.Count, command.IsFatal ? new Explode() : new Fail(command.Id), context);
 
-        public int Apply(Explode command, IApplyContext context) => throw new FileNotFoundException("An assembly is missing.");
+        public int Apply(Explode command, IApplyContext context) => throw Stalls.Fatal("An assembly is missing.");
 
         public int Apply(Fail command, IApplyContext context) => ChangeAndThrow(command.HasEndlessSql, new Post(Poison), context);
 

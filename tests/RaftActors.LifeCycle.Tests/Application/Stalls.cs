@@ -1,3 +1,4 @@
+using RaftActors.Internal.Clients;
 using RaftActors.Tests.Shared.Virtual;
 
 namespace RaftActors.LifeCycle.Tests.Application;
@@ -13,12 +14,15 @@ internal sealed class Stalls
     /// <summary>How many of them have not ended.</summary>
     public int Running { get; set; }
 
+    /// <summary>Stops the member, as every exception does with <c>stop-on-exception</c>. Other bad commands are skipped.</summary>
+    public static Exception Fatal(string message) => new InvalidOperationException(message, new CallAbandonedException());
+
     public void Block(TimeSpan duration)
     {
         EventLoop.Instance.Block(Task.WhenAny(_ended.Task, Task.Delay(duration, EventLoop.Instance)));
         if (_ended.Task.IsCompleted)
         {
-            throw new IOException("The process has ended.");
+            throw Fatal("The process has ended.");
         }
     }
 
