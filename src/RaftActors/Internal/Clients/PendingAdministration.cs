@@ -27,7 +27,9 @@ internal sealed class PendingStatus(StreamLink link) : PendingRequest<StreamStat
         Health = health,
         HealthReason = link.CurrentCall is { IsHung: true } call ? call.ToString() : link.Status.ImportProgress,
         FailureReason = failure,
-        HoldsNode = health == StreamHealth.Starting && link.Status.HoldsNode,
+
+        // A request that was made during the start may reach the stream's actor just after it.
+        HoldsNode = health is StreamHealth.Starting or StreamHealth.Healthy && link.Status.HoldsNode,
         IsReadOnly = link.Status.IsReadOnly,
         LastPeerActivity = link.Status.LastPeerActivity,
     };
