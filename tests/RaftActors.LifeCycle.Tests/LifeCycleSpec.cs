@@ -84,12 +84,17 @@ public sealed class LifeCycleSpec(LifeProcess lives) : IClassFixture<LifeProcess
         "19 4 automatic 100000 Throw:60 SlowQuery:1 EndlessQuery:0 HungApply:1 HungTenants ReaderStops Restore+BadCommands",
         "20 3 automatic 25 disk Throw:1 FullDisk:60");
 
+    [Fact]
+    public Task A_deadly_command_and_a_wrong_replay_stop_only_their_stream() =>
+        lives.RunAsync("53 4 automatic 100000 DeadlyCommand:1 WrongReplay:0");
+
     [Theory]
     [Trait("Tier", "Extended")]
     [InlineData("Throw:0 Throw:1 Throw:60 Throw:63 CrashOnThrow:8 CrashOnThrow:13 CrashOnThrow:66 CrashOnThrow:75")]
     [InlineData("Deploy:1+BadCommands RollBack:1+BadCommands Replace:60+BadCommands Backup+BadCommands Restore+BadCommands")]
     [InlineData("SlowQuery:0 SlowQuery:1 SlowQuery:2 SlowQuery:3 EndlessQuery:0 EndlessQuery:1 EndlessQuery:2 EndlessQuery:3")]
     [InlineData("HungApply:0 HungApply:3 HungApply:61 HungApply:62 HungTenants Replace Restore")]
+    [InlineData("DeadlyCommand:0 WrongReplay:1 Deploy:1 DeadlyCommand:63 WrongReplay:60 RollBack:0 Replace Restore DeadlyCommand:1")]
     [InlineData("Skip:1+Crash Skip:1+Crash Skip:1+Crash Skip:0+Crash")]
     [InlineData("FullDisk:0 FullDisk:1 FullDisk:3 FullDisk:60 FullDisk:63 ReaderStops")]
     public Task Every_variant_of_a_mistake_is_contained_in_memory_and_on_disk(string steps) =>

@@ -1,8 +1,6 @@
-using System.Collections.Concurrent;
 using Akka.Actor;
 using Akka.Hosting;
 using Microsoft.Extensions.DependencyInjection;
-using RaftActors.Internal.NodeServices;
 using RaftActors.Tests.Shared;
 using RaftActors.Tests.Shared.Virtual;
 
@@ -11,8 +9,6 @@ namespace RaftActors.Hosting.Tests.Crashes;
 /// <summary>Three hosts in virtual time whose processes die in chosen calls, and a supervisor that starts them again.</summary>
 internal sealed class MortalHosts : IAsyncDisposable
 {
-    private readonly ConcurrentDictionary<int, MemoryStream> _files = new();
-
     public MortalHosts(Action<AkkaConfigurationBuilder> streams, Action<IServiceCollection>? services = null, string settings = "") =>
         Hosts = new(
             3,
@@ -21,7 +17,7 @@ internal sealed class MortalHosts : IAsyncDisposable
                 builder.Services.AddSingleton(host => new Hazard(call => Pass(host.GetRequiredService<ActorSystem>(), call), Version));
                 services?.Invoke(builder.Services);
             },
-            akka => streams(akka.WithActors((system, _) => GiveFile(system))))
+            akka => streams(akka.WithActors((system, _) => Machine.RecordCrashes(system))))
         {
             Timeouts = InProcessCluster.ProductDefaults,
             Settings = settings,
@@ -47,7 +43,7 @@ internal sealed class MortalHosts : IAsyncDisposable
         RaftStreams.Get(Hosts.System(node)).All.FirstOrDefault(s => s.Definition.Name == name);
 
     /// <summary>As kill -9.</summary>
-    public void Kill(int node) => Kill(Hosts.System(node), node);
+    public void Kill(int node) => Hosts.MachineOf(node).Kill();
 
     /// <summary>Restarts dead nodes until the condition holds for the stream on these nodes, by default on all.</summary>
     public async Task<StreamStatus[]> UntilAsync(string stream, Func<StreamStatus, bool> condition, params int[] nodes)
@@ -80,31 +76,13 @@ internal sealed class MortalHosts : IAsyncDisposable
 
     public ValueTask DisposeAsync() => Hosts.DisposeAsync();
 
-    private void GiveFile(ActorSystem system) => RaftStreams.Get(system).Environment.Crashes =
-        new NodeCrashes(system.Scheduler, node => Machine.Of(system).IsKilled ? Stream.Null : Detach((int)node.Value), e => throw e);
-
-    /// <summary>The earlier process keeps its stream, and the disk gets a copy.</summary>
-    private MemoryStream Detach(int node)
-    {
-        MemoryStream copy = new();
-        copy.Write(_files.GetValueOrDefault(node)?.ToArray());
-        copy.Position = 0;
-        return _files[node] = copy;
-    }
-
     private void Pass(ActorSystem system, string call)
     {
         int node = (int)RaftStreams.Get(system).NodeId.Value;
         if (!Machine.Of(system).IsKilled && Kills(node, call))
         {
             Deaths[node - 1]++;
-            Kill(system, node);
+            Machine.Of(system).Kill();
         }
-    }
-
-    private void Kill(ActorSystem system, int node)
-    {
-        Detach(node);
-        Machine.Of(system).Kill();
     }
 }

@@ -104,6 +104,11 @@ internal abstract class Book(Build build, MemoryFault fault, Stalls stalls, Data
             throw new InvalidOperationException("This build has a bug.");
         }
 
+        if (fault.StrikesReplay(number))
+        {
+            Numbers.Add(number);
+        }
+
         bool isDamaged = fault.Strikes(number);
         int fee = context.Version + build.Surcharge;
         if (Database is null)
@@ -140,9 +145,14 @@ internal abstract class Book(Build build, MemoryFault fault, Stalls stalls, Data
         throw new KeyNotFoundException("This handler has a bug.");
     }
 
-    protected int ChangeAndHang(object timer, IApplyContext context)
+    protected int ChangeAndHang(bool isDeadly, object timer, IApplyContext context)
     {
         int place = SetTimers(Poison, 1, timer, context);
+        if (isDeadly)
+        {
+            stalls.KillProcess();
+        }
+
         stalls.Block(Timeout.InfiniteTimeSpan);
         return place;
     }

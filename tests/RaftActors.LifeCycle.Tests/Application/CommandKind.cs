@@ -28,4 +28,7 @@ internal enum CommandKind
 
     /// <summary>Makes the changes of <see cref="Fail"/>, and never returns.</summary>
     Hang,
+
+    /// <summary>Makes the changes of <see cref="Fail"/>, and kills the process.</summary>
+    Crash,
 }

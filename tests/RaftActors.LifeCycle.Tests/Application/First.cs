@@ -17,7 +17,7 @@ internal static class First
 
     internal sealed record Fail(long Id, bool HasEndlessSql = false) : ILedgerCommand, ICommand<int>;
 
-    internal sealed record Hang : ILedgerCommand, ICommand<int>;
+    internal sealed record Hang(bool IsDeadly = false) : ILedgerCommand, ICommand<int>;
 
     internal sealed record State(List<long> Ids, long Fees, Dictionary<long, int> Users, ICollection<long> Names);
 
@@ -39,7 +39,7 @@ internal static class First
 
         public int Apply(Fail command, IApplyContext context) => ChangeAndThrow(command.HasEndlessSql, new Append(Poison), context);
 
-        public int Apply(Hang command, IApplyContext context) => ChangeAndHang(new Append(Poison), context);
+        public int Apply(Hang command, IApplyContext context) => ChangeAndHang(command.IsDeadly, new Append(Poison), context);
     }
 
     internal class Ledger(Build build, MemoryFault fault, Stalls stalls) : Handlers(build, fault, stalls), ISnapshotOf<State>
@@ -64,6 +64,7 @@ internal static class First
             CommandKind.Fail => new Fail(number),
             CommandKind.EndlessSql => new Fail(number, HasEndlessSql: true),
             CommandKind.Hang => new Hang(),
+            CommandKind.Crash => new Hang(IsDeadly: true),
             _ => new Append(number),
         };
 

@@ -21,7 +21,7 @@ internal static class Second
 
     internal sealed record Fail(long Id, bool HasEndlessSql = false) : ILedgerCommand, ICommand<int>;
 
-    internal sealed record Hang : ILedgerCommand, ICommand<int>;
+    internal sealed record Hang(bool IsDeadly = false) : ILedgerCommand, ICommand<int>;
 
     [RequiresVersion(1)]
     internal sealed record Bonus(long Number) : ILedgerCommand, ICommand<int>;
@@ -55,7 +55,7 @@ internal static class Second
 
         public int Apply(Fail command, IApplyContext context) => ChangeAndThrow(command.HasEndlessSql, new Post(Poison), context);
 
-        public int Apply(Hang command, IApplyContext context) => ChangeAndHang(new Post(Poison), context);
+        public int Apply(Hang command, IApplyContext context) => ChangeAndHang(command.IsDeadly, new Post(Poison), context);
 
         public int Apply(Bonus command, IApplyContext context)
         {
@@ -99,6 +99,7 @@ internal static class Second
             CommandKind.Fail => new Fail(number),
             CommandKind.EndlessSql => new Fail(number, HasEndlessSql: true),
             CommandKind.Hang => new Hang(),
+            CommandKind.Crash => new Hang(IsDeadly: true),
             CommandKind.NewType => new Bonus(number),
             CommandKind.NewProperty => new Post(number, "noted"),
             _ => new Post(number, By: new("ann")),

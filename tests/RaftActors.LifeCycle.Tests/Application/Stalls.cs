@@ -14,6 +14,9 @@ internal sealed class Stalls
     /// <summary>How many of them have not ended.</summary>
     public int Running { get; set; }
 
+    /// <summary>Cuts the process off from its disk and the network.</summary>
+    public Action KillProcess { get; set; } = () => { };
+
     /// <summary>Stops the member, as every exception does with <c>stop-on-exception</c>. Other bad commands are skipped.</summary>
     public static Exception Fatal(string message) => new InvalidOperationException(message, new CallAbandonedException());
 

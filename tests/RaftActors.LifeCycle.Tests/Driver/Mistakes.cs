@@ -18,6 +18,11 @@ internal sealed partial class Mistakes(Cluster cluster, Tool tool, NodeChanges n
 
     private static readonly Damage Degrades = new() { Worst = _ => HealthStatus.Degraded };
 
+    private readonly FatalMistakes _fatal = new(cluster, tool, clients, bad, callers);
+
+    /// <summary>One stream is down, and all others serve.</summary>
+    public static Damage DamageTo(string name) => new() { MayFail = route => route.Stream == name, Worst = _ => WorstFor(name) };
+
     /// <summary>Before and after the mistake, all nodes are healthy.</summary>
     public async Task MakeAsync(Procedure mistake, int pick)
     {
@@ -33,6 +38,8 @@ internal sealed partial class Mistakes(Cluster cluster, Tool tool, NodeChanges n
             Procedure.HungTenants => HangTenantsAsync(),
             Procedure.FullDisk => FillDisksAsync(pick),
             Procedure.ReaderStops => StopReadersAsync(),
+            Procedure.DeadlyCommand => _fatal.CrashAsync(pick),
+            Procedure.WrongReplay => _fatal.CountTwiceAsync(pick),
             _ => throw new ArgumentOutOfRangeException(nameof(mistake)),
         });
         await callers.AwaitHealthAsync();
@@ -113,7 +120,7 @@ internal sealed partial class Mistakes(Cluster cluster, Tool tool, NodeChanges n
     {
         string name = cluster.VictimOf(pick);
         ServiceNode member = await cluster.MemberAsync(name, pick);
-        Damage damage = new() { MayFail = route => route.Stream == name, Worst = _ => WorstFor(name) };
+        Damage damage = DamageTo(name);
         _ = clients.CallOnceAsync(cluster.AnyNode(), name, CommandKind.Hang);
         await callers.WitnessAsync(damage, () => EventLoop.DelayAsync(Outage));
         if (pick >= 60)

@@ -39,6 +39,8 @@ internal enum Procedure
     FullDisk,
     ReaderStops,
     CrashOnThrow,
+    DeadlyCommand,
+    WrongReplay,
 
     // From here on, the failures of a machine, which callers on the others must not notice.
     KillNode,

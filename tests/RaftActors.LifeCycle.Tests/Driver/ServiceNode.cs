@@ -112,11 +112,23 @@ internal sealed class ServiceNode(Cluster cluster, uint id, string address, Buil
         string settings = cluster.WriteSettings(machine, this);
         IHost host = AppHost.Create(
             settings, Build, Platform, cluster.Plan.IsOnDisk, cluster.Trace.LogOf(id, machine), OnLeading, Publish);
+        Stalls stalls = host.Services.GetRequiredService<Stalls>();
+        stalls.KillProcess = () =>
+        {
+            cluster.Trace.Note($"  {this} dies in a command");
+            machine.Kill();
+            stalls.End();
+        };
         try
         {
             await Task.Run(() => host.StartAsync()).WaitAsync(Cluster.Patience, EventLoop.Instance);
             _host = host;
             Resources.Watch(new Volume("journal", "disk", null, _ => new(FreeBytes, DiskSize)));
+        }
+        catch (Exception) when (machine.IsKilled)
+        {
+            // It has died while it started, and is restarted like any other dead node.
+            _host = host;
         }
         catch (Exception e)
         {

@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.Text.Json;
 using Akka.Actor;
 using Akka.Dispatch;
+using RaftActors.Internal.NodeServices;
 
 namespace RaftActors.Tests.Shared.Virtual;
 
@@ -27,6 +28,7 @@ internal sealed class Machine
     private readonly int _number = Interlocked.Increment(ref _count);
     private readonly List<IRunnable> _held = [];
     private volatile bool _isKilled;
+    private Stream? _crashes;
 
     public Machine(MemoryNetwork network, MemoryDisk disk)
     {
@@ -93,6 +95,14 @@ internal sealed class Machine
 
     public static Machine Of(Settings settings) => All[settings.Config.GetInt(Key)];
 
+    /// <summary>Gives a node the crash file that it has in real time. To be called before its first stream starts.</summary>
+    public static void RecordCrashes(ActorSystem system)
+    {
+        Machine machine = Of(system);
+        Stream file = machine._crashes = machine.Disk.DetachCrashes();
+        RaftStreams.Get(system).Environment.Crashes = new NodeCrashes(system.Scheduler, _ => file, e => throw e);
+    }
+
     /// <summary>Gives an actor its turn on the event loop, as soon as the machine is not frozen.</summary>
     public void Run(IRunnable turn)
     {
@@ -114,6 +124,11 @@ internal sealed class Machine
         if (!_isKilled && Disk.States == States)
         {
             Disk.DetachStates();
+        }
+
+        if (Disk.Crashes == _crashes)
+        {
+            Disk.DetachCrashes();
         }
 
         (_isKilled, IsFrozen) = (true, false);

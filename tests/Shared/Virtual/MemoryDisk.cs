@@ -12,6 +12,9 @@ internal sealed class MemoryDisk
     /// <summary>The real folder for states on disk. Null until a process has used this disk.</summary>
     public string? States { get; set; }
 
+    /// <summary>The file of <see cref="Machine.RecordCrashes"/>, which threads of the pool write too.</summary>
+    public MemoryStream Crashes { get; private set; } = new();
+
     /// <summary>The folder of each member that has a state on disk.</summary>
     public string[] StateFolders => Directory.Exists(States) ? Directory.GetDirectories(States) : [];
 
@@ -38,6 +41,15 @@ internal sealed class MemoryDisk
         }
 
         image.WriteTo(States = Path.Combine(Path.GetDirectoryName(States)!, Path.GetRandomFileName()));
+    }
+
+    /// <summary>The process that has the crash file open keeps it, and the disk gets a copy.</summary>
+    public MemoryStream DetachCrashes()
+    {
+        MemoryStream copy = new();
+        copy.Write(Crashes.ToArray());
+        copy.Position = 0;
+        return Crashes = copy;
     }
 
     internal sealed record Item(byte[] Bytes, int Serializer, string Manifest, string Writer);
