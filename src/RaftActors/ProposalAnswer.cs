@@ -40,7 +40,7 @@ public sealed record CommittedNotApplied(LogIndex Index, Term Term, string Reaso
 /// <param name="LeaderAddress">Where the leader is, as configured; null when unknown.</param>
 public sealed record NotLeader(NodeId Leader, string? LeaderAddress) : ProposalAnswer
 {
-    /// <summary>Why this member cannot help: it takes no part in the stream. Null otherwise, and in answers of another node.</summary>
+    /// <summary>Why no leader has taken it, if more is known. Null otherwise, and in answers of another node.</summary>
     public string? Reason { get; init; }
 }
 

@@ -22,8 +22,8 @@ public sealed class ProposalFailedException : RaftActorsException
 
     private static string Describe(ProposalAnswer answer) => answer switch
     {
-        NotLeader { Leader.IsNone: false } other => $"Not applied: node {other.Leader} is the leader.",
         NotLeader { Reason: { } reason } => $"Not applied: {reason}",
+        NotLeader { Leader.IsNone: false } other => $"Not applied: node {other.Leader} is the leader.",
         NotLeader => "Not applied: no leader is known.",
         Overloaded overloaded => $"Not applied, try again later: {overloaded.Reason}",
         ProposalRefused { Code: RefusalCode.SessionResultForgotten } applied => $"Applied, without a result: {applied.Reason}",

@@ -287,6 +287,25 @@ public sealed class RetryEngineSpec
         Assert.Equal(A, Next().Member);
     }
 
+    [Theory]
+    [InlineData(false, "Not applied: the leader, node 2, has not answered in time")]
+    [InlineData(true, "Refused: entry 7 is held")]
+    public void Command_that_times_out_after_a_hint_to_the_leader_must_name_the_cause(bool hasLeaderFailed, string message)
+    {
+        Submit(CallKind.Command, seconds: 1);
+        if (hasLeaderFailed)
+        {
+            Answer(Next(), new ProposalRefused(RefusalCode.StateMachineFailed, "entry 7 is held"));
+        }
+
+        Answer(Next(), new NotLeader(new NodeId(2), B.ToString()));
+        Answer(Next(), null, TimeSpan.FromSeconds(1));
+        _engine.OnTime(_now);
+
+        ProposalFailedException failure = new((ProposalAnswer)_engine.Outcomes.Single(o => o.Call.Kind == CallKind.Command).Answer);
+        Assert.StartsWith(message, failure.Message, StringComparison.Ordinal);
+    }
+
     private static RetryEngine EngineOf(Address self, params Address[] members) => new(new(), new MemberRotation(members, self, 0));
 
     private void Submit(CallKind kind, int seconds = 100) =>

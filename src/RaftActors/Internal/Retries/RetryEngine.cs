@@ -199,6 +199,12 @@ internal sealed class RetryEngine(RetryPolicy policy, MemberRotation? members)
     private static bool MayConcernKey(object? answer) =>
         answer is Overloaded or ProposalRefused { Code: RefusalCode.EntryTooLarge or RefusalCode.Invalid };
 
+    // Followers keep pointing to a leader whose state machine has failed, and only that one says why.
+    private static object? BetterReason(object? earlier, object? answer) =>
+        answer is NotLeader { Leader.IsNone: false } && earlier is ProposalRefused { Code: RefusalCode.StateMachineFailed }
+            ? earlier
+            : answer ?? earlier;
+
     private static bool MayRunOn(Address member, Call call) => call.Unfinished?.ContainsKey(member) == true
         || (call is { RunsHandler: true, Attempt: { HasLeft: true } attempt } && member.Equals(attempt.Member));
 
@@ -286,7 +292,7 @@ internal sealed class RetryEngine(RetryPolicy policy, MemberRotation? members)
     {
         Call call = attempt.Call;
         call.IsUncertain |= answer is not (NotLeader or Overloaded or ProposalRefused);
-        call.LastAnswer = answer ?? call.LastAnswer;
+        call.LastAnswer = BetterReason(call.LastAnswer, answer);
         if (call.RunsHandler && attempt.HasLeft && (answer is null || attempt.Notices > 0))
         {
             // A process that writes a dump or runs its exit handlers closes its connections later.
@@ -295,7 +301,7 @@ internal sealed class RetryEngine(RetryPolicy policy, MemberRotation? members)
 
         if (call == _opening && answer is NotLeader or Overloaded or ProposalRefused)
         {
-            _whyNoSession = (ProposalAnswer)answer;
+            _whyNoSession = (ProposalAnswer?)BetterReason(_whyNoSession, answer);
         }
 
         if (call.UsesKey && !call.IsUncertain && MayConcernKey(answer))
@@ -451,9 +457,17 @@ internal sealed class RetryEngine(RetryPolicy policy, MemberRotation? members)
         else
         {
             bool wasQueued = call.Kind == CallKind.Command && Session is not null;
-            Fail(call, call.LastAnswer as ProposalAnswer ?? _whyNoSession ?? (wasQueued
-                ? new Overloaded("the session's pipeline was full until the timeout")
-                : new NotLeader(NodeId.None, null) { Reason = Silent }));
+            Fail(call, (call.LastAnswer as ProposalAnswer ?? _whyNoSession) switch
+            {
+                // This engine has followed the hint, so the hint alone would not explain the failure.
+                NotLeader { Leader.IsNone: false } hint when members is not null => hint with
+                {
+                    Reason = $"the leader, node {hint.Leader}, has not answered in time. It may be unreachable, or busy with slow commands",
+                },
+                { } answer => answer,
+                null when wasQueued => new Overloaded("the session's pipeline was full until the timeout"),
+                null => new NotLeader(NodeId.None, null) { Reason = Silent },
+            });
         }
     }
 
