@@ -13,6 +13,7 @@ internal sealed class ApplyLagWatch(INode node, IActorRef self, IActionScheduler
 {
     private readonly TimeSpan _interval = ApplyLags.After(node.Link.Settings.ToFeatureOptions());
     private readonly Lock _lock = new();
+    private Action? _check;
     private LogIndex _committed;
 
     // What has to be applied at the next check; null while none is scheduled.
@@ -39,7 +40,7 @@ internal sealed class ApplyLagWatch(INode node, IActorRef self, IActionScheduler
     private void Schedule()
     {
         _due = _committed;
-        scheduler.ScheduleOnce(_interval, Check);
+        scheduler.ScheduleOnce(_interval, _check ??= Check);
     }
 
     private void Check()
