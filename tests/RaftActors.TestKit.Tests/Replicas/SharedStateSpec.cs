@@ -30,6 +30,8 @@ public sealed class SharedStateSpec
     [InlineData(typeof(Logging), false, "")]
     [InlineData(typeof(Invalidating), false, "")]
     [InlineData(typeof(Memoizing), false, "")]
+    [InlineData(typeof(Tracing), false, "")]
+    [InlineData(typeof(Stamping), false, "")]
     public void Undo_must_give_the_balance_before_the_command(Type till, bool hasSnapshot, string settings)
     {
         using LocalCluster cluster = Paid(till, hasSnapshot, settings);
@@ -57,6 +59,14 @@ public sealed class SharedStateSpec
     [InlineData(typeof(Opening), false, "Book.Accounts still holds")]
     [InlineData(typeof(Keyed), false, "the replay has changed it again")]
     [InlineData(typeof(Locating), false, LeftOver)]
+    [InlineData(typeof(Moving), false, "Book.Pots still holds")]
+    [InlineData(typeof(Nested), false, "Book.Pages still holds")]
+    [InlineData(typeof(Tupled), false, "Book.Totals still holds")]
+    [InlineData(typeof(Generic), false, "._items still holds")]
+    [InlineData(typeof(Serializing), false, LeftOver)]
+    [InlineData(typeof(Deferred), false, LeftOver)]
+    [InlineData(typeof(Copying), false, "Book.ById still holds")]
+    [InlineData(typeof(Deduplicating), false, "Commands change Book.Seen")]
     public void Undo_that_gives_another_state_must_stop_the_members_until_their_processes_restart(Type till, bool hasSnapshot, string why)
     {
         using LocalCluster cluster = Paid(till, hasSnapshot);
@@ -87,6 +97,7 @@ public sealed class SharedStateSpec
     [Theory]
     [InlineData(typeof(SavedStatic), null)]
     [InlineData(typeof(Static<SharedStateSpec>), "Balance still holds")]
+    [InlineData(typeof(StaticIds), "Commands change StaticIds._last")]
     public void Static_field_must_count_like_a_singleton(Type till, string? why)
     {
         using LocalCluster cluster = Start(1, _ => Activator.CreateInstance(till)!, members: 1);
@@ -105,6 +116,7 @@ public sealed class SharedStateSpec
     [InlineData(typeof(Numbered), "has not led to the state")]
     [InlineData(typeof(Declared), null)]
     [InlineData(typeof(Keyed), "the replay has changed it again")]
+    [InlineData(typeof(Deduplicating), "Commands change Book.Seen")]
     public void Restart_after_a_skip_must_give_the_balance_or_stop(Type till, string? why)
     {
         using LocalCluster cluster = Paid(till, settings: StopOnException);

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Globalization;
+using System.Text.Json;
 using Microsoft.Extensions.DependencyInjection;
 
 namespace RaftActors.TestKit.Tests.Replicas;
@@ -8,6 +9,22 @@ namespace RaftActors.TestKit.Tests.Replicas;
 internal static class SharedTills
 {
     internal sealed record Pay(long Amount);
+
+    internal interface IRepository<T>
+    {
+        IEnumerable<T> All { get; }
+
+        void Add(T item);
+    }
+
+    internal sealed class Repository<T> : IRepository<T>
+    {
+        private readonly List<T> _items = [];
+
+        public IEnumerable<T> All => _items;
+
+        public void Add(T item) => _items.Add(item);
+    }
 
     internal sealed class Book
     {
@@ -25,6 +42,20 @@ internal static class SharedTills
         public List<long> Lines { get; } = [];
 
         public ConcurrentDictionary<string, long> Cache { get; } = new();
+
+        public Dictionary<string, long> Pots { get; } = new() { ["theirs"] = 293, ["ours"] = 0 };
+
+        public Dictionary<string, List<long>> Pages { get; } = new() { ["a"] = [] };
+
+        public Dictionary<long, long> ById { get; } = [];
+
+        public HashSet<long> Seen { get; } = [];
+
+        public (long Sum, int Count) Totals { get; set; }
+
+        public Repository<Pay> Payments { get; } = new();
+
+        public string? LastCall { get; set; }
 
         public long Calls { get; set; }
 
@@ -229,6 +260,118 @@ internal static class SharedTills
             positive.AddRange(Lines.Where(line => line > 0));
             return positive.Sum();
         }
+    }
+
+    /// <summary>Its balances only change places, after three payments of 100 and one of -7.</summary>
+    internal sealed class Moving(Book book) : IStateMachine<Pay, long>
+    {
+        public long Apply(Pay command) => Check(command, (book.Pots["ours"] += command.Amount) + (book.Pots["theirs"] -= command.Amount));
+
+        public object? Query(object query) => book.Pots["ours"];
+    }
+
+    internal sealed class Nested(Book book) : IStateMachine<Pay, long>
+    {
+        public long Apply(Pay command)
+        {
+            book.Pages["a"].Add(command.Amount);
+            return Check(command, 0);
+        }
+
+        public object? Query(object query) => book.Pages["a"].Sum();
+    }
+
+    internal sealed class Tupled(Book book) : IStateMachine<Pay, long>
+    {
+        public long Apply(Pay command) => Check(command, (book.Totals = (book.Totals.Sum + command.Amount, 1)).Count);
+
+        public object? Query(object query) => book.Totals.Sum;
+    }
+
+    internal sealed class Generic(Book book) : IStateMachine<Pay, long>
+    {
+        public IRepository<Pay> Payments => book.Payments;
+
+        public long Apply(Pay command)
+        {
+            Payments.Add(command);
+            return Check(command, 0);
+        }
+
+        public object? Query(object query) => Payments.All.Sum(payment => payment.Amount);
+    }
+
+    /// <summary>Its query reads no field of the singleton itself.</summary>
+    internal sealed class Serializing(Book book) : IStateMachine<Pay, long>
+    {
+        public long Apply(Pay command) => Check(command, book.Balance += command.Amount) * 0;
+
+        public object? Query(object query) => JsonSerializer.SerializeToElement(book).GetProperty(nameof(Book.Balance)).GetInt64();
+    }
+
+    internal sealed class Deferred(Book book) : IStateMachine<Pay, long>
+    {
+        private readonly Lazy<Book> _book = new(() => book);
+
+        public long Apply(Pay command) => Check(command, _book.Value.Balance += command.Amount) * 0;
+
+        public object? Query(object query) => _book.Value.Balance;
+    }
+
+    /// <summary>Its query fills another dictionary of the same type.</summary>
+    internal sealed class Copying(Book book) : IStateMachine<Pay, long>
+    {
+        public long Apply(Pay command) => Check(command, book.ById[book.ById.Count] = command.Amount);
+
+        public object? Query(object query) => new Dictionary<long, long>(book.ById) { [-1] = 0 }.Values.Sum();
+    }
+
+    /// <summary>No query uses the singleton, but a replay takes every payment for a duplicate.</summary>
+    internal sealed class Deduplicating(Book book) : IStateMachine<Pay, long>
+    {
+        private long _count;
+        private long _balance;
+
+        public long Apply(Pay command) => Check(command, _balance += book.Seen.Add(++_count) ? command.Amount : 0) * 0;
+
+        public object? Query(object query) => _balance;
+    }
+
+    /// <summary>Takes its numbers from a static field that no query uses.</summary>
+    internal sealed class StaticIds : IStateMachine<Pay, long>
+    {
+        private static long _last;
+        private readonly Dictionary<long, long> _payments = [];
+
+        public long Apply(Pay command) => Check(command, _payments[++_last] = command.Amount);
+
+        public object? Query(object query) => _payments[1];
+    }
+
+    /// <summary>Is correct: the singleton only names the last call.</summary>
+    internal sealed class Tracing(Book book) : IStateMachine<Pay, long>
+    {
+        private long _balance;
+
+        public long Apply(Pay command) => Traced("command", Check(command, _balance += command.Amount));
+
+        public object? Query(object query) => Traced("query", _balance);
+
+        private long Traced(string call, long result)
+        {
+            book.LastCall = call;
+            return result;
+        }
+    }
+
+    /// <summary>Its fields differ in each replay, but it shares nothing that commands change.</summary>
+    internal sealed class Stamping(Book book) : IStateMachine<Pay, long>
+    {
+        private readonly Dictionary<Guid, long> _payments = [];
+
+        public long Apply(Pay command) => Check(command, _payments[Guid.NewGuid()] = command.Amount + book.Version);
+
+        public object? Query(object query) => _payments.Values.Sum();
     }
 
     /// <summary>Is correct: it saves its whole state, and a query returns its metric.</summary>

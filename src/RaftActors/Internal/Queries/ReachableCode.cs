@@ -67,7 +67,7 @@ internal sealed class ReachableCode
         ? _writesArrays
         : collection.Namespace != "System.Collections.Immutable" && _called.Any(method => method.Name == "GetValueRefOrAddDefault"
             ? method.GetParameters()[0].ParameterType == collection
-            : collection.IsAssignableTo(method.DeclaringType) && Mutators.Any(m => method.Name.StartsWith(m, StringComparison.Ordinal)));
+            : Mutators.Any(m => method.Name.StartsWith(m, StringComparison.Ordinal)) && HasMethodsOf(collection, method.DeclaringType!));
 
     /// <summary>Whether it may assign the field outside of a constructor.</summary>
     public bool Writes(FieldInfo field) => !field.IsInitOnly && _written.Contains((field.Module, field.MetadataToken));
@@ -77,6 +77,8 @@ internal sealed class ReachableCode
 
     public bool Creates(Type type) => _called.Any(method => method.IsConstructor && method.DeclaringType == type);
 
+    public bool Calls(Type type) => _called.Any(m => IsOfApplication(m.DeclaringType!) && HasMethodsOf(type, m.DeclaringType!));
+
     /// <summary>Whether it does nothing with one of its <see cref="Fields"/> but look into the collection there.</summary>
     public bool OnlyLooksInto(FieldInfo field) => !_touched.Contains((field.Module, field.MetadataToken));
 
@@ -84,6 +86,10 @@ internal sealed class ReachableCode
     public IEnumerable<Type> SubtypesOf(Type type) => type.IsSealed ? [] : WithBases(_machine).Append(type).Where(IsOfApplication)
         .Select(static t => t.Assembly).Distinct().SelectMany(ApplicationTypes.TypesIn)
         .Where(t => WithBases(t.BaseType).Concat(t.GetInterfaces()).Any(type.HasSameMetadataDefinitionAs));
+
+    // The code of a generic class that is called through an interface is read without its type arguments.
+    private static bool HasMethodsOf(Type type, Type owner) => type.IsAssignableTo(owner)
+        || (owner.ContainsGenericParameters && WithBases(type).Concat(type.GetInterfaces()).Any(owner.HasSameMetadataDefinitionAs));
 
     // Whether the next call after taking a field's address counts atomically.
     private static bool IsCountedAt(List<Instruction> code, int at) =>

@@ -2,7 +2,7 @@ using System.Collections;
 using System.Collections.Concurrent;
 using System.Reflection;
 using System.Runtime.CompilerServices;
-using static RaftActors.Hashing.SplitMix64;
+using static RaftActors.Internal.Queries.FieldHash;
 
 namespace RaftActors.Internal.Queries;
 
@@ -14,6 +14,7 @@ namespace RaftActors.Internal.Queries;
 internal sealed class SharedFields
 {
     private const int MaxDepth = 6;
+    private const int MaxHashedValues = 4096;
 
     private static readonly ConcurrentDictionary<(Type Machine, string Names), ReachableCode> Codes = new();
 
@@ -53,6 +54,19 @@ internal sealed class SharedFields
         IsShared(part) && _initial.TryGetValue(part.Path, out ulong initial)
         && !(loadsState && IsLoaded(part)) && initial != HashOf(part.Value))?.Name;
 
+    /// <summary>The name of a shared field that commands change, whoever reads it: it may be a metric, or a source of IDs.</summary>
+    public string? FindSuspect(object machine) =>
+        PartsOf(machine, withAllStatics: true).Find(part => IsShared(part) && IsChanged(part))?.Name;
+
+    /// <summary>A hash of all fields that commands change and queries only read, shared or not; null for a large state.</summary>
+    public ulong? HashState(object machine)
+    {
+        FieldHash hash = new(field => !Updates(_queries, field), MaxHashedValues);
+        ulong value = hash.Of(PartsOf(machine).Where(part => IsState(part, _queries) && !MayFill(_queries, part.Value))
+            .Select(static part => part.Value).ToArray());
+        return hash.IsComplete ? value : null;
+    }
+
     /// <summary>Records the shared fields that may be memos. The result names one in which an entry has since changed its value.</summary>
     /// <inheritdoc cref="FindChanged" path="/param"/>
     public Func<string?>? WatchMemos(object machine, bool loadsState)
@@ -71,8 +85,7 @@ internal sealed class SharedFields
 
     /// <summary>Whether <c>Save</c> or <c>Load</c> of a new object uses anything that commands may change.</summary>
     public bool SavesChanges(object machine) => PartsOf(machine).Exists(part => CodeOf("Save Load").Uses(part.Field)
-        && (_commands.Writes(part.Field) || IsChangedInPlace(part.Value)
-            || (part.Value is not (null or string or ValueType) && !_ofFirst.TryGetValue(part.Value, out _))));
+        && (IsChanged(part) || (part.Value is not (null or string or ValueType) && !_ofFirst.TryGetValue(part.Value, out _))));
 
     /// <summary>The name of a shared field that commands change and <c>Save</c> reads; null if there is none.</summary>
     /// <param name="machine">A new object.</param>
@@ -89,27 +102,33 @@ internal sealed class SharedFields
         ReachableCode creation = new(_machine, constructors);
         return PartsOf(machine).Find(part => (part.Owner is null || injected.Any(type => type.IsInstanceOfType(part.Owner)))
             && IsState(part, CodeOf("Save")) && creation.Uses(part.Field)
-            && (part.Owner is null || creation.Writes(part.Field) || (IsCollection(part.Value) && creation.Changes(part.Value!.GetType()))))
-            ?.Name;
+            && (part.Owner is null || creation.Writes(part.Field) || Changes(creation, part.Value)))?.Name;
     }
 
-    private static bool IsCollection(object? value) => value is Array
-        || (value is IEnumerable && value.GetType().Namespace?.StartsWith("System.Collections", StringComparison.Ordinal) == true);
+    private static bool Changes(ReachableCode code, object? value) =>
+        value?.GetType() is { } type && IsCollection(type) && code.Changes(type);
 
-    private static IEnumerable<FieldInfo> FieldsOf(Type type) => ReachableCode.WithBases(type).Where(ReachableCode.IsOfApplication)
-        .SelectMany(static t => t.GetFields(ReachableCode.Declared & ~BindingFlags.Static));
+    // Code that creates such a collection may be filling only that one.
+    private static bool MayFill(ReachableCode code, object? value) => Changes(code, value) && !code.Creates(value!.GetType());
+
+    /// <summary>Code that has an object and never looks into it hands all of it to a serializer or to its caller.</summary>
+    private static bool HandsOut(ReachableCode code, Type type) => !FieldsOf(type).Any(code.Uses) && !code.Calls(type);
+
+    private static bool Reads(ReachableCode code, Part part) =>
+        code.Uses(part.Field) || (part.Parent is { } whole && Reads(code, whole) && HandsOut(code, whole.Value!.GetType()));
 
     // Code that creates objects of the class may be assigning the field of those only, as in a copy for a result.
     private static bool Updates(ReachableCode code, FieldInfo field) =>
         code.Assigns(field) && (field.IsStatic || !code.Creates(field.DeclaringType!));
 
-    private static bool IsCounter(FieldInfo field, ReachableCode reader) => field.FieldType.IsValueType && Updates(reader, field);
+    private static bool IsCounter(FieldInfo field, ReachableCode reader) =>
+        (field.FieldType.IsValueType || field.FieldType == typeof(string)) && Updates(reader, field);
 
-    private static object? Resolve(IServiceProvider services, Type type)
+    private static object? TryCreate(Func<object?> create)
     {
         try
         {
-            return services.GetService(type);
+            return create();
         }
         catch (Exception e) when (e is not OutOfMemoryException)
         {
@@ -122,7 +141,8 @@ internal sealed class SharedFields
         key.Machine,
         MachineFields.HandlersOf(key.Machine).Where(h => key.Names.Split(' ').Contains(h.Contract.Name)).Select(h => h.Method)));
 
-    private bool HasSharedOwner(Part part) => part.Owner is null || _ofFirst.TryGetValue(part.Owner, out _);
+    private bool HasSharedOwner(Part part) =>
+        part.Owner is null || _ofFirst.TryGetValue(part.Owner, out _) || part.Parent is { Owner: null };
 
     private bool IsShared(Part part) => HasSharedOwner(part) || (IsChangedInPlace(part.Value) && _ofFirst.TryGetValue(part.Value!, out _));
 
@@ -130,32 +150,39 @@ internal sealed class SharedFields
 
     private bool IsState(Part part, ReachableCode reader) => IsChangedFor(part, reader) && !MayBeMemo(part, reader);
 
-    private bool IsChangedFor(Part part, ReachableCode reader) =>
-        reader.Uses(part.Field) && !IsCounter(part.Field, reader) && (_commands.Writes(part.Field) || IsChangedInPlace(part.Value));
+    private bool IsChangedFor(Part part, ReachableCode reader) => Reads(reader, part) && !IsCounter(part.Field, reader) && IsChanged(part);
+
+    private bool IsChanged(Part part) => _commands.Writes(part.Field) || IsChangedInPlace(part.Value);
 
     /// <summary>The reader may fill it too: a lazy field, or a dictionary whose entries have no field that only commands assign.</summary>
     private bool MayBeMemo(Part part, ReachableCode reader) => Updates(reader, part.Field)
-        || (part.Value is IDictionary && part.Value.GetType() is var type && reader.Changes(type)
-            && type.GenericTypeArguments.SelectMany(FieldsOf).Where(_commands.Assigns).All(reader.Assigns));
+        || (part.Value is IDictionary && MayFill(reader, part.Value)
+            && part.Value.GetType().GenericTypeArguments.SelectMany(FieldsOf).Where(_commands.Assigns).All(reader.Assigns));
 
-    private bool IsChangedInPlace(object? value) => IsCollection(value) && value!.GetType() is var type
-        && (_commands.Changes(type) || type.GenericTypeArguments.SelectMany(FieldsOf).Any(_commands.Writes));
+    private bool IsChangedInPlace(object? value) => value?.GetType() is { } type && IsCollection(type) && MayChange(type, []);
+
+    /// <summary>Whether commands may change an object of this type, or anything in it.</summary>
+    private bool MayChange(Type type, HashSet<Type> seen) => seen.Add(type) && (IsCollection(type)
+        ? _commands.Changes(type) || (type.IsArray ? [type.GetElementType()!] : type.GenericTypeArguments).Any(t => MayChange(t, seen))
+        : FieldsOf(type).Any(field => _commands.Writes(field) || (_commands.Uses(field) && MayChange(field.FieldType, seen))));
 
     /// <summary>The fields that commands use, from the object and the static fields down to the first collection or foreign type.</summary>
-    private List<Part> PartsOf(object machine)
+    private List<Part> PartsOf(object machine, bool withAllStatics = false)
     {
         List<Part> parts = [];
         HashSet<object> visited = new(ReferenceEqualityComparer.Instance) { machine };
-        Add(machine, FieldsOf(_machine), string.Empty, MaxDepth);
-        Add(null, _commands.Fields.Where(static f => f.IsStatic && !f.DeclaringType!.ContainsGenericParameters), string.Empty, MaxDepth);
+        Add(machine, FieldsOf(_machine), null, MaxDepth);
+
+        // Reading a static field runs its initializer, which is left to the commands if nothing else uses the field.
+        IEnumerable<FieldInfo> statics = _commands.Fields.Where(static f => f.IsStatic && !f.DeclaringType!.ContainsGenericParameters);
+        Add(null, statics.Where(field => withAllStatics || IsOfInterest(field)), null, MaxDepth);
         return parts;
 
-        void Add(object? owner, IEnumerable<FieldInfo> fields, string path, int depth)
+        void Add(object? owner, IEnumerable<FieldInfo> fields, Part? parent, int depth)
         {
-            // Reading a static field runs its initializer, which is left to the commands if nothing else uses the field.
-            foreach (FieldInfo field in fields.Where(IsOfInterest))
+            foreach (FieldInfo field in fields.Where(_commands.Uses))
             {
-                Follow(new($"{path}/{field.DeclaringType}.{field.Name}", owner, field, field.GetValue(owner)), depth);
+                Follow(new($"{parent?.Path}/{field.DeclaringType}.{field.Name}", parent, owner, field, field.GetValue(owner)), depth);
             }
         }
 
@@ -167,17 +194,21 @@ internal sealed class SharedFields
                 return;
             }
 
-            Add(value, FieldsOf(value.GetType()), part.Path, depth - 1);
-            if (value is IServiceProvider services)
+            Add(value, FieldsOf(value.GetType()), part, depth - 1);
+
+            // This may create the object, so it is done only for those that may hold state.
+            foreach ((Type type, Func<object?> get) in ObjectsBehind(value).Where(behind => MayHoldState(behind.Type)))
             {
-                // Resolving may create the service, so it is done only for those that may hold state.
-                foreach (Type type in _commands.Services.Where(MayHoldState))
-                {
-                    Follow(part with { Path = $"{part.Path}/{type}", Value = Resolve(services, type) }, depth - 1);
-                }
+                Follow(part with { Path = $"{part.Path}/{type}", Value = TryCreate(get) }, depth - 1);
             }
         }
     }
+
+    private IEnumerable<(Type Type, Func<object?> Get)> ObjectsBehind(object value) =>
+        value is IServiceProvider services ? _commands.Services.Select(type => (type, new Func<object?>(() => services.GetService(type))))
+        : value.GetType().HasSameMetadataDefinitionAs(typeof(Lazy<>)) && value.GetType().GetProperty(nameof(Lazy<>.Value)) is { } content
+            ? [(content.PropertyType, () => content.GetValue(value))]
+        : [];
 
     private bool IsOfInterest(FieldInfo field) => _commands.Uses(field) && (_queries.Uses(field) || CodeOf("Save").Uses(field));
 
@@ -203,31 +234,10 @@ internal sealed class SharedFields
         return entries;
     }
 
-    private ulong HashOf(object? value) => HashOf(value, MaxDepth, new(ReferenceEqualityComparer.Instance));
-
-    /// <summary>Valid within this process. It ignores the order of collections, and the content of foreign classes.</summary>
-    private ulong HashOf(object? value, int depth, HashSet<object> visited)
-    {
-        if (value is null || depth == 0)
-        {
-            return 0;
-        }
-
-        Type type = value.GetType();
-        if (value is string or Enum || (type is { IsValueType: true, IsGenericType: false } && !ReachableCode.IsOfApplication(type)))
-        {
-            return Mix((ulong)value.GetHashCode());
-        }
-
-        IEnumerable<object?> children = !visited.Add(value) ? []
-            : value is IDictionary map && IsCollection(value) ? map.Keys.Cast<object?>().Concat(map.Values.Cast<object?>())
-            : IsCollection(value) ? ((IEnumerable)value).Cast<object?>()
-            : FieldsOf(type).Where(field => !IsCounter(field, _queries)).Select(field => field.GetValue(value));
-        return children.Aggregate(1UL, (sum, child) => sum + Mix(1 + HashOf(child, depth - 1, visited)));
-    }
+    private ulong HashOf(object? value) => new FieldHash(field => !IsCounter(field, _queries)).Of(value);
 
     /// <summary>A field of one object, or without an owner a static one. The path is the same for all objects of the class.</summary>
-    private sealed record Part(string Path, object? Owner, FieldInfo Field, object? Value)
+    private sealed record Part(string Path, Part? Parent, object? Owner, FieldInfo Field, object? Value)
     {
         // The compiler puts the name of a property or a constructor's parameter in angle brackets.
         public string Name => $"{Field.DeclaringType!.Name}.{Field.Name.TrimStart('<').Split('>')[0]}";

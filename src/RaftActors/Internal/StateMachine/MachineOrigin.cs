@@ -22,7 +22,7 @@ internal sealed class MachineOrigin
     private readonly SharedFields? _fields;
     private readonly Lock _gate = new();
     private volatile InitialState? _state;
-    private bool _hasBegun;
+    private volatile bool _hasBegun;
     private bool _hasWarned;
 
     private MachineOrigin(ITypedMachine first) => _fields = Attempt(() => new SharedFields(first.Application));
@@ -84,7 +84,8 @@ internal sealed class MachineOrigin
             }
         }
 
-        if (!hasRun || FindChanged(created) is not { } changed)
+        // Only commands leave state behind, and a member that has waited for a rebuild has applied none.
+        if (!hasRun || !_hasBegun || FindChanged(created) is not { } changed)
         {
             return null;
         }
@@ -117,6 +118,12 @@ internal sealed class MachineOrigin
 
     /// <inheritdoc cref="SharedFields.FindResetByConstructor"/>
     public string? FindResetByConstructor(object machine) => Attempt(() => _fields?.FindResetByConstructor(machine));
+
+    /// <inheritdoc cref="SharedFields.FindSuspect"/>
+    public string? FindSuspect(object machine) => Attempt(() => _fields?.FindSuspect(machine));
+
+    /// <inheritdoc cref="SharedFields.HashState"/>
+    public ulong? HashFields(object machine) => Attempt(() => _fields?.HashState(machine));
 
     private static (StreamId, NodeId) KeyOf(CallerContext member) => (member.Id, member.NodeId);
 

@@ -51,6 +51,9 @@ internal sealed class ReplayGuard(CallerContext context, GuardedMachine machine)
 
     public bool ChecksReplays => IsOn && !_isDisputed && !IsMigrating && !machine.HasFailed;
 
+    /// <inheritdoc cref="MachineOrigin.FindSuspect"/>
+    public string? Suspect => Origin?.FindSuspect(machine.Typed!.Application);
+
     private bool IsOn => Origin is not null && machine.Store is null && context.Link.Settings.StateCheckInterval > TimeSpan.Zero;
 
     private string Name => TypeNames.Display(machine.Typed!.TypeInUse);
@@ -168,8 +171,9 @@ internal sealed class ReplayGuard(CallerContext context, GuardedMachine machine)
 
         if (IsOn && !_isDisputed && !isStateWrong && machine.Typed!.Memory.Trail is { Count: > 0 } trail)
         {
-            // Without snapshots, a rebuild is such a restart, and is meant to repair the state.
-            BeforeRestart.AddOrUpdate(context.Link.Status, new(trail.Clone(), machine.Instance.SupportsSnapshots ? Mark.Latest : null));
+            // Without snapshots, a rebuild is such a restart, and is meant to repair a state whose hash is wrong.
+            bool keepsState = machine.Instance.SupportsSnapshots || !machine.Typed.CanDigest;
+            BeforeRestart.AddOrUpdate(context.Link.Status, new(trail.Clone(), keepsState ? Mark.Latest : null));
         }
         else
         {
@@ -238,8 +242,10 @@ internal sealed class ReplayGuard(CallerContext context, GuardedMachine machine)
         $"A new {Name} is not empty: {why}. {Remedy}. If that field is only a cache or a metric, declare the state with ISnapshotOf.");
 
     private RaftActorsException Differs(LogIndex index, string how) => new(
-        $"Replaying the log up to entry {index} in a new {Name} {how}. {Remedy}. Save and Load must cover all of it, only Apply may change "
-        + "it, and Apply must not depend on a clock or a setting. If the difference is intended, set state-check-interval = 0.");
+        $"Replaying the log up to entry {index} in a new {Name} {how}. "
+        + (Suspect is { } shared ? $"Commands change {shared}, which it shares with its predecessor. " : null)
+        + $"{Remedy}. Save and Load must cover all of it, only Apply may change it, and Apply must not depend on a clock or a setting. If "
+        + "the difference is intended, set state-check-interval = 0.");
 
     private void Stop(RaftActorsException cause) => machine.Fail("the state could not be restored", cause);
 

@@ -10,6 +10,10 @@ namespace RaftActors.Internal.StateMachine;
 /// The latest hash of the application's state in memory, which a replay within this process has to reach again when it passes that index.
 /// It comes from the comparisons and checkpoints. Only a small state is also hashed for this purpose alone.
 /// </summary>
+/// <remarks>
+/// A state machine that has no hash is hashed by its fields. Those may differ for harmless reasons that no comparison has ever shown, such
+/// as a timestamp, so a difference counts only if commands change something that outlives the object.
+/// </remarks>
 internal sealed class StateMark(CallerContext context, GuardedMachine machine)
 {
     // The first commands usually come before the first comparison, so the state is hashed after them, at growing distances.
@@ -36,14 +40,14 @@ internal sealed class StateMark(CallerContext context, GuardedMachine machine)
     private ITypedMachine Typed => machine.Typed!;
 
     // A digest leaves out what is not finalized, so it changes with the finalization.
-    private FinalizedForm? Form => Typed.Finalized.HasFinalizedState ? Typed.Finalized.Form : null;
+    private FinalizedForm? Form => Typed.CanDigest && Typed.Finalized.HasFinalizedState ? Typed.Finalized.Form : null;
 
     /// <summary>A hash begins at the applied index. The result takes its report, on any thread.</summary>
     public Action<HashReport> Begin()
     {
         // A rewind leaves the tables as they are, so their part is taken out.
         (ulong tables, Hashed begun) = (Typed.Tables.Digest, Describe(0));
-        return report => _latest = report.IsOfOutcomes ? null : begun with { Hash = report.Hash - tables, Cost = report.Cost };
+        return report => _latest = report.IsOfOutcomes ? _latest : begun with { Hash = report.Hash - tables, Cost = report.Cost };
     }
 
     public void OnLoaded(long bytes) => (_loads, _isLarge) = (_loads + 1, CapturedState.IsLarge(int.CreateSaturating(bytes)));
@@ -60,7 +64,7 @@ internal sealed class StateMark(CallerContext context, GuardedMachine machine)
     public void TakeIfSmall()
     {
         // Nothing tells in advance how long the application's own StateHash takes.
-        if (!_isLarge && Typed is { CanDigest: true, OwnHash: null } && Latest?.Index != machine.Applied && !(_latest?.Cost > MaxCost)
+        if (!_isLarge && Typed.OwnHash is null && Latest?.Index != machine.Applied && !(_latest?.Cost > MaxCost)
             && context.Self.Crashes?.SuspectsState != true)
         {
             ulong? hash = TryHash(onlyIfSmall: true);
@@ -79,7 +83,7 @@ internal sealed class StateMark(CallerContext context, GuardedMachine machine)
         TimeSpan begin = context.Clock.Now;
         ulong? hash = TryHash(onlyIfSmall: false);
         _paidAt = (_paidAt > begin ? _paidAt : begin) + ((context.Clock.Now - begin) * CostFactor);
-        return hash is not null && hash != had.Hash;
+        return hash is not null && hash != had.Hash && (Typed.CanDigest || machine.Replays.Suspect is not null);
     }
 
     private Hashed Describe(ulong hash) => new(machine.Applied, hash, TimeSpan.Zero, Form, _loads, Typed.Memory.Trail.Clone());
@@ -89,7 +93,7 @@ internal sealed class StateMark(CallerContext context, GuardedMachine machine)
         try
         {
             using IDisposable? watch = context.Self.Crashes?.Watch(WatchedCall.Hash);
-            return Typed.Memory.Hash(onlyIfSmall);
+            return Typed.CanDigest ? Typed.Memory.Hash(onlyIfSmall) : machine.Replays.Origin?.HashFields(Typed.Application);
         }
         catch (Exception e) when (e is not CallAbandonedException)
         {
