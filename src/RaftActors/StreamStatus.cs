@@ -140,6 +140,9 @@ public sealed record StreamStatus
     /// <summary>It does not serve only because a deployment that adds or removes the stream is under way.</summary>
     internal bool AwaitsRollout { get; init; }
 
+    /// <summary>It is not ready only because an election or a transfer has just begun.</summary>
+    internal bool IsChangingLeader { get; init; }
+
     /// <summary>The nodes that have blocked the finalization of its build for too long.</summary>
     internal IReadOnlyList<NodeId> BlockingNodes { get; init; } = [];
 

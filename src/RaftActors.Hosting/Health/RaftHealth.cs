@@ -40,9 +40,10 @@ internal static class RaftHealth
         // Streams of a catalog come and go, and other nodes route around a replica that cannot serve. They can only degrade a node,
         // unless its build is too old for them: that concerns all of them, and has to stop a rollback that comes too late.
         // A stream that waits for its deployment only degrades it too, or that deployment would never reach the next node.
+        // So does a short election, which would take all nodes out at once.
         // But any replay that is wrong, or not yet checked, has to stop a rollout.
-        bool TakesNodeOut(StreamStatus s) =>
-            !s.IsReady && (s.HoldsNode || (!s.AwaitsRollout && (!IsPlaced(streams, s) || s.Health == StreamHealth.NeedsUpgrade)));
+        bool TakesNodeOut(StreamStatus s) => !s.IsReady && (s.HoldsNode
+            || (!s.AwaitsRollout && !s.IsChangingLeader && (!IsPlaced(streams, s) || s.Health == StreamHealth.NeedsUpgrade)));
         StreamStatus[] troubled =
         [
             .. all.Where(s => !s.IsReady || s.Health != StreamHealth.Healthy)

@@ -34,6 +34,7 @@ internal sealed class MemberHealth(INode node, Applying applying, DiskWatch disk
     private LogIndex _leaderHad;
     private LogIndex _receiving;
     private TimeSpan? _leaderlessSince;
+    private TimeSpan? _changingSince;
     private bool _leaderMet;
     private bool _hasCaughtUp;
 
@@ -73,6 +74,10 @@ internal sealed class MemberHealth(INode node, Applying applying, DiskWatch disk
         health is StreamHealth.Healthy or StreamHealth.Disputed or StreamHealth.SnapshotMismatch or StreamHealth.Conflict
             or StreamHealth.UnreadableStorage or StreamHealth.Degraded
         || (health == StreamHealth.SlowDisk && !disk.IsSilent);
+
+    /// <summary>It lacks only a settled leader, and for no longer than an ordinary election takes. Calls wait for that.</summary>
+    public bool IsChangingLeader(StreamHealth health) => node.Now - _changingSince < node.Link.Settings.ElectionTimeoutMin
+        && (health == StreamHealth.NoLeader ? CatchingUp() is null && !disk.IsSilent : Serves(health));
 
     /// <summary>Another leader: what that one has committed is not known yet.</summary>
     public void OnNewLeader()
@@ -118,6 +123,7 @@ internal sealed class MemberHealth(INode node, Applying applying, DiskWatch disk
             && !applying.ServesBesideMigration;
         progress.Review(!mayApply || node.Core.Leader.IsNone || IsFarBehind || !_hasCaughtUp || WhyItLacksEntries is not null, mayApply);
         _leaderlessSince = node.Core.Leader.IsNone ? _leaderlessSince ?? node.Now : null;
+        _changingSince = node.Core is { Leader.IsNone: true } or { Role: Role.Leader, IsReady: false } ? _changingSince ?? node.Now : null;
         if (node.Now - _leaderlessSince >= node.Link.Settings.ElectionTimeoutMax)
         {
             node.Link.OnLeaderless?.Invoke();

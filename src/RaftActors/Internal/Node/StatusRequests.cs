@@ -62,6 +62,7 @@ internal sealed class StatusRequests(
             NeedsRestart = state == StreamHealth.Stalled && NeedsRestart,
             AwaitsRollout = node.Link.Status.AwaitsRollout
                 && (state is StreamHealth.NoLeader or StreamHealth.CatchingUp || health.Serves(state)),
+            IsChangingLeader = health.IsChangingLeader(state),
             FailureReason = state == StreamHealth.Failed ? why : null,
             IsReady = health.Serves(state) && !node.Link.Gate.IsShuttingDown && (core.Role != Role.Leader || core.IsReady),
             LastPeerActivity = node.Link.Status.LastPeerActivity,
