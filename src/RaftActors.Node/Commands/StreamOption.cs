@@ -47,8 +47,10 @@ internal static class StreamOption
         StreamId[] found = [.. known.Where(s => s.Id == IdIn(stream)).Select(s => s.Id)];
         found = found.Length > 0 ? found : [.. known.Where(s => s.Name == stream).Select(s => s.Id)];
         string names = string.Join(", ", known.Take(MaxListed).Select(s => TerminalText.Short(s.Name ?? s.Id.ToString())));
+        bool isTenant = known.Any(catalog => stream.StartsWith($"{catalog.Name}/", StringComparison.Ordinal));
         problem = found.Length > 1 ? $"has several streams named '{stream}'; use one of the ids {string.Join(", ", found)}"
-            : $"has no stream '{stream}'; it has {(known.Count == 0 ? "none" : names)}{(known.Count > MaxListed ? " and more" : "")}";
+            : $"has no stream '{stream}'; it has {(known.Count == 0 ? "none" : names)}{(known.Count > MaxListed ? " and more" : "")}"
+                + (isTenant ? ". If that tenant exists, name a node that has one of its replicas" : "");
         return found is [var only] ? only : null;
     }
 
