@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Collections.ObjectModel;
 using System.Reflection;
+using Microsoft.EntityFrameworkCore.Migrations;
 using RaftActors.EntityFrameworkCore.Models;
 using RaftActors.EntityFrameworkCore.Services;
 using RaftActors.Features.Tables;
@@ -95,7 +96,7 @@ public abstract class DbContextStateMachine<TContext> : SqliteStateMachine, IGen
 
         // The next use of Db needs the model of the new schema.
         State.Session!.EndUnitOfWork();
-        Plan.Migrate(previous, current, Create, schema => Create(schema, StateMachineVersion));
+        Plan.Migrate(previous, current, Create);
     }
 
     /// <summary>Creates a context. Override it to pass further arguments, or to map an older schema in a derived context.</summary>
@@ -154,11 +155,13 @@ public abstract class DbContextStateMachine<TContext> : SqliteStateMachine, IGen
         }
     }
 
-    private TContext Create(OlderSchema? schema) => Create(schema, schema?.Version ?? StateMachineVersion);
+    private TContext Create(OlderSchema? schema) => Create(schema, null);
 
-    private TContext Create(OlderSchema? schema, int version)
+    private TContext Create(OlderSchema? schema, IMigrationsAssembly? migrations)
     {
-        StateExtension extension = new(State, NewGuid, schema) { SharedModel = _plan?.HasOlderSchemas == true ? SharedModel.Value : null };
+        SharedModel? shared = _plan?.HasOlderSchemas == true ? SharedModel.Value : null;
+        StateExtension extension = new(State, NewGuid, schema) { SharedModel = shared, Migrations = migrations };
+        int version = schema?.Version ?? StateMachineVersion;
         TContext context = CreateContext((DbContextOptions<TContext>)CommonOptions.WithExtension(extension), version);
         if (context.GetService<IDbContextOptions>().FindExtension<StateExtension>() != extension
             || context.Database.GetDbConnection() != State)

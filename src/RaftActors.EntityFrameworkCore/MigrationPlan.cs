@@ -125,7 +125,8 @@ internal sealed class MigrationPlan
                     throw Mistake(
                         $"This build must still work on the schema of version {schema.Version} ({id}), until the deployment is finalized "
                         + $"and when a log is replayed, but {why}. {Remedy} If that build had this model already, correct the "
-                        + "migration's Designer file instead.");
+                        + "migration's Designer file instead. If the other members have a later version in effect, 'raftactors rebuild' "
+                        + "gives this one their state without a replay.");
                 }
 
                 _older[id] = schema;
@@ -168,15 +169,15 @@ internal sealed class MigrationPlan
 
     /// <param name="previous">The version so far.</param>
     /// <param name="current">The version afterwards.</param>
-    /// <param name="create">Creates a context for handlers.</param>
-    /// <param name="createMigrating">Creates one of the class that has the migrations.</param>
-    public void Migrate(int previous, int current, Func<OlderSchema?, DbContext> create, Func<OlderSchema?, DbContext> createMigrating)
+    /// <param name="create">Creates the context of a schema, with the given migrations or else its own.</param>
+    public void Migrate(int previous, int current, Func<OlderSchema?, IMigrationsAssembly?, DbContext> create)
     {
         string? target = TargetOf(current);
 
         // UseSeeding gets the migrating context. Otherwise that needs no model, and so none that fits an older schema.
-        OlderSchema? schema = _hasSeeding && _ids.Length > 0 ? SchemaAfter(target ?? _ids[0], create) : null;
-        using DbContext context = createMigrating(schema);
+        OlderSchema? schema = _hasSeeding && _ids.Length > 0 ? SchemaAfter(target ?? _ids[0], older => create(older, null)) : null;
+        using DbContext? latest = schema is null ? null : create(null, null);
+        using DbContext context = create(schema, latest?.GetService<IMigrationsAssembly>());
         if (_ids.Length == 0)
         {
             if (previous == 0 && !context.Database.EnsureCreated())

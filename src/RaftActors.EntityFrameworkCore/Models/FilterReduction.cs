@@ -7,12 +7,20 @@ namespace RaftActors.EntityFrameworkCore.Models;
 /// Takes the conditions on new columns out of the query filters of a reduced model. A condition goes only if it makes no difference for the
 /// value that the migration gives to existing rows, as with <c>&amp;&amp; !IsDeleted</c>. A condition on older columns always stays.
 /// </summary>
-internal sealed class FilterReduction(IMutableModel model, IModel latest, LaterMigrations later)
+/// <remarks>Create it before the model loses its new properties.</remarks>
+internal sealed class FilterReduction(IReadOnlyModel model, IModel latest, LaterMigrations later)
 {
+    // A derived context may map a column that neither this schema nor the latest model has.
+    private readonly HashSet<Expression> _mapped =
+        [.. model.GetEntityTypes().SelectMany(FilterNodesOf).Where(node => MemberOf(node, model) is not null)];
+
+    /// <summary>A type whose filter still uses something new, because a convention has set it after the reduction.</summary>
+    public IReadOnlyEntityType? FindUnreduced() => model.GetEntityTypes().FirstOrDefault(type => FilterNodesOf(type).Any(IsNew));
+
     /// <exception cref="InvalidOperationException">A filter depends on something new in another way.</exception>
     public void ReduceAll()
     {
-        foreach (IMutableEntityType type in model.GetEntityTypes().ToArray())
+        foreach (IMutableEntityType type in model.GetEntityTypes().Cast<IMutableEntityType>().ToArray())
         {
             foreach (IQueryFilter filter in type.GetDeclaredQueryFilters().Where(f => f.Expression is { } e && UsesNew(e)).ToArray())
             {
@@ -36,13 +44,18 @@ internal sealed class FilterReduction(IMutableModel model, IModel latest, LaterM
         }
     }
 
+    private static IEnumerable<Expression> FilterNodesOf(IReadOnlyEntityType type) =>
+        type.GetDeclaredQueryFilters().Select(static filter => filter.Expression).OfType<Expression>().SelectMany(NodesOf);
+
     private bool UsesNew(Expression expression) => NodesOf(expression).Any(IsNew);
 
-    private bool IsNew(Expression node) => (MemberOf(node, latest) is not null && MemberOf(node, model) is null)
+    private bool IsNew(Expression node) => ((_mapped.Contains(node) || MemberOf(node, latest) is not null) && MemberOf(node, model) is null)
         || node.Type.GenericTypeArguments.Append((node as TypeBinaryExpression)?.TypeOperand ?? node.Type)
             .Any(type => latest.FindEntityType(type) is not null && !model.FindEntityTypes(type).Any());
 
-    private bool UsesOlderColumn(Expression expression) => NodesOf(expression).Any(node => MemberOf(node, model) is IReadOnlyProperty);
+    // A reference does not count: 'Parent == null' only guards a condition on the parent's new column.
+    private bool UsesOlderColumn(Expression expression) =>
+        NodesOf(expression).Any(node => MemberOf(node, model) is IReadOnlyProperty or IReadOnlyNavigationBase { IsCollection: true });
 
     /// <summary>Returns a constant if the condition has the same result for all existing rows. What cannot be decided stays.</summary>
     private Expression Reduce(Expression condition) => condition switch

@@ -44,7 +44,8 @@ internal static class FilterSyntax
 
         try
         {
-            return Expression.Lambda<Func<object?>>(Expression.Convert(expression, typeof(object))).Compile(preferInterpretation: true)();
+            // The interpreter has no spans, which C# uses for Contains on an array.
+            return Expression.Lambda<Func<object?>>(Expression.Convert(expression, typeof(object))).Compile()();
         }
         catch (Exception e) when (e is not OutOfMemoryException)
         {

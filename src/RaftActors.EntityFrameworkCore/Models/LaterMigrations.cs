@@ -29,8 +29,8 @@ internal sealed class LaterMigrations(IEnumerable<MigrationOperation> operations
                 case AlterColumnOperation { IsNullable: false, OldColumn.IsNullable: true } filled when IsAt(filled, place):
                     return false;
                 case AddColumnOperation added when IsAt(added, place):
-                    value = added.DefaultValue is { } stored ? FromStored(property, stored) : null;
-                    return (added.DefaultValueSql ?? added.ComputedColumnSql) is null && (value is not null || property.IsNullable);
+                    return (added.DefaultValueSql ?? added.ComputedColumnSql) is null
+                        && (added.DefaultValue is { } stored ? TryRead(property, stored, out value) : property.IsNullable);
             }
 
             place = Before(place, operation);
@@ -40,6 +40,21 @@ internal sealed class LaterMigrations(IEnumerable<MigrationOperation> operations
     }
 
     private static bool IsAt(ColumnOperation column, Place place) => column.Table == place.Table && column.Name == place.Column;
+
+    private static bool TryRead(IReadOnlyProperty property, object stored, out object? value)
+    {
+        try
+        {
+            value = FromStored(property, stored);
+            return true;
+        }
+        catch (Exception e) when (e is not OutOfMemoryException)
+        {
+            // A generated migration gives a new text column the default '', which the application's converter may not accept.
+            value = null;
+            return false;
+        }
+    }
 
     private static object? FromStored(IReadOnlyProperty property, object stored) => property.GetTypeMapping().Converter is { } converter
         ? converter.ConvertFromProvider(stored)

@@ -31,8 +31,11 @@ internal sealed class OlderSchema
 
     public int Version { get; }
 
+    public static bool IsReduced(IModel model) => model[ReducedMark] is not null;
+
     public void Restrict(IMutableModel model)
     {
+        FilterReduction filters = new(model, _latest, _later);
         AssignUniqueNames(model);
         RestoreNames(model);
         HashSet<IReadOnlyProperty> added = [.. Place.AllOf(model).Select(static stored => stored.Property)];
@@ -51,7 +54,7 @@ internal sealed class OlderSchema
         ModelRemoval.Remove(model, [.. model.GetEntityTypes().Where(entity => IsAdded(entity, added))], added);
         FormerFacets.RestoreDeleteBehaviors(model, _model);
         FormerFacets.RestoreUniqueIndexes(model, _model);
-        new FilterReduction(model, _latest, _later).ReduceAll();
+        filters.ReduceAll();
         model.SetAnnotation(ReducedMark, true);
     }
 
@@ -61,17 +64,26 @@ internal sealed class OlderSchema
         try
         {
             using DbContext context = create(this);
-            if (context.Model[ReducedMark] is null)
+            if (!IsReduced(context.Model))
             {
                 return "its model cannot be reduced, because it is compiled, or IModelCustomizer or IModelCacheKeyFactory is replaced";
             }
 
-            ModelFacts facts = new(context.GetService<IDesignTimeModel>().Model);
+            IModel reduced = context.GetService<IDesignTimeModel>().Model;
+            if (new FilterReduction(reduced, _latest, _later).FindUnreduced() is { } filtered)
+            {
+                return $"a convention gives {filtered.DisplayName()} a query filter on something that this schema lacks";
+            }
+
+            ModelFacts facts = new(reduced);
             return string.Join("; ", facts.DifferencesFrom(new(_model)).Take(MaxNamedDifferences)) is not "" and var all ? all : null;
         }
         catch (Exception e) when (e is InvalidOperationException or FormatException or InvalidCastException)
         {
-            return $"its model cannot be reduced to that ({e.Message})";
+            // No derived context can make up for a constructor.
+            return $"its model cannot be reduced to that ({e.Message})" + (e.Message.Contains("constructor", StringComparison.Ordinal)
+                ? ". Keep a constructor without the new properties, which may be private. The following is only for other differences"
+                : "");
         }
     }
 
@@ -95,9 +107,14 @@ internal sealed class OlderSchema
         (IMutableEntityType Entity, string? Table)[] tables = [.. model.GetEntityTypes().Select(static e => (e, e.GetTableName()))];
         foreach ((IReadOnlyProperty property, Place place) in Place.AllOf(model).ToArray())
         {
-            if (place.JsonPath.Length == 0 && _later.Former(place).Column is var column && column != place.Column)
+            string column = _later.Former(place).Column;
+            if (column != place.Column && place.JsonPath.Length == 0)
             {
                 ((IMutableProperty)property).SetColumnName(column);
+            }
+            else if (column != place.Column)
+            {
+                ((IMutableTypeBase)JsonRootOf(property.DeclaringType)).SetContainerColumnName(column);
             }
         }
 
@@ -111,11 +128,19 @@ internal sealed class OlderSchema
     }
 
     private bool IsAdded(IReadOnlyEntityType entity, HashSet<IReadOnlyProperty> added) =>
-        (entity.GetTableName() is { } table && !_tables.Contains(table))
+        HasOnlyNewTables(entity)
         || (entity.BaseType is { } parent
             && (IsAdded(parent, added) || (entity.FindDiscriminatorProperty() is { } discriminator && added.Contains(discriminator))))
         || (entity.FindOwnership()?.PrincipalEntityType is { } owner
             && (IsAdded(owner, added) || (owner.GetTableName() == entity.GetTableName() && !HasOlderPart(entity, added))));
+
+    // An abstract type has no table if each of its concrete types has one.
+    private bool HasOnlyNewTables(IReadOnlyEntityType entity) => entity.GetTableName() is { } table
+        ? !_tables.Contains(table)
+        : entity.GetDirectlyDerivedTypes().ToArray() is [_, ..] derived && derived.All(HasOnlyNewTables);
+
+    private static IReadOnlyTypeBase JsonRootOf(IReadOnlyTypeBase type) => Place.PathOf(type).Length == 0 ? type : JsonRootOf(
+        (type as IReadOnlyComplexType)?.ComplexProperty.DeclaringType ?? type.ContainingEntityType.FindOwnership()!.PrincipalEntityType);
 
     private static bool HasOwnTable(IReadOnlyEntityType entity) => entity.GetTableName() != entity.GetRootType().GetTableName();
 

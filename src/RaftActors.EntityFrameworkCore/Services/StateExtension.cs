@@ -20,6 +20,9 @@ internal sealed class StateExtension(DbConnection connection, Func<Guid> newGuid
     /// <summary>Null if the context has only one schema.</summary>
     public SharedModel? SharedModel { get; init; }
 
+    /// <summary>Replaces the context's own migrations. A derived context would not find those of its base class.</summary>
+    public IMigrationsAssembly? Migrations { get; init; }
+
     private DbConnection Connection => connection;
 
     public static StateExtension Of(IDbContextOptions options) => options.FindExtension<StateExtension>()!;
@@ -37,6 +40,8 @@ internal sealed class StateExtension(DbConnection connection, Func<Guid> newGuid
         services.Replace(ServiceDescriptor.Singleton<IComparer<IReadOnlyModificationCommand>, OrdinalWriteOrder>());
         services.Replace(ServiceDescriptor.Singleton<IModelCustomizer, StateModels>());
         services.Replace(ServiceDescriptor.Singleton<IModelCacheKeyFactory, StateModels>());
+        services.Replace(ServiceDescriptor.Singleton<IModelValidator, StateModelValidator>());
+        Decorate<IMigrationsAssembly>(services, static (own, scope) => Of(scope.GetRequiredService<IDbContextOptions>()).Migrations ?? own);
         Decorate<IMigrator>(services, static (migrator, _) => new StateMigrator(migrator));
 
         // Set here and not in the options, where the file that OnConfiguring names for EF Core's tools would replace it.

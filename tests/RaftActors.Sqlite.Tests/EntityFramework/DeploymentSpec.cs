@@ -70,6 +70,27 @@ public sealed class DeploymentSpec
         Assert.Equal("1 1 1 1", members.Cluster.Query(member, new Ask("a")));
     }
 
+    [Fact]
+    public void Seeding_in_a_replay_must_get_the_context_of_its_version()
+    {
+        using BankCluster members = new(() => new Seeded(1));
+        members.Cluster.Propose(members.Leader, new Edit("a", "add"));
+        foreach (NodeId member in members.Cluster.Members)
+        {
+            members.Deploy(() => new Seeded(2), member);
+        }
+
+        members.Until(status => status.EffectiveVersion == 2);
+        NodeId replaced = members.Follower;
+        members.Cluster.Stop(replaced);
+        Directory.Delete(members.Cluster.StateDirectoryOf(replaced), recursive: true);
+        members.Start(replaced);
+        members.Cluster.Advance(TimeSpan.FromSeconds(3));
+
+        // With the new filter, the first seeding would not have seen its own note.
+        Assert.All(members.Cluster.Members, member => Assert.Equal("saw 1, saw 0", members.Cluster.Query(member, new Ask("a"))));
+    }
+
     internal sealed record Edit(string Tenant, string What) : ICommand<string>;
 
     private sealed record Total(int Rows);
@@ -116,7 +137,47 @@ public sealed class DeploymentSpec
         }
     }
 
-    private sealed class OnlyPinned(DbContextOptions options) : Notebook(options)
+    private sealed class Seeded(int build)
+        : DbContextStateMachine<Notebook>, IStateMachine<Edit>, IApply<Edit, string>, IAnswer<Ask, string>
+    {
+        public override int StateMachineVersion => build;
+
+        protected override Dictionary<int, string> Migrations => build == 1 ? [] : new() { [2] = "Second" };
+
+        public string Apply(Edit command) => $"{Db.Notes.Count()}";
+
+        public string Answer(Ask query) => string.Join(", ", Db.Notes.IgnoreQueryFilters().OrderBy(n => n.Id).Select(n => n.Text));
+
+        protected override Notebook CreateContext(DbContextOptions<Notebook> options, int version)
+        {
+            options = new DbContextOptionsBuilder<Notebook>(options).UseSeeding(Seed).Options;
+            return version == 1 ? new Notebook(options) : new MigratedToPinned(options);
+        }
+
+        private static void Seed(DbContext db, bool _)
+        {
+            Notebook.Note note = db.Add(new Notebook.Note { Tenant = "a" }).Entity;
+            db.SaveChanges();
+            note.Text = $"saw {db.Set<Notebook.Note>().Count()}";
+            db.SaveChanges();
+        }
+    }
+
+    private sealed class MigratedToPinned(DbContextOptions options) : OnlyPinned(options)
+    {
+        [DbContext(typeof(MigratedToPinned))]
+        [Migration("20260101000000_First")]
+        internal sealed class First : Builds.Step<DbContext, Notebook>;
+
+        [DbContext(typeof(MigratedToPinned))]
+        [Migration("20260102000000_Second")]
+        internal sealed class Second : Builds.Step<Notebook, OnlyPinned>;
+
+        [DbContext(typeof(MigratedToPinned))]
+        internal sealed class Snapshot : Builds.SnapshotOf<OnlyPinned>;
+    }
+
+    private class OnlyPinned(DbContextOptions options) : Notebook(options)
     {
         protected override void OnModelCreating(ModelBuilder modelBuilder)
         {

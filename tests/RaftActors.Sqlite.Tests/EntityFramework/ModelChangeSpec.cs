@@ -4,6 +4,7 @@ using Microsoft.EntityFrameworkCore;
 using Microsoft.EntityFrameworkCore.Infrastructure;
 using Microsoft.EntityFrameworkCore.Metadata;
 using Microsoft.EntityFrameworkCore.Metadata.Builders;
+using Microsoft.EntityFrameworkCore.Metadata.Conventions;
 using Microsoft.EntityFrameworkCore.Migrations.Operations;
 using RaftActors.EntityFrameworkCore.Models;
 using RaftActors.EntityFrameworkCore.Services;
@@ -38,6 +39,20 @@ public sealed class ModelChangeSpec : IDisposable
         ["column of a new navigation"] = Filter(db => n => n.Original!.Tenant == db.Tenant, UnknownFilter),
         ["named filters"] = new((note, db) => Widen(note).HasQueryFilter((LambdaExpression?)null)
             .HasQueryFilter("tenant", n => n.Tenant == db.Tenant && n.DeletedAt == null).HasQueryFilter("live", n => !n.IsDeleted)),
+        ["one of an array"] = Filter(db => n => n.Tenant == db.Tenant && !new[] { "x", "y" }.Contains(n.SharedWith)),
+        ["shows parents without children"] = new(
+            (note, _) => FilterBinders(note, b => b.Notes.Any() || !EF.Property<bool>(b, "IsHidden")).AddProperty("IsHidden", typeof(bool)),
+            "the query filter of Binder depends on the new",
+            (note, _) => FilterBinders(note, b => b.Notes.Any())),
+        ["default that the converter rejects"] = new(
+            (note, _) => note.HasQueryFilter(n => EF.Property<Stage>(n, "Stage") != Stage.Done)
+                .Property<Stage>("Stage").HasConversion(stage => stage.ToString(), text => Enum.Parse<Stage>(text)),
+            UnknownFilter),
+        ["column that only a version in between has"] = new((_, _) => { }, UnknownFilter)
+        {
+            Derived = Filter(db => n => n.Tenant == db.Tenant && !n.IsDeleted).After,
+        },
+        ["filter of a convention"] = new((note, _) => Widen(note).HasAnnotation(nameof(LateFilter), true), "a convention gives Note"),
         ["hides existing rows"] = Filter(db => n => n.Tenant == db.Tenant && n.IsDeleted, UnknownFilter),
         ["shows all existing rows"] = Filter(db => n => n.Tenant == db.Tenant || !n.IsDeleted, UnknownFilter),
         ["tenant moves to a new column"] = Filter(db => n => n.SharedWith == db.Tenant, UnknownFilter),
@@ -70,6 +85,12 @@ public sealed class ModelChangeSpec : IDisposable
             Before = (note, _) => note.Property<int?>("Size"),
         },
         ["optional column dropped"] = new((note, _) => note.Ignore(n => n.Text), "no longer has Notes.Text"),
+        ["seeded without a formerly required value"] = new((note, _) => Seed(note).Property(n => n.Tenant).IsRequired(false)),
+        ["seeded without a dropped column"] = new((note, _) => Seed(note).Property(n => n.Tenant).IsRequired(false))
+        {
+            Before = (note, _) => note.Property<int>("Size"),
+            Derived = (note, _) => note.Property<int>("Size"),
+        },
         ["default added"] = new((note, _) => note.Property(n => n.IsPinned).HasDefaultValue(true)),
         ["default changed"] = new(DefaultText("new")) { Before = DefaultText("old") },
         ["default removed"] = new((_, _) => { }, "has a default only there") { Before = DefaultText("old") },
@@ -132,10 +153,11 @@ public sealed class ModelChangeSpec : IDisposable
         using Changed before = Create(change.Before), latest = Create(change.After);
         IModel from = before.GetService<IDesignTimeModel>().Model, to = latest.GetService<IDesignTimeModel>().Model;
         OlderSchema schema = new(1, from, to, [.. Builds.Differences(from, to), new SqlOperation { Sql = change.Sql }]);
-        using Changed reduced = Create(change.After, schema);
+        Configure onOlder = change.After + change.Derived;
+        using Changed reduced = Create(onOlder, schema);
         new ModelLogic(before).Save(_folder.Path, 1);
 
-        string? why = schema.WhyUnfit(older => Create(change.After, older)) ?? new ModelLogic(reduced).ChangeSince(_folder.Path, 1);
+        string? why = schema.WhyUnfit(older => Create(onOlder, older)) ?? new ModelLogic(reduced).ChangeSince(_folder.Path, 1);
 
         Assert.True(change.Refusal is null ? why is null : why?.Contains(change.Refusal, StringComparison.Ordinal), why ?? "accepted");
         if (why is null)
@@ -188,8 +210,18 @@ public sealed class ModelChangeSpec : IDisposable
 
     private static void AsText<TEnum>(EntityTypeBuilder<Note> note, Notebook _) => note.Property<TEnum>("Stage").HasConversion<string>();
 
-    private static void FilterBinders(EntityTypeBuilder<Note> note, Expression<Func<Binder, bool>> filter) =>
-        note.Metadata.Model.FindEntityType(typeof(Binder))!.SetQueryFilter(filter);
+    private static IMutableEntityType FilterBinders(EntityTypeBuilder<Note> note, Expression<Func<Binder, bool>> filter)
+    {
+        IMutableEntityType binder = note.Metadata.Model.FindEntityType(typeof(Binder))!;
+        binder.SetQueryFilter(filter);
+        return binder;
+    }
+
+    private static EntityTypeBuilder<Note> Seed(EntityTypeBuilder<Note> note)
+    {
+        note.HasData(new { Id = 9, IsPinned = false, Day = DayOfWeek.Monday });
+        return note;
+    }
 
     private static void AddMemos(EntityTypeBuilder<Note> note) => note.Metadata.Model.AddEntityType(typeof(Memo)).SetTableName("Memos");
 
@@ -230,7 +262,18 @@ public sealed class ModelChangeSpec : IDisposable
         configure,
         schema);
 
-    private sealed record Change(Configure After, string? Refusal = null, Configure? Before = null, string Sql = "");
+    private sealed record Change(Configure After, string? Refusal = null, Configure? Before = null, string Sql = "")
+    {
+        /// <summary>What a derived context adds for the older schema.</summary>
+        public Configure? Derived { get; init; }
+    }
+
+    private sealed class LateFilter : IModelFinalizingConvention
+    {
+        public void ProcessModelFinalizing(IConventionModelBuilder modelBuilder, IConventionContext<IConventionModelBuilder> context) =>
+            modelBuilder.Metadata.GetEntityTypes().OfType<IMutableEntityType>().SingleOrDefault(type => type[nameof(LateFilter)] is true)
+                ?.SetQueryFilter((Note n) => !n.IsDeleted);
+    }
 
     private sealed class Memo : Note
     {
@@ -245,6 +288,9 @@ public sealed class ModelChangeSpec : IDisposable
     private sealed class Changed(DbContextOptions options, Configure? configure, OlderSchema? schema) : Notebook(options)
     {
         public object Key => (configure, schema);
+
+        protected override void ConfigureConventions(ModelConfigurationBuilder configurationBuilder) =>
+            configurationBuilder.Conventions.Add(_ => new LateFilter());
 
         protected override void OnModelCreating(ModelBuilder modelBuilder)
         {

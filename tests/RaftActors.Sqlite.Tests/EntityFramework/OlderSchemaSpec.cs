@@ -11,15 +11,17 @@ namespace RaftActors.Sqlite.Tests.EntityFramework;
 [Trait("Tier", "Extended")]
 public sealed class OlderSchemaSpec
 {
-    [Fact]
-    public void Additions_must_leave_the_rows_that_the_older_model_writes()
+    [Theory]
+    [InlineData(typeof(Added))]
+    [InlineData(typeof(WithRenamedJson))]
+    public void Additions_and_renames_must_leave_the_rows_that_the_older_model_writes(Type next)
     {
         using SqliteConnection expected = new("Data Source=:memory:"), actual = new("Data Source=:memory:");
         Array.ForEach([expected, actual], connection => connection.Open());
         using Before plain = new(Options(expected, null)), creating = new(Options(actual, null));
         Array.ForEach([plain, creating], context => context.Database.EnsureCreated());
-        OlderSchema schema = SchemaOf(plain, typeof(Added));
-        using Added reduced = new(Options(actual, schema));
+        OlderSchema schema = SchemaOf(plain, next);
+        using DbContext reduced = Create(next, Options(actual, schema));
 
         foreach (DbContext context in (DbContext[])[plain, reduced])
         {
@@ -30,7 +32,7 @@ public sealed class OlderSchemaSpec
             context.SaveChanges();
         }
 
-        Assert.Null(schema.WhyUnfit(older => new Added(Options(actual, older))));
+        Assert.Null(schema.WhyUnfit(older => Create(next, Options(actual, older))));
         Assert.Equal(Dump.Of(expected), Dump.Of(actual));
     }
 
@@ -38,6 +40,7 @@ public sealed class OlderSchemaSpec
     [InlineData(typeof(Retyped), "Ship.Tons is stored as Int64 in INTEGER only there")]
     [InlineData(typeof(WithoutJsonProperty), "no longer has Ship.Hull.Length")]
     [InlineData(typeof(Rekeyed), "Ship.Code")]
+    [InlineData(typeof(Positional), "Keep a constructor without the new properties")]
     public void Other_changes_must_be_named(Type context, string reason)
     {
         using SqliteConnection connection = new("Data Source=:memory:");
@@ -85,6 +88,17 @@ public sealed class OlderSchemaSpec
                 ship.ComplexCollection(s => s.Spares).ToJson();
             });
             modelBuilder.Entity<Port>().HasData(new Port { Id = 1 });
+            modelBuilder.Entity<Cargo>().UseTpcMappingStrategy();
+            modelBuilder.Entity<Crate>();
+        }
+    }
+
+    private sealed class WithRenamedJson(DbContextOptions options) : Before(options)
+    {
+        protected override void OnModelCreating(ModelBuilder modelBuilder)
+        {
+            base.OnModelCreating(modelBuilder);
+            modelBuilder.Entity<Ship>().ComplexProperty(s => s.Hull).ToJson("Body");
         }
     }
 
@@ -115,6 +129,20 @@ public sealed class OlderSchemaSpec
             modelBuilder.Entity<Ship>().HasKey("Code");
         }
     }
+
+    private sealed class Positional(DbContextOptions options) : DbContext(options)
+    {
+        protected override void OnModelCreating(ModelBuilder modelBuilder) => modelBuilder.Entity<Vessel>().ToTable("Ship");
+    }
+
+    private sealed record Vessel(int Id, string Name, int Tons, double Draft);
+
+    private abstract class Cargo
+    {
+        public Guid Id { get; set; }
+    }
+
+    private sealed class Crate : Cargo;
 
     private sealed class Ship
     {
