@@ -16,6 +16,9 @@ internal sealed class SharedFields
     private const int MaxDepth = 6;
     private const int MaxHashedValues = 4096;
 
+    // A generic type can nest itself without end.
+    private const int MaxTypes = 256;
+
     private static readonly ConcurrentDictionary<(Type Machine, string Names), ReachableCode> Codes = new();
 
     private readonly Type _machine;
@@ -62,9 +65,12 @@ internal sealed class SharedFields
     public ulong? HashState(object machine)
     {
         FieldHash hash = new(field => !Updates(_queries, field), MaxHashedValues);
-        ulong value = hash.Of(PartsOf(machine).Where(part => IsState(part, _queries) && !MayFill(_queries, part.Value))
+        ulong value = hash.Of(PartsOf(machine).Where(part => IsState(part, _queries) && !IsCache(part))
             .Select(static part => part.Value).ToArray());
         return hash.IsComplete ? value : null;
+
+        bool IsCache(Part? part) =>
+            part is not null && (Updates(_queries, part.Field) || MayFill(_queries, part.Value) || IsCache(part.Parent));
     }
 
     /// <summary>Records the shared fields that may be memos. The result names one in which an entry has since changed its value.</summary>
@@ -162,7 +168,7 @@ internal sealed class SharedFields
     private bool IsChangedInPlace(object? value) => value?.GetType() is { } type && IsCollection(type) && MayChange(type, []);
 
     /// <summary>Whether commands may change an object of this type, or anything in it.</summary>
-    private bool MayChange(Type type, HashSet<Type> seen) => seen.Add(type) && (IsCollection(type)
+    private bool MayChange(Type type, HashSet<Type> seen) => seen.Count < MaxTypes && seen.Add(type) && (IsCollection(type)
         ? _commands.Changes(type) || (type.IsArray ? [type.GetElementType()!] : type.GenericTypeArguments).Any(t => MayChange(t, seen))
         : FieldsOf(type).Any(field => _commands.Writes(field) || (_commands.Uses(field) && MayChange(field.FieldType, seen))));
 
