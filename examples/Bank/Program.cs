@@ -21,7 +21,7 @@ WebApplicationBuilder builder = WebApplication.CreateBuilder(options);
 IConfiguration configuration = builder.Configuration;
 builder.Services.AddAkka("bank", akka =>
 {
-    if (configuration.GetSection("Raft").Exists())
+    if (!configuration.GetSection("Persistence:Voters").Exists())
     {
         akka.WithRaft(configuration.GetSection("Raft"))
             .WithRaftPersistence(journalBuilder: TagDeposits)
