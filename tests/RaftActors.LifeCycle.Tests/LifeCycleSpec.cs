@@ -21,7 +21,6 @@ public sealed class LifeCycleSpec(LifeProcess lives) : IClassFixture<LifeProcess
         "28 4 automatic 25 AddStream FillKeys BlockFinalization FinishDeployment DeleteTenant Restore:0");
 
     [Fact]
-    [Trait("Tier", "Extended")]
     public Task A_migration_that_fails_or_is_slow_leaves_the_service_up() =>
         lives.RunAsync("33 3 automatic 25 FailMigration SlowMigration");
 
@@ -65,7 +64,7 @@ public sealed class LifeCycleSpec(LifeProcess lives) : IClassFixture<LifeProcess
 
     [Fact]
     public Task A_state_in_memory_moves_to_disk_with_its_tenants_and_readers() =>
-        lives.RunAsync("45 3 automatic 25 ReaderLeaves DeployMove:2+Crash ReaderReturns");
+        lives.RunAsync("45 3 automatic 25 ReaderLeaves DeployMove:2+Crash ReaderReturns LoseStores:0");
 
     [Theory]
     [Trait("Tier", "Extended")]

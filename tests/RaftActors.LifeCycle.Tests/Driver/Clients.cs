@@ -19,6 +19,9 @@ internal sealed class Clients(Cluster cluster)
 
     public int Acknowledged { get; private set; }
 
+    /// <summary>What all reads ask.</summary>
+    public IQuery<int> Query { get; set; } = new EntryCount();
+
     public void Resume()
     {
         if (_isPaused)
@@ -69,10 +72,10 @@ internal sealed class Clients(Cluster cluster)
         }
     }
 
-    private static async Task ReadAsync(IAppStream stream, StreamModel model)
+    private async Task ReadAsync(IAppStream stream, StreamModel model)
     {
         int least = model.MinCount;
-        model.Read(await stream.QueryAsync(new EntryCount()), least);
+        model.Read(await stream.QueryAsync(Query), least);
     }
 
     private Task CallOnceAsync(ServiceNode node, string name, CommandKind? kind, long? number, int ways) => node.CallAsync(async client =>

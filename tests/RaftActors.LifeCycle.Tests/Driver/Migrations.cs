@@ -20,6 +20,10 @@ internal sealed class Migrations(Cluster cluster, Deployments deployments, Clien
 
     public async Task DelayAsync()
     {
+        // The book on disk opens its store itself, so no second instance can answer a query that uses its fields. A member at which
+        // such a query waits is rightly not ready.
+        IQuery<int> usual = clients.Query;
+        clients.Query = cluster.Plan.IsOnDisk ? new RowCount() : usual;
         bool isSlow = true;
         Build next = await DeployAsync(stalls => stalls.Block(TimeSpan.FromSeconds(isSlow ? 20 : 0)));
         await AwaitReasonAsync("has been running for");
@@ -28,7 +32,7 @@ internal sealed class Migrations(Cluster cluster, Deployments deployments, Clien
             await Task.WhenAll(cluster.Nodes.Select(ReadAsync).Append(EventLoop.DelayAsync(1)));
         }
 
-        isSlow = false;
+        (isSlow, clients.Query) = (false, usual);
         await Cluster.UntilAsync("the migration does not end", async () =>
             await OrdersAsync(cluster.Nodes[0]) is var orders && orders.EffectiveVersion < next.Version ? orders.HealthReason ?? "" : null);
         deployments.OnRestored(next);
@@ -39,10 +43,8 @@ internal sealed class Migrations(Cluster cluster, Deployments deployments, Clien
 
     private async Task ReadAsync(ServiceNode node)
     {
-        // The book on disk opens its store itself, so no second instance can answer a query that uses its fields.
-        IQuery<int> query = cluster.Plan.IsOnDisk ? new RowCount() : new EntryCount();
         (IAppStream? orders, int least) = (await node.Client.FindAsync(IAppClient.Orders), cluster.Model.Orders.MinCount);
-        cluster.Model.Orders.Read(await orders!.QueryAsync(query).WaitAsync(TimeSpan.FromSeconds(1), EventLoop.Instance), least);
+        cluster.Model.Orders.Read(await orders!.QueryAsync(clients.Query).WaitAsync(TimeSpan.FromSeconds(1), EventLoop.Instance), least);
         (HealthStatus readiness, bool isLive, string reason) = await Callers.HealthOfAsync(node);
         ThrowUnless(isLive && readiness == HealthStatus.Degraded, "wrong health during a migration", () => $"{node}: {reason}");
     }

@@ -113,7 +113,8 @@ internal sealed class MachineOrigin
     public string? FindShared(object second)
     {
         bool isUsed = IsUsed(second);
-        return FindSaved(second, isUsed) ?? FindChanged(second) ?? (isUsed ? "what Save returns" : null);
+        return FindSaved(second, isUsed) ?? (HasDeclaredState(second) ? null : FindChanged(second))
+            ?? (isUsed ? "what Save returns" : null);
     }
 
     /// <inheritdoc cref="SharedFields.FindResetByConstructor"/>
