@@ -9,7 +9,8 @@ public sealed class ReleasedLibrarySpec(ITestOutputHelper output) : ReleasedAppl
 {
     protected override async Task StartAndCheckAsync(int[] nodes, params string[] options)
     {
-        Start(nodes, "", options);
+        // On a busy machine, EF Core takes many seconds to compile its first command.
+        Start(nodes, "raft-actors.stream-defaults.client-timeout = 30s", options);
         foreach (int node in nodes)
         {
             await AssertAnswersAsync(node);
