@@ -19,22 +19,9 @@ internal sealed class TargetOptions(string nodeDescription, Option<double> timeo
         command.Add(timeout);
         command.SetAction(async (parsed, token) =>
             await AskingSystem.LoadAsync(parsed.GetValue(_config), token).ConfigureAwait(false) is { } config
-                ? await AskingSystem.AskAsync(config, admin => AskAsync(parsed, admin, token), token).ConfigureAwait(false)
+                ? await AskingSystem.AskAsync(config, admin => ask(parsed, TargetOf(parsed, admin), token), token).ConfigureAwait(false)
                 : ExitCode.Configuration);
         return command;
-
-        async Task<int> AskAsync(ParseResult parsed, RaftAdmin admin, CancellationToken token)
-        {
-            // A silent node is otherwise given up after a few seconds, which a slow machine may need for its first connection.
-            TargetNode node = TargetOf(parsed, admin);
-            if (parsed.GetResult(timeout) is { Implicit: false })
-            {
-                await admin.Channel.ReachAsync(node.Address, node.System, node.Timeout, " The command was not sent.", token)
-                    .ConfigureAwait(false);
-            }
-
-            return await ask(parsed, node, token).ConfigureAwait(false);
-        }
     }
 
     private TargetNode TargetOf(ParseResult parsed, RaftAdmin admin) => new(
