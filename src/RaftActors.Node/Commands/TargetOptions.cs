@@ -24,7 +24,12 @@ internal sealed class TargetOptions(string nodeDescription, Option<double> timeo
         return command;
     }
 
-    private TargetNode TargetOf(ParseResult parsed, RaftAdmin admin) => new(
-        admin, parsed.GetValue(_node)!, parsed.GetValue(_system)!,
-        TimeSpan.FromSeconds(parsed.GetValue(timeout)), parsed.GetValue(_config));
+    private TargetNode TargetOf(ParseResult parsed, RaftAdmin admin)
+    {
+        TimeSpan wait = TimeSpan.FromSeconds(parsed.GetValue(timeout));
+
+        // The default is meant for the command itself, and is too long a wait for a node that is down.
+        admin.Channel.FirstConnectTimeout = parsed.GetResult(timeout) is { Implicit: false } ? wait : TimeSpan.Zero;
+        return new(admin, parsed.GetValue(_node)!, parsed.GetValue(_system)!, wait, parsed.GetValue(_config));
+    }
 }

@@ -14,8 +14,12 @@ internal sealed class AdminChannel(ActorSystem system)
     private static readonly TimeSpan AnswerMargin = TimeSpan.FromSeconds(5);
 
     private readonly LearnedNames _names = new();
+    private volatile bool _hasConnected;
 
     public ActorSystem System => system;
+
+    /// <summary>Until a node has answered, each attempt to reach one gets at least this long. Set it before the first request.</summary>
+    public TimeSpan FirstConnectTimeout { get; set; }
 
     /// <summary>For the delays of a procedure that asks repeatedly.</summary>
     public TimeProvider Time => ITimerSource.Of(system.Scheduler);
@@ -142,13 +146,20 @@ internal sealed class AdminChannel(ActorSystem system)
 
         Address own = ((ExtendedActorSystem)system).Provider.DefaultAddress;
         Address peer = PeerAddress.Resolve(address, own);
+        timeout = !_hasConnected && FirstConnectTimeout > timeout ? FirstConnectTimeout : timeout;
         string? problem = (own.Protocol, peer.Protocol) switch
         {
             ("akka.tcp", "akka.ssl.tcp") => $"{peer} requires TLS, which this side is not configured for.",
             ("akka.ssl.tcp", "akka.tcp") => $"{peer} is an address without TLS, and this side uses TLS.",
             _ => await NodeProbe.RunAsync(system, peer, timeout, _names).WaitAsync(cancellationToken).ConfigureAwait(false),
         };
-        return problem is null ? peer : throw new NodeUnreachableException(problem + consequence);
+        if (problem is not null)
+        {
+            throw new NodeUnreachableException(problem + consequence);
+        }
+
+        _hasConnected = true;
+        return peer;
     }
 
     /// <summary>See <see cref="StateRouter.Describe"/>. Empty for release 0.4.0 and earlier.</summary>
