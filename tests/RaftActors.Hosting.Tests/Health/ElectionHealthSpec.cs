@@ -1,5 +1,6 @@
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using RaftActors.Hosting.Health;
+using RaftActors.Hosting.Tests.Network;
 using RaftActors.Tests.Shared;
 
 namespace RaftActors.Hosting.Tests.Health;
@@ -34,5 +35,22 @@ public sealed class ElectionHealthSpec
 
         Task<HealthStatus[]> ProbeAsync() =>
             Task.WhenAll(cluster.Running.Select(async n => (await RaftHealth.IsReadyAsync(cluster.System(n), null!, default)).Status));
+    }
+
+    [Fact]
+    public async Task Grace_of_an_election_must_run_from_the_loss_of_the_leader_and_not_from_a_probe()
+    {
+        await using VirtualHosts cluster =
+            new(2, streams: akka => akka.WithRaftStream<Counter>("counter")) { Timeouts = InProcessCluster.ProductDefaults };
+        await cluster.StartAllAsync();
+        await cluster.System(1).GetRaftStream<Add, long>("counter").ProposeAsync(new Add(1));
+        int leader = (int)(await cluster.System(1).GetRaftStream("counter").GetStatusAsync()).Leader.Value;
+        Quarantines.Recorder events = new(cluster.System(3 - leader), typeof(StreamLeaderChanged));
+
+        cluster.MachineOf(leader).Kill();
+        await Poll.UntilAsync(() => events.All<StreamLeaderChanged>().Any(change => change.Leader.IsNone));
+        await Task.Delay(TimeSpan.FromSeconds(1), Poll.Time);
+
+        Assert.Equal(HealthStatus.Unhealthy, (await RaftHealth.IsReadyAsync(cluster.System(3 - leader), null!, default)).Status);
     }
 }

@@ -33,7 +33,8 @@ internal sealed class MemberHealth(INode node, Applying applying, DiskWatch disk
     private bool _loggedThatItServes = true;
     private LogIndex _leaderHad;
     private LogIndex _receiving;
-    private TimeSpan? _leaderlessSince;
+
+    // Set while there is no leader, or this member leads but has not committed its first entry.
     private TimeSpan? _changingSince;
     private bool _leaderMet;
     private bool _hasCaughtUp;
@@ -79,6 +80,10 @@ internal sealed class MemberHealth(INode node, Applying applying, DiskWatch disk
     public bool IsChangingLeader(StreamHealth health) => node.Now - _changingSince < node.Link.Settings.ElectionTimeoutMin
         && (health == StreamHealth.NoLeader ? CatchingUp() is null && !disk.IsSilent : Serves(health));
 
+    /// <summary>Notes whether a change of leader has begun or ended.</summary>
+    public void NoteLeadership() =>
+        _changingSince = node.Core is { Leader.IsNone: true } or { Role: Role.Leader, IsReady: false } ? _changingSince ?? node.Now : null;
+
     /// <summary>Another leader: what that one has committed is not known yet.</summary>
     public void OnNewLeader()
     {
@@ -122,19 +127,25 @@ internal sealed class MemberHealth(INode node, Applying applying, DiskWatch disk
         bool mayApply = applying.Failure is null && !disk.IsSilent && _receiving <= node.Core.AppliedIndex
             && !applying.ServesBesideMigration;
         progress.Review(!mayApply || node.Core.Leader.IsNone || IsFarBehind || !_hasCaughtUp || WhyItLacksEntries is not null, mayApply);
-        _leaderlessSince = node.Core.Leader.IsNone ? _leaderlessSince ?? node.Now : null;
-        _changingSince = node.Core is { Leader.IsNone: true } or { Role: Role.Leader, IsReady: false } ? _changingSince ?? node.Now : null;
-        if (node.Now - _leaderlessSince >= node.Link.Settings.ElectionTimeoutMax)
+        NoteLeadership();
+        if (node.Core.Leader.IsNone && node.Now - _changingSince >= node.Link.Settings.ElectionTimeoutMax)
         {
             node.Link.OnLeaderless?.Invoke();
         }
-        else if (node.Link.Status.AwaitsRollout && _leaderlessSince is null && HasStarted)
+        else if (node.Link.Status.AwaitsRollout && !node.Core.Leader.IsNone && HasStarted)
         {
             node.Link.Status.AwaitsRollout = false;
         }
     }
 
-    public void OnCommit() => progress.OnMoved();
+    public void OnCommit()
+    {
+        progress.OnMoved();
+        if (_changingSince is not null)
+        {
+            NoteLeadership();
+        }
+    }
 
     public void OnApplied()
     {

@@ -54,6 +54,7 @@ internal sealed class RoleChanges(
                 new KnownLeader(change.Leader, node.Now, node.Core.Membership) { Term = change.Term, Date = clock.Date };
         }
 
+        health.NoteLeadership();
         operators.OnRoleChanged();
         sessionTime.OnRoleChanged(change.Role);
         LogLines.RoleChanged(node.Log, node.Link.Id, node.Link.Self, change);
