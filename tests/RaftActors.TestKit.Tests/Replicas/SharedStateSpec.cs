@@ -67,6 +67,7 @@ public sealed class SharedStateSpec
     [InlineData(typeof(Deferred), false, LeftOver)]
     [InlineData(typeof(Copying), false, "Book.ById still holds")]
     [InlineData(typeof(Deduplicating), false, "Commands change Book.Seen")]
+    [InlineData(typeof(Swelling), false, "Commands change Book.Seen")]
     public void Undo_that_gives_another_state_must_stop_the_members_until_their_processes_restart(Type till, bool hasSnapshot, string why)
     {
         using LocalCluster cluster = Paid(till, hasSnapshot);

@@ -337,6 +337,21 @@ internal static class SharedTills
         public object? Query(object query) => _balance;
     }
 
+    /// <summary>The same mistake, but the replay makes its small state too large to be hashed whole.</summary>
+    internal sealed class Swelling(Book book) : IStateMachine<Pay, long>
+    {
+        private readonly List<long> _payments = [];
+        private long _count;
+
+        public long Apply(Pay command)
+        {
+            _payments.AddRange(Enumerable.Repeat(command.Amount, book.Seen.Add(++_count) ? 1 : 5000));
+            return Check(command, 0);
+        }
+
+        public object? Query(object query) => _payments.Sum();
+    }
+
     /// <summary>Takes its numbers from a static field that no query uses.</summary>
     internal sealed class StaticIds : IStateMachine<Pay, long>
     {

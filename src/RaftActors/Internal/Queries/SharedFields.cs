@@ -28,6 +28,7 @@ internal sealed class SharedFields
     // Weak, so that the state of the first object can be collected with it.
     private readonly ConditionalWeakTable<object, object?> _ofFirst = [];
     private readonly Dictionary<string, ulong> _initial = [];
+    private readonly ConcurrentDictionary<Type, bool> _changedCollections = new();
 
     /// <param name="first">An object that has applied nothing.</param>
     public SharedFields(object first)
@@ -61,13 +62,15 @@ internal sealed class SharedFields
     public string? FindSuspect(object machine) =>
         PartsOf(machine, withAllStatics: true).Find(part => IsShared(part) && IsChanged(part))?.Name;
 
-    /// <summary>A hash of all fields that commands change and queries only read, shared or not; null for a large state.</summary>
-    public ulong? HashState(object machine)
+    /// <summary>A hash of all fields that commands change and queries only read, shared or not.</summary>
+    /// <param name="machine">The state machine.</param>
+    /// <param name="onlyIfSmall">A large state gives null. Otherwise its beginning is hashed, which tells it from any small one.</param>
+    public ulong? HashState(object machine, bool onlyIfSmall)
     {
         FieldHash hash = new(field => !Updates(_queries, field), MaxHashedValues);
         ulong value = hash.Of(PartsOf(machine).Where(part => IsState(part, _queries) && !IsCache(part))
             .Select(static part => part.Value).ToArray());
-        return hash.IsComplete ? value : null;
+        return hash.IsComplete || !onlyIfSmall ? value : null;
 
         bool IsCache(Part? part) =>
             part is not null && (Updates(_queries, part.Field) || MayFill(_queries, part.Value) || IsCache(part.Parent));
@@ -130,19 +133,6 @@ internal sealed class SharedFields
     private static bool IsCounter(FieldInfo field, ReachableCode reader) =>
         (field.FieldType.IsValueType || field.FieldType == typeof(string)) && Updates(reader, field);
 
-    private static object? TryCreate(Func<object?> create)
-    {
-        try
-        {
-            return create();
-        }
-        catch (Exception e) when (e is not OutOfMemoryException)
-        {
-            // It needs a scope, or cannot be created yet. The other fields are still checked.
-            return null;
-        }
-    }
-
     private ReachableCode CodeOf(string names) => Codes.GetOrAdd((_machine, names), static key => new(
         key.Machine,
         MachineFields.HandlersOf(key.Machine).Where(h => key.Names.Split(' ').Contains(h.Contract.Name)).Select(h => h.Method)));
@@ -165,7 +155,8 @@ internal sealed class SharedFields
         || (part.Value is IDictionary && MayFill(reader, part.Value)
             && part.Value.GetType().GenericTypeArguments.SelectMany(FieldsOf).Where(_commands.Assigns).All(reader.Assigns));
 
-    private bool IsChangedInPlace(object? value) => value?.GetType() is { } type && IsCollection(type) && MayChange(type, []);
+    private bool IsChangedInPlace(object? value) =>
+        value?.GetType() is { } type && IsCollection(type) && _changedCollections.GetOrAdd(type, t => MayChange(t, []));
 
     /// <summary>Whether commands may change an object of this type, or anything in it.</summary>
     private bool MayChange(Type type, HashSet<Type> seen) => seen.Count < MaxTypes && seen.Add(type) && (IsCollection(type)
@@ -205,7 +196,7 @@ internal sealed class SharedFields
             // This may create the object, so it is done only for those that may hold state.
             foreach ((Type type, Func<object?> get) in ObjectsBehind(value).Where(behind => MayHoldState(behind.Type)))
             {
-                Follow(part with { Path = $"{part.Path}/{type}", Value = TryCreate(get) }, depth - 1);
+                Follow(part with { Path = $"{part.Path}/{type}", Value = Inspection.Attempt(get) }, depth - 1);
             }
         }
     }

@@ -4,6 +4,7 @@ using Akka.Event;
 using RaftActors.Internal.Diagnostics;
 using RaftActors.Internal.Queries;
 using RaftActors.Internal.TypedMachines;
+using static RaftActors.Internal.Queries.Inspection;
 
 namespace RaftActors.Internal.StateMachine;
 
@@ -113,7 +114,7 @@ internal sealed class MachineOrigin
     public string? FindShared(object second)
     {
         bool isUsed = IsUsed(second);
-        return FindSaved(second, isUsed) ?? (HasDeclaredState(second) ? null : FindChanged(second))
+        return FindSaved(second, isUsed) ?? (!isUsed && SavesChanges(second) ? null : FindChanged(second))
             ?? (isUsed ? "what Save returns" : null);
     }
 
@@ -124,31 +125,17 @@ internal sealed class MachineOrigin
     public string? FindSuspect(object machine) => Attempt(() => _fields?.FindSuspect(machine));
 
     /// <inheritdoc cref="SharedFields.HashState"/>
-    public ulong? HashFields(object machine) => Attempt(() => _fields?.HashState(machine));
+    public ulong? HashFields(object machine, bool onlyIfSmall) => Attempt(() => _fields?.HashState(machine, onlyIfSmall));
 
     private static (StreamId, NodeId) KeyOf(CallerContext member) => (member.Id, member.NodeId);
-
-    /// <summary>
-    /// Save may throw before the first version raise, and another thread may be changing a shared collection. Neither proves anything.
-    /// </summary>
-    private static T? Attempt<T>(Func<T?> inspect)
-    {
-        try
-        {
-            return inspect();
-        }
-        catch (Exception e) when (e is not OutOfMemoryException)
-        {
-            return default;
-        }
-    }
 
     // The first object could be saved, so one that cannot is not in the initial state.
     private bool IsUsed(object machine) => _state is not null && !Attempt(() => _state.IsHeldBy(machine));
 
     // Save says what the state is, and shows that the new object is empty. Whatever else is shared is then no state.
-    private bool HasDeclaredState(object created) =>
-        _state is not null && Attempt(() => _fields?.SavesChanges(created)) == true && !IsUsed(created);
+    private bool HasDeclaredState(object created) => SavesChanges(created) && !IsUsed(created);
+
+    private bool SavesChanges(object created) => _state is not null && Attempt(() => _fields?.SavesChanges(created)) == true;
 
     // Save may return a shared object without reading any of its fields.
     private string? FindSaved(object machine, bool isUsed) =>

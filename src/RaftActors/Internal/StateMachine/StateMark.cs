@@ -47,7 +47,13 @@ internal sealed class StateMark(CallerContext context, GuardedMachine machine)
     {
         // A rewind leaves the tables as they are, so their part is taken out.
         (ulong tables, Hashed begun) = (Typed.Tables.Digest, Describe(0));
-        return report => _latest = report.IsOfOutcomes ? _latest : begun with { Hash = report.Hash - tables, Cost = report.Cost };
+        return report =>
+        {
+            if (!report.IsOfOutcomes)
+            {
+                _latest = begun with { Hash = report.Hash - tables, Cost = report.Cost };
+            }
+        };
     }
 
     public void OnLoaded(long bytes) => (_loads, _isLarge) = (_loads + 1, CapturedState.IsLarge(int.CreateSaturating(bytes)));
@@ -93,7 +99,7 @@ internal sealed class StateMark(CallerContext context, GuardedMachine machine)
         try
         {
             using IDisposable? watch = context.Self.Crashes?.Watch(WatchedCall.Hash);
-            return Typed.CanDigest ? Typed.Memory.Hash(onlyIfSmall) : machine.Replays.Origin?.HashFields(Typed.Application);
+            return Typed.CanDigest ? Typed.Memory.Hash(onlyIfSmall) : machine.Replays.Origin?.HashFields(Typed.Application, onlyIfSmall);
         }
         catch (Exception e) when (e is not CallAbandonedException)
         {
