@@ -16,6 +16,9 @@ public sealed class DeadlyCallSpec : IAsyncLifetime
     private MortalHosts _nodes = null!;
     private string _stream = "tally";
 
+    // The node that the tool is given.
+    private int _asked = 1;
+
     [Fact]
     public async Task Deadly_commands_in_a_row_must_be_skipped_although_one_node_dies_later_than_the_others()
     {
@@ -43,12 +46,12 @@ public sealed class DeadlyCallSpec : IAsyncLifetime
     {
         (_nodes, _stream) = (new(_ => { }, services => services.AddRaftCatalog<DiskTally, Score>("games")), "games/a");
         await _nodes.Hosts.StartAllAsync();
-        CatalogStream<Score> tenant = await Games().CreateAsync("a");
+        CatalogStream<Score> tenant = await Games(1).CreateAsync("a");
         await tenant.ProposeAsync(new Score(1));
         await tenant.ProposeAsync(new Score(66, ByTimer: true));
 
         long entry = await HeldEntryAsync();
-        await (await Games().CreateAsync("b")).ProposeAsync(new Score(1));
+        await (await Games(1).CreateAsync("b")).ProposeAsync(new Score(1));
         await Poll.UntilAsync(
             () => RaftHealth.IsReadyAsync(_nodes.Hosts.System(1), null!, default),
             ready => ready.Status == HealthStatus.Degraded && ready.Description!.Contains($"entry {entry}", StringComparison.Ordinal));
@@ -56,8 +59,29 @@ public sealed class DeadlyCallSpec : IAsyncLifetime
         await SkipAsync(entry);
         await MustHaveAsync(1);
         Assert.Equal([3, 3, 3], _nodes.Deaths);
+    }
 
-        RaftCatalog<Score> Games() => _nodes.Hosts[1].GetRequiredService<RaftCatalog<Score>>();
+    [Fact]
+    public async Task Deadly_command_of_a_tenant_must_spare_the_node_without_a_replica_and_be_skipped_through_another()
+    {
+        _stream = "games/a";
+        _nodes = new(_ => { }, services => services.AddRaftCatalog<Tally, Score>("games", options => options.Replicas = 2));
+        await _nodes.Hosts.StartAllAsync();
+        await (await Games(1).CreateAsync("a")).ProposeAsync(new Score(1));
+        int spared = Assert.Single(_nodes.Hosts.Founders, node => _nodes.Member(node, _stream) is null);
+        int[] holders = [.. _nodes.Hosts.Founders.Except([spared])];
+        CatalogStream<Score> tenant = await Games(spared).CreateAsync("a");
+
+        _ = tenant.ProposeAsync(new Score(66));
+        long entry = await HeldEntryAsync(holders);
+
+        _asked = spared;
+        Assert.Contains("name a node that has one of its replicas", (await RunSkipAsync(entry)).Output);
+        _asked = holders[0];
+        await SkipAsync(entry);
+        await _nodes.UntilAsync(_stream, status => status.IsReady, holders);
+        Assert.Equal(1, await tenant.QueryAsync(new Standing()));
+        Assert.Equal(_nodes.Hosts.Founders.Select(node => node == spared ? 0 : 3), _nodes.Deaths);
     }
 
     [Fact]
@@ -221,6 +245,8 @@ public sealed class DeadlyCallSpec : IAsyncLifetime
 
     private RaftStream<Score> Stream(int node) => _nodes.Member(node, _stream)!.Typed<Score>(_nodes.Hosts.System(node));
 
+    private RaftCatalog<Score> Games(int node) => _nodes.Hosts[node].GetRequiredService<RaftCatalog<Score>>();
+
     private void Propose(params long[] commands) => Array.ForEach(commands, points => _ = Stream(1).ProposeAsync(new Score(points)));
 
     /// <summary>The stream has one point, and the members have recorded that they have applied it.</summary>
@@ -243,7 +269,7 @@ public sealed class DeadlyCallSpec : IAsyncLifetime
 
     private Task<(int Code, string Output)> RunSkipAsync(long entry, params string[] options) => _nodes.Hosts.RunToolAsync(
     [
-        "skip", "--node", _nodes.Hosts.Address(1), "--stream", _stream, "--index", $"{entry}",
+        "skip", "--node", _nodes.Hosts.Address(_asked), "--stream", _stream, "--index", $"{entry}",
         .. options is [] ? ["--confirm", $"skip entry {entry}"] : options,
     ]);
 
