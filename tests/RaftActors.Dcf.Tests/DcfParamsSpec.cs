@@ -114,7 +114,7 @@ public sealed class DcfParamsSpec : IAsyncLifetime
         Assert.IsNotType<CommittedEntryFound>(await node.ReadAsync(One, last.Previous));
         Assert.False((await node.TruncateAsync(One, new LogIndex(last.Value + 2))).Success);
         Assert.True((await node.TruncateAsync(One, last.Next)).Success);
-        Assert.True((await node.WriteAsync(One, "more"u8.ToArray())).IsCommitted);
+        await WriteAsync(node, 1);
     }
 
     [Fact]
@@ -204,6 +204,8 @@ public sealed class DcfParamsSpec : IAsyncLifetime
 
     private Akka.Configuration.Config Settings(string journal, bool snapshots = false) => ConfigurationFactory.ParseString($$"""
         akka.loglevel = WARNING
+        # Writes wait for the SQL journal's first deletion, which compiles its queries: that takes seconds on a busy machine.
+        raft-actors.stream-defaults.client-timeout = 30s
         akka.persistence.journal.plugin = "akka.persistence.journal.sql"
         akka.persistence.journal.sql {
           class = "Akka.Persistence.Sql.Journal.SqlWriteJournal, Akka.Persistence.Sql"
