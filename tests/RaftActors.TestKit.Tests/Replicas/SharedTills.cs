@@ -178,9 +178,9 @@ internal static class SharedTills
     }
 
     /// <summary>Is correct: it uses the singleton for metrics, a cache and an option.</summary>
-    internal class Metered(Book book) : IStateMachine<Pay, long>
+    internal sealed class Metered(Book book) : IStateMachine<Pay, long>
     {
-        protected long Balance { get; set; }
+        private long Balance { get; set; }
 
         public long Apply(Pay command)
         {
@@ -198,9 +198,15 @@ internal static class SharedTills
         }
     }
 
-    internal sealed class Forgetful(Book book) : Metered(book), ISnapshotOf<long>
+    internal sealed class Forgetful(Book book) : IStateMachine<Pay, long>, ISnapshotOf<long>
     {
-        public long Save() => Balance;
+        private long _balance;
+
+        public long Apply(Pay command) => Check(command, _balance += command.Amount + book.Version) * 0;
+
+        public object? Query(object query) => _balance;
+
+        public long Save() => _balance;
 
         public void Load(long state)
         {
@@ -337,7 +343,7 @@ internal static class SharedTills
         public object? Query(object query) => _balance;
     }
 
-    /// <summary>The same mistake, but the replay makes its small state too large to be hashed whole.</summary>
+    /// <summary>The same mistake, but the replay makes its small state large.</summary>
     internal sealed class Swelling(Book book) : IStateMachine<Pay, long>
     {
         private readonly List<long> _payments = [];

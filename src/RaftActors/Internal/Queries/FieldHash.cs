@@ -5,59 +5,117 @@ using static RaftActors.Hashing.SplitMix64;
 
 namespace RaftActors.Internal.Queries;
 
-/// <summary>Hashes the application's objects by their fields, for comparisons within one process. Foreign classes all hash alike.</summary>
+/// <summary>
+/// Hashes the application's objects by their fields, for comparisons within one process. It calls none of their methods, so they may be
+/// half changed. The framework's classes all hash alike, except for its <see cref="Containers"/>.
+/// </summary>
 /// <param name="counts">Selects the fields.</param>
-/// <param name="maxValues">It looks at no more values than this.</param>
-internal sealed class FieldHash(Func<FieldInfo, bool> counts, int maxValues = int.MaxValue)
+/// <param name="ignored">Objects that it does not look into.</param>
+internal sealed class FieldHash(Func<FieldInfo, bool> counts, params IEnumerable<object> ignored)
 {
-    private const int MaxDepth = 8;
+    // Objects below this depth are queued, so that a long chain cannot overflow the stack.
+    private const int MaxDepth = 32;
 
-    private readonly HashSet<object> _visited = new(ReferenceEqualityComparer.Instance);
-    private int _values;
+    private readonly Dictionary<object, ulong> _hashes = ignored.Distinct(ReferenceEqualityComparer.Instance)
+        .ToDictionary(static value => value!, static _ => 0UL, (IEqualityComparer<object>)ReferenceEqualityComparer.Instance);
 
-    /// <summary>False if it has left values out because there are too many.</summary>
-    public bool IsComplete => _values <= maxValues;
-
-    public static bool IsCollection(Type type) => type.IsArray || (type.IsAssignableTo(typeof(IEnumerable))
-        && type.Namespace?.StartsWith("System.Collections", StringComparison.Ordinal) == true);
+    // Null for a type whose GetHashCode is that of its value.
+    private readonly Dictionary<Type, FieldInfo[]?> _fields = [];
+    private readonly Queue<object> _deep = new();
 
     /// <summary>The instance fields that the application has declared.</summary>
     public static IEnumerable<FieldInfo> FieldsOf(Type type) => ReachableCode.WithBases(type).Where(ReachableCode.IsOfApplication)
         .SelectMany(static t => t.GetFields(ReachableCode.Declared & ~BindingFlags.Static));
 
-    public ulong Of(object? value) => Of(value, MaxDepth);
-
-    private static IEnumerable<object?> PairsOf(IDictionary map)
+    public ulong Of(object? value)
     {
-        foreach (DictionaryEntry entry in map)
+        ulong hash = Of(value, MaxDepth);
+        while (_deep.TryDequeue(out object? next))
         {
-            yield return (entry.Key, entry.Value);
+            hash += Mix(Of(next, MaxDepth));
         }
+
+        return hash;
     }
+
+    private static bool IsPlainValue(Type type) => type == typeof(string) || type.IsEnum
+        || (type is { IsValueType: true, IsGenericType: false } && type.IsAssignableTo(typeof(IComparable))
+            && !ReachableCode.IsOfApplication(type));
 
     private ulong Of(object? value, int depth)
     {
-        _values++;
-        if (value is null || depth == 0)
+        if (value is null)
         {
             return 0;
         }
 
         Type type = value.GetType();
-        if (value is string or Enum || (type is { IsValueType: true, IsGenericType: false } && !ReachableCode.IsOfApplication(type)))
+        if (!_fields.TryGetValue(type, out FieldInfo[]? fields))
         {
-            return Mix((ulong)value.GetHashCode());
+            _fields[type] = fields = IsPlainValue(type) ? null : [.. FieldsOf(type).Where(counts)];
         }
 
-        (IEnumerable<object?> children, bool isOrdered) = value switch
+        if (fields is null)
         {
-            _ when !type.IsValueType && !_visited.Add(value) => ([], false),
-            ITuple tuple => (Enumerable.Range(0, tuple.Length).Select(i => tuple[i]), true),
-            IDictionary map when IsCollection(type) => (PairsOf(map), false),
-            IEnumerable items when IsCollection(type) => (items.Cast<object?>(), items is IList),
-            _ => (FieldsOf(type).Where(counts).Select(field => field.GetValue(value)), true),
-        };
-        return children.TakeWhile(_ => IsComplete)
-            .Aggregate(1UL, (hash, child) => (isOrdered ? Mix(hash) : hash) + Mix(1 + Of(child, depth - 1)));
+            return Mix(1 + (ulong)(uint)value.GetHashCode());
+        }
+
+        if (depth == 0)
+        {
+            _deep.Enqueue(value);
+            return 0;
+        }
+
+        // An object that refers to itself finds the zero.
+        if (!type.IsValueType && !_hashes.TryAdd(value, 0))
+        {
+            return _hashes[value];
+        }
+
+        ulong hash = OfContent(value, depth - 1);
+        foreach (FieldInfo field in fields)
+        {
+            hash = Mix(hash) + Of(field.GetValue(value), depth - 1);
+        }
+
+        return type.IsValueType ? hash : _hashes[value] = hash;
+    }
+
+    private ulong OfContent(object value, int depth)
+    {
+        ulong hash = 1;
+        switch (value as ITuple ?? Containers.ContentOf(value))
+        {
+            case var content when !ReferenceEquals(content, value):
+                return hash + Of(content, depth);
+            case byte[] bytes:
+                HashCode code = default;
+                code.AddBytes(bytes);
+                return Mix((ulong)code.ToHashCode());
+            case ITuple tuple:
+                for (int i = 0; i < tuple.Length; i++)
+                {
+                    hash = Mix(hash) + Of(tuple[i], depth);
+                }
+
+                break;
+            case IDictionary map:
+                foreach (DictionaryEntry entry in map)
+                {
+                    hash += Mix(Mix(Of(entry.Key, depth)) + Of(entry.Value, depth));
+                }
+
+                break;
+            case IEnumerable items:
+                bool isOrdered = items is IList;
+                foreach (object? item in items)
+                {
+                    hash = (isOrdered ? Mix(hash) : hash) + Mix(1 + Of(item, depth));
+                }
+
+                break;
+        }
+
+        return hash;
     }
 }

@@ -56,17 +56,17 @@ internal sealed class MachineFields
     public FieldInfo[] MutableIn(ReachableCode code) =>
         [.. code.Fields.Where(field => !IsConstant(field, []) && !_tables.Any(field.HasSameMetadataDefinitionAs))];
 
-    private static bool MayLeadAnywhere(FieldInfo field) => !IsHarmless(field.FieldType)
-        && !field.FieldType.IsAssignableTo(typeof(IDbCommand)) && !field.FieldType.IsAssignableTo(typeof(IDataParameter));
-
     /// <summary>Values, and thread-safe services through which handlers learn nothing of each other.</summary>
-    private static bool IsHarmless(Type type) => type.IsEnum || type == typeof(string) || type == typeof(Regex) || type == typeof(Uri)
+    public static bool IsHarmless(Type type) => type.IsEnum || type == typeof(string) || type == typeof(Regex) || type == typeof(Uri)
         || type == typeof(TimeProvider) || type == typeof(JsonSerializerOptions) || type.IsAssignableTo(typeof(IDbConnection))
         || type == typeof(CultureInfo) || type == typeof(TimeZoneInfo) || type == typeof(Encoding) || type == typeof(StringComparer)
         || (type.IsValueType && !type.IsGenericType && !ReachableCode.IsOfApplication(type))
         || type.Name is "ILogger" or "ILoggingAdapter" or "ActivitySource" || IsOfEfModel(type)
         || type.Namespace is "Microsoft.Extensions.Logging" or "Microsoft.Extensions.Options" or "Microsoft.Extensions.Configuration"
             or "System.Diagnostics.Metrics";
+
+    private static bool MayLeadAnywhere(FieldInfo field) => !IsHarmless(field.FieldType)
+        && !field.FieldType.IsAssignableTo(typeof(IDbCommand)) && !field.FieldType.IsAssignableTo(typeof(IDataParameter));
 
     /// <summary>What EF Core shares between contexts itself: options, converters, comparers and compiled queries.</summary>
     private static bool IsOfEfModel(Type type) => type.IsAssignableTo(typeof(Delegate))

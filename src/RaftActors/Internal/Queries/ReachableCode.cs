@@ -13,14 +13,17 @@ internal sealed class ReachableCode
 
     private static readonly ConcurrentDictionary<Assembly, bool> Assemblies = new();
 
-    // How the names of the framework's methods begin that change a collection.
-    private static readonly string[] Mutators =
+    // How the names of the framework's methods begin that leave a container as it is. All others count as changing it.
+    private static readonly string[] Readers =
     [
-        "set_Item", "Add", "TryAdd", "GetOrAdd", "TryUpdate", "Insert", "Remove", "TryRemove", "Clear", "Enqueue", "Dequeue", "TryDequeue",
-        "Push", "Pop", "TryPop", "TryTake", "UnionWith", "ExceptWith", "IntersectWith",
+        "get_", "Get", "TryGet", "Contains", "Peek", "TryPeek", "To", "Find", "Exists", "IndexOf", "LastIndexOf", "BinarySearch", "CopyTo",
+        "ForEach", "TrueForAll", "ConvertAll", "Slice", "AsReadOnly", "Is", "Overlaps", "SetEquals", "Equals", "Dispose", "Serialize",
+        "Join", "Concat", "Select", "Element", "Attribute", "Descendants", "Field", "Read", "op_Explicit",
     ];
 
     private readonly Type _machine;
+    private readonly MethodBase[] _roots;
+    private readonly List<(FieldInfo Field, MethodBase Target)> _delegates;
     private readonly HashSet<(Module, int)> _seen = [];
     private readonly HashSet<(Module, int)> _used = [];
     private readonly HashSet<(Module, int)> _written = [];
@@ -30,10 +33,13 @@ internal sealed class ReachableCode
     private readonly Stack<MethodBase> _unread = [];
     private bool _writesArrays;
 
-    public ReachableCode(Type machine, IEnumerable<MethodBase> roots)
+    /// <param name="machine">The class of the state machine.</param>
+    /// <param name="roots">Where the code begins.</param>
+    /// <param name="delegates">Code that uses one of these fields counts as calling its target.</param>
+    public ReachableCode(Type machine, IEnumerable<MethodBase> roots, List<(FieldInfo Field, MethodBase Target)>? delegates = null)
     {
-        _machine = machine;
-        Add(roots);
+        (_machine, _roots, _delegates) = (machine, [.. roots], delegates ?? []);
+        Add(_roots);
         while (_unread.TryPop(out MethodBase? method))
         {
             Read(method);
@@ -44,6 +50,9 @@ internal sealed class ReachableCode
     public HashSet<FieldInfo> Fields { get; } = [];
 
     public bool UsesThreads { get; private set; }
+
+    public DataFlow Flow =>
+        field ??= new(_machine, _roots, member => member is MethodBase called ? [called, .. OverridesOf(called)] : TargetsIn(member));
 
     /// <summary>The application's types that it asks a service provider for.</summary>
     public IEnumerable<Type> Services => _called
@@ -56,18 +65,21 @@ internal sealed class ReachableCode
             is not (["Dapper" or "Serilog" or "NLog", ..] or ["RaftActors"]
                 or ["RaftActors", "Sqlite" or "Protocol" or "EntityFrameworkCore"]));
 
+    /// <summary>Unlike <see cref="IsOfApplication"/>, this leaves out other people's libraries, by the assembly's first name.</summary>
+    public static bool IsWrittenWith(Type machine, Type type) => IsOfApplication(type) && (type.Assembly == machine.Assembly
+        || type.Assembly.FullName!.Split('.', ',')[0] == machine.Assembly.FullName!.Split('.', ',')[0]);
+
     public static IEnumerable<Type> WithBases(Type? type) =>
         type is null || type == typeof(object) ? [] : [type, .. WithBases(type.BaseType)];
 
     /// <summary>Whether it may read or assign the field, of whichever object.</summary>
     public bool Uses(FieldInfo field) => _used.Contains((field.Module, field.MetadataToken));
 
-    /// <summary>Whether it may change some collection of this type of the framework.</summary>
-    public bool Changes(Type collection) => collection.IsArray
-        ? _writesArrays
-        : collection.Namespace != "System.Collections.Immutable" && _called.Any(method => method.Name == "GetValueRefOrAddDefault"
-            ? method.GetParameters()[0].ParameterType == collection
-            : Mutators.Any(m => method.Name.StartsWith(m, StringComparison.Ordinal)) && HasMethodsOf(collection, method.DeclaringType!));
+    /// <summary>Whether it may change some object of this type of the framework.</summary>
+    public bool Changes(Type type) =>
+        (type.Namespace is not ("System.Collections.Immutable" or "System.Collections.Frozen") || type.IsNested)
+        && ((type.IsArray && _writesArrays) || type.GetFields().Any(Writes)
+            || _called.OfType<MethodInfo>().Any(method => !IsReader(method) && ActsOn(method, type)));
 
     /// <summary>Whether it may assign the field outside of a constructor.</summary>
     public bool Writes(FieldInfo field) => !field.IsInitOnly && _written.Contains((field.Module, field.MetadataToken));
@@ -90,6 +102,27 @@ internal sealed class ReachableCode
     // The code of a generic class that is called through an interface is read without its type arguments.
     private static bool HasMethodsOf(Type type, Type owner) => type.IsAssignableTo(owner)
         || (owner.ContainsGenericParameters && WithBases(type).Concat(type.GetInterfaces()).Any(owner.HasSameMetadataDefinitionAs));
+
+    private static bool IsReader(MethodInfo method) => method.DeclaringType!.Namespace == "System.Linq"
+        || method.ReturnType.Name == typeof(ReadOnlySpan<>).Name
+        || (Readers.Any(prefix => method.Name.StartsWith(prefix, StringComparison.Ordinal))
+            && !method.Name.StartsWith("GetOr", StringComparison.Ordinal) && method.ReturnType is { IsByRef: false, IsByRefLike: false });
+
+    private static bool ActsOn(MethodInfo method, Type type)
+    {
+        Type owner = method.DeclaringType!;
+        if (!owner.IsArray && IsOfApplication(owner))
+        {
+            return false;
+        }
+
+        // A table or a document is changed through its rows and nodes.
+        return !method.IsStatic
+            ? HasMethodsOf(type, owner) || (owner.Namespace == type.Namespace
+                && type.Namespace is "System.Data" or "System.Text.Json.Nodes" or "System.Xml.Linq" or "Newtonsoft.Json.Linq")
+            : method.GetParameters() is [{ ParameterType: var first }, ..] && first != typeof(object)
+                && !first.Name.StartsWith(nameof(IEnumerable<>), StringComparison.Ordinal) && HasMethodsOf(type, first);
+    }
 
     // Whether the next call after taking a field's address counts atomically.
     private static bool IsCountedAt(List<Instruction> code, int at) =>
@@ -151,6 +184,11 @@ internal sealed class ReachableCode
             _written.Add((field.Module, field.MetadataToken));
         }
 
+        foreach (MethodBase target in TargetsIn(field))
+        {
+            OnCall(target);
+        }
+
         if (owner.Name.StartsWith('<'))
         {
             // The compiler's types: the body of an iterator or asynchronous method is called only by the framework.
@@ -184,13 +222,21 @@ internal sealed class ReachableCode
             Add(WithBases(owner).Where(IsOfApplication).SelectMany(static type => type.GetMethods(Declared))
                 .Where(static method => method.IsVirtual || method.Name.StartsWith("get_", StringComparison.Ordinal)));
         }
-        else if (called.IsVirtual && !called.IsFinal)
-        {
-            IEnumerable<Type> types = IsOfApplication(owner) ? SubtypesOf(owner) : owner.IsAssignableFrom(_machine) ? [_machine] : [];
-            Add(types.SelectMany(WithBases).SelectMany(static type => type.GetMethods(Declared))
-                .Where(method => method.IsVirtual && method.Name.Split('.')[^1] == called.Name));
-        }
 
-        Add([called]);
+        Add([.. OverridesOf(called), called]);
+    }
+
+    private IEnumerable<MethodBase> TargetsIn(MemberInfo field) =>
+        _delegates.Where(held => held.Field.HasSameMetadataDefinitionAs(field)).Select(static held => held.Target);
+
+    private IEnumerable<MethodBase> OverridesOf(MethodBase called)
+    {
+        Type owner = called.DeclaringType!;
+        IEnumerable<Type> types = !called.IsVirtual || called.IsFinal ? []
+            : IsOfApplication(owner) ? SubtypesOf(owner)
+            : owner.IsAssignableFrom(_machine) ? [_machine]
+            : [];
+        return types.SelectMany(WithBases).SelectMany(static type => type.GetMethods(Declared))
+            .Where(method => method.IsVirtual && method.Name.Split('.')[^1] == called.Name);
     }
 }

@@ -19,11 +19,13 @@ internal sealed class CommandRunner(
     public event Action? BatchEnded;
 
     /// <summary>A command has thrown in the middle of a batch. Nobody may look at the state.</summary>
-    public bool IsPaused => _failure is not null;
+    public bool IsPaused => _failure is not null || machine.Replays.IsRewinding;
 
     public StateRewind Rewind => field ??= new(context, machine);
 
     private CrashGuard? Crashes => context.Self.Crashes;
+
+    private bool MayApply => !machine.HasFailed && _failure is null && !machine.Replays.NeedsRewind;
 
     public void Apply(IReadOnlyList<ApplyRun> runs)
     {
@@ -99,6 +101,12 @@ internal sealed class CommandRunner(
             {
                 _failure.Later.Add(run with { From = LogIndex.Max(run.From, _failure.Run.To.Next) });
             }
+            else if (machine.Replays.NeedsRewind)
+            {
+                ApplyRun[] rest = machine.Applied < run.To ? [run with { From = machine.Applied.Next }] : [];
+                ContinueAfterRewind([.. rest, .. runs.Skip(i + 1)], before);
+                return;
+            }
         }
 
         if (_failure is null)
@@ -121,6 +129,16 @@ internal sealed class CommandRunner(
         context.Link.Status.CommandThrewAt = context.Clock.Now;
         features.State.Post(new CommandThrew(_failure.Run.From, _failure.Reason));
         features.Report();
+    }
+
+    private void ContinueAfterRewind(ApplyRun[] runs, LogIndex before)
+    {
+        context.Self.Pause(MachineCaller.IsTakenInPause);
+        Rewind.Begin(() =>
+        {
+            context.Self.Resume();
+            Continue(runs, before);
+        });
     }
 
     private void Publish(LogIndex first)
@@ -166,7 +184,7 @@ internal sealed class CommandRunner(
     /// <summary>Applies a run in parts, if a feature has to see the state in the middle of it.</summary>
     private void ApplyInParts(ApplyRun run)
     {
-        for (LogIndex from = run.From; from <= run.To && !machine.HasFailed && _failure is null; from = machine.Applied.Next)
+        for (LogIndex from = run.From; from <= run.To && MayApply; from = machine.Applied.Next)
         {
             if (Crashes?.WhyHeld(run, from) is { } held)
             {

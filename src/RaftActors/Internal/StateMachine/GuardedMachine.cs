@@ -185,6 +185,7 @@ internal sealed class GuardedMachine(CallerContext context, ObserverCalls observ
         }
 
         _ending.Cancel();
+        Replays.OnEnded();
         if (failure is not null)
         {
             Observer.Call(o => o.OnException(failure));

@@ -90,7 +90,8 @@ internal sealed class MachineFeatures(
             Migrate(previous, current, entry);
         }
 
-        IsMigrated = machine.Replays.IsMigrating = false;
+        IsMigrated = false;
+        machine.Replays.OnMigrated();
         if (move().IsDue(current))
         {
             using CallbackWatch.Scope call = machine.Calls.During(MachineCallKind.Migration);

@@ -86,16 +86,18 @@ internal sealed class MachineOrigin
         }
 
         // Only commands leave state behind, and a member that has waited for a rebuild has applied none.
-        if (!hasRun || !_hasBegun || FindChanged(created) is not { } changed)
+        if (!hasRun || !_hasBegun)
         {
             return null;
         }
 
-        if (HasDeclaredState(created))
+        string? changed = FindChanged(created);
+        if (changed is null || HasDeclaredState(created))
         {
-            if (!Interlocked.Exchange(ref _hasWarned, true))
+            string? field = changed ?? Attempt(() => _fields?.FindOpaque(created)) ?? FindSuspect(created, onlyInputs: true);
+            if (field is not null && !Interlocked.Exchange(ref _hasWarned, true))
             {
-                FailureLogLines.NotRestored(member.Log, member.Id, member.NodeId, changed);
+                FailureLogLines.NotRestored(member.Log, member.Id, member.NodeId, field);
             }
 
             return null;
@@ -122,10 +124,17 @@ internal sealed class MachineOrigin
     public string? FindResetByConstructor(object machine) => Attempt(() => _fields?.FindResetByConstructor(machine));
 
     /// <inheritdoc cref="SharedFields.FindSuspect"/>
-    public string? FindSuspect(object machine) => Attempt(() => _fields?.FindSuspect(machine));
+    public string? FindSuspect(object machine, bool onlyInputs = false) => Attempt(() => _fields?.FindSuspect(machine, onlyInputs));
+
+    /// <inheritdoc cref="SharedFields.MayShare"/>
+    public bool MayShare(object machine) => Attempt(() => _fields?.MayShare(machine)) == true;
 
     /// <inheritdoc cref="SharedFields.HashState"/>
-    public ulong? HashFields(object machine, bool onlyIfSmall) => Attempt(() => _fields?.HashState(machine, onlyIfSmall));
+    public Dictionary<string, ulong>? HashFields(object machine) => Attempt(() => _fields?.HashState(machine));
+
+    /// <inheritdoc cref="SharedFields.FindDifference"/>
+    public string? FindDifference(object machine, Dictionary<string, ulong> earlier) =>
+        Attempt(() => _fields?.FindDifference(machine, earlier, isAlone: _members.Count == 1));
 
     private static (StreamId, NodeId) KeyOf(CallerContext member) => (member.Id, member.NodeId);
 

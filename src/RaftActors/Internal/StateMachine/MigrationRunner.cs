@@ -55,7 +55,11 @@ internal sealed class MigrationRunner(
         _standIn = stored.LacksSchema ? null : StandIn.Prepare(context, machine, LeavesMemoryAlone);
         context.Node.Tell(new StandInChanged(_standIn));
         Witness? before = TryHash(machine.Store);
-        machine.Replays.IsMigrating = machine.Store is null && !LeavesMemoryAlone;
+        if (machine.Store is null && !LeavesMemoryAlone)
+        {
+            machine.Replays.BeforeMigration();
+        }
+
         if (Run(attempt) is not { } failure)
         {
             features.State.Post(new MigrationRan(null, before is { } origin ? ResultOf(attempt, origin) : null));

@@ -22,6 +22,8 @@ internal sealed class ReplayGuard(CallerContext context, GuardedMachine machine)
     // What each member's previous run has left for the next. The status lasts until the stream is stopped.
     private static readonly ConditionalWeakTable<PublishedStatus, PreviousRun> BeforeRestart = [];
 
+    private readonly PredecessorCheck _predecessor = new(context, machine);
+
     // Set from a restart until the replay has reached all that the previous run has left.
     private PreviousRun? _expected;
 
@@ -36,23 +38,25 @@ internal sealed class ReplayGuard(CallerContext context, GuardedMachine machine)
     private bool _hasBegun;
     private bool _hasEnded;
 
+    // The state is ahead of the applied index by a migration.
+    private bool _isMigrating;
+
     /// <summary>Null unless the member has begun with a typed state in memory.</summary>
     public MachineOrigin? Origin { get; private set; }
 
     public StateMark Mark { get; } = new(context, machine);
 
-    /// <summary>The state is ahead of the applied index by a migration.</summary>
-    public bool IsMigrating { get; set; }
+    public bool IsRewinding { get; private set; }
+
+    /// <summary>Nothing may be applied before a <see cref="StateRewind"/> has completed the <see cref="PredecessorCheck"/>.</summary>
+    public bool NeedsRewind => _predecessor.IsInDoubt;
 
     /// <summary>The state has yet to be checked, and must not be saved.</summary>
     public bool IsPending => _expected is not null || _leftOver is not null;
 
     public override LogIndex? NextPause => _leftOver is not null ? machine.Applied.Next : _expected?.NextAfter(machine.Applied);
 
-    public bool ChecksReplays => IsOn && !_isDisputed && !IsMigrating && !machine.HasFailed;
-
-    /// <inheritdoc cref="MachineOrigin.FindSuspect"/>
-    public string? Suspect => Origin?.FindSuspect(machine.Typed!.Application);
+    public bool ChecksReplays => IsOn && !_isDisputed && !_isMigrating && !machine.HasFailed;
 
     private bool IsOn => Origin is not null && machine.Store is null && context.Link.Settings.StateCheckInterval > TimeSpan.Zero;
 
@@ -65,7 +69,10 @@ internal sealed class ReplayGuard(CallerContext context, GuardedMachine machine)
         if (machine is { Typed: { } typed, Store: null })
         {
             Origin = MachineOrigin.Of(context, typed, out bool isFirst);
-            BeforeRestart.TryGetValue(context.Link.Status, out _expected);
+            BeforeRestart.Remove(context.Link.Status, out _expected);
+
+            // An abandoned object has not been hashed yet, and the replay is going to change what it shares.
+            _ = _expected?.Last?.Fields.Value;
             if (!isFirst && Reset() is { } why)
             {
                 throw NotEmpty(why);
@@ -88,12 +95,47 @@ internal sealed class ReplayGuard(CallerContext context, GuardedMachine machine)
         }
     }
 
+    public void BeforeMigration()
+    {
+        RememberState();
+        _isMigrating = true;
+    }
+
+    public void OnMigrated() => (_isMigrating, _predecessor.Expected) = (false, null);
+
+    public void BeforeRewind()
+    {
+        if (NeedsRewind)
+        {
+            StopIfWrong(_predecessor.RepeatFailure());
+        }
+        else
+        {
+            RememberState();
+        }
+
+        IsRewinding = true;
+    }
+
+    /// <summary>A rewind has reached the applied index. False if it has to begin again.</summary>
+    public bool TryEndRewind()
+    {
+        StopIfWrong(_predecessor.Compare());
+        IsRewinding = NeedsRewind;
+        if (_expected?.NextAfter(machine.Applied) is null && !IsRewinding && !machine.HasFailed)
+        {
+            _expected = null;
+        }
+
+        return !IsRewinding;
+    }
+
     /// <summary>A rewind has made a new object.</summary>
     /// <param name="loadsState">It is going to load a snapshot or a copy.</param>
     public void OnRenewed(bool loadsState)
     {
         string? why = Reset() ?? (loadsState ? null : _leftOver);
-        (_leftOver, IsMigrating) = (null, false);
+        (_leftOver, _isMigrating) = (null, false);
         WatchMemos(loadsState);
         if (why is not null)
         {
@@ -164,20 +206,25 @@ internal sealed class ReplayGuard(CallerContext context, GuardedMachine machine)
     /// <param name="isStateWrong">The next run is meant to reach another state.</param>
     public void OnEnded(bool isStateWrong = false)
     {
-        if (Interlocked.Exchange(ref _hasEnded, true) || _expected is not null)
+        if (Interlocked.Exchange(ref _hasEnded, true))
         {
             return;
         }
 
-        if (IsOn && !_isDisputed && !isStateWrong && machine.Typed!.Memory.Trail is { Count: > 0 } trail)
+        if (_expected is not null)
+        {
+            BeforeRestart.AddOrUpdate(context.Link.Status, _expected);
+        }
+        else if (IsOn && !_isDisputed && !isStateWrong && machine.Typed!.Memory.Trail is { Count: > 0 } trail)
         {
             // Without snapshots, a rebuild is such a restart, and is meant to repair a state whose hash is wrong.
             bool keepsState = machine.Instance.SupportsSnapshots || !machine.Typed.CanDigest;
-            BeforeRestart.AddOrUpdate(context.Link.Status, new(trail.Clone(), keepsState ? Mark.Latest : null));
-        }
-        else
-        {
-            BeforeRestart.Remove(context.Link.Status);
+            if (keepsState && !_isMigrating && !IsRewinding && !context.Link.Gate.IsStopping)
+            {
+                _predecessor.Remember(isInterrupted: machine.HasFailed, machine.Calls.IsAbandoned);
+            }
+
+            BeforeRestart.AddOrUpdate(context.Link.Status, new(trail.Clone(), keepsState ? Mark.Latest : null, _predecessor.Expected));
         }
     }
 
@@ -207,14 +254,36 @@ internal sealed class ReplayGuard(CallerContext context, GuardedMachine machine)
         {
             Stop(Differs(index, OtherOutcomes));
         }
-        else if (IsOn && !IsMigrating && had.Mark?.Index == index && had.Mark.Trail.HasCommandsOf(replay) && Mark.IsMissed(had.Mark))
+        else if (IsOn && !_isMigrating && had.Mark?.Index == index && had.Mark.Trail.HasCommandsOf(replay) && Mark.IsMissed(had.Mark))
         {
             Stop(Differs(index, OtherState));
         }
-        else if (had.NextAfter(index) is null)
+        else if (ChecksReplays && had.Last?.Index == index && had.Trail.HasCommandsOf(replay))
+        {
+            _predecessor.Expected = had.Last;
+            StopIfWrong(_predecessor.Compare());
+        }
+
+        if (had.NextAfter(index) is null)
         {
             CheckMemos();
-            _expected = machine.HasFailed ? had : null;
+            _expected = machine.HasFailed || NeedsRewind ? had : null;
+        }
+    }
+
+    private void RememberState()
+    {
+        if (ChecksReplays)
+        {
+            _predecessor.Remember();
+        }
+    }
+
+    private void StopIfWrong(string? field)
+    {
+        if (field is not null)
+        {
+            Stop(Differs(machine.Applied, $"{OtherState}: {field} differs"));
         }
     }
 
@@ -243,15 +312,17 @@ internal sealed class ReplayGuard(CallerContext context, GuardedMachine machine)
 
     private RaftActorsException Differs(LogIndex index, string how) => new(
         $"Replaying the log up to entry {index} in a new {Name} {how}. "
-        + (Suspect is { } shared ? $"Commands change {shared}, which it shares with its predecessor. " : null)
+        + (Origin!.FindSuspect(machine.Typed!.Application) is { } shared
+            ? $"Commands change {shared}, which it shares with its predecessor. "
+            : null)
         + $"{Remedy}. Save and Load must cover all of it, only Apply may change it, and Apply must not depend on a clock or a setting. If "
         + "the difference is intended, set state-check-interval = 0.");
 
     private void Stop(RaftActorsException cause) => machine.Fail("the state could not be restored", cause);
 
-    private sealed record PreviousRun(OutcomeTrail Trail, StateMark.Hashed? Mark)
+    private sealed record PreviousRun(OutcomeTrail Trail, StateMark.Hashed? Mark, PredecessorCheck.Predecessor? Last)
     {
         /// <summary>The next index at which there is something to check.</summary>
-        public LogIndex? NextAfter(LogIndex index) => new[] { Trail.Last, Mark?.Index }.Where(next => next > index).Min();
+        public LogIndex? NextAfter(LogIndex index) => new[] { Trail.Last, Mark?.Index, Last?.Index }.Where(next => next > index).Min();
     }
 }

@@ -10,19 +10,14 @@ namespace RaftActors.Internal.StateMachine;
 /// The latest hash of the application's state in memory, which a replay within this process has to reach again when it passes that index.
 /// It comes from the comparisons and checkpoints. Only a small state is also hashed for this purpose alone.
 /// </summary>
-/// <remarks>
-/// A state machine that has no hash is hashed by its fields. Those may differ for harmless reasons that no comparison has ever shown, such
-/// as a timestamp, so a difference counts only if commands change something that outlives the object.
-/// </remarks>
 internal sealed class StateMark(CallerContext context, GuardedMachine machine)
 {
     // The first commands usually come before the first comparison, so the state is hashed after them, at growing distances.
     private const int EarlyCommands = 256;
 
-    // Checks may take one part in this many of the time.
-    private const int CostFactor = 20;
-
     private static readonly TimeSpan MaxCost = TimeSpan.FromMilliseconds(250);
+
+    private readonly CheckBudget _budget = new(context, MaxCost);
 
     // A hash that is computed in the background sets it from that thread.
     private volatile Hashed? _latest;
@@ -30,12 +25,8 @@ internal sealed class StateMark(CallerContext context, GuardedMachine machine)
     private int _loads;
     private bool _isLarge;
 
-    // The time from which all checks so far are within their share.
-    private TimeSpan _paidAt;
-
     /// <summary>Null if there is no hash of the present state's history that is cheap enough to check.</summary>
-    public Hashed? Latest => _latest is { } latest && latest.Loads == _loads && latest.Cost <= MaxCost
-        && _paidAt - context.Clock.Now <= MaxCost * CostFactor ? latest : null;
+    public Hashed? Latest => _latest is { } latest && latest.Loads == _loads && latest.Cost <= MaxCost && _budget.HasRoom ? latest : null;
 
     private ITypedMachine Typed => machine.Typed!;
 
@@ -70,7 +61,7 @@ internal sealed class StateMark(CallerContext context, GuardedMachine machine)
     public void TakeIfSmall()
     {
         // Nothing tells in advance how long the application's own StateHash takes.
-        if (!_isLarge && Typed.OwnHash is null && Latest?.Index != machine.Applied && !(_latest?.Cost > MaxCost)
+        if (!_isLarge && Typed is { CanDigest: true, OwnHash: null } && Latest?.Index != machine.Applied && !(_latest?.Cost > MaxCost)
             && context.Self.Crashes?.SuspectsState != true)
         {
             ulong? hash = TryHash(onlyIfSmall: true);
@@ -79,18 +70,8 @@ internal sealed class StateMark(CallerContext context, GuardedMachine machine)
     }
 
     /// <summary>A replay has come to the index of this hash. True if the state differs.</summary>
-    public bool IsMissed(Hashed had)
-    {
-        if (had.Form != Form)
-        {
-            return false;
-        }
-
-        TimeSpan begin = context.Clock.Now;
-        ulong? hash = TryHash(onlyIfSmall: false);
-        _paidAt = (_paidAt > begin ? _paidAt : begin) + ((context.Clock.Now - begin) * CostFactor);
-        return hash is not null && hash != had.Hash && (Typed.CanDigest || machine.Replays.Suspect is not null);
-    }
+    public bool IsMissed(Hashed had) =>
+        had.Form == Form && _budget.Charge(() => TryHash(onlyIfSmall: false)) is { } hash && hash != had.Hash;
 
     private Hashed Describe(ulong hash) => new(machine.Applied, hash, TimeSpan.Zero, Form, _loads, Typed.Memory.Trail.Clone());
 
@@ -99,7 +80,7 @@ internal sealed class StateMark(CallerContext context, GuardedMachine machine)
         try
         {
             using IDisposable? watch = context.Self.Crashes?.Watch(WatchedCall.Hash);
-            return Typed.CanDigest ? Typed.Memory.Hash(onlyIfSmall) : machine.Replays.Origin?.HashFields(Typed.Application, onlyIfSmall);
+            return Typed.Memory.Hash(Typed.Application, onlyIfSmall);
         }
         catch (Exception e) when (e is not CallAbandonedException)
         {

@@ -28,6 +28,13 @@ internal sealed class StateRewind(CallerContext context, GuardedMachine machine)
     public void Begin(Action onRewound)
     {
         (_onRewound, _progress) = (onRewound, RateLimitedLog.ForProgress(context.Clock.Now));
+        machine.Replays.BeforeRewind();
+        if (machine.HasFailed)
+        {
+            onRewound();
+            return;
+        }
+
         if (Memory.Copy is not { } copy || copy.Index < Memory.KnownAfter)
         {
             context.Node.Tell(new ReplayWanted(null, machine.Applied));
@@ -127,6 +134,12 @@ internal sealed class StateRewind(CallerContext context, GuardedMachine machine)
         {
             machine.Replays.OnSaving();
             TakeCopy();
+            if (!machine.Replays.TryEndRewind())
+            {
+                Begin(_onRewound);
+                return;
+            }
+
             machine.Call(machine.Leadership.Introduce, "a callback of the state machine failed");
             _onRewound();
         }

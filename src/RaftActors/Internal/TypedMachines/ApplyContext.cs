@@ -28,6 +28,9 @@ internal sealed class ApplyContext(TimerTable timers, MachineCodec codec, bool i
     /// <summary>Where the latest command has thrown.</summary>
     public ApplyStage Stage { get; private set; }
 
+    /// <inheritdoc cref="IRewindable.Failed"/>
+    public FailedCommand? Failed { get => Stage == ApplyStage.Handling ? field : null; private set; }
+
     /// <summary>The keys of the timers that the latest command could not schedule because the table was full; nearly always null.</summary>
     public List<string>? RefusedTimers { get; private set; }
 
@@ -93,6 +96,7 @@ internal sealed class ApplyContext(TimerTable timers, MachineCodec codec, bool i
         }
         finally
         {
+            Failed = reply is null ? new(encoded.ToArray(), id, version, time, RefusedTimers) : null;
             End(reply);
         }
 

@@ -14,11 +14,14 @@ internal interface IRewindable
     /// <summary>The outcomes that the commands have had when they were first applied.</summary>
     OutcomeTrail Trail { get; }
 
+    /// <summary>The command whose handler has thrown; null if the latest one has not.</summary>
+    FailedCommand? Failed { get; }
+
     /// <summary>For an object that has applied nothing; null unless its state is one object.</summary>
     InitialState? SaveInitialState();
 
     /// <summary>The application's part of <see cref="ITypedMachine.DigestAsync"/>, at once; null if it is not computed.</summary>
-    ulong? Hash(bool onlyIfSmall);
+    ulong? Hash(object machine, bool onlyIfSmall);
 
     /// <summary>Makes the copy the state, which uses it up.</summary>
     void LoadCopy();
@@ -31,4 +34,7 @@ internal interface IRewindable
 
     /// <summary>Repeats the calls that these entries have led to, and adds their outcomes. Returns the version after them.</summary>
     int Replay(EntryRun run, int version, OutcomeTrail outcomes);
+
+    /// <summary>Runs a failed command again, whatever it throws.</summary>
+    void Repeat(FailedCommand command);
 }

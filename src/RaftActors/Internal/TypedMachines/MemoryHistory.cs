@@ -21,6 +21,8 @@ internal sealed class MemoryHistory<TCommand, TResult>(
 
     public OutcomeTrail Trail { get; } = new();
 
+    public FailedCommand? Failed => context.Failed;
+
     private IObjectSnapshots? Snapshots => adapter.Machine is IObjectSnapshots snapshots and not IStreamedSnapshots ? snapshots : null;
 
     /// <summary>The handler has run although the entry counts as ineffective, or has seen something that the entry does not say.</summary>
@@ -52,14 +54,14 @@ internal sealed class MemoryHistory<TCommand, TResult>(
 
     public InitialState? SaveInitialState() => Snapshots is { } snapshots ? new(codec, snapshots) : null;
 
-    public ulong? Hash(bool onlyIfSmall)
+    public ulong? Hash(object machine, bool onlyIfSmall)
     {
         if (adapter.OwnHash is not null)
         {
-            return adapter.Machine.StateHash();
+            return ((IStateMachine<TCommand, TResult>)machine).StateHash();
         }
 
-        Func<CancellationToken, ulong?> digest = codec.BeginDigest(Snapshots!.SaveObject, out bool isLarge);
+        Func<CancellationToken, ulong?> digest = codec.BeginDigest(((IObjectSnapshots)machine).SaveObject, out bool isLarge);
         return isLarge && onlyIfSmall ? null : digest(CancellationToken.None);
     }
 
@@ -94,5 +96,18 @@ internal sealed class MemoryHistory<TCommand, TResult>(
         }
 
         return version;
+    }
+
+    public void Repeat(FailedCommand command)
+    {
+        try
+        {
+            context.Replay(adapter.Machine, command.Encoded, command.Id, command.Version, command.Time, command.RefusedTimers);
+        }
+        catch (Exception)
+        {
+            // The failure was reported the first time.
+            context.Reset();
+        }
     }
 }
