@@ -60,6 +60,21 @@ public sealed class HungTenantSpec : IAsyncLifetime, IDisposable
     }
 
     [Fact]
+    public async Task Replay_after_a_hung_command_must_not_serve_a_state_that_a_static_field_has_changed()
+    {
+        await StartAsync<DeduplicatingTill>(1);
+        CatalogStream<ITillCommand> till = await Tills.CreateAsync("a");
+        await till.ProposeAsync(new Pay(1));
+        _ = till.ProposeAsync(new Pay(-100));
+        RaftStream member = till.Local!.Stream;
+
+        await member.SkipEntryAsync(new(long.Parse(await HungEntryAsync(member), provider: null)), confirm: true);
+
+        StreamStatus status = await member.UntilAsync(s => s.FailureReason?.Contains("_sum differs", StringComparison.Ordinal) == true);
+        Assert.Contains("Commands change DeduplicatingTill.Seen", status.FailureReason);
+    }
+
+    [Fact]
     public async Task Sixty_hung_tenants_must_stop_nothing_else_and_be_deleted()
     {
         await StartAsync<MemoryTill>(4);

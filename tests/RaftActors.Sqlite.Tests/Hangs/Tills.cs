@@ -54,6 +54,21 @@ internal sealed class Trap : IDisposable
     public void Dispose() => _open.TrySetResult();
 }
 
+/// <summary>A replay within the process takes every payment for a duplicate.</summary>
+internal sealed class DeduplicatingTill(Trap trap) : IStateMachine<ITillCommand>, ITimedApply<Pay, bool>, IAnswer<Takings, long>
+{
+    private static readonly HashSet<long> Seen = [];
+    private long _sum;
+
+    public bool Apply(Pay command, IApplyContext context)
+    {
+        _sum += Seen.Add(command.Amount) ? command.Amount : 0;
+        return trap.HangIf(command.Amount < 0);
+    }
+
+    public long Answer(Takings query) => _sum;
+}
+
 internal sealed class MemoryTill(Trap trap) : IStateMachine<ITillCommand>, ITimedApply<Pay, bool>, IAnswer<Takings, long>, ISnapshotOf<long>
 {
     private long _sum;

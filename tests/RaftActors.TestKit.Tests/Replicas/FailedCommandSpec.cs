@@ -117,7 +117,9 @@ public sealed class FailedCommandSpec
         AssertFails(cluster, Two, new IdempotentCommand("key", Bug));
 
         AssertTexts(cluster, "a", "b", "fired");
-        Assert.Equal(2, runs);
+
+        // The counter is shared between the objects, so the check of each of the two undos runs the command once more.
+        Assert.Equal(2 + 2, runs);
     }
 
     [Fact]
