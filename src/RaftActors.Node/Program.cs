@@ -8,10 +8,9 @@ internal static class Program
 {
     public static Task<int> Main(string[] args) => LoadGenerator.Has(args) ? LoadGenerator.RunAsync(args) : RunAsync(args);
 
-    private static async Task<int> RunAsync(string[] args)
-    {
-        // Not a RootCommand: that takes its name, which usage lines show, from the assembly.
-        Command root = new("raftactors", "Runs and operates RaftActors nodes.")
+    // Not a RootCommand: that takes its name, which usage lines show, from the assembly.
+    public static Command CreateRoot() =>
+        new("raftactors", "Runs and operates RaftActors nodes.")
         {
             new HelpOption(),
             new VersionOption(),
@@ -41,12 +40,15 @@ internal static class Program
             PersistenceCommand.Create(),
             SqlCommand.Create(),
         };
-        ParseResult parsed = root.Parse(args);
-        if (parsed.Errors.Count > 0)
+
+    private static async Task<int> RunAsync(string[] args)
+    {
+        (ParseResult parsed, string[] errors) = ValueCheck.Parse(CreateRoot, args);
+        if (errors.Length > 0)
         {
-            foreach (System.CommandLine.Parsing.ParseError error in parsed.Errors)
+            foreach (string error in errors)
             {
-                await Console.Error.WriteLineAsync($"raftactors: {error.Message}").ConfigureAwait(false);
+                await Console.Error.WriteLineAsync($"raftactors: {error}").ConfigureAwait(false);
             }
 
             await Console.Error.WriteLineAsync("raftactors --help lists what is allowed.").ConfigureAwait(false);

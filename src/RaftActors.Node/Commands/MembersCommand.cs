@@ -72,7 +72,7 @@ internal static class MembersCommand
     private static Option<string> Kind()
     {
         Option<string> kind = new("--kind") { Description = "voter, learner or log-only.", DefaultValueFactory = _ => "voter" };
-        kind.AcceptOnlyFromAmong("voter", "learner", "log-only");
+        OptionRules.MustBe(kind, "voter, learner or log-only", word => word is "voter" or "learner" or "log-only");
         return kind;
     }
 }

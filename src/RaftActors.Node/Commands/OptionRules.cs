@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.CommandLine.Parsing;
+using System.Runtime.CompilerServices;
 
 namespace RaftActors.Node.Commands;
 
@@ -10,6 +11,23 @@ internal static class OptionRules
     public const string AnySystem = "*";
 
     private const int MaxSeconds = 86_400;
+
+    private static readonly ConditionalWeakTable<Option, string> Allowed = [];
+
+    /// <summary>Limits an option's value. <paramref name="allowed"/> follows "must be" in every message about it.</summary>
+    public static void MustBe<T>(Option<T> option, string allowed, Func<T, bool> holds)
+    {
+        Allowed.Add(option, allowed);
+        option.Validators.Add(r => Require(r, holds(r.GetValueOrDefault<T>()), Refusal(option, allowed, r.Tokens.Select(t => t.Value))));
+    }
+
+    /// <summary>The words given to <see cref="MustBe"/>; null for an option that only its type limits.</summary>
+    public static string? AllowedFor(Option option) => Allowed.TryGetValue(option, out string? allowed) ? allowed : null;
+
+    public static string Refusal(Option option, string? allowed, IEnumerable<string> values) =>
+        $"{option.Name} must be {allowed}, not {Quote(values)}.";
+
+    public static string Quote(IEnumerable<string> values) => string.Join(" and ", values.Select(value => $"'{value}'"));
 
     /// <summary>Makes the command line a wrong one, with this message, unless the condition holds.</summary>
     public static void Require(OptionResult result, bool holds, string message)
@@ -41,10 +59,10 @@ internal static class OptionRules
     public static Option<double> Seconds(string name, string description, double byDefault, bool mayBeNone = false)
     {
         Option<double> option = new(name) { Description = description, DefaultValueFactory = _ => byDefault };
-        option.Validators.Add(r => Require(
-            r,
-            r.GetValueOrDefault<double>() is <= MaxSeconds and var seconds && (seconds > 0 || (mayBeNone && seconds == 0)),
-            $"{name} must be {(mayBeNone ? "from" : "above")} 0, up to {MaxSeconds} seconds."));
+        MustBe(
+            option,
+            $"a number of seconds {(mayBeNone ? "from" : "above")} 0, up to {MaxSeconds}",
+            seconds => seconds <= MaxSeconds && (seconds > 0 || (mayBeNone && seconds == 0)));
         return option;
     }
 

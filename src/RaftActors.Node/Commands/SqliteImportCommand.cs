@@ -88,8 +88,7 @@ internal sealed class SqliteImportCommand : IImportsFiles
             _from, _stream, _config, _nodeId, _dataPath, _version, _members, _check,
         };
         OptionRules.MustBePaths(_from, _config, _dataPath);
-        _version.Validators.Add(
-            r => OptionRules.Require(r, r.Tokens.All(t => !t.Value.StartsWith('-')), "--schema-version must be 0 or more."));
+        OptionRules.MustBe(_version, $"a whole number from 0 to {int.MaxValue}", n => n is null or >= 0);
         command.SetAction(async (parsed, token) =>
         {
             using Interruption interruption = new(token);

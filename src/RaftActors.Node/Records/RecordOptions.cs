@@ -43,8 +43,7 @@ internal sealed class RecordOptions
     public static Option<long?> Number(string name, string description, long least)
     {
         Option<long?> option = new(name) { Description = description };
-        option.Validators.Add(r => OptionRules.Require(
-            r, r.Tokens.All(t => long.TryParse(t.Value, null, out long n) && n >= least), $"{name} must be a whole number from {least}."));
+        OptionRules.MustBe(option, $"a whole number from {least} to {long.MaxValue}", n => n is null || n >= least);
         return option;
     }
 
