@@ -19,6 +19,9 @@ internal sealed class VirtualHosts(
     private readonly ConcurrentDictionary<int, MemoryDisk> _disks = new();
     private readonly ConcurrentQueue<Machine> _machines = new();
 
+    /// <summary>More settings for the tool's <c>--config</c>.</summary>
+    public string ToolHocon { get; set; } = "";
+
     // Starting and disposing an actor system block until its actors have run, so neither can happen on the loop.
     public override Task<IServiceProvider> StartHostAsync(
         int node, Action<IHostApplicationBuilder>? prepare, Action<AkkaConfigurationBuilder, IConfiguration> configure) =>
@@ -38,7 +41,7 @@ internal sealed class VirtualHosts(
     {
         int tool = NewOutsider();
         string config = Folder.File($"{tool}.conf");
-        File.WriteAllText(config, NewMachine(tool).Hocon);
+        File.WriteAllText(config, $"{NewMachine(tool).Hocon}\n{ToolHocon}");
         StringBuilder output = new();
         int code = await ConsoleCapture.RunAsync(() => Node::RaftActors.Node.Program.Main([.. arguments, "--config", config]), output)
             .WaitAsync(TimeSpan.FromMinutes(5), Poll.Time);

@@ -13,6 +13,7 @@ internal static class NodeStatus
         IReadOnlyList<string> lines = [];
         await AskingSystem.AskAsync(
             Config.Empty,
+            TimeSpan.Zero,
             async admin =>
             {
                 try

@@ -18,7 +18,7 @@ internal static class AllStreams
     /// <summary>The streams of a node, except those whose members a catalog chooses.</summary>
     public static async Task<MemberReport[]> ReadAsync(TargetNode node, CancellationToken token)
     {
-        TimeSpan wait = node.Timeout < StatusTimeout ? node.Timeout : StatusTimeout;
+        TimeSpan wait = node.Admin.Channel.Extend(node.Timeout < StatusTimeout ? node.Timeout : StatusTimeout);
         IReadOnlyList<string> status = await node.Admin.GetStatusAsync(node.Address, node.System, wait, token).ConfigureAwait(false);
         CatalogKey[] catalogs = await (node with { Timeout = wait }).ListCatalogsAsync(token).ConfigureAwait(false);
         return [.. MemberReport.ReadAll(status).DistinctBy(r => r.StreamId).Where(r => !catalogs.Any(c => c.Contains(new(r.StreamId))))];

@@ -68,6 +68,7 @@ internal sealed class AskedNodesOptions
         TimeSpan timeout = TimeSpan.FromSeconds(parsed.GetValue(_timeout));
         return await AskingSystem.AskAsync(
             config,
+            OptionRules.GivenTimeout(parsed, _timeout),
             (admin, own) => ask(new AskedNodes(admin, addresses, system, timeout), own),
             cancellationToken).ConfigureAwait(false);
     }

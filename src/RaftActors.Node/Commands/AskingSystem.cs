@@ -30,16 +30,18 @@ internal static class AskingSystem
     }
 
     /// <summary>Asks, and gives the exit code: that of the question, or 7 when a node did not answer.</summary>
-    public static Task<int> AskAsync(Config file, Func<RaftAdmin, Task<int>> ask, CancellationToken cancellationToken) =>
-        AskAsync(file, (admin, _) => ask(admin), cancellationToken);
+    /// <remarks>A silent node is awaited for at least <paramref name="minWait"/>; see <see cref="OptionRules.GivenTimeout"/>.</remarks>
+    public static Task<int> AskAsync(Config file, TimeSpan minWait, Func<RaftAdmin, Task<int>> ask, CancellationToken cancellationToken) =>
+        AskAsync(file, minWait, (admin, _) => ask(admin), cancellationToken);
 
     /// <summary>The same for a command that needs the actor system too.</summary>
-    public static async Task<int> AskAsync(Config file, Func<RaftAdmin, ActorSystem, Task<int>> ask, CancellationToken cancellationToken)
+    public static async Task<int> AskAsync(
+        Config file, TimeSpan minWait, Func<RaftAdmin, ActorSystem, Task<int>> ask, CancellationToken cancellationToken)
     {
         ActorSystem created;
         try
         {
-            created = await CreateAsync(file, cancellationToken).ConfigureAwait(false);
+            created = await CreateAsync(file.WithFallback(TransportTimeouts(minWait)), cancellationToken).ConfigureAwait(false);
         }
         catch (Exception e) when (e is not OperationCanceledException)
         {
@@ -58,7 +60,7 @@ internal static class AskingSystem
         int code;
         try
         {
-            code = await ask(new RaftAdmin(system), system).ConfigureAwait(false);
+            code = await ask(new RaftAdmin(system) { Channel = { MinWait = minWait } }, system).ConfigureAwait(false);
         }
         catch (NodeUnreachableException e)
         {
@@ -83,6 +85,18 @@ internal static class AskingSystem
     /// <summary>Says why there is no answer. Exit code 7 when a node is silent, 1 when it refused.</summary>
     public static Task<int> TellAsync(NodeUnreachableException e) =>
         ExitCode.FailAsync(e.Message, e.HasAnswered ? ExitCode.Failure : ExitCode.Unreachable);
+
+    /// <summary>Raises the defaults of Akka.Remote that would end the wait for a silent node sooner.</summary>
+    private static Config TransportTimeouts(TimeSpan minWait)
+    {
+        // A little longer, because the probe explains a silence better. The transport accepts a day at most.
+        long seconds = Math.Min((long)minWait.TotalSeconds + 2, TimeSpan.SecondsPerDay);
+        return ConfigurationFactory.ParseString($"""
+            akka.remote.dot-netty.tcp.connection-timeout = {Math.Max(seconds, 15)} s
+            akka.remote.handshake-timeout = {Math.Max(seconds, 15)} s
+            akka.remote.transport-failure-detector.acceptable-heartbeat-pause = {Math.Max(seconds, 120)} s
+            """);
+    }
 
     /// <summary>Makes it. TLS and frame sizes of the file apply to the asking side too; its address and extensions do not.</summary>
     private static Task<ActorSystem> CreateAsync(Config file, CancellationToken cancellationToken)

@@ -70,7 +70,8 @@ internal sealed class BackupCommand
         using Interruption interrupted = new(cancellationToken);
         config = Interruption.OwnSignals.WithFallback(config);
         string system = parsed.GetValue(_system)!;
-        return await AskingSystem.AskAsync(config, WriteAsync, cancellationToken).ConfigureAwait(false);
+        return await AskingSystem.AskAsync(config, OptionRules.GivenTimeout(parsed, _timeout), WriteAsync, cancellationToken)
+            .ConfigureAwait(false);
 
         async Task<int> WriteAsync(RaftAdmin admin)
         {

@@ -69,6 +69,10 @@ internal static class OptionRules
     /// <summary><c>--timeout</c>.</summary>
     public static Option<double> Timeout(string description, double byDefault) => Seconds("--timeout", description, byDefault);
 
+    /// <summary>Zero if the option was left out: its default is too long a wait for a node that is down.</summary>
+    public static TimeSpan GivenTimeout(ParseResult parsed, Option<double> timeout) =>
+        parsed.GetResult(timeout) is { Implicit: false } ? TimeSpan.FromSeconds(parsed.GetValue(timeout)) : TimeSpan.Zero;
+
     public static Option<string?> TlsConfig() => new("--config") { Description = "Take TLS from this HOCON file or appsettings.json." };
 
     public static Option<string> SystemName() =>

@@ -45,7 +45,8 @@ internal static class RecoverCommand
 
             NodeId? target = parsed.GetValue(on) is { } number ? new NodeId(number) : null;
             Recovery recovery = new(named, parsed.GetValue(stream)!, target, parsed.GetValue(shorter), parsed.GetValue(confirm), parsed.GetValue(system)!, TimeSpan.FromSeconds(parsed.GetValue(timeout)));
-            return await AskingSystem.AskAsync(settings, admin => RunAsync(admin, recovery, token), token).ConfigureAwait(false);
+            return await AskingSystem.AskAsync(
+                settings, OptionRules.GivenTimeout(parsed, timeout), admin => RunAsync(admin, recovery, token), token).ConfigureAwait(false);
         });
         return command;
     }

@@ -50,8 +50,10 @@ internal sealed class SqliteExportCommand
 
         return await AskingSystem.LoadAsync(parsed.GetValue(_config), cancellationToken).ConfigureAwait(false) is { } config
             ? await AskingSystem.AskAsync(
-                Interruption.OwnSignals.WithFallback(config), admin => ExportAsync(parsed, admin, interruption.Token), cancellationToken)
-                .ConfigureAwait(false)
+                Interruption.OwnSignals.WithFallback(config),
+                OptionRules.GivenTimeout(parsed, _timeout),
+                admin => ExportAsync(parsed, admin, interruption.Token),
+                cancellationToken).ConfigureAwait(false)
             : ExitCode.Configuration;
     }
 

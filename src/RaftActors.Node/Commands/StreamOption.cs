@@ -28,8 +28,8 @@ internal static class StreamOption
             return id;
         }
 
-        // The command's timeout allows for a new member to catch up; a dead node should be reported sooner.
-        TimeSpan wait = TimeSpan.FromSeconds(Math.Min(timeout.TotalSeconds, 15));
+        // The default timeout allows for a new member to catch up; a dead node should be reported sooner.
+        TimeSpan wait = admin.Channel.Extend(TimeSpan.FromSeconds(Math.Min(timeout.TotalSeconds, 15)));
         return FindInStatus(stream, node, await admin.GetStatusAsync(node, system, wait, cancellationToken).ConfigureAwait(false));
     }
 

@@ -19,7 +19,9 @@ internal sealed class TargetOptions(string nodeDescription, Option<double> timeo
         command.Add(timeout);
         command.SetAction(async (parsed, token) =>
             await AskingSystem.LoadAsync(parsed.GetValue(_config), token).ConfigureAwait(false) is { } config
-                ? await AskingSystem.AskAsync(config, admin => ask(parsed, TargetOf(parsed, admin), token), token).ConfigureAwait(false)
+                ? await AskingSystem.AskAsync(
+                    config, OptionRules.GivenTimeout(parsed, timeout), admin => ask(parsed, TargetOf(parsed, admin), token), token)
+                    .ConfigureAwait(false)
                 : ExitCode.Configuration);
         return command;
     }
@@ -27,9 +29,6 @@ internal sealed class TargetOptions(string nodeDescription, Option<double> timeo
     private TargetNode TargetOf(ParseResult parsed, RaftAdmin admin)
     {
         TimeSpan wait = TimeSpan.FromSeconds(parsed.GetValue(timeout));
-
-        // The default is meant for the command itself, and is too long a wait for a node that is down.
-        admin.Channel.FirstConnectTimeout = parsed.GetResult(timeout) is { Implicit: false } ? wait : TimeSpan.Zero;
         return new(admin, parsed.GetValue(_node)!, parsed.GetValue(_system)!, wait, parsed.GetValue(_config));
     }
 }

@@ -14,15 +14,17 @@ internal sealed class AdminChannel(ActorSystem system)
     private static readonly TimeSpan AnswerMargin = TimeSpan.FromSeconds(5);
 
     private readonly LearnedNames _names = new();
-    private volatile bool _hasConnected;
 
     public ActorSystem System => system;
 
-    /// <summary>Until a node has answered, each attempt to reach one gets at least this long. Set it before the first request.</summary>
-    public TimeSpan FirstConnectTimeout { get; set; }
+    /// <summary><see cref="SendAsync"/> waits at least this long for a silent node. Set it before the first request.</summary>
+    public TimeSpan MinWait { get; set; }
 
     /// <summary>For the delays of a procedure that asks repeatedly.</summary>
     public TimeProvider Time => ITimerSource.Of(system.Scheduler);
+
+    /// <summary>The longer of a built-in wait and <see cref="MinWait"/>.</summary>
+    public TimeSpan Extend(TimeSpan wait) => wait > MinWait ? wait : MinWait;
 
     /// <inheritdoc cref="RaftAdmin.GetStatusAsync"/>
     public async Task<IReadOnlyList<string>> GetStatusAsync(
@@ -125,11 +127,11 @@ internal sealed class AdminChannel(ActorSystem system)
     public async Task<AdminReply> SendAsync(
         string nodeAddress, string systemName, string verb, TimeSpan timeout, CancellationToken cancellationToken)
     {
-        TimeSpan toConnect = timeout < 2 * AnswerMargin ? timeout : 2 * AnswerMargin;
+        TimeSpan toConnect = Extend(timeout < 2 * AnswerMargin ? timeout : 2 * AnswerMargin);
         Address peer =
             await ReachAsync(nodeAddress, systemName, toConnect, " The command was not sent.", cancellationToken).ConfigureAwait(false);
         TaskCompletionSource<AdminReply> answer = new(TaskCreationOptions.RunContinuationsAsynchronously);
-        system.ActorOf(AdminQuestion.Props(SupervisorAt(peer.ToString()), peer, verb, timeout, answer));
+        system.ActorOf(AdminQuestion.Props(SupervisorAt(peer.ToString()), peer, verb, Extend(timeout), answer, MinWait));
         return await answer.Task.WaitAsync(cancellationToken).ConfigureAwait(false);
     }
 
@@ -146,20 +148,13 @@ internal sealed class AdminChannel(ActorSystem system)
 
         Address own = ((ExtendedActorSystem)system).Provider.DefaultAddress;
         Address peer = PeerAddress.Resolve(address, own);
-        timeout = !_hasConnected && FirstConnectTimeout > timeout ? FirstConnectTimeout : timeout;
         string? problem = (own.Protocol, peer.Protocol) switch
         {
             ("akka.tcp", "akka.ssl.tcp") => $"{peer} requires TLS, which this side is not configured for.",
             ("akka.ssl.tcp", "akka.tcp") => $"{peer} is an address without TLS, and this side uses TLS.",
             _ => await NodeProbe.RunAsync(system, peer, timeout, _names).WaitAsync(cancellationToken).ConfigureAwait(false),
         };
-        if (problem is not null)
-        {
-            throw new NodeUnreachableException(problem + consequence);
-        }
-
-        _hasConnected = true;
-        return peer;
+        return problem is null ? peer : throw new NodeUnreachableException(problem + consequence);
     }
 
     /// <summary>See <see cref="StateRouter.Describe"/>. Empty for release 0.4.0 and earlier.</summary>

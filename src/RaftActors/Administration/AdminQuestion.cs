@@ -11,7 +11,8 @@ namespace RaftActors.Administration;
 /// the asker is told at once, not at the deadline.
 /// </summary>
 internal sealed class AdminQuestion(
-    ActorSelection node, Address peer, string verb, TimeSpan timeout, TaskCompletionSource<AdminReply> answer) : UntypedActor, IWithTimers
+    ActorSelection node, Address peer, string verb, TimeSpan timeout, TaskCompletionSource<AdminReply> answer, TimeSpan minWait)
+    : UntypedActor, IWithTimers
 {
     /// <summary>How long a node that is silent, although its connection stands, is believed to be there.</summary>
     public static readonly TimeSpan LongestSilence = TimeSpan.FromSeconds(5);
@@ -19,6 +20,9 @@ internal sealed class AdminQuestion(
     private const string Unknown = "the outcome is unknown: the command may have been executed";
 
     private static readonly TimeSpan SignOfLifeEvery = TimeSpan.FromSeconds(1);
+
+    // The silence is counted from the last sign of life, which is up to one interval older.
+    private readonly TimeSpan _maxSilence = minWait + SignOfLifeEvery > LongestSilence ? minWait + SignOfLifeEvery : LongestSilence;
 
     private IActorRef _answering = ActorRefs.Nobody;
 
@@ -29,8 +33,11 @@ internal sealed class AdminQuestion(
     /// <param name="verb">The request.</param>
     /// <param name="timeout">When to give up in any case.</param>
     /// <param name="answer">Gets the reply, or the <see cref="NodeUnreachableException"/>.</param>
-    public static Props Props(ActorSelection node, Address peer, string verb, TimeSpan timeout, TaskCompletionSource<AdminReply> answer) =>
-        Akka.Actor.Props.Create(() => new AdminQuestion(node, peer, verb, timeout, answer));
+    /// <param name="minWait">A silence of this length is tolerated, even beyond <see cref="LongestSilence"/>.</param>
+    public static Props Props(
+        ActorSelection node, Address peer, string verb, TimeSpan timeout, TaskCompletionSource<AdminReply> answer,
+        TimeSpan minWait = default) =>
+        Akka.Actor.Props.Create(() => new AdminQuestion(node, peer, verb, timeout, answer, minWait));
 
     protected override void PreStart()
     {
@@ -63,7 +70,7 @@ internal sealed class AdminQuestion(
                 node.Tell(new Identify(verb), Self);
                 break;
             case Signal.Silence:
-                GiveUp($"{peer} has been silent for {Seconds(LongestSilence)} s");
+                GiveUp($"{peer} has been silent for {Seconds(_maxSilence)} s");
                 break;
             case Signal.Deadline:
                 GiveUp($"{peer} did not answer within {Seconds(timeout)} s");
@@ -89,7 +96,7 @@ internal sealed class AdminQuestion(
         }
     }
 
-    private void HasSpoken() => Timers.StartSingleTimer(Signal.Silence, Signal.Silence, LongestSilence);
+    private void HasSpoken() => Timers.StartSingleTimer(Signal.Silence, Signal.Silence, _maxSilence);
 
     private void GiveUp(string reason)
     {

@@ -13,16 +13,19 @@ internal sealed class RemoteState(AdminChannel channel, string node, string syst
 
     private static readonly TimeSpan Margin = TimeSpan.FromSeconds(5);
 
+    // Counts the steps that took so long that the node may have dropped their call.
+    private int _stalls;
+
     /// <summary>The bytes are for the SQLite store, and not in the state machine's own format.</summary>
     public bool IsSql { get; init; }
 
     /// <summary>A linearizable read.</summary>
     public async Task<ReadOnlyMemory<byte>> ReadAsync(ReadOnlyMemory<byte> request, CancellationToken cancellationToken) =>
-        Checked(await SendAsync(RequestFor(StateAction.Read, timeout), request, cancellationToken).ConfigureAwait(false)).Data;
+        Checked(await DeliverAsync(RequestFor(StateAction.Read, timeout), request, cancellationToken).ConfigureAwait(false)).Data;
 
     /// <summary>Has one member run SQL as a command, and undo it.</summary>
     public async Task<ReadOnlyMemory<byte>> PreviewAsync(ReadOnlyMemory<byte> change, CancellationToken cancellationToken) =>
-        Checked(await SendAsync(RequestFor(StateAction.Preview, timeout), change, cancellationToken).ConfigureAwait(false)).Data;
+        Checked(await DeliverAsync(RequestFor(StateAction.Preview, timeout), change, cancellationToken).ConfigureAwait(false)).Data;
 
     /// <summary>Changes the state through the log, at most once.</summary>
     public Task<StateChange> ChangeAsync(ReadOnlyMemory<byte> change, CancellationToken cancellationToken) =>
@@ -40,7 +43,7 @@ internal sealed class RemoteState(AdminChannel channel, string node, string syst
             try
             {
                 StateRequest request = RequestFor(StateAction.Change, Left()) with { Key = key, IsRepeated = isRepeated };
-                outcome = await SendAsync(request, change, cancellationToken).ConfigureAwait(false);
+                outcome = await DeliverAsync(request, change, cancellationToken).ConfigureAwait(false);
             }
             catch (Exception e) when (isRepeated && e is NodeUnreachableException or OperationCanceledException)
             {
@@ -102,6 +105,23 @@ internal sealed class RemoteState(AdminChannel channel, string node, string syst
             Who = $"{Environment.UserName}@{Environment.MachineName}",
         };
 
+    /// <summary>Repeats an attempt that has failed without effect after a stall of the node, for as long as the request has time.</summary>
+    private async Task<StateOutcome> DeliverAsync(StateRequest request, ReadOnlyMemory<byte> bytes, CancellationToken cancellationToken)
+    {
+        while (true)
+        {
+            (int stalls, long began) = (_stalls, channel.Time.GetTimestamp());
+            StateOutcome outcome = await SendAsync(request, bytes, cancellationToken).ConfigureAwait(false);
+            request = request with { Milliseconds = request.Milliseconds - (long)channel.Time.GetElapsedTime(began).TotalMilliseconds };
+            bool isInDoubt = request.Action == StateAction.Change && outcome.Kind == StateOutcomeKind.Unknown;
+            bool isFinal = outcome.Kind is StateOutcomeKind.Done or StateOutcomeKind.Rejected;
+            if (isFinal || isInDoubt || stalls == _stalls || request.Milliseconds <= 0)
+            {
+                return outcome;
+            }
+        }
+    }
+
     private async Task<StateOutcome> RunAsync(string call, StateRequest request, CancellationToken cancellationToken)
     {
         (byte[]? data, int at) = (null, 0);
@@ -134,13 +154,26 @@ internal sealed class RemoteState(AdminChannel channel, string node, string syst
         catch (OperationCanceledException)
         {
             // Without this, the node would notice a few seconds later.
-            await ((Task)AskAsync($"end {call}", CancellationToken.None)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            Task ended = AskAsync($"end {call}", CancellationToken.None);
+            await ended.WaitAsync(Margin, channel.Time, CancellationToken.None).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             throw;
         }
     }
 
-    private Task<AdminReply> AskAsync(string words, CancellationToken cancellationToken) =>
-        channel.SendAsync(node, system, $"{StateCalls.Verb} {words}", StateCalls.MaxWait + Margin, cancellationToken);
+    private async Task<AdminReply> AskAsync(string words, CancellationToken cancellationToken)
+    {
+        long began = channel.Time.GetTimestamp();
+        AdminReply reply = await channel
+            .SendAsync(node, system, $"{StateCalls.Verb} {words}", StateCalls.MaxWait + Margin, cancellationToken).ConfigureAwait(false);
+
+        // The node's idle time spans the end of one step and the start of the next.
+        if (channel.Time.GetElapsedTime(began) >= StateCalls.IdleTimeout / 2)
+        {
+            Interlocked.Increment(ref _stalls);
+        }
+
+        return reply;
+    }
 }
 
 /// <summary>An operator's change that was applied. The summary holds none of the data.</summary>

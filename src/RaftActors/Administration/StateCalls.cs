@@ -19,6 +19,9 @@ internal sealed class StateCalls(RaftStreams streams)
     /// <summary>A request is answered within this time, with or without an outcome.</summary>
     public static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(1);
 
+    /// <summary>A call is dropped after this time without a request, also if it is this node that was frozen.</summary>
+    public static readonly TimeSpan IdleTimeout = TimeSpan.FromSeconds(10);
+
     private const int MaxOpen = 16;
     private const int MaxRequestBytes = 64 << 20;
 
@@ -27,7 +30,6 @@ internal sealed class StateCalls(RaftStreams streams)
     private const int ReplyBytes = 4096;
     private const int MaxText = 600;
 
-    private static readonly TimeSpan IdleTimeout = TimeSpan.FromSeconds(10);
     private static readonly AdminReply Accepted = new(true, []);
 
     private readonly ConcurrentDictionary<string, Call> _open = new(StringComparer.Ordinal);
