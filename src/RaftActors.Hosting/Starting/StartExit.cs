@@ -21,7 +21,7 @@ internal static class StartExit
     public static void OnInterruption(CancellationToken stopping, CancellationToken started) => Handle(
         e =>
         {
-            if (stopping.IsCancellationRequested && IsCancellation(e))
+            if (stopping.IsCancellationRequested && IsCancellation(e) && CameFromHost(e))
             {
                 Environment.Exit(Environment.ExitCode);
             }
@@ -31,10 +31,7 @@ internal static class StartExit
     /// <summary>Exit code 1 for a node that cannot start. Only if the host logs to the console, so that the reason is never lost.</summary>
     public static void OnMistake(IServiceProvider services)
     {
-        if (services.GetService<IHostApplicationLifetime>() is not { } lifetime
-            || services.GetService<ILoggerFactory>() is not LoggerFactory factory
-            || !factory.CreateLogger(HostCategory).IsEnabled(LogLevel.Error)
-            || services.GetServices<ILoggerProvider>().OfType<ConsoleLoggerProvider>().FirstOrDefault() is not { } console)
+        if (services.GetService<IHostApplicationLifetime>() is not { } lifetime || FindLog(services) is not (_, var console))
         {
             return;
         }
@@ -42,21 +39,69 @@ internal static class StartExit
         Handle(
             e =>
             {
-                if (e is RaftActorsException or RemoteTransportException or ConfigurationException && !IsCancellation(e))
+                if (IsMistake(e) && CameFromHost(e))
                 {
-                    // Writes the lines that are still queued.
-                    console.Dispose();
-                    Environment.Exit(1);
+                    Exit([console]);
                 }
             },
             lifetime.ApplicationStarted);
     }
 
+    /// <summary>
+    /// The same for a step that runs the callback of <c>AddAkka</c>, where a wrong option throws before there is an actor system. The
+    /// exception passes unchanged, and is logged here only if it reaches neither the host nor a handler of the program.
+    /// </summary>
+    public static T Guard<T>(IServiceProvider services, Func<T> step)
+    {
+        try
+        {
+            return step();
+        }
+        catch (Exception mistake) when (IsMistake(mistake))
+        {
+            if (FindLog(services) is (var log, _))
+            {
+                ILoggerProvider[] providers = [.. services.GetServices<ILoggerProvider>()];
+                Handle(e => Report(e, mistake, log, providers), CancellationToken.None);
+            }
+
+            throw;
+        }
+    }
+
+    private static void Report(Exception unhandled, Exception mistake, ILogger log, ILoggerProvider[] providers)
+    {
+        if (unhandled != mistake)
+        {
+            return;
+        }
+
+        if (!CameFromHost(mistake))
+        {
+            // The host's own event for a start that fails.
+            log.Log(LogLevel.Error, new EventId(11, "HostedServiceStartupFaulted"), "Hosting failed to start", mistake, (text, _) => text);
+        }
+
+        Exit(providers);
+    }
+
+    private static void Exit(ILoggerProvider[] providers)
+    {
+        // Writes the lines that are still queued.
+        Array.ForEach(providers, provider => provider.Dispose());
+        Environment.Exit(1);
+    }
+
+    /// <summary>The host's logger and the console's provider; null unless the host logs its errors and has a console.</summary>
+    private static (ILogger Log, ConsoleLoggerProvider Console)? FindLog(IServiceProvider services) =>
+        (services.GetService<ILoggerFactory>() as LoggerFactory)?.CreateLogger(HostCategory) is { } log && log.IsEnabled(LogLevel.Error)
+        && services.GetServices<ILoggerProvider>().OfType<ConsoleLoggerProvider>().FirstOrDefault() is { } console ? (log, console) : null;
+
     private static void Handle(Action<Exception> onFailure, CancellationToken started)
     {
         UnhandledExceptionEventHandler handler = (_, unhandled) =>
         {
-            if (unhandled.ExceptionObject is Exception e && CameFromHost(e))
+            if (unhandled.ExceptionObject is Exception e)
             {
                 onFailure(e);
             }
@@ -64,6 +109,9 @@ internal static class StartExit
         AppDomain.CurrentDomain.UnhandledException += handler;
         started.Register(() => AppDomain.CurrentDomain.UnhandledException -= handler);
     }
+
+    private static bool IsMistake(Exception e) =>
+        e is RaftActorsException or RemoteTransportException or ConfigurationException && !IsCancellation(e);
 
     // Any other exception that nobody catches is a crash, and must look like one. The state machine of an async method is a nested type.
     private static bool CameFromHost(Exception e) => new StackTrace(e).GetFrames()

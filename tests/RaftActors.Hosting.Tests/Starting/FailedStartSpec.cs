@@ -10,6 +10,7 @@ namespace RaftActors.Hosting.Tests.Starting;
 public sealed class FailedStartSpec(ITestOutputHelper output) : IDisposable
 {
     private const string PortInUse = "another process listens there";
+    private const string NotListed = "must be one of Nodes";
 
     private readonly WebProcesses _nodes = new(output);
 
@@ -35,6 +36,9 @@ public sealed class FailedStartSpec(ITestOutputHelper output) : IDisposable
     [InlineData("must be a duration", "--Raft:Hocon=raft-actors.stream-defaults.election-timeout-min = x")]
     [InlineData("segment-size is [x]", "--Raft:Hocon=raft-actors.journal.wal.segment-size = x")]
     [InlineData("fsync is [x]", "--Raft:Hocon=raft-actors.snapshot-store.file.fsync = x")]
+    [InlineData(NotListed, "--Raft:NodeId=7")]
+    [InlineData("must be host:port", "--Raft:Nodes:1=nowhere")]
+    [InlineData("NodeIdd", "--Raft:NodeIdd=1")]
     public async Task Wrong_setting_must_be_reported_once(string message, params string[] options)
     {
         await File.WriteAllTextAsync(_nodes.Folder.File("file"), "");
@@ -42,9 +46,24 @@ public sealed class FailedStartSpec(ITestOutputHelper output) : IDisposable
     }
 
     [Fact]
-    public Task State_machine_that_cannot_be_created_must_be_reported_once() => MustSayOnceAsync(
-        MistakenApplication.Reason,
-        _nodes.Application(1, "RaftActors.Hosting.Tests.dll", [nameof(MistakenApplication), .. _nodes.RaftArguments(1, [1])]));
+    public Task State_machine_that_cannot_be_created_must_be_reported_once() => MustSayOnceAsync(MistakenApplication.Reason, Mistaken());
+
+    [Theory]
+    [InlineData("none")]
+    [InlineData("own")]
+    [InlineData("raft")]
+    public Task Wrong_option_must_be_reported_once_wherever_it_is_thrown(string health) =>
+        MustSayOnceAsync(NotListed, Mistaken("--Raft:NodeId=7", $"--Health={health}"));
+
+    [Fact]
+    public async Task Wrong_option_must_be_left_to_the_runtime_without_a_log() => Assert.Contains(
+        NotListed, (await Readme("--Raft:NodeId=7", "--Logging:LogLevel:Microsoft=None").RunAsync()).Errors, StringComparison.Ordinal);
+
+    [Theory]
+    [InlineData("none")]
+    [InlineData("raft")]
+    public Task Program_must_catch_the_exception_of_a_wrong_option_itself(string health) => Assert.ThrowsAsync<RaftConfigurationException>(
+        () => MistakenApplication.RunAsync([.. _nodes.RaftArguments(1, [1]), "--Raft:NodeId=7", $"--Health={health}"]));
 
     [Fact]
     public async Task Program_must_catch_the_exception_of_the_transport_itself()
@@ -72,6 +91,9 @@ public sealed class FailedStartSpec(ITestOutputHelper output) : IDisposable
         Assert.True(end.Text.Split('\n').Count(line => line.Contains(message) && !line.Contains("--->")) == 1, end.Text);
         Assert.DoesNotContain(nameof(AggregateException), end.Text, StringComparison.Ordinal);
     }
+
+    private TestProgram Mistaken(params string[] options) =>
+        _nodes.Application(1, "RaftActors.Hosting.Tests.dll", [nameof(MistakenApplication), .. _nodes.RaftArguments(1, [1]), .. options]);
 
     private TestProgram Readme(params string[] options) => _nodes
         .Application(1, "WebCounter.dll", [.. _nodes.RaftArguments(1, [1]), .. options]).In(_nodes.Folder.Path);

@@ -10,11 +10,23 @@ internal static class MistakenApplication
 {
     public const string Reason = "The price list is missing";
 
-    public static Task RunAsync(string[] args)
+    public static async Task RunAsync(string[] args)
     {
         WebApplicationBuilder builder = WebApplication.CreateBuilder(args);
         builder.Services.AddAkka("counter", akka => akka.WithRaft(builder.Configuration.GetSection("Raft")).WithRaftStream<Counter>("a"));
-        builder.Services.AddRaftStream<Add, long>("a").AddSingleton<ILogger<Counter>>(_ => throw new InvalidDataException(Reason));
-        return builder.Build().RunAsync();
+        builder.Services.AddSingleton<ILogger<Counter>>(_ => throw new InvalidDataException(Reason));
+        builder.Services.AddHealthChecks();
+
+        // Either of AddRaftStream and MapRaftHealthChecks must be enough to report a wrong option.
+        string? health = builder.Configuration["Health"];
+        if (health != "raft")
+        {
+            builder.Services.AddRaftStream<Add, long>("a");
+        }
+
+        // This disposes the loggers before an exception leaves the program.
+        await using WebApplication app = builder.Build();
+        _ = health switch { "raft" => app.MapRaftHealthChecks(), "own" => app.MapHealthChecks("/health"), _ => null };
+        await app.RunAsync();
     }
 }
