@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.CommandLine.Parsing;
+using System.Globalization;
 using System.Runtime.CompilerServices;
 
 namespace RaftActors.Node.Commands;
@@ -12,22 +13,14 @@ internal static class OptionRules
 
     private const int MaxSeconds = 86_400;
 
-    private static readonly ConditionalWeakTable<Option, string> Allowed = [];
+    private static readonly ConditionalWeakTable<Option, Rule> Rules = [];
 
-    /// <summary>Limits an option's value. <paramref name="allowed"/> follows "must be" in every message about it.</summary>
-    public static void MustBe<T>(Option<T> option, string allowed, Func<T, bool> holds)
-    {
-        Allowed.Add(option, allowed);
-        option.Validators.Add(r => Require(r, holds(r.GetValueOrDefault<T>()), Refusal(option, allowed, r.Tokens.Select(t => t.Value))));
-    }
+    /// <summary>Limits an option's value. <c>ValueCheck</c> enforces it, and puts <paramref name="allowed"/> after "must be".</summary>
+    public static void MustBe<T>(Option<T> option, string allowed, Func<T, bool> holds) =>
+        Rules.Add(option, new(allowed, value => holds((T)value!)));
 
-    /// <summary>The words given to <see cref="MustBe"/>; null for an option that only its type limits.</summary>
-    public static string? AllowedFor(Option option) => Allowed.TryGetValue(option, out string? allowed) ? allowed : null;
-
-    public static string Refusal(Option option, string? allowed, IEnumerable<string> values) =>
-        $"{option.Name} must be {allowed}, not {Quote(values)}.";
-
-    public static string Quote(IEnumerable<string> values) => string.Join(" and ", values.Select(value => $"'{value}'"));
+    /// <summary>Null for an option that only its type limits.</summary>
+    public static Rule? RuleOf(Option option) => Rules.TryGetValue(option, out Rule? rule) ? rule : null;
 
     /// <summary>Makes the command line a wrong one, with this message, unless the condition holds.</summary>
     public static void Require(OptionResult result, bool holds, string message)
@@ -52,8 +45,8 @@ internal static class OptionRules
         }
     });
 
-    public static void MustBePaths(params Option[] options) => Array.ForEach(
-        options, path => path.Validators.Add(r => Require(r, r.Tokens.All(t => t.Value.Length > 0), $"{path.Name} must be a path.")));
+    /// <summary>True for node ids with commas between them.</summary>
+    public static bool AreIds(string? text) => text?.Split(',').All(id => uint.TryParse(id, CultureInfo.InvariantCulture, out _)) == true;
 
     /// <summary>An option in seconds, up to a day.</summary>
     public static Option<double> Seconds(string name, string description, double byDefault, bool mayBeNone = false)
@@ -77,4 +70,6 @@ internal static class OptionRules
 
     public static Option<string> SystemName() =>
         new("--system") { Description = "Refuse nodes whose ActorSystem has another name.", DefaultValueFactory = _ => AnySystem };
+
+    public sealed record Rule(string Allowed, Func<object?, bool> Holds);
 }

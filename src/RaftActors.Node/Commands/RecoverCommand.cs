@@ -33,7 +33,7 @@ internal static class RecoverCommand
                 if (word.Split('=', 2) is not [var id, var address] || !OptionRules.IsAddress(address)
                     || !MembershipWords.TryNode(id, out NodeId node) || !named.TryAdd(node, address))
                 {
-                    return await ExitCode.FailAsync($"'{word}' is not ID=HOST:PORT, or appears twice", ExitCode.Usage)
+                    return await ExitCode.FailAsync($"--survivor: '{word}' is not ID=HOST:PORT, or appears twice", ExitCode.Usage)
                         .ConfigureAwait(false);
                 }
             }
@@ -46,7 +46,8 @@ internal static class RecoverCommand
             NodeId? target = parsed.GetValue(on) is { } number ? new NodeId(number) : null;
             Recovery recovery = new(named, parsed.GetValue(stream)!, target, parsed.GetValue(shorter), parsed.GetValue(confirm), parsed.GetValue(system)!, TimeSpan.FromSeconds(parsed.GetValue(timeout)));
             return await AskingSystem.AskAsync(
-                settings, OptionRules.GivenTimeout(parsed, timeout), admin => RunAsync(admin, recovery, token), token).ConfigureAwait(false);
+                settings, OptionRules.GivenTimeout(parsed, timeout), admin => RunAsync(admin, recovery, token), token)
+                .ConfigureAwait(false);
         });
         return command;
     }

@@ -42,7 +42,10 @@ internal static class RestoreCommand
         {
             from, config, nodeId, dataPath, label, members, confirm,
         };
-        OptionRules.MustBePaths(from, config, dataPath);
+        OptionRules.MustBe(
+            members,
+            "STREAM=ID,ID,.., such as stock=1,2,3",
+            values => values.All(value => value.LastIndexOf('=') is > 0 and int at && OptionRules.AreIds(value[(at + 1)..])));
         command.SetAction(async (parsed, token) =>
         {
             try
@@ -190,11 +193,6 @@ internal static class RestoreCommand
         foreach (string value in values)
         {
             int equals = value.LastIndexOf('=');
-            if (equals < 1)
-            {
-                throw Wrong("must be STREAM=ID,ID,.., such as stock=1,2,3");
-            }
-
             StreamId stream = StreamOption.Find(value[..equals], [.. held.Select(s => (s.Id, s.Name))], out string problem)
                 ?? throw Wrong($"the backup {problem}");
             members[stream] = ReadVoters(value[(equals + 1)..], value, settings);

@@ -23,7 +23,6 @@ internal sealed class SqliteExportCommand
     private Command Build()
     {
         OptionRules.MustBeAddresses(_node);
-        OptionRules.MustBePaths(_from, _out);
         Command command = new("export", "Write the state of a stream as a plain SQLite file, from a running cluster or from a backup.")
         {
             _node, _from, _stream, _out, _config, _system, _timeout,

@@ -87,7 +87,7 @@ internal sealed class SqliteImportCommand : IImportsFiles
         {
             _from, _stream, _config, _nodeId, _dataPath, _version, _members, _check,
         };
-        OptionRules.MustBePaths(_from, _config, _dataPath);
+        OptionRules.MustBe(_members, "node ids, such as 1,2,3", OptionRules.AreIds);
         OptionRules.MustBe(_version, $"a whole number from 0 to {int.MaxValue}", n => n is null or >= 0);
         command.SetAction(async (parsed, token) =>
         {

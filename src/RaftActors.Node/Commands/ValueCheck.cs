@@ -3,10 +3,14 @@ using System.CommandLine.Parsing;
 
 namespace RaftActors.Node.Commands;
 
-/// <summary>Finds the values on a command line that are missing, repeated or not of their option's type.</summary>
+/// <summary>Finds the values on a command line that are missing, repeated, not of their option's type, or against its rule.</summary>
 /// <remarks>The parser throws if a validator reads such a value, and its own messages name .NET types.</remarks>
 internal static class ValueCheck
 {
+    // The options that name a file or folder in any command. An empty value counts as missing.
+    private static readonly string[] Paths =
+        ["--config", "--data-path", "--file", "--from", "--out", "--save", "--sql", "--state", "--verify"];
+
     /// <summary>Parses without validators first, and again with them if all values can be read.</summary>
     public static (ParseResult Parsed, string[] Errors) Parse(Func<Command> createRoot, string[] args)
     {
@@ -47,7 +51,7 @@ internal static class ValueCheck
     {
         Option option = result.Option;
         string[] values = [.. result.Tokens.Select(token => token.Value)];
-        string? allowed = OptionRules.AllowedFor(option) ?? AllowedFor(option.ValueType);
+        string? allowed = OptionRules.RuleOf(option)?.Allowed ?? AllowedFor(option.ValueType);
         string hint = allowed is null ? $"{option.Description}" : $"It must be {allowed}.";
         if (option.ValueType == typeof(bool))
         {
@@ -55,19 +59,20 @@ internal static class ValueCheck
             if (args.Select(word => word.Split(['=', ':'], 2))
                 .FirstOrDefault(parts => parts is [var name, var value] && name == option.Name && !bool.TryParse(value, out _)) is { } pair)
             {
-                return OptionRules.Refusal(option, allowed, [pair[1]]);
+                return $"{option.Name} must be {allowed}, not '{pair[1]}'.";
             }
         }
-        else if (values.Length < result.IdentifierTokenCount || values.Any(IsNextOption))
+        else if (values.Length < result.IdentifierTokenCount || values.Any(IsNextOption)
+            || (values.Contains("") && Paths.Contains(option.Name)))
         {
             return $"{option.Name} needs a value. {hint}";
         }
 
         // A connection string may hold a password.
-        string given = option.Name == "--connection" ? "several" : OptionRules.Quote(values);
+        string given = option.Name == "--connection" ? "several" : Quote(values);
         return values.Length > option.Arity.MaximumNumberOfValues ? $"{option.Name} takes one value, not {given}. {hint}"
-            : Converts(result) ? null
-            : OptionRules.Refusal(option, allowed, values);
+            : IsAllowed(result) ? null
+            : $"{option.Name} must be {allowed}, not {given}.";
 
         // The parser takes any word after an option for its value. One that looks like an option can be written as --id=--json.
         bool IsNextOption(string value) =>
@@ -81,15 +86,18 @@ internal static class ValueCheck
         // A word with a dash is a misspelt option, which is reported as such later.
         return values is [] or [""] && argument.Arity.MinimumNumberOfValues > 0 ? $"<{argument.Name}> needs a value. {argument.Description}"
             : values.Length > argument.Arity.MaximumNumberOfValues && !values.Any(value => value.StartsWith('-'))
-                ? $"<{argument.Name}> takes one value, not {OptionRules.Quote(values)}. {argument.Description}"
+                ? $"<{argument.Name}> takes one value, not {Quote(values)}. {argument.Description}"
             : null;
     }
 
-    private static bool Converts(OptionResult result)
+    private static string Quote(string[] values) => string.Join(" and ", values.Select(value => $"'{value}'"));
+
+    private static bool IsAllowed(OptionResult result)
     {
         try
         {
-            return result.GetValueOrDefault<object?>() is not Enum choice || Enum.IsDefined(choice.GetType(), choice);
+            object? value = result.GetValueOrDefault<object?>();
+            return OptionRules.RuleOf(result.Option)?.Holds(value) ?? (value is not Enum || Enum.IsDefined(value.GetType(), value));
         }
         catch (InvalidOperationException)
         {
