@@ -5,6 +5,7 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Console;
+using Microsoft.Extensions.Options;
 
 namespace RaftActors.Hosting.Starting;
 
@@ -31,20 +32,10 @@ internal static class StartExit
     /// <summary>Exit code 1 for a node that cannot start. Only if the host logs to the console, so that the reason is never lost.</summary>
     public static void OnMistake(IServiceProvider services)
     {
-        if (services.GetService<IHostApplicationLifetime>() is not { } lifetime || FindLog(services) is not (_, var console))
+        if (services.GetService<IHostApplicationLifetime>() is { } lifetime)
         {
-            return;
+            ExitOn(null, services, lifetime.ApplicationStarted);
         }
-
-        Handle(
-            e =>
-            {
-                if (IsMistake(e) && CameFromHost(e))
-                {
-                    Exit([console]);
-                }
-            },
-            lifetime.ApplicationStarted);
     }
 
     /// <summary>
@@ -59,43 +50,50 @@ internal static class StartExit
         }
         catch (Exception mistake) when (IsMistake(mistake))
         {
-            if (FindLog(services) is (var log, _))
-            {
-                ILoggerProvider[] providers = [.. services.GetServices<ILoggerProvider>()];
-                Handle(e => Report(e, mistake, log, providers), CancellationToken.None);
-            }
-
+            ExitOn(mistake, services, CancellationToken.None);
             throw;
         }
     }
 
-    private static void Report(Exception unhandled, Exception mistake, ILogger log, ILoggerProvider[] providers)
+    /// <summary>Handles the mistake that has been thrown, or with null any that the host will throw.</summary>
+    private static void ExitOn(Exception? thrown, IServiceProvider services, CancellationToken started)
     {
-        if (unhandled != mistake)
+        if (services.GetService<ILoggerFactory>() is not LoggerFactory factory
+            || services.GetService<IOptions<LoggerFilterOptions>>()?.Value is not { } filters
+            || services.GetServices<ILoggerProvider>().OfType<ConsoleLoggerProvider>().FirstOrDefault() is not { } console)
         {
             return;
         }
 
-        if (!CameFromHost(mistake))
-        {
-            // The host's own event for a start that fails.
-            log.Log(LogLevel.Error, new EventId(11, "HostedServiceStartupFaulted"), "Hosting failed to start", mistake, (text, _) => text);
-        }
+        ILogger? log = thrown is null ? null : factory.CreateLogger(HostCategory);
+        Handle(
+            e =>
+            {
+                bool matches = thrown is null ? IsMistake(e) && CameFromHost(e) : e == thrown;
+                if (!matches || !ShowsErrors(console, filters))
+                {
+                    return;
+                }
 
-        Exit(providers);
+                if (!CameFromHost(e))
+                {
+                    // The host's own event for a start that fails.
+                    log?.Log(LogLevel.Error, new(11, "HostedServiceStartupFaulted"), "Hosting failed to start", e, (text, _) => text);
+                }
+
+                // Writes the lines that are still queued.
+                console.Dispose();
+                Environment.Exit(1);
+            },
+            started);
     }
 
-    private static void Exit(ILoggerProvider[] providers)
+    // The host's logger is enabled if any provider is, so this asks the console alone. Only for a process that ends: it resets the scopes.
+    private static bool ShowsErrors(ConsoleLoggerProvider console, LoggerFilterOptions filters)
     {
-        // Writes the lines that are still queued.
-        Array.ForEach(providers, provider => provider.Dispose());
-        Environment.Exit(1);
+        using LoggerFactory alone = new([console], filters);
+        return alone.CreateLogger(HostCategory).IsEnabled(LogLevel.Error);
     }
-
-    /// <summary>The host's logger and the console's provider; null unless the host logs its errors and has a console.</summary>
-    private static (ILogger Log, ConsoleLoggerProvider Console)? FindLog(IServiceProvider services) =>
-        (services.GetService<ILoggerFactory>() as LoggerFactory)?.CreateLogger(HostCategory) is { } log && log.IsEnabled(LogLevel.Error)
-        && services.GetServices<ILoggerProvider>().OfType<ConsoleLoggerProvider>().FirstOrDefault() is { } console ? (log, console) : null;
 
     private static void Handle(Action<Exception> onFailure, CancellationToken started)
     {

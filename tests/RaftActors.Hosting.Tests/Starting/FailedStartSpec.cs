@@ -55,9 +55,12 @@ public sealed class FailedStartSpec(ITestOutputHelper output) : IDisposable
     public Task Wrong_option_must_be_reported_once_wherever_it_is_thrown(string health) =>
         MustSayOnceAsync(NotListed, Mistaken("--Raft:NodeId=7", $"--Health={health}"));
 
-    [Fact]
-    public async Task Wrong_option_must_be_left_to_the_runtime_without_a_log() => Assert.Contains(
-        NotListed, (await Readme("--Raft:NodeId=7", "--Logging:LogLevel:Microsoft=None").RunAsync()).Errors, StringComparison.Ordinal);
+    [Theory]
+    [InlineData(NotListed, "--Raft:NodeId=7", "--Logging:LogLevel:Microsoft=None")]
+    [InlineData(NotListed, "--Raft:NodeId=7", "--Logging:Console:LogLevel:Default=None")]
+    [InlineData("fsync is [x]", "--Raft:Hocon=raft-actors.snapshot-store.file.fsync = x", "--Logging:Console:LogLevel:Default=None")]
+    public async Task Reason_must_be_left_to_the_runtime_without_a_console_log(string message, params string[] options) =>
+        Assert.Contains(message, (await Readme(options).RunAsync()).Errors, StringComparison.Ordinal);
 
     [Theory]
     [InlineData("none")]
