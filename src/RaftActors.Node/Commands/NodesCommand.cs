@@ -76,7 +76,7 @@ internal sealed class NodesCommand(TargetNode node, uint old)
             return await ExitCode.FailAsync($"Node {old} is in none of the streams of {node}.", ExitCode.Failure).ConfigureAwait(false);
         }
 
-        (Outage outage, _) = await node.SurveyAsync(token).ConfigureAwait(false);
+        (Outage outage, _) = await node.SurveyAsync(TimeSpan.Zero, token).ConfigureAwait(false);
         if (outage.WhyNotRemovable(old, streams.Select(s => s.StreamId).ToHashSet(), successor is not null, node.Options) is { } why)
         {
             return await ExitCode.FailAsync(why, ExitCode.Failure).ConfigureAwait(false);
@@ -124,7 +124,7 @@ internal sealed class NodesCommand(TargetNode node, uint old)
             bool isLate = time.GetElapsedTime(progress.At) > node.Timeout;
             if (isLate || time.GetElapsedTime(Math.Max(progress.At, surveyedAt)) > SurveyInterval)
             {
-                (Outage outage, _) = await node.SurveyAsync(token).ConfigureAwait(false);
+                (Outage outage, _) = await node.SurveyAsync(TimeSpan.Zero, token).ConfigureAwait(false);
                 surveyedAt = time.GetTimestamp();
                 if ((outage.WhyNotDrained(old, (catalog.First, catalog.Last), node.Options)
                     ?? (isLate ? WhyLate(outage) : null)) is { } why)

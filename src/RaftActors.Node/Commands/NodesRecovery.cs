@@ -9,7 +9,8 @@ internal sealed class NodesRecovery(TargetNode node)
 
     public async Task<int> RunAsync(uint[] gone, string? confirmation, CancellationToken token)
     {
-        (Outage outage, IReadOnlyDictionary<uint, string> addresses) = await node.SurveyAsync(token).ConfigureAwait(false);
+        (Outage outage, IReadOnlyDictionary<uint, string> addresses) =
+            await node.SurveyAsync(node.Admin.Channel.MinWait, token).ConfigureAwait(false);
         if (gone.Except(outage.Down).ToArray() is [_, ..] wrong)
         {
             await Console.Error.WriteLineAsync($"raftactors: {Outage.Nodes(wrong)}: running, or not known to {node}. Nothing was changed.")

@@ -33,8 +33,11 @@ internal sealed record TargetNode(RaftAdmin Admin, string Address, string System
     }
 
     /// <summary>Asks every node that this one knows for its streams. A node of release 0.3.0 or earlier names none.</summary>
-    public async Task<(Outage Outage, IReadOnlyDictionary<uint, string> Addresses)> SurveyAsync(CancellationToken cancellationToken)
+    /// <remarks>A node counts as down after a few seconds of silence, or after <paramref name="minWait"/> if that is longer.</remarks>
+    public async Task<(Outage Outage, IReadOnlyDictionary<uint, string> Addresses)> SurveyAsync(
+        TimeSpan minWait, CancellationToken cancellationToken)
     {
+        TimeSpan wait = minWait > SurveyTimeout ? minWait : SurveyTimeout;
         AdminReply reply = await SendAsync(AdminVerbs.Addresses, cancellationToken).ConfigureAwait(false);
         Dictionary<uint, string> addresses =
             reply.Accepted ? reply.Lines.Select(l => l.Split(' ', 2)).ToDictionary(w => Number(w[0]), w => w[1]) : [];
@@ -48,7 +51,7 @@ internal sealed record TargetNode(RaftAdmin Admin, string Address, string System
             try
             {
                 IReadOnlyList<string> lines =
-                    await Admin.Channel.ProbeAsync(address, System, SurveyTimeout, cancellationToken).ConfigureAwait(false);
+                    await Admin.Channel.ProbeAsync(address, System, wait, cancellationToken).ConfigureAwait(false);
 
                 // A successor or another cluster may have taken over the address.
                 MemberReport[] streams = MemberReport.ReadAll(lines);

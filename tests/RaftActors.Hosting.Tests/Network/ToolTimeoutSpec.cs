@@ -58,6 +58,22 @@ public sealed class ToolTimeoutSpec
     }
 
     [Fact]
+    public async Task Recovery_must_not_take_a_slow_node_for_a_dead_one()
+    {
+        await using VirtualHosts cluster = new(2, streams: akka => akka.WithRaftStream<Counter>("counter"));
+        await cluster.StartAllAsync();
+        await cluster.ElectAsync();
+        cluster.MachineOf(2).IsFrozen = true;
+
+        Task<(int, string Output)> tool =
+            cluster.RunToolAsync("nodes", "recover", "--id", "2", "--node", cluster.Address(1), "--timeout", "30");
+        await Task.Delay(TimeSpan.FromSeconds(24), Poll.Time);
+        cluster.MachineOf(2).IsFrozen = false;
+
+        Assert.Contains("running, or not known", (await tool).Output, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task Timeouts_in_the_config_file_must_stay()
     {
         await using VirtualHosts cluster = await StartFrozenAsync();
