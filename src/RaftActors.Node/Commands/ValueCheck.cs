@@ -116,6 +116,7 @@ internal static class ValueCheck
             TypeCode.Int64 => $"a whole number up to {long.MaxValue}",
             TypeCode.UInt32 => $"a whole number from 0 to {uint.MaxValue}",
             TypeCode.UInt64 => $"a whole number from 0 to {ulong.MaxValue}",
+            TypeCode.Double => "a number",
             _ => null,
         };
 }

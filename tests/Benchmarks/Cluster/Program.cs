@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.CommandLine.Help;
 using RaftActors.Node;
+using RaftActors.Node.Commands;
 
 namespace RaftActors.Bench;
 
@@ -8,20 +9,12 @@ internal static class Program
 {
     public static async Task<int> Main(string[] args)
     {
-        // The name by which it is called from the repository, too.
-        Command root = new("raftactors", "Loads a cluster of three nodes on loopback, and measures it.")
+        (ParseResult parsed, string[] errors) = ValueCheck.Parse(CreateRoot, args);
+        if (errors.Length > 0)
         {
-            new HelpOption(),
-            BenchCommand.Create(),
-            BenchNodeCommand.Create(),
-            BenchPeerCommand.Create(),
-        };
-        ParseResult parsed = root.Parse(args);
-        if (parsed.Errors.Count > 0)
-        {
-            foreach (System.CommandLine.Parsing.ParseError error in parsed.Errors)
+            foreach (string error in errors)
             {
-                await Console.Error.WriteLineAsync($"raftactors: {error.Message}").ConfigureAwait(false);
+                await Console.Error.WriteLineAsync($"raftactors: {error}").ConfigureAwait(false);
             }
 
             await Console.Error.WriteLineAsync("raftactors bench --help lists what is allowed.").ConfigureAwait(false);
@@ -30,4 +23,13 @@ internal static class Program
 
         return await parsed.InvokeAsync(new InvocationConfiguration { ProcessTerminationTimeout = null }).ConfigureAwait(false);
     }
+
+    // The name by which it is called from the repository, too.
+    private static Command CreateRoot() => new("raftactors", "Loads a cluster of three nodes on loopback, and measures it.")
+    {
+        new HelpOption(),
+        BenchCommand.Create(),
+        BenchNodeCommand.Create(),
+        BenchPeerCommand.Create(),
+    };
 }
