@@ -70,7 +70,7 @@ public sealed class HungTenantSpec : IAsyncLifetime, IDisposable
 
         await member.SkipEntryAsync(new(long.Parse(await HungEntryAsync(member), provider: null)), confirm: true);
 
-        StreamStatus status = await member.UntilAsync(s => s.FailureReason?.Contains("_sum differs", StringComparison.Ordinal) == true);
+        StreamStatus status = await member.UntilAsync(s => s.FailureReason?.Contains("has not led to", StringComparison.Ordinal) == true);
         Assert.Contains("Commands change DeduplicatingTill.Seen", status.FailureReason);
     }
 

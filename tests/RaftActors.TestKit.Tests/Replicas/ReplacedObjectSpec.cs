@@ -36,6 +36,7 @@ public sealed class ReplacedObjectSpec
         ["duplicates"] = With(() => new HashSet<int>(), s => new((t, c) => t.Book(s.Add(c.Id) ? c : c with { Amount = 0 }))),
         ["numbers"] = With(() => new Tally(), s => new((t, c) => t.Book(c with { Id = (int)s.Next() }))),
         ["random"] = With(() => new Random(1), s => new((t, c) => t.Book(c with { Id = s.Next(1000) }))),
+        ["handlers"] = With(() => new Tally(), s => Notifying([c => s.Sum += c.Amount], () => s.Sum)),
         ["limit"] = With(() => new Tally(), s => new((t, c) => t.Book(s.Spend(c)))),
     };
 
@@ -47,6 +48,8 @@ public sealed class ReplacedObjectSpec
         ["latest payments"] = Beside(() => new Tally(), s => s.Record),
         ["listeners"] = Beside(() => new List<Tally> { new() }, s => c => s.ForEach(tally => tally.Record(c))),
         ["warning once"] = Beside(() => new HashSet<long>(), s => c => TextWriter.Null.Write(s.Add(c.Amount) ? "new" : "")),
+        ["sampled log"] = Beside(() => new Tally(), s => _ => TextWriter.Null.Write(++s.Sum % 1000 == 0 ? "another thousand" : "")),
+        ["counts by lookup"] = Beside(() => new Sums(), s => c => s[c.Id] = s.TryGetValue(c.Id, out long count) ? count + 1 : 1),
         ["memo"] = With(() => new Sums(), s => new((t, c) => t.Book(c with { Amount = s.GetOrAdd(c.Id, c.Amount) }))),
         ["cached answer"] = With(NewCache, s => new((t, c) => s.Remove(t.Book(c)), t => s.GetOrCreate(true, _ => t.Balance))),
     };
@@ -91,7 +94,7 @@ public sealed class ReplacedObjectSpec
     [InlineData(Cause.Skip)]
     public void Replay_after_a_snapshot_must_be_judged_by_what_Save_returns(Cause cause)
     {
-        using (Node correct = new(With(() => new Tally(), s => new SavedTill((t, c) => s.Sum += t.Book(c) ? 1 : 0)), cause))
+        using (Node correct = new(With(() => new Tally(), s => new SavedTill((t, c) => _ = ++s.Sum > 0 && t.Book(c))), cause))
         {
             correct.AssertServes(300);
         }
@@ -101,12 +104,13 @@ public sealed class ReplacedObjectSpec
     }
 
     [Theory]
-    [InlineData(Cause.EarlyThrow, 3 + 3)]
-    [InlineData(Cause.LateThrow, 4 + 4 + 3)]
-    public void Only_a_command_that_has_changed_the_state_must_cost_a_second_replay(Cause cause, int calls)
+    [InlineData(Cause.EarlyThrow, true, 3 + 3)]
+    [InlineData(Cause.LateThrow, false, 4 + 3)]
+    [InlineData(Cause.LateThrow, true, 4 + 4 + 3)]
+    public void Only_a_half_changed_state_and_a_shared_field_that_is_read_must_cost_a_second_replay(Cause cause, bool isRead, int calls)
     {
         Tally tally = new();
-        using Node node = new(Beside(() => tally, s => _ => s.Sum++), cause);
+        using Node node = new(Beside(() => tally, s => isRead ? _ => TextWriter.Null.Write(++s.Sum) : _ => s.Sum++), cause);
 
         Assert.Equal(calls, tally.Sum);
     }
@@ -114,6 +118,8 @@ public sealed class ReplacedObjectSpec
     private static MemoryCache NewCache() => new(new MemoryCacheOptions());
 
     private static Till InList(List<Tally> own) => new((_, c) => own[0].Sum += c.Amount, _ => own[0].Sum);
+
+    private static Till Notifying(List<Action<Payment>> handlers, Func<long> total) => new((_, c) => handlers[0](c), _ => total());
 
     /// <summary>The outer function starts a process, and the inner one is its factory.</summary>
     private static Func<Func<Till>> With<T>(Func<T> singleton, Func<T, Till> till) => () =>

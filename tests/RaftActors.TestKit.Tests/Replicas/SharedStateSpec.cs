@@ -32,6 +32,7 @@ public sealed class SharedStateSpec
     [InlineData(typeof(Memoizing), false, "")]
     [InlineData(typeof(Tracing), false, "")]
     [InlineData(typeof(Stamping), false, "")]
+    [InlineData(typeof(Cyclic), false, "")]
     public void Undo_must_give_the_balance_before_the_command(Type till, bool hasSnapshot, string settings)
     {
         using LocalCluster cluster = Paid(till, hasSnapshot, settings);
@@ -67,6 +68,8 @@ public sealed class SharedStateSpec
     [InlineData(typeof(Deferred), false, LeftOver)]
     [InlineData(typeof(Copying), false, "Book.ById still holds")]
     [InlineData(typeof(Deduplicating), false, "Commands change Book.Seen")]
+    [InlineData(typeof(Overwriting), false, "Commands change Book.Seen")]
+    [InlineData(typeof(Hashed), false, "Commands change Book.Seen")]
     [InlineData(typeof(Swelling), false, "Commands change Book.Seen")]
     public void Undo_that_gives_another_state_must_stop_the_members_until_their_processes_restart(Type till, bool hasSnapshot, string why)
     {
@@ -118,6 +121,8 @@ public sealed class SharedStateSpec
     [InlineData(typeof(Declared), null)]
     [InlineData(typeof(Keyed), "the replay has changed it again")]
     [InlineData(typeof(Deduplicating), "Commands change Book.Seen")]
+    [InlineData(typeof(Overwriting), "Commands change Book.Seen")]
+    [InlineData(typeof(Hashed), "Commands change Book.Seen")]
     public void Restart_after_a_skip_must_give_the_balance_or_stop(Type till, string? why)
     {
         using LocalCluster cluster = Paid(till, settings: StopOnException);

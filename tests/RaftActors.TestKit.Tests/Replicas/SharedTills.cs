@@ -358,6 +358,63 @@ internal static class SharedTills
         public object? Query(object query) => _payments.Sum();
     }
 
+    /// <summary>The same mistake, but the failed command overwrites the evidence.</summary>
+    internal sealed class Overwriting(Book book) : IStateMachine<Pay, long>
+    {
+        private long _count;
+        private long _balance;
+
+        public long Apply(Pay command) =>
+            Check(command, _balance = command.Amount < 0 ? -1 : _balance + (book.Seen.Add(++_count) ? command.Amount : 0)) * 0;
+
+        public object? Query(object query) => _balance;
+    }
+
+    /// <summary>The same mistake with a hash, and with an account that a query may open too.</summary>
+    internal sealed class Hashed(Book book) : IStateMachine<Pay, long>
+    {
+        private readonly ConcurrentDictionary<string, Purse> _accounts = new();
+        private long _count;
+
+        private Purse Account => _accounts.GetOrAdd("a", _ => new());
+
+        public long Apply(Pay command) => Check(command, Account.Balance += book.Seen.Add(++_count) ? command.Amount : 0) * 0;
+
+        public object? Query(object query) => Account.Balance;
+
+        public ulong StateHash() => (ulong)_accounts.Values.Sum(account => account.Balance);
+
+        private sealed class Purse
+        {
+            public long Balance { get; set; }
+        }
+    }
+
+    /// <summary>Is correct: it has a shared memo, and its items form cycles in a set whose order differs in each object.</summary>
+    internal sealed class Cyclic(Book book) : IStateMachine<Pay, long>
+    {
+        private readonly ConcurrentDictionary<Link, bool> _links = new();
+
+        public long Apply(Pay command)
+        {
+            Link link = new(book.Cache.GetOrAdd($"{command}", command.Amount), _links.Count);
+            link.Next = new(0, -1) { Next = link };
+            _links[link] = _links[link.Next] = true;
+            return Check(command, 0);
+        }
+
+        public object? Query(object query) => _links.Keys.Sum(link => link.Amount);
+
+        private sealed class Link(long amount, int number)
+        {
+            public long Amount => amount;
+
+            public int Number => number;
+
+            public Link? Next { get; set; }
+        }
+    }
+
     /// <summary>Takes its numbers from a static field that no query uses.</summary>
     internal sealed class StaticIds : IStateMachine<Pay, long>
     {

@@ -8,6 +8,8 @@ namespace RaftActors.Internal.Queries;
 /// <summary>The framework's types that hold an application's data, and whose public members show that data.</summary>
 internal static class Containers
 {
+    private const int SampledItems = 16;
+
     private static readonly ConcurrentDictionary<Type, (Type? Base, Func<object, object?>? Read)> Known = new();
 
     /// <summary>Whether the type is a container, or derives from one.</summary>
@@ -20,6 +22,14 @@ internal static class Containers
 
     /// <summary>The content as a collection, a text or a single object; null if the value is no container.</summary>
     public static object? ContentOf(object? value) => value is null ? null : Find(value.GetType()).Read?.Invoke(value);
+
+    /// <summary>The value and, if it is a collection, its first items. Those show whether it holds shared objects or delegates.</summary>
+    public static object?[] WithFirstItems(object? value) => value is IEnumerable items && Include(items.GetType())
+        ? [value, .. Inspection.Attempt(() => ((items as IDictionary)?.Values ?? items).Cast<object?>().Take(SampledItems).ToArray()) ?? []]
+        : [value];
+
+    public static IEnumerable<Delegate> DelegatesIn(object? value) => WithFirstItems(value).OfType<Delegate>()
+        .SelectMany(static all => all.GetInvocationList()).Where(static one => one.Method.DeclaringType is not null);
 
     private static (Type? Base, Func<object, object?>? Read) Find(Type type) => Known.GetOrAdd(
         type, static type => ReachableCode.WithBases(type).Select(static t => (t, Read: ReaderOf(t))).FirstOrDefault(t => t.Read != null));

@@ -5,35 +5,36 @@ using Sources = System.Collections.Immutable.ImmutableHashSet<(System.Reflection
 namespace RaftActors.Internal.Queries;
 
 /// <summary>
-/// Tells the fields that handlers depend on from those that they only update, such as metrics. A handler depends on a field whose value
-/// reaches its result, one of its conditions, or another field. This is an estimate: it reads each method once, from top to bottom.
+/// Tells the fields that handlers depend on from those that they only update, such as metrics. It reads each method once, from top to
+/// bottom, and gives an estimate from each side.
 /// </summary>
 internal sealed class DataFlow
 {
     private const int MaxCallDepth = 32;
 
-    private readonly Type _machine;
     private readonly Func<MemberInfo, IEnumerable<MethodBase>> _targetsOf;
     private readonly Dictionary<(Module, int), Effects> _methods = [];
-    private readonly HashSet<(Module, int)> _inputs = [];
+    private readonly HashSet<(Module, int)> _seen = [];
+    private readonly HashSet<(Module, int)> _used = [];
+    private readonly HashSet<(Module, int)> _decisive = [];
     private readonly HashSet<(Module, int)> _filledArrays = [];
 
-    /// <param name="machine">The class of the state machine.</param>
     /// <param name="handlers">Where the code begins.</param>
     /// <param name="targetsOf">The methods behind a call, or behind a field that holds a delegate.</param>
-    public DataFlow(Type machine, IEnumerable<MethodBase> handlers, Func<MemberInfo, IEnumerable<MethodBase>> targetsOf)
+    public DataFlow(IEnumerable<MethodBase> handlers, Func<MemberInfo, IEnumerable<MethodBase>> targetsOf)
     {
-        (_machine, _targetsOf) = (machine, targetsOf);
+        _targetsOf = targetsOf;
         foreach (MethodBase handler in handlers)
         {
-            _inputs.UnionWith(EffectsOf(handler, 0).Returned);
+            _decisive.UnionWith(EffectsOf(handler, 0).Returned);
         }
     }
 
-    public bool DependsOn(FieldInfo field) => _inputs.Contains(KeyOf(field));
+    /// <summary>The field's value reaches a handler's result, or decides whether it throws.</summary>
+    public bool DependsOn(FieldInfo field) => _decisive.Contains(KeyOf(field));
 
-    /// <summary>Like <see cref="DependsOn"/>, but a condition or an assignment within any service counts too.</summary>
-    public bool MayDependOn(FieldInfo field) => DependsOn(field) || _methods.Values.Any(method => method.Used.Contains(KeyOf(field)));
+    /// <summary>False only if the field's value goes nowhere but back into the field, or to a harmless service.</summary>
+    public bool MayDependOn(FieldInfo field) => DependsOn(field) || _used.Contains(KeyOf(field)) || !_seen.Contains(KeyOf(field));
 
     public bool FillsArrayIn(FieldInfo field) => _filledArrays.Contains(KeyOf(field));
 
@@ -41,36 +42,36 @@ internal sealed class DataFlow
 
     private static Sources Union(IEnumerable<Sources> all) => [.. all.SelectMany(static sources => sources)];
 
+    /// <summary>The first instruction from this offset on that leaves the straight path.</summary>
+    private static Instruction? EndOfBlock(List<Instruction> code, int offset) =>
+        code.Find(i => i.Offset >= offset && i.Code.FlowControl is not (FlowControl.Next or FlowControl.Call or FlowControl.Meta));
+
+    /// <summary>The first operand is what the instruction changes, and it hands nothing of that to the others.</summary>
+    private static bool HasTarget(Instruction next) => next.Verb is "stfld" or "stelem" or "stind" or "stobj"
+        || (next.Member is MethodInfo { Name: not ("ForEach" or "CopyTo" or "Copy") } method
+            && !(method.IsStatic && ReachableCode.IsOfApplication(method.DeclaringType!))
+            && !method.GetParameters().Any(static parameter => parameter.IsOut));
+
     private Effects EffectsOf(MethodBase method, int depth)
     {
         Effects effects = new();
-        if (depth > MaxCallDepth || method.DeclaringType is not { IsArray: false } owner || !ReachableCode.IsWrittenWith(_machine, owner))
+        if (depth > MaxCallDepth || method.DeclaringType is not { IsArray: false } owner || !ReachableCode.IsOfApplication(owner))
         {
             return effects;
         }
 
-        if (!_methods.TryAdd(KeyOf(method), effects))
+        if (_methods.TryAdd(KeyOf(method), effects))
         {
-            return _methods[KeyOf(method)];
+            Read(Instruction.AllOf(method), effects, depth);
         }
 
-        List<Instruction> code = Instruction.AllOf(method);
-        Read(code, effects, depth);
-
-        // What a method of a service does with its fields matters only if the caller learns of it.
-        effects.Returned = effects.Returned.Union(effects.Used);
-        if (_machine.IsAssignableTo(owner) || code.Exists(static instruction => instruction.Code == OpCodes.Throw))
-        {
-            _inputs.UnionWith(effects.Used);
-        }
-
-        return effects;
+        return _methods[KeyOf(method)];
     }
 
     /// <summary>Runs the code on a stack that holds, for each value, the fields from which it comes.</summary>
     private void Read(List<Instruction> code, Effects effects, int depth)
     {
-        Dictionary<int, Sources> locals = [];
+        Dictionary<int, Sources> locals = [], unread = [];
         Dictionary<int, Sources[]> atTargets = [];
         Sources[] stack = [];
         foreach (Instruction next in code)
@@ -83,16 +84,40 @@ internal sealed class DataFlow
             int kept = Math.Max(0, stack.Length - next.Pops);
             Sources result = next.Verb switch
             {
-                "ldloc" or "ldloca" => locals.GetValueOrDefault(next.Number, []),
-                "stloc" => locals[next.Number] = Union(stack[kept..]),
+                "ldloc" or "ldloca" => Load(next.Number),
+                "stloc" => Store(next.Number, Union(stack[kept..])),
                 _ => Run(next, stack[kept..], effects, depth),
             };
+            if (next.Code.FlowControl == FlowControl.Cond_Branch && !result.IsEmpty)
+            {
+                OnCondition(code, next, result, effects);
+            }
+
             stack = [.. stack[..kept], .. Enumerable.Repeat(result, next.Pushes)];
-            if (next.Code.OperandType is OperandType.InlineBrTarget or OperandType.ShortInlineBrTarget)
+            if (next.IsBranch)
             {
                 atTargets[next.Number] = stack;
                 stack = next.Code.FlowControl == FlowControl.Branch ? [] : stack;
             }
+        }
+
+        // Two stores without a load between them are on different paths, so both count.
+        Sources Store(int local, Sources value) => locals[local] = unread[local] = value.Union(unread.GetValueOrDefault(local, []));
+
+        Sources Load(int local) => unread.Remove(local, out Sources? value) ? value : locals.GetValueOrDefault(local, []);
+    }
+
+    private void OnCondition(List<Instruction> code, Instruction branch, Sources condition, Effects effects)
+    {
+        _used.UnionWith(condition);
+        Instruction? guarded = EndOfBlock(code, branch.Offset + 1);
+        if (guarded?.Verb == "throw" || EndOfBlock(code, branch.Number)?.Verb == "throw")
+        {
+            _decisive.UnionWith(condition);
+        }
+        else if (guarded?.Verb == "ret" && guarded.Offset < branch.Number)
+        {
+            effects.Returned = effects.Returned.Union(condition);
         }
     }
 
@@ -101,18 +126,17 @@ internal sealed class DataFlow
         Effects[] called = next.Member is { } member ? [.. _targetsOf(member).Select(method => EffectsOf(method, depth + 1))] : [];
         Sources all = Union(operands), field = next.Member is FieldInfo named ? [KeyOf(named)] : [];
         Sources assigned = next.Verb is "stfld" or "stsfld" ? field : Union(called.Select(static callee => callee.Assigned));
-        Sources target = operands is [var first, ..] && (next.Verb is "stfld" or "stelem" or "stind" or "stobj"
-            || next.Member is MethodInfo { IsStatic: false }) ? first : [];
+        Sources target = operands is [var first, ..] && HasTarget(next) ? first : [];
         effects.Assigned = effects.Assigned.Union(assigned);
+        _seen.UnionWith(field);
         if (next.Verb == "ret")
         {
             effects.Returned = effects.Returned.Union(all);
         }
-        else if (next.Code.FlowControl == FlowControl.Cond_Branch
-            || (!(target.IsEmpty && assigned.IsEmpty) && !(next.Member?.DeclaringType is { } type && MachineFields.IsHarmless(type))))
+        else if (next.Member is MethodBase { DeclaringType: { } owner } ? !MachineFields.IsHarmless(owner) : next.Verb is ['s', 't', ..])
         {
             // A value that goes back to where it came from is only updated.
-            effects.Used = effects.Used.Union(all.Except(target).Except(assigned));
+            _used.UnionWith(all.Except(target).Except(assigned));
         }
 
         if (next.Verb == "stelem")
@@ -123,12 +147,10 @@ internal sealed class DataFlow
         return Union([all, field, .. called.Select(static callee => callee.Returned)]);
     }
 
-    /// <summary>The fields that reach a method's result, those that reach a condition or another field, and those it assigns.</summary>
+    /// <summary>The fields that reach a method's result, and those that it assigns.</summary>
     private sealed class Effects
     {
         public Sources Returned { get; set; } = [];
-
-        public Sources Used { get; set; } = [];
 
         public Sources Assigned { get; set; } = [];
     }

@@ -17,11 +17,15 @@ internal sealed class FieldHash(Func<FieldInfo, bool> counts, params IEnumerable
     private const int MaxDepth = 32;
 
     private readonly Dictionary<object, ulong> _hashes = ignored.Distinct(ReferenceEqualityComparer.Instance)
-        .ToDictionary(static value => value!, static _ => 0UL, (IEqualityComparer<object>)ReferenceEqualityComparer.Instance);
+        .ToDictionary(static value => value!, static _ => 1UL, (IEqualityComparer<object>)ReferenceEqualityComparer.Instance);
 
     // Null for a type whose GetHashCode is that of its value.
     private readonly Dictionary<Type, FieldInfo[]?> _fields = [];
     private readonly Queue<object> _deep = new();
+
+    // With cycles or queued objects, the hash of the structure depends on the order of a set. The sum of all plain values does not.
+    private bool _dependsOnOrder;
+    private ulong _sumOfValues;
 
     /// <summary>The instance fields that the application has declared.</summary>
     public static IEnumerable<FieldInfo> FieldsOf(Type type) => ReachableCode.WithBases(type).Where(ReachableCode.IsOfApplication)
@@ -29,13 +33,15 @@ internal sealed class FieldHash(Func<FieldInfo, bool> counts, params IEnumerable
 
     public ulong Of(object? value)
     {
+        _sumOfValues = 0;
         ulong hash = Of(value, MaxDepth);
         while (_deep.TryDequeue(out object? next))
         {
-            hash += Mix(Of(next, MaxDepth));
+            _dependsOnOrder = true;
+            Of(next, MaxDepth);
         }
 
-        return hash;
+        return _dependsOnOrder ? _sumOfValues : hash;
     }
 
     private static bool IsPlainValue(Type type) => type == typeof(string) || type.IsEnum
@@ -57,7 +63,7 @@ internal sealed class FieldHash(Func<FieldInfo, bool> counts, params IEnumerable
 
         if (fields is null)
         {
-            return Mix(1 + (ulong)(uint)value.GetHashCode());
+            return OfPlainValue(value.GetHashCode());
         }
 
         if (depth == 0)
@@ -69,6 +75,7 @@ internal sealed class FieldHash(Func<FieldInfo, bool> counts, params IEnumerable
         // An object that refers to itself finds the zero.
         if (!type.IsValueType && !_hashes.TryAdd(value, 0))
         {
+            _dependsOnOrder |= _hashes[value] == 0;
             return _hashes[value];
         }
 
@@ -81,6 +88,13 @@ internal sealed class FieldHash(Func<FieldInfo, bool> counts, params IEnumerable
         return type.IsValueType ? hash : _hashes[value] = hash;
     }
 
+    private ulong OfPlainValue(int code)
+    {
+        ulong hash = Mix(1 + (ulong)(uint)code);
+        _sumOfValues += hash;
+        return hash;
+    }
+
     private ulong OfContent(object value, int depth)
     {
         ulong hash = 1;
@@ -91,7 +105,7 @@ internal sealed class FieldHash(Func<FieldInfo, bool> counts, params IEnumerable
             case byte[] bytes:
                 HashCode code = default;
                 code.AddBytes(bytes);
-                return Mix((ulong)code.ToHashCode());
+                return OfPlainValue(code.ToHashCode());
             case ITuple tuple:
                 for (int i = 0; i < tuple.Length; i++)
                 {

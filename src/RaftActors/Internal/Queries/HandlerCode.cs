@@ -50,7 +50,7 @@ internal sealed class HandlerCode
         {
             object? value = field.GetValue(owner);
             FindDelegates(value, depth - 1);
-            foreach (Delegate one in (value as Delegate)?.GetInvocationList().Where(static d => d.Method.DeclaringType is not null) ?? [])
+            foreach (Delegate one in Containers.DelegatesIn(value))
             {
                 _delegates.Add((field, one.Method));
                 FindDelegates(one.Target, depth - 1);

@@ -31,6 +31,8 @@ internal sealed record Instruction(int Offset, OpCode Code, MemberInfo? Member, 
         _ => 1,
     };
 
+    public bool IsBranch => Code.OperandType is OperandType.InlineBrTarget or OperandType.ShortInlineBrTarget;
+
     /// <summary>Its name without the variant, such as <c>ldloc</c> for <c>ldloc.s</c>.</summary>
     public string Verb => Code.Name!.Split('.')[0];
 

@@ -29,6 +29,7 @@ internal sealed class ReachableCode
     private readonly HashSet<(Module, int)> _written = [];
     private readonly HashSet<(Module, int)> _assigned = [];
     private readonly HashSet<(Module, int)> _touched = [];
+    private readonly Dictionary<(Module, int), bool> _getsNewObject = [];
     private readonly HashSet<MethodBase> _called = [];
     private readonly Stack<MethodBase> _unread = [];
     private bool _writesArrays;
@@ -52,7 +53,7 @@ internal sealed class ReachableCode
     public bool UsesThreads { get; private set; }
 
     public DataFlow Flow =>
-        field ??= new(_machine, _roots, member => member is MethodBase called ? [called, .. OverridesOf(called)] : TargetsIn(member));
+        field ??= new(_roots, member => member is MethodBase called ? [called, .. OverridesOf(called)] : TargetsIn(member));
 
     /// <summary>The application's types that it asks a service provider for.</summary>
     public IEnumerable<Type> Services => _called
@@ -86,6 +87,9 @@ internal sealed class ReachableCode
 
     /// <summary>Like <see cref="Writes"/>, but taking the field's address is not enough: reading a struct does that too.</summary>
     public bool Assigns(FieldInfo field) => _assigned.Contains((field.Module, field.MetadataToken));
+
+    /// <summary>Whether all that it assigns to the field are objects that it has just created.</summary>
+    public bool AssignsNewObject(FieldInfo field) => _getsNewObject.GetValueOrDefault((field.Module, field.MetadataToken));
 
     public bool Creates(Type type) => _called.Any(method => method.IsConstructor && method.DeclaringType == type);
 
@@ -155,6 +159,13 @@ internal sealed class ReachableCode
                 if (!isLoad && !isInitialization && (instruction.Verb is "stfld" or "stsfld" || IsCountedAt(code, at)))
                 {
                     _assigned.Add((field.Module, field.MetadataToken));
+                }
+
+                if (instruction.Code == OpCodes.Stfld)
+                {
+                    (Module, int) key = (field.Module, field.MetadataToken);
+                    _getsNewObject[key] = _getsNewObject.GetValueOrDefault(key, true) && code[at - 1].Verb is "newobj" or "newarr"
+                        && !code.Exists(other => other.IsBranch && other.Number == instruction.Offset);
                 }
 
                 if (Fields.Contains(field) && !(isLoad && Lookups.OnlyRead(code, at)))

@@ -22,21 +22,16 @@ internal sealed class SharedFields
     private readonly ConditionalWeakTable<object, object?> _ofFirst = [];
     private readonly Dictionary<string, ulong> _initial = [];
 
-    // The first object was given nothing that it could share, so only static fields outlive it.
-    private readonly bool _isIsolated;
-
     /// <param name="first">An object that has applied nothing.</param>
     public SharedFields(object first)
     {
         _code = new(first);
         (_commands, _queries, _parts) = (_code.Commands, _code.Queries, new(_code));
-        _isIsolated = _code.Injected.All(static type => MachineFields.IsHarmless(type) && !Containers.IsWrapper(type));
         foreach (StatePart part in _parts.Of(first))
         {
-            foreach (object value in part.FirstItems.Append(part.Value).Where(static v => v is not (string or ValueType)).OfType<object>())
+            foreach (object? value in Containers.WithFirstItems(part.Value).Where(static v => v is not (null or string or ValueType)))
             {
-                _ofFirst.TryAdd(value, null);
-                _isIsolated &= part.IsStatic || MachineFields.IsHarmless(part.Field.FieldType) || _code.Creation.Creates(value.GetType());
+                _ofFirst.TryAdd(value!, null);
             }
 
             if (IsState(part, _queries))
@@ -55,19 +50,16 @@ internal sealed class SharedFields
         IsShared(part) && _initial.TryGetValue(part.Path, out ulong initial)
         && !(loadsState && IsLoaded(part)) && initial != HashOf(part))?.Name;
 
-    /// <summary>The name of a shared field that commands change, whoever reads it: it may be a metric, or a source of IDs.</summary>
-    /// <param name="machine">A new object.</param>
-    /// <param name="onlyInputs">Only a field on which commands are known to depend.</param>
-    public string? FindSuspect(object machine, bool onlyInputs) => _parts.Of(machine, withAllStatics: true).Where(IsSuspect)
-        .OrderByDescending(IsInput).FirstOrDefault(part => !onlyInputs || (IsInput(part) && IsChanged(part)))?.Name;
+    /// <summary>The name of a shared field that commands may both change and depend on: a cache, say, or a source of IDs.</summary>
+    public string? FindSuspect(object machine) => _parts.Of(machine, withAllStatics: true).Where(IsSuspect).MaxBy(IsChanged)?.Name;
 
     /// <summary>Whether <see cref="FindSuspect"/> may find something in the successor of this object.</summary>
-    public bool MayShare(object machine) =>
-        _parts.Of(machine, withAllStatics: true).Exists(part => (part.IsStatic || !_isIsolated) && IsSuspect(part));
+    public bool MayShare(object machine) => _parts.Of(machine, withAllStatics: true).Exists(part => !IsOwn(part) && IsSuspect(part));
 
-    /// <summary>The name of a shared object of a library that commands may change and queries use, and that cannot be read.</summary>
-    public string? FindOpaque(object machine) => _parts.Of(machine).Find(part => IsSharedOpaque(part) && _queries.Flow.DependsOn(part.Field)
-        && _commands.Changes(part.Value!.GetType()))?.Name;
+    /// <summary>The name of a shared field that commands may change, and that is read in a way that no check covers in full.</summary>
+    public string? FindUnchecked(object machine) => _parts.Of(machine, withAllStatics: true).Find(part => IsSharedOpaque(part)
+        ? _queries.Flow.DependsOn(part.Field) && _commands.Changes(part.Value!.GetType())
+        : IsSuspect(part) && ReachableCode.IsWrittenWith(machine.GetType(), part.Field.DeclaringType!))?.Name;
 
     /// <summary>The hashes of all fields of the state, shared or not.</summary>
     public Dictionary<string, ulong> HashState(object machine) =>
@@ -76,10 +68,11 @@ internal sealed class SharedFields
     /// <summary>The name of a field of the state that differs from that of an earlier object; null if there is none.</summary>
     /// <param name="machine">A new object.</param>
     /// <param name="earlier">The <see cref="HashState"/> of the other one.</param>
-    /// <param name="isAlone">No other member on this node uses the shared objects meanwhile.</param>
-    public string? FindDifference(object machine, Dictionary<string, ulong> earlier, bool isAlone) => HashesOf(machine)
+    /// <param name="withShared">Shared values and lists count too, if results depend on them. Pools and caches may differ.</param>
+    public string? FindDifference(object machine, Dictionary<string, ulong> earlier, bool withShared) => HashesOf(machine)
         .DistinctBy(static one => one.Part.Path).Where(one => earlier.GetValueOrDefault(one.Part.Path, one.Hash) != one.Hash)
-        .FirstOrDefault(one => !IsShared(one.Part) || (isAlone && !one.Part.IsDictionary)).Part?.Name;
+        .FirstOrDefault(one => !IsShared(one.Part) || (withShared && one.Part.Value is ValueType or IList && Decides(machine, one.Part)))
+        .Part?.Name;
 
     /// <summary>Records the shared fields that may be memos. The result names one in which an entry has since changed its value.</summary>
     /// <inheritdoc cref="FindChanged" path="/param"/>
@@ -90,7 +83,7 @@ internal sealed class SharedFields
             .. from part in _parts.Of(machine, withAllStatics: true)
                where IsShared(part) && !(loadsState && IsLoaded(part)) && (IsChangedFor(part, _queries)
                    ? MayBeMemo(part, _queries)
-                   : machine is not IStreamedSnapshots && IsChanged(part) && IsInput(part) && part.IsDictionary)
+                   : machine is not IStreamedSnapshots && IsChanged(part) && Decides(machine, part) && part.IsDictionary)
                select (part, EntriesOf(part)),
         ];
 
@@ -138,12 +131,17 @@ internal sealed class SharedFields
 
     private bool IsOfFirst(object? value) => value is not null && _ofFirst.TryGetValue(value, out _);
 
+    /// <summary>All of the first object counts as shared, for want of a second one. This tells what it has created itself.</summary>
+    private bool IsOwn(StatePart? part) => part is null || (!part.IsStatic && IsOwn(part.Parent)
+        && !Containers.WithFirstItems(part.Value).Skip(1).Any(IsOfFirst) && (!IsOfFirst(part.Value)
+            || (_code.Creation.AssignsNewObject(part.Field) && (part.Value is Array || _code.Creation.Creates(part.Value!.GetType())))));
+
     private bool HasSharedOwner(StatePart part) => part.IsStatic || IsOfFirst(part.Owner);
 
     // An empty array is the same object everywhere.
     private bool IsShared(StatePart part) =>
         HasSharedOwner(part) || (_parts.IsChangedInPlace(part.Value) && part.Value is not Array { Length: 0 }
-        && (IsOfFirst(part.Value) || part.FirstItems.Any(item => IsOfFirst(item) && _parts.MayChange(item!.GetType()))));
+        && Containers.WithFirstItems(part.Value).Any(item => IsOfFirst(item) && _parts.MayChange(item!.GetType())));
 
     /// <summary>Such as a connection or a <see cref="Random"/>.</summary>
     private bool IsSharedOpaque(StatePart part) =>
@@ -151,10 +149,11 @@ internal sealed class SharedFields
         && part.Value.GetType() is var type && !ReachableCode.IsOfApplication(type) && !Containers.Include(type)
         && (part.Value is IDbConnection || !MachineFields.IsHarmless(part.Field.FieldType));
 
-    private bool IsSuspect(StatePart part) =>
-        (IsShared(part) && IsChanged(part)) || (IsSharedOpaque(part) && _commands.Flow.MayDependOn(part.Field));
+    private bool IsSuspect(StatePart part) => ((IsShared(part) && IsChanged(part)) || IsSharedOpaque(part)) && _parts.IsInput(part.Field);
 
-    private bool IsInput(StatePart part) => _commands.Flow.DependsOn(part.Field);
+    // The counters inside other people's libraries are no state.
+    private bool Decides(object machine, StatePart part) =>
+        _commands.Flow.DependsOn(part.Field) && ReachableCode.IsWrittenWith(machine.GetType(), part.Field.DeclaringType!);
 
     private bool IsLoaded(StatePart part) => _code.Of("Load LoadSnapshotAsync").Uses(part.Field);
 
@@ -180,15 +179,21 @@ internal sealed class SharedFields
 
         // Items may refer back to the state machine or to its services, whose fields are parts themselves.
         object[] services = [machine, .. parts.Where(IsFixed).Select(static part => part.Value).OfType<object>()];
-        FieldHash ofRead = new(field => !Updates(others, field), services), ofInputs = new(_commands.Flow.DependsOn, services);
+        FieldHash ofRead = new(Counts, services), ofInputs = new(_commands.Flow.DependsOn, services);
         return from part in parts
-               where IsChanged(part) && !IsCache(part) && (Reads(reader, part) || (!isSaved && IsInput(part)))
+               where IsChanged(part)
+                   && (isSaved ? Reads(reader, part) : !IsCache(part) && (Reads(reader, part) || _parts.IsInput(part.Field)))
                select (part, (Reads(reader, part) ? ofRead : ofInputs).Of(part.Value));
 
         bool IsFixed(StatePart? part) => part is null || (!IsChanged(part) && IsFixed(part.Parent));
 
-        bool IsCache(StatePart? part) => part is not null
-            && (Updates(others, part.Field) || (others.Uses(part.Field) && MayFill(others, part)) || IsCache(part.Parent));
+        bool IsCache(StatePart? part) => part is not null && (IsCache(part.Parent) || (others.Uses(part.Field)
+            && (MayBeMemo(part, others) || (!part.IsDictionary && MayFill(others, part)))));
+
+        // A streamed snapshot has no digest that could excuse a field which it leaves out.
+        bool Counts(FieldInfo field) => !Updates(others, field)
+            && !(others.Uses(field) && field.FieldType.IsAssignableTo(typeof(IDictionary)) && others.Changes(field.FieldType))
+            && (machine is not IStreamedSnapshots || reader.Uses(field) || HandsOut(reader, field.DeclaringType!));
     }
 
     /// <summary>The hashes of the field's present values by key. Anything but a dictionary is one entry.</summary>

@@ -6,17 +6,10 @@ namespace RaftActors.Internal.Queries;
 /// <summary>A field of one object, or without an owner a static one. The path is the same for all objects of the class.</summary>
 internal sealed record StatePart(string Path, StatePart? Parent, object? Owner, FieldInfo Field, object? Value)
 {
-    private const int SampledItems = 16;
-
     /// <summary>It is reached through a static field.</summary>
     public bool IsStatic => Parent?.IsStatic ?? Owner is null;
 
     public bool IsDictionary => Containers.ContentOf(Value) is IDictionary;
-
-    /// <summary>They show whether a collection that is not shared holds shared objects.</summary>
-    public IEnumerable<object?> FirstItems => Value is IEnumerable items && Containers.Include(items.GetType())
-        ? Inspection.Attempt(() => ((items as IDictionary)?.Values ?? items).Cast<object?>().Take(SampledItems).ToArray()) ?? []
-        : [];
 
     // The compiler puts the name of a property or a constructor's parameter in angle brackets, and names closures that way too.
     public string Name =>

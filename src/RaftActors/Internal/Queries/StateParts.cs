@@ -17,6 +17,9 @@ internal sealed class StateParts(HandlerCode code)
 
     public bool IsChangedInPlace(object? value) => value?.GetType() is { } type && Containers.Include(type) && MayChange(type);
 
+    /// <summary>Whether the field may have a say in what commands do.</summary>
+    public bool IsInput(FieldInfo field) => _commands.Uses(field) && _commands.Flow.MayDependOn(field);
+
     /// <summary>Whether commands may change an object of this type, or anything in it.</summary>
     public bool MayChange(Type type) => _mayChange.GetOrAdd(type, t => MayChange(t, []));
 
@@ -51,7 +54,7 @@ internal sealed class StateParts(HandlerCode code)
 
             Add(value, FieldsOf(value.GetType()), part, depth - 1);
 
-            foreach (Delegate one in (value as Delegate)?.GetInvocationList() ?? [])
+            foreach (Delegate one in Containers.DelegatesIn(value))
             {
                 Follow(part with { Path = $"{part.Path}/{one.Method.Name}", Value = one.Target }, depth - 1);
             }
@@ -73,7 +76,7 @@ internal sealed class StateParts(HandlerCode code)
     private bool IsOfInterest(FieldInfo field) => _commands.Uses(field) && (code.Queries.Uses(field) || code.Of("Save").Uses(field));
 
     private bool MayHoldState(Type service) => _commands.SubtypesOf(service).Append(service).Any(type => MayChange(type)
-        && (Containers.Include(type) || FieldsOf(type).Any(field => IsOfInterest(field) || _commands.Flow.DependsOn(field))));
+        && (Containers.Include(type) || FieldsOf(type).Any(field => IsOfInterest(field) || IsInput(field))));
 
     private bool MayChange(Type type, HashSet<Type> seen) => seen.Count < MaxTypes && seen.Add(type) && (Containers.Include(type)
         ? _commands.Changes(type) || Containers.ItemTypesOf(type).Any(item => MayChange(item, seen))

@@ -94,7 +94,7 @@ internal sealed class MachineOrigin
         string? changed = FindChanged(created);
         if (changed is null || HasDeclaredState(created))
         {
-            string? field = changed ?? Attempt(() => _fields?.FindOpaque(created)) ?? FindSuspect(created, onlyInputs: true);
+            string? field = changed ?? Attempt(() => _fields?.FindUnchecked(created));
             if (field is not null && !Interlocked.Exchange(ref _hasWarned, true))
             {
                 FailureLogLines.NotRestored(member.Log, member.Id, member.NodeId, field);
@@ -124,7 +124,7 @@ internal sealed class MachineOrigin
     public string? FindResetByConstructor(object machine) => Attempt(() => _fields?.FindResetByConstructor(machine));
 
     /// <inheritdoc cref="SharedFields.FindSuspect"/>
-    public string? FindSuspect(object machine, bool onlyInputs = false) => Attempt(() => _fields?.FindSuspect(machine, onlyInputs));
+    public string? FindSuspect(object machine) => Attempt(() => _fields?.FindSuspect(machine));
 
     /// <inheritdoc cref="SharedFields.MayShare"/>
     public bool MayShare(object machine) => Attempt(() => _fields?.MayShare(machine)) == true;
@@ -133,8 +133,9 @@ internal sealed class MachineOrigin
     public Dictionary<string, ulong>? HashFields(object machine) => Attempt(() => _fields?.HashState(machine));
 
     /// <inheritdoc cref="SharedFields.FindDifference"/>
-    public string? FindDifference(object machine, Dictionary<string, ulong> earlier) =>
-        Attempt(() => _fields?.FindDifference(machine, earlier, isAlone: _members.Count == 1));
+    /// <remarks>Without a suspect, the cause is as harmless as a timestamp. Other tenants may change what is shared at any time.</remarks>
+    public string? FindDifference(object machine, Dictionary<string, ulong> earlier, bool withShared) =>
+        FindSuspect(machine) is null ? null : Attempt(() => _fields?.FindDifference(machine, earlier, withShared && _members.Count == 1));
 
     private static (StreamId, NodeId) KeyOf(CallerContext member) => (member.Id, member.NodeId);
 

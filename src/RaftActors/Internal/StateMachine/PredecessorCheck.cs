@@ -4,11 +4,12 @@ using static RaftActors.Internal.Queries.Inspection;
 namespace RaftActors.Internal.StateMachine;
 
 /// <summary>
-/// Compares a replayed state with the last state of the object before it, if commands may change anything that the two objects share.
+/// Compares a replayed state with the last state of the previous object, if commands may depend on anything that the two objects share.
 /// </summary>
 /// <remarks>
 /// A failed command may have half changed the old object, so a difference alone proves nothing. The new object then runs that command too.
-/// If that makes the two equal, the replay was right, and another one undoes the command again.
+/// If that makes the two equal, the replay is accepted, and another one undoes the command again. What the command overwrites is
+/// lost to this comparison, and left to the <see cref="StateMark"/>.
 /// </remarks>
 internal sealed class PredecessorCheck(CallerContext context, GuardedMachine machine)
 {
@@ -25,24 +26,16 @@ internal sealed class PredecessorCheck(CallerContext context, GuardedMachine mac
     private MachineOrigin Origin => machine.Replays.Origin!;
 
     /// <summary>The present object is about to be replaced or migrated.</summary>
-    /// <param name="isInterrupted">A call other than a command may have left it half changed.</param>
-    /// <param name="isAbandoned">A call hangs in it, and this is another thread, which must not be held up.</param>
-    public void Remember(bool isInterrupted = false, bool isAbandoned = false)
+    public void Remember()
     {
         (object old, IRewindable memory, Expected) = (Typed.Application, Typed.Memory, null);
-        if (isAbandoned ? Typed.CanDigest : !_budget.HasRoom || !Origin.MayShare(old))
+        if (_budget.HasRoom && Origin.MayShare(old) && HashFields() is { } fields)
         {
-            return;
+            Lazy<ulong?>? digest = !Typed.CanDigest ? null
+                : memory.Failed is null ? new(Digest(memory, old))
+                : new(() => Digest(memory, old));
+            Expected = new(LogIndex.Max(machine.Applied, memory.Trail.Last), fields, digest, memory.Failed);
         }
-
-        FailedCommand? failed = isAbandoned ? null : memory.Failed;
-        bool isWhole = failed is null && !isInterrupted && !isAbandoned;
-        Expected = new(
-            LogIndex.Max(machine.Applied, memory.Trail.Last),
-            isAbandoned ? new(() => HashFields(old)) : new(HashFields(old)),
-            !Typed.CanDigest ? null : isWhole ? new(Digest(memory, old)) : new(() => Digest(memory, old)),
-            failed,
-            IsExact: isWhole || failed is not null);
     }
 
     /// <summary>The replay has come to the expected index. Returns the name of a field that is wrong, or null.</summary>
@@ -53,7 +46,7 @@ internal sealed class PredecessorCheck(CallerContext context, GuardedMachine mac
             return null;
         }
 
-        string? field = Origin.FindSuspect(Typed.Application, onlyInputs: !had.IsExact) is null ? null : FindDifference(had);
+        string? field = FindDifference(had);
         IsInDoubt = field is not null && had.Failed is not null;
         field = IsInDoubt ? null : Confirm(had, field);
 
@@ -68,17 +61,17 @@ internal sealed class PredecessorCheck(CallerContext context, GuardedMachine mac
         (Predecessor had, IsInDoubt) = (Expected!, false);
 
         // With a digest, the next replay begins at a copy, which the StateMark checks.
-        Predecessor? replayed = Typed.CanDigest ? null : had with { Fields = new(HashFields(Typed.Application)), Failed = null };
+        Predecessor? replayed = !Typed.CanDigest && HashFields() is { } fields ? had with { Fields = fields, Failed = null } : null;
         Typed.Memory.Repeat(had.Failed!);
         string? field = Confirm(had, FindDifference(had));
         Expected = field is null ? replayed : had;
         return field;
     }
 
-    private Dictionary<string, ulong>? HashFields(object state) => _budget.Charge(() => Origin.HashFields(state));
+    private Dictionary<string, ulong>? HashFields() => _budget.Charge(() => Origin.HashFields(Typed.Application));
 
     private string? FindDifference(Predecessor had) =>
-        had.Fields.Value is { } fields ? _budget.Charge(() => Origin.FindDifference(Typed.Application, fields)) : null;
+        _budget.Charge(() => Origin.FindDifference(Typed.Application, had.Fields, withShared: true));
 
     // Load may lay out the same state in another way, so a digest has the last word. It is not asked first, because the application's
     // Save and StateHash are not written for a half-changed state.
@@ -93,7 +86,5 @@ internal sealed class PredecessorCheck(CallerContext context, GuardedMachine mac
     /// <param name="Fields">The hashes of its fields.</param>
     /// <param name="Digest">Null unless the application defines its state with <c>Save</c> or <c>StateHash</c>.</param>
     /// <param name="Failed">The command that has thrown after that entry.</param>
-    /// <param name="IsExact">Nothing else has changed it since. Otherwise it counts only if commands depend on a shared field.</param>
-    internal sealed record Predecessor(
-        LogIndex Index, Lazy<Dictionary<string, ulong>?> Fields, Lazy<ulong?>? Digest, FailedCommand? Failed, bool IsExact);
+    internal sealed record Predecessor(LogIndex Index, Dictionary<string, ulong> Fields, Lazy<ulong?>? Digest, FailedCommand? Failed);
 }

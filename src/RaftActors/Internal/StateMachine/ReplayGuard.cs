@@ -70,9 +70,6 @@ internal sealed class ReplayGuard(CallerContext context, GuardedMachine machine)
         {
             Origin = MachineOrigin.Of(context, typed, out bool isFirst);
             BeforeRestart.Remove(context.Link.Status, out _expected);
-
-            // An abandoned object has not been hashed yet, and the replay is going to change what it shares.
-            _ = _expected?.Last?.Fields.Value;
             if (!isFirst && Reset() is { } why)
             {
                 throw NotEmpty(why);
@@ -218,10 +215,14 @@ internal sealed class ReplayGuard(CallerContext context, GuardedMachine machine)
         else if (IsOn && !_isDisputed && !isStateWrong && machine.Typed!.Memory.Trail is { Count: > 0 } trail)
         {
             // Without snapshots, a rebuild is such a restart, and is meant to repair a state whose hash is wrong.
-            bool keepsState = machine.Instance.SupportsSnapshots || !machine.Typed.CanDigest;
-            if (keepsState && !_isMigrating && !IsRewinding && !context.Link.Gate.IsStopping)
+            bool hasThrown = machine.Typed.Memory.Failed is not null;
+            bool keepsState = machine.Instance.SupportsSnapshots || !machine.Typed.CanDigest || hasThrown || machine.Calls.IsAbandoned;
+
+            // Of all calls that may leave the object half changed, only a command that has thrown can be repeated.
+            bool isComparable = (hasThrown || !machine.HasFailed) && !machine.Calls.IsAbandoned && !_isMigrating && !IsRewinding;
+            if (keepsState && isComparable && !context.Link.Gate.IsStopping)
             {
-                _predecessor.Remember(isInterrupted: machine.HasFailed, machine.Calls.IsAbandoned);
+                _predecessor.Remember();
             }
 
             BeforeRestart.AddOrUpdate(context.Link.Status, new(trail.Clone(), keepsState ? Mark.Latest : null, _predecessor.Expected));

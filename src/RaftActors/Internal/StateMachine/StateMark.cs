@@ -10,12 +10,15 @@ namespace RaftActors.Internal.StateMachine;
 /// The latest hash of the application's state in memory, which a replay within this process has to reach again when it passes that index.
 /// It comes from the comparisons and checkpoints. Only a small state is also hashed for this purpose alone.
 /// </summary>
+/// <remarks>A state machine that has no hash is hashed by its fields, if commands may depend on something shared.</remarks>
 internal sealed class StateMark(CallerContext context, GuardedMachine machine)
 {
     // The first commands usually come before the first comparison, so the state is hashed after them, at growing distances.
+    // Without a hash there are no comparisons, so that goes on until it takes too long.
     private const int EarlyCommands = 256;
 
     private static readonly TimeSpan MaxCost = TimeSpan.FromMilliseconds(250);
+    private static readonly TimeSpan MaxCostOfFields = TimeSpan.FromMilliseconds(50);
 
     private readonly CheckBudget _budget = new(context, MaxCost);
 
@@ -51,7 +54,7 @@ internal sealed class StateMark(CallerContext context, GuardedMachine machine)
 
     public void OnApplied()
     {
-        if (_nextEarly <= EarlyCommands && Typed.Memory.Trail.Count is var count && count >= _nextEarly)
+        if (Typed.Memory.Trail.Count is var count && count >= _nextEarly && (_nextEarly <= EarlyCommands || !Typed.CanDigest))
         {
             _nextEarly = count + 1 + (count / 4);
             TakeIfSmall();
@@ -61,8 +64,16 @@ internal sealed class StateMark(CallerContext context, GuardedMachine machine)
     public void TakeIfSmall()
     {
         // Nothing tells in advance how long the application's own StateHash takes.
-        if (!_isLarge && Typed is { CanDigest: true, OwnHash: null } && Latest?.Index != machine.Applied && !(_latest?.Cost > MaxCost)
-            && context.Self.Crashes?.SuspectsState != true)
+        if (_isLarge || Typed.OwnHash is not null || Latest?.Index == machine.Applied || _latest?.Cost > MaxCost)
+        {
+            return;
+        }
+
+        if (!Typed.CanDigest)
+        {
+            TakeFields();
+        }
+        else if (context.Self.Crashes?.SuspectsState != true)
         {
             ulong? hash = TryHash(onlyIfSmall: true);
             (_isLarge, _latest) = hash is null ? (true, _latest) : (false, Describe(hash.Value));
@@ -70,8 +81,21 @@ internal sealed class StateMark(CallerContext context, GuardedMachine machine)
     }
 
     /// <summary>A replay has come to the index of this hash. True if the state differs.</summary>
-    public bool IsMissed(Hashed had) =>
-        had.Form == Form && _budget.Charge(() => TryHash(onlyIfSmall: false)) is { } hash && hash != had.Hash;
+    public bool IsMissed(Hashed had) => had.Form == Form && _budget.Charge(() => had.Fields is { } fields
+        ? machine.Replays.Origin!.FindDifference(Typed.Application, fields, withShared: false) is not null
+        : TryHash(onlyIfSmall: false) is { } hash && hash != had.Hash);
+
+    private void TakeFields()
+    {
+        MachineOrigin origin = machine.Replays.Origin!;
+        (bool mayShare, TimeSpan begin) = (origin.MayShare(Typed.Application), context.Clock.Now);
+        if (mayShare && origin.HashFields(Typed.Application) is { } fields)
+        {
+            // The first hash includes the JIT compiler's time.
+            _isLarge = _latest is not null && context.Clock.Now - begin > MaxCostOfFields;
+            _latest = Describe(0) with { Fields = fields };
+        }
+    }
 
     private Hashed Describe(ulong hash) => new(machine.Applied, hash, TimeSpan.Zero, Form, _loads, Typed.Memory.Trail.Clone());
 
@@ -90,5 +114,9 @@ internal sealed class StateMark(CallerContext context, GuardedMachine machine)
     }
 
     /// <summary>One hash, with the number of snapshots that had been loaded and the commands that had run before it.</summary>
-    internal sealed record Hashed(LogIndex Index, ulong Hash, TimeSpan Cost, FinalizedForm? Form, int Loads, OutcomeTrail Trail);
+    internal sealed record Hashed(LogIndex Index, ulong Hash, TimeSpan Cost, FinalizedForm? Form, int Loads, OutcomeTrail Trail)
+    {
+        /// <summary>In place of the hash, for a state machine that has none.</summary>
+        public Dictionary<string, ulong>? Fields { get; init; }
+    }
 }
