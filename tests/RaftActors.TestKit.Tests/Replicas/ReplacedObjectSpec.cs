@@ -204,12 +204,12 @@ public sealed class ReplacedObjectSpec
         public void OnVersionRaised(int previous, int current) => Apply(new(4, -7));
     }
 
-    /// <summary>Its Load puts the same amounts into other places.</summary>
+    /// <summary>Its Load puts the same amounts into other places. What it saves is too large to be hashed between commands.</summary>
     private sealed class SavedTill(Action<Till, Payment> pay) : Till(pay), ISnapshotOf<long[]>
     {
-        public long[] Save() => [.. Accounts.OrderDescending()];
+        public long[] Save() => [.. Accounts.OrderDescending().Select(amount => long.MaxValue - amount)];
 
-        public void Load(long[] state) => Accounts = state;
+        public void Load(long[] state) => Accounts = Array.ConvertAll(state, saved => long.MaxValue - saved);
     }
 
     /// <summary>A single node that has taken three payments of 100, and has then replaced its state machine.</summary>

@@ -82,6 +82,23 @@ public sealed class SharedStateSpec
     }
 
     [Theory]
+    [InlineData(typeof(Overwriting))]
+    [InlineData(typeof(OverwritingSaved))]
+    [InlineData(typeof(OverwritingHashed))]
+    public void Command_that_overwrites_the_state_must_not_hide_a_difference_in_the_last_payment(Type till)
+    {
+        using LocalCluster cluster = Start(1, id => Activator.CreateInstance(till, _books[id])!, members: 1);
+        foreach (long amount in Enumerable.Repeat(0, 400).Append(100))
+        {
+            cluster.Send(new Pay(amount));
+        }
+
+        cluster.BeginPropose(One, Bug);
+
+        AssertStops(cluster, "Commands change Book.Seen");
+    }
+
+    [Theory]
     [InlineData(true)]
     [InlineData(false)]
     public void Load_that_forgets_the_state_must_stop_an_undo_from_a_snapshot_or_a_copy(bool hasSnapshot)

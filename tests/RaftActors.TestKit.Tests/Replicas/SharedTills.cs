@@ -358,16 +358,29 @@ internal static class SharedTills
         public object? Query(object query) => _payments.Sum();
     }
 
-    /// <summary>The same mistake, but the failed command overwrites the evidence.</summary>
-    internal sealed class Overwriting(Book book) : IStateMachine<Pay, long>
+    /// <summary>The same mistake, but the failed command overwrites the evidence. A payment of nothing is ignored.</summary>
+    internal class Overwriting(Book book) : IStateMachine<Pay, long>
     {
-        private long _count;
-        private long _balance;
+        protected long Balance { get; set; }
 
         public long Apply(Pay command) =>
-            Check(command, _balance = command.Amount < 0 ? -1 : _balance + (book.Seen.Add(++_count) ? command.Amount : 0)) * 0;
+            Check(command, Balance += command.Amount < 0 ? -1 - Balance : IsNew(command) ? command.Amount : 0) * 0;
 
-        public object? Query(object query) => _balance;
+        public object? Query(object query) => Balance;
+
+        private bool IsNew(Pay command) => command.Amount > 0 && book.Seen.Add(Balance);
+    }
+
+    internal sealed class OverwritingSaved(Book book) : Overwriting(book), ISnapshotOf<long>
+    {
+        public long Save() => Balance;
+
+        public void Load(long state) => Balance = state;
+    }
+
+    internal sealed class OverwritingHashed(Book book) : Overwriting(book), IStateMachine<Pay, long>
+    {
+        public ulong StateHash() => (ulong)Balance;
     }
 
     /// <summary>The same mistake with a hash, and with an account that a query may open too.</summary>

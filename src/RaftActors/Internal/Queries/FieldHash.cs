@@ -27,6 +27,9 @@ internal sealed class FieldHash(Func<FieldInfo, bool> counts, params IEnumerable
     private bool _dependsOnOrder;
     private ulong _sumOfValues;
 
+    /// <summary>How many more values it may look at. Once this is negative, the hashes are incomplete.</summary>
+    public long Room { get; set; } = long.MaxValue;
+
     /// <summary>The instance fields that the application has declared.</summary>
     public static IEnumerable<FieldInfo> FieldsOf(Type type) => ReachableCode.WithBases(type).Where(ReachableCode.IsOfApplication)
         .SelectMany(static t => t.GetFields(ReachableCode.Declared & ~BindingFlags.Static));
@@ -50,7 +53,7 @@ internal sealed class FieldHash(Func<FieldInfo, bool> counts, params IEnumerable
 
     private ulong Of(object? value, int depth)
     {
-        if (value is null)
+        if (--Room < 0 || value is null)
         {
             return 0;
         }
@@ -114,7 +117,7 @@ internal sealed class FieldHash(Func<FieldInfo, bool> counts, params IEnumerable
 
                 break;
             case IDictionary map:
-                foreach (DictionaryEntry entry in map)
+                for (IDictionaryEnumerator entry = map.GetEnumerator(); Room >= 0 && entry.MoveNext();)
                 {
                     hash += Mix(Mix(Of(entry.Key, depth)) + Of(entry.Value, depth));
                 }
@@ -122,9 +125,9 @@ internal sealed class FieldHash(Func<FieldInfo, bool> counts, params IEnumerable
                 break;
             case IEnumerable items:
                 bool isOrdered = items is IList;
-                foreach (object? item in items)
+                for (IEnumerator item = items.GetEnumerator(); Room >= 0 && item.MoveNext();)
                 {
-                    hash = (isOrdered ? Mix(hash) : hash) + Mix(1 + Of(item, depth));
+                    hash = (isOrdered ? Mix(hash) : hash) + Mix(1 + Of(item.Current, depth));
                 }
 
                 break;

@@ -13,6 +13,8 @@ namespace RaftActors.Internal.Queries;
 /// </summary>
 internal sealed class SharedFields
 {
+    private const int MaxSmallValues = 4096;
+
     private readonly HandlerCode _code;
     private readonly StateParts _parts;
     private readonly ReachableCode _commands;
@@ -62,15 +64,17 @@ internal sealed class SharedFields
         : IsSuspect(part) && ReachableCode.IsWrittenWith(machine.GetType(), part.Field.DeclaringType!))?.Name;
 
     /// <summary>The hashes of all fields of the state, shared or not.</summary>
-    public Dictionary<string, ulong> HashState(object machine) =>
-        HashesOf(machine).DistinctBy(static one => one.Part.Path).ToDictionary(static one => one.Part.Path, static one => one.Hash);
+    /// <param name="machine">The state machine.</param>
+    /// <param name="onlyIfSmall">A large state gives null.</param>
+    public Dictionary<string, ulong>? HashState(object machine, bool onlyIfSmall) =>
+        HashesOf(machine, onlyIfSmall ? MaxSmallValues : long.MaxValue)?.ToDictionary(static one => one.Part.Path, static one => one.Hash);
 
     /// <summary>The name of a field of the state that differs from that of an earlier object; null if there is none.</summary>
     /// <param name="machine">A new object.</param>
     /// <param name="earlier">The <see cref="HashState"/> of the other one.</param>
     /// <param name="withShared">Shared values and lists count too, if results depend on them. Pools and caches may differ.</param>
-    public string? FindDifference(object machine, Dictionary<string, ulong> earlier, bool withShared) => HashesOf(machine)
-        .DistinctBy(static one => one.Part.Path).Where(one => earlier.GetValueOrDefault(one.Part.Path, one.Hash) != one.Hash)
+    public string? FindDifference(object machine, Dictionary<string, ulong> earlier, bool withShared) => HashesOf(machine, long.MaxValue)!
+        .Where(one => earlier.GetValueOrDefault(one.Part.Path, one.Hash) != one.Hash)
         .FirstOrDefault(one => !IsShared(one.Part) || (withShared && one.Part.Value is ValueType or IList && Decides(machine, one.Part)))
         .Part?.Name;
 
@@ -170,7 +174,7 @@ internal sealed class SharedFields
             && Containers.ItemTypesOf(part.Value!.GetType()).SelectMany(FieldsOf).Where(_commands.Assigns).All(reader.Assigns));
 
     /// <summary>The state is what gets saved. Without snapshots, it is what commands change, and queries or commands depend on.</summary>
-    private IEnumerable<(StatePart Part, ulong Hash)> HashesOf(object machine)
+    private List<(StatePart Part, ulong Hash)>? HashesOf(object machine, long maxValues)
     {
         bool isSaved = machine is IObjectSnapshots or IStreamedSnapshots;
         ReachableCode reader = isSaved ? _code.Of("Save SaveSnapshotAsync") : _queries;
@@ -180,10 +184,15 @@ internal sealed class SharedFields
         // Items may refer back to the state machine or to its services, whose fields are parts themselves.
         object[] services = [machine, .. parts.Where(IsFixed).Select(static part => part.Value).OfType<object>()];
         FieldHash ofRead = new(Counts, services), ofInputs = new(_commands.Flow.DependsOn, services);
-        return from part in parts
-               where IsChanged(part)
-                   && (isSaved ? Reads(reader, part) : !IsCache(part) && (Reads(reader, part) || _parts.IsInput(part.Field)))
-               select (part, (Reads(reader, part) ? ofRead : ofInputs).Of(part.Value));
+        ofRead.Room = ofInputs.Room = maxValues;
+        List<(StatePart, ulong)> hashes =
+        [
+            .. from part in parts.DistinctBy(static part => part.Path)
+               let isRead = Reads(reader, part)
+               where IsChanged(part) && (isSaved ? isRead : !IsCache(part) && (isRead || _parts.IsInput(part.Field)))
+               select (part, (isRead ? ofRead : ofInputs).Of(part.Value)),
+        ];
+        return ofRead.Room < 0 || ofInputs.Room < 0 ? null : hashes;
 
         bool IsFixed(StatePart? part) => part is null || (!IsChanged(part) && IsFixed(part.Parent));
 

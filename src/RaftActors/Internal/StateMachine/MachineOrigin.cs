@@ -130,7 +130,8 @@ internal sealed class MachineOrigin
     public bool MayShare(object machine) => Attempt(() => _fields?.MayShare(machine)) == true;
 
     /// <inheritdoc cref="SharedFields.HashState"/>
-    public Dictionary<string, ulong>? HashFields(object machine) => Attempt(() => _fields?.HashState(machine));
+    public Dictionary<string, ulong>? HashFields(object machine, bool onlyIfSmall = false) =>
+        Attempt(() => _fields?.HashState(machine, onlyIfSmall));
 
     /// <inheritdoc cref="SharedFields.FindDifference"/>
     /// <remarks>Without a suspect, the cause is as harmless as a timestamp. Other tenants may change what is shared at any time.</remarks>

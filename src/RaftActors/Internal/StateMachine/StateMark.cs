@@ -10,28 +10,35 @@ namespace RaftActors.Internal.StateMachine;
 /// The latest hash of the application's state in memory, which a replay within this process has to reach again when it passes that index.
 /// It comes from the comparisons and checkpoints. Only a small state is also hashed for this purpose alone.
 /// </summary>
-/// <remarks>A state machine that has no hash is hashed by its fields, if commands may depend on something shared.</remarks>
+/// <remarks>
+/// If commands may depend on something shared, a small state is hashed after every run that the budget allows, if need be by its fields.
+/// That leaves little to the <see cref="PredecessorCheck"/>, which cannot see past a command that overwrites the state or hangs.
+/// </remarks>
 internal sealed class StateMark(CallerContext context, GuardedMachine machine)
 {
     // The first commands usually come before the first comparison, so the state is hashed after them, at growing distances.
-    // Without a hash there are no comparisons, so that goes on until it takes too long.
     private const int EarlyCommands = 256;
 
     private static readonly TimeSpan MaxCost = TimeSpan.FromMilliseconds(250);
-    private static readonly TimeSpan MaxCostOfFields = TimeSpan.FromMilliseconds(50);
 
     private readonly CheckBudget _budget = new(context, MaxCost);
+    private readonly CheckBudget _betweenRuns = new(context, MaxCost, costFactor: 200);
 
     // A hash that is computed in the background sets it from that thread.
     private volatile Hashed? _latest;
     private long _nextEarly = 1;
     private int _loads;
     private bool _isLarge;
+    private bool _mayShare;
 
     /// <summary>Null if there is no hash of the present state's history that is cheap enough to check.</summary>
     public Hashed? Latest => _latest is { } latest && latest.Loads == _loads && latest.Cost <= MaxCost && _budget.HasRoom ? latest : null;
 
     private ITypedMachine Typed => machine.Typed!;
+
+    private MachineOrigin Origin => machine.Replays.Origin!;
+
+    private bool IsHashedBySave => Typed is { CanDigest: true, OwnHash: null };
 
     // A digest leaves out what is not finalized, so it changes with the finalization.
     private FinalizedForm? Form => Typed.CanDigest && Typed.Finalized.HasFinalizedState ? Typed.Finalized.Form : null;
@@ -54,48 +61,41 @@ internal sealed class StateMark(CallerContext context, GuardedMachine machine)
 
     public void OnApplied()
     {
-        if (Typed.Memory.Trail.Count is var count && count >= _nextEarly && (_nextEarly <= EarlyCommands || !Typed.CanDigest))
+        if (_nextEarly <= EarlyCommands && Typed.Memory.Trail.Count is var count && count >= _nextEarly)
         {
-            _nextEarly = count + 1 + (count / 4);
+            (_nextEarly, _mayShare) = (count + 1 + (count / 4), _mayShare || Origin.MayShare(Typed.Application));
             TakeIfSmall();
+        }
+        else if (_mayShare && !_isLarge && _latest?.Trail.Count != Typed.Memory.Trail.Count && _betweenRuns.HasRoom)
+        {
+            _betweenRuns.Charge(TakeIfSmall);
         }
     }
 
-    public void TakeIfSmall()
+    /// <summary>Returns the new hash, if any.</summary>
+    public Hashed? TakeIfSmall()
     {
-        // Nothing tells in advance how long the application's own StateHash takes.
-        if (_isLarge || Typed.OwnHash is not null || Latest?.Index == machine.Applied || _latest?.Cost > MaxCost)
+        if (_isLarge || Latest?.Index == machine.Applied || _latest?.Cost > MaxCost || context.Self.Crashes?.SuspectsState == true
+            || !(_mayShare || IsHashedBySave))
         {
-            return;
+            return null;
         }
 
-        if (!Typed.CanDigest)
-        {
-            TakeFields();
-        }
-        else if (context.Self.Crashes?.SuspectsState != true)
-        {
-            ulong? hash = TryHash(onlyIfSmall: true);
-            (_isLarge, _latest) = hash is null ? (true, _latest) : (false, Describe(hash.Value));
-        }
+        // Only the size of the fields tells in advance how long the application's own StateHash may take.
+        Dictionary<string, ulong>? fields = IsHashedBySave ? null : Origin.HashFields(Typed.Application, onlyIfSmall: true);
+        TimeSpan begin = context.Clock.Now;
+        Hashed? taken = fields is null && !IsHashedBySave ? null
+            : !Typed.CanDigest ? Describe(0) with { Fields = fields }
+            : TryHash(onlyIfSmall: true) is { } hash ? Describe(hash) with { Cost = IsHashedBySave ? default : context.Clock.Now - begin }
+            : null;
+        (_isLarge, _latest) = (taken is null, taken ?? _latest);
+        return taken;
     }
 
     /// <summary>A replay has come to the index of this hash. True if the state differs.</summary>
     public bool IsMissed(Hashed had) => had.Form == Form && _budget.Charge(() => had.Fields is { } fields
-        ? machine.Replays.Origin!.FindDifference(Typed.Application, fields, withShared: false) is not null
+        ? Origin.FindDifference(Typed.Application, fields, withShared: false) is not null
         : TryHash(onlyIfSmall: false) is { } hash && hash != had.Hash);
-
-    private void TakeFields()
-    {
-        MachineOrigin origin = machine.Replays.Origin!;
-        (bool mayShare, TimeSpan begin) = (origin.MayShare(Typed.Application), context.Clock.Now);
-        if (mayShare && origin.HashFields(Typed.Application) is { } fields)
-        {
-            // The first hash includes the JIT compiler's time.
-            _isLarge = _latest is not null && context.Clock.Now - begin > MaxCostOfFields;
-            _latest = Describe(0) with { Fields = fields };
-        }
-    }
 
     private Hashed Describe(ulong hash) => new(machine.Applied, hash, TimeSpan.Zero, Form, _loads, Typed.Memory.Trail.Clone());
 
