@@ -118,7 +118,7 @@ public sealed class PackagesSpec(PackagesFixture made, ITestOutputHelper log) : 
 
         // Without the launch profile, as when it is deployed.
         TestProgram deployed = TestProgram.Dotnet(runtime.Replace(".runtimeconfig.json", ".dll", StringComparison.Ordinal)).In(project);
-        Assert.Contains("Say which node this process is", (await deployed.RunAsync()).Errors, StringComparison.Ordinal);
+        (await deployed.RunAsync()).MustBe(1, "Say which node this process is");
 
         // The project references RaftActors only through RaftActors.Hosting.
         foreach (string way in (string[])["PublishTrimmed", "PublishAot"])
