@@ -126,7 +126,7 @@ public sealed class HostedMoveSpec(ITestOutputHelper output)
         {
             hasMoved = cluster.Log.Count(line => $"{line.Message}".Contains("has moved its state", StringComparison.Ordinal)) == 3;
             long began = Stopwatch.GetTimestamp();
-            await Stream(cluster, 1).WriteAsync<IBankCommand, object?>(new Deposit("a", 1));
+            await DepositAsync(began);
             longest = TimeSpan.FromTicks(Math.Max(longest.Ticks, Stopwatch.GetElapsedTime(began).Ticks));
         }
 
@@ -138,6 +138,20 @@ public sealed class HostedMoveSpec(ITestOutputHelper output)
 
         output.WriteLine($"The longest write took {longest.TotalSeconds:0.0} s.");
         output.WriteLine(string.Join('\n', cluster.Log.Select(line => $"{line.Message}").Where(line => line.Contains("has moved"))));
+
+        // Beside other tests, three imports on two cores take longer than a write is usually repeated.
+        async Task DepositAsync(long began)
+        {
+            try
+            {
+                await Elections.RetryAsync(() => Stream(cluster, 1).ProposeOnceAsync($"deposit {written}", new Deposit("a", 1)));
+            }
+            catch (ProposalFailedException e) when (e.IsCertainlyNotApplied && Stopwatch.GetElapsedTime(began).TotalMinutes < 5
+                && e.Message.Contains("is migrating", StringComparison.Ordinal))
+            {
+                await DepositAsync(began);
+            }
+        }
     }
 
     private static RaftStream<IBankCommand> Stream(HostCluster cluster, int node) => cluster.System(node).GetRaftStream<IBankCommand>(Name);
