@@ -25,11 +25,22 @@ internal static class Containers
 
     /// <summary>The value and, if it is a collection, its first items. Those show whether it holds shared objects or delegates.</summary>
     public static object?[] WithFirstItems(object? value) => value is IEnumerable items && Include(items.GetType())
-        ? [value, .. Inspection.Attempt(() => ((items as IDictionary)?.Values ?? items).Cast<object?>().Take(SampledItems).ToArray()) ?? []]
+        ? [value, .. Inspection.Attempt(() => ValuesIn(items).Take(SampledItems).ToArray()) ?? []]
         : [value];
 
     public static IEnumerable<Delegate> DelegatesIn(object? value) => WithFirstItems(value).OfType<Delegate>()
         .SelectMany(static all => all.GetInvocationList()).Where(static one => one.Method.DeclaringType is not null);
+
+    private static IEnumerable<object?> ValuesIn(IEnumerable items) => items is IDictionary map ? ValuesOf(map) : items.Cast<object?>();
+
+    // The Values of a concurrent dictionary would lock and copy all of it.
+    private static IEnumerable<object?> ValuesOf(IDictionary map)
+    {
+        foreach (DictionaryEntry entry in map)
+        {
+            yield return entry.Value;
+        }
+    }
 
     private static (Type? Base, Func<object, object?>? Read) Find(Type type) => Known.GetOrAdd(
         type, static type => ReachableCode.WithBases(type).Select(static t => (t, Read: ReaderOf(t))).FirstOrDefault(t => t.Read != null));

@@ -81,13 +81,7 @@ internal sealed class StateMark(CallerContext context, GuardedMachine machine)
             return null;
         }
 
-        // Only the size of the fields tells in advance how long the application's own StateHash may take.
-        Dictionary<string, ulong>? fields = IsHashedBySave ? null : Origin.HashFields(Typed.Application, onlyIfSmall: true);
-        TimeSpan begin = context.Clock.Now;
-        Hashed? taken = fields is null && !IsHashedBySave ? null
-            : !Typed.CanDigest ? Describe(0) with { Fields = fields }
-            : TryHash(onlyIfSmall: true) is { } hash ? Describe(hash) with { Cost = IsHashedBySave ? default : context.Clock.Now - begin }
-            : null;
+        Hashed? taken = HashIfSmall();
         (_isLarge, _latest) = (taken is null, taken ?? _latest);
         return taken;
     }
@@ -96,6 +90,28 @@ internal sealed class StateMark(CallerContext context, GuardedMachine machine)
     public bool IsMissed(Hashed had) => had.Form == Form && _budget.Charge(() => had.Fields is { } fields
         ? Origin.FindDifference(Typed.Application, fields, withShared: false) is not null
         : TryHash(onlyIfSmall: false) is { } hash && hash != had.Hash);
+
+    private Hashed? HashIfSmall()
+    {
+        if (IsHashedBySave)
+        {
+            return TryHash(onlyIfSmall: true) is { } digest ? Describe(digest) : null;
+        }
+
+        // Only the size of the fields tells in advance how long the application's own StateHash may take.
+        if (Origin.HashFields(Typed.Application, onlyIfSmall: true) is not { } fields)
+        {
+            return null;
+        }
+
+        if (!Typed.CanDigest)
+        {
+            return Describe(0) with { Fields = fields };
+        }
+
+        TimeSpan begin = context.Clock.Now;
+        return TryHash(onlyIfSmall: true) is { } hash ? Describe(hash) with { Cost = context.Clock.Now - begin } : null;
+    }
 
     private Hashed Describe(ulong hash) => new(machine.Applied, hash, TimeSpan.Zero, Form, _loads, Typed.Memory.Trail.Clone());
 
