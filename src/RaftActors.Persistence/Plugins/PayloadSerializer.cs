@@ -42,7 +42,8 @@ internal sealed class PayloadSerializer(ExtendedActorSystem system, Config? plug
     {
         if (payload.SerializerId != Payload.ByType)
         {
-            return system.Serialization.Deserialize(bytes, payload.SerializerId, payload.Manifest);
+            byte[] current = CoordinatorAddresses.Update(system, payload, bytes);
+            return system.Serialization.Deserialize(current, payload.SerializerId, payload.Manifest);
         }
 
         Type type = Type.GetType(payload.Manifest, throwOnError: true)!;
