@@ -22,7 +22,7 @@ public static class Endpoints
             Cluster.Get(system).State.Members.Count(member => member.Status == MemberStatus.Up),
             [.. (await accounts.ActorRef.Ask<CurrentShardRegionState>(GetShardRegionState.Instance, 5 * Timeout))
                 .Shards.SelectMany(shard => shard.EntityIds).Order()],
-            !app.Configuration.GetSection("Persistence:Voters").Exists()
+            app.Configuration["Raft:NodeId"] is not null
                 && (await system.GetRaftStream("raft-persistence").GetStatusAsync()).Role == Role.Leader));
     }
 

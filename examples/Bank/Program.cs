@@ -4,12 +4,10 @@ using Akka.Cluster.Sharding;
 using Akka.Hosting;
 using Akka.Pattern;
 using Akka.Persistence.Hosting;
-using Akka.Remote.Hosting;
 using Bank;
 using Bank.Demo;
-using RaftActors.Coordination;
+using RaftActors.Clustering;
 using RaftActors.Hosting;
-using RaftActors.Persistence;
 
 if (args is not ["node", .. var settings])
 {
@@ -21,25 +19,10 @@ WebApplicationBuilder builder = WebApplication.CreateBuilder(options);
 IConfiguration configuration = builder.Configuration;
 builder.Services.AddAkka("bank", akka =>
 {
-    if (!configuration.GetSection("Persistence:Voters").Exists())
-    {
-        akka.WithRaft(configuration.GetSection("Raft"))
-            .WithRaftPersistence(journalBuilder: TagDeposits)
-            .WithRaftLease(configuration.GetSection("Lease"))
-            .WithRaftSplitBrainResolver();
-    }
-    else
-    {
-        // The voters run elsewhere, and this node has no data.
-        akka.WithRemoting("127.0.0.1", configuration.GetValue<int>("Port"))
-            .WithRaftPersistence(configuration.GetSection("Persistence"), TagDeposits)
-            .WithRaftLease(configuration.GetSection("Lease"))
-            .WithRaftSplitBrainResolver();
-    }
+    akka.WithRaftCluster(configuration.GetSection("Raft"), journalBuilder: TagDeposits);
 
     // From here on it is plain Akka.NET.
     akka.AddHocon(configuration.GetSection("akka"), HoconAddMode.Prepend)
-        .WithClustering(new ClusterOptions { SeedNodes = configuration.GetSection("Seeds").Get<string[]>() })
         .WithShardRegion<Account>(
             "accounts",
             (_, _, resolver) => name => resolver.Props<Account>(name),

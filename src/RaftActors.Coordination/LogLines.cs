@@ -3,7 +3,7 @@ using RaftActors.Logs;
 
 namespace RaftActors.Coordination;
 
-/// <summary>Every line that leases and locks log. Their numbers are 660 to 689, and 830 to 839.</summary>
+/// <summary>Every line that leases and locks log. Their numbers are 660 to 689, 830 to 839, and 1040 to 1049.</summary>
 internal static class LogLines
 {
     public static void LocksLost(ILoggingAdapter log, int count, string reason) =>
@@ -43,4 +43,19 @@ internal static class LogLines
         "The role of the singleton or shard with the lease {Name} cannot be read from its Props in this version of Akka.NET. "
         + "If others have the same name and another role, only one of them runs: give them different names.",
         name);
+
+    public static void FoundsCluster(ILoggingAdapter log) =>
+        log.Event(1040).Info("This node founds the Akka.Cluster: it has got the cluster lock, and has found no member of another.");
+
+    public static void NotInCluster(ILoggingAdapter log, string reason) =>
+        log.Event(1041).Warning("This node is not known to be in the Akka.Cluster: {Reason}.", reason);
+
+    public static void EndsStrayCluster(ILoggingAdapter log, string member) => log.Event(1042).Error(
+        "This node is in a second Akka.Cluster, beside that of {Member}. It downs itself, and has to restart.", member);
+
+    public static void PredecessorExpired(ILoggingAdapter log, int count) => log.Event(1043).Info(
+        "The process that ran on this data folder before has ended. Its {Count} lease(s) and lock(s) are free again.", count);
+
+    public static void HasNoLease(ILoggingAdapter log, string reason) =>
+        log.Event(1044).Error("A singleton or shard region is refused. {Reason}", reason);
 }

@@ -4,6 +4,7 @@ using Akka.Coordination;
 using Akka.Hosting;
 using Akka.Hosting.Coordination;
 using RaftActors.Coordination.Holder;
+using RaftActors.Coordination.Joining;
 
 namespace RaftActors.Coordination;
 
@@ -76,6 +77,11 @@ public sealed class RaftLease : Lease
             return Task.FromException<bool>(new LeaseException(reason));
         }
 
+        if (ClusterLeaseNames.SingletonOfCaller(_system, Settings.LeaseName) is { } singleton)
+        {
+            leaseLostCallback = (_ => StopInTime(singleton())) + leaseLostCallback;
+        }
+
         lock (_gate)
         {
             Holder holder = CurrentHolder() ?? AddHolder();
@@ -95,6 +101,7 @@ public sealed class RaftLease : Lease
             {
                 Scope = ClusterLeaseNames.ScopeOfCaller(_system, Settings.LeaseName),
                 OnLost = leaseLostCallback,
+                IsAllowed = ClusterLeaseNames.Caller(_system, Settings.LeaseName) is null ? null : () => ClusterNode.MayLease(_system),
 
                 // After a failure it would only ask again, but pause for lease-retry-interval first, even if the voters are back.
                 IsStillWanted = ClusterLeaseNames.LifeOfCaller(_system, Settings.LeaseName),
@@ -107,12 +114,20 @@ public sealed class RaftLease : Lease
     }
 
     /// <summary>Gives the lease up at once, and ends a pending <see cref="Acquire()"/> with false.</summary>
+    /// <remarks>A singleton's manager releases its lease before the singleton has stopped. That release waits for it.</remarks>
     /// <returns>False if the voters could not be told, so that the next owner has to wait for the lease to expire.</returns>
     public override Task<bool> Release()
     {
         Task<bool> confirmed;
         lock (_gate)
         {
+            if (CurrentHolder() is { Claim: { } held } manager && manager.Client.IsHeld(held)
+                && ClusterLeaseNames.SingletonOfCaller(_system, Settings.LeaseName)?.Invoke() is { } singleton)
+            {
+                manager.Claim = null;
+                return ReleaseAfterAsync(singleton, manager.Client, held);
+            }
+
             confirmed = CurrentHolder() is { Claim: { } claim } holder ? holder.Client.Release(claim) : Task.FromResult(true);
         }
 
@@ -138,6 +153,21 @@ public sealed class RaftLease : Lease
     }
 
     private ActorPath? CallingShard() => _isShard ? ClusterLeaseNames.Caller(_system, Settings.LeaseName) : null;
+
+    /// <summary>Its manager only sends it a message, which may wait behind others, or behind a write to an unreachable journal.</summary>
+    private void StopInTime(IActorRef? singleton)
+    {
+        if (singleton is not null)
+        {
+            _ = Task.Delay(_locks.Settings.Timings.Margin / 2).ContinueWith(_ => _system.Stop(singleton), TaskScheduler.Default);
+        }
+    }
+
+    private async Task<bool> ReleaseAfterAsync(IActorRef singleton, LockClient client, Claim claim)
+    {
+        await singleton.WatchAsync(CancellationToken.None).ConfigureAwait(false);
+        return await WithinTimeoutAsync(client.Release(claim)).ConfigureAwait(false);
+    }
 
     private async Task<bool> WithinTimeoutAsync(Task<bool> confirmed)
     {

@@ -3,8 +3,8 @@ using Akka.Hosting;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
-using RaftActors.Coordination.Downing;
 using RaftActors.Coordination.Holder;
+using RaftActors.Coordination.Joining;
 using RaftActors.Coordination.Table;
 using RaftActors.Hosting;
 using RaftActors.Hosting.Testing;
@@ -60,14 +60,14 @@ public static class RaftLeaseExtensions
     /// <summary>
     /// Gives Akka.Cluster a split brain resolver that never downs the majority of the voters. Call it on every node, together with
     /// <c>WithRaftLease</c>. It waits for Akka's <c>stable-after</c>. While no voter is a member of the cluster, Akka's resolver decides.
+    /// It also ends a second cluster, refuses singletons and shards without a lease, and adds the readiness check "raft-cluster".
     /// A resolver or strategy that the application chooses itself takes precedence.
     /// </summary>
     /// <param name="builder">The actor system's builder.</param>
     public static AkkaConfigurationBuilder WithRaftSplitBrainResolver(this AkkaConfigurationBuilder builder)
     {
         ArgumentNullException.ThrowIfNull(builder);
-        DowningProvider.Choose(builder);
-        return builder.WithActors((system, _) => DowningProvider.Start((ExtendedActorSystem)system));
+        return ClusterNode.AddTo(builder, joins: false);
     }
 
     /// <summary>Lets constructors and endpoints ask for <see cref="RaftLocks"/>.</summary>

@@ -40,6 +40,9 @@ public sealed class RaftLocks : IExtension
 
     internal LockClient Client => _client.Value;
 
+    internal IReadOnlyList<string> VoterAddresses =>
+        Settings.Voters.Count > 0 ? Settings.Voters : [.. RaftStreams.Get(_system).Settings.Nodes.Values];
+
     /// <summary>The locks of an actor system.</summary>
     /// <param name="system">The actor system.</param>
     /// <exception cref="RaftConfigurationException"><c>WithRaftLease</c> was not called.</exception>
@@ -91,6 +94,26 @@ public sealed class RaftLocks : IExtension
     internal LockClient ClientOfNamesake(ActorPath shard, int earlier) =>
         _namesakes[shard] = _furtherClients.GetOrAdd(earlier, _ => new Lazy<LockClient>(StartClient)).Value;
 
+    /// <summary>The holder of a lock, and sessions of actor systems with this one's name. Null from voters before 0.6.0.</summary>
+    internal async Task<List<SessionInfo>?> ListSessionsAsync(string name)
+    {
+        try
+        {
+            string prefix = $"{_system.Provider.DefaultAddress.Protocol}://{_system.Name}@";
+            return LockFormat.DecodeSessions(await AskAsync(new StreamQuery(LockFormat.EncodeQuery(name, prefix))).ConfigureAwait(false));
+        }
+        catch (QueryFailedException e) when (e.Answer.Reason.Contains("does not implement Query", StringComparison.Ordinal))
+        {
+            return null;
+        }
+    }
+
+    /// <summary>Ends the session of a process that is certainly gone, and returns how many locks that has freed.</summary>
+    internal async Task<int> ExpireAsync(SessionInfo dead) =>
+        LockFormat.DecodeCount(await AskAsync(LockFormat.Encode(new LockCommand.Expire(dead.Id, dead.RenewedAt))).ConfigureAwait(false));
+
+    private Task<byte[]> AskAsync(object request) => _streamClient.Value.Ask<byte[]>(request, Settings.Timings.AnswerLimit);
+
     private async Task<RaftLock?> AcquireAsync(string name, TimeSpan? wait, TimeSpan? timeout, CancellationToken cancellationToken)
     {
         ArgumentNullException.ThrowIfNull(name);
@@ -128,10 +151,7 @@ public sealed class RaftLocks : IExtension
     private LockClient StartClient()
     {
         HolderSession session = new(_system.Provider.DefaultAddress.ToString(), Settings.Timings);
-        LockClient client = new(
-            session,
-            request => _streamClient.Value.Ask<byte[]>(request, Settings.Timings.AnswerLimit),
-            Logging.GetLogger(_system, typeof(RaftLocks)));
+        LockClient client = new(session, AskAsync, Logging.GetLogger(_system, typeof(RaftLocks)));
 
         // After singletons and shards have been handed over, and before this node's voter stops.
         CoordinatedShutdown.Get(_system).AddTask(CoordinatedShutdown.PhaseClusterShutdown, "raft-locks-close", async () =>
@@ -151,7 +171,7 @@ public sealed class RaftLocks : IExtension
             throw NoVoters();
         }
 
-        IReadOnlyList<string> voters = Settings.Voters.Count > 0 ? Settings.Voters : [.. RaftStreams.Get(_system).Settings.Nodes.Values];
+        IReadOnlyList<string> voters = VoterAddresses;
         StreamClientOptions options = new() { Stream = LockStateMachine.StreamId, Members = voters, Timeout = Settings.Timings.Attempt };
         _system.SystemActorOf(Props.Create(() => new WakeUpActor(_client)), WakeUp.Receiver);
         try

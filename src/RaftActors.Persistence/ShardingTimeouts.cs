@@ -46,7 +46,7 @@ internal static class ShardingTimeouts
         {
             public override Check CreateExtension(ExtendedActorSystem system)
             {
-                if (LateDefault.IsOfSharding(system.Settings.Config, Updating.Path, Updating.AkkaDefault))
+                if (LateDefault.IsOfAkka(system.Settings.Config, Updating.Path, Updating.AkkaDefault))
                 {
                     LogLines.ShardingTimeoutTooShort(Logging.GetLogger(system, typeof(RaftPersistence)), Section);
                 }

@@ -81,7 +81,7 @@ internal sealed class BankDemo(Demonstration scene, string[] peers, string[] url
         Path.Combine(scene.Folder, $"node{id}.log"),
         [
             "node", $"--Raft:NodeId={id}", $"--Raft:DataPath={Path.Combine(scene.Folder, $"node{id}")}", $"--urls={urls[id - 1]}",
-            .. peers.SelectMany((peer, i) => new[] { $"--Raft:Nodes:{i + 1}={peer}", $"--Seeds:{i}=akka.tcp://bank@{peer}" }),
+            .. peers.Select((peer, i) => $"--Raft:Nodes:{i + 1}={peer}"),
             "--EndWithInput=true",
         ]);
 

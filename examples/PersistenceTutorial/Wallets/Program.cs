@@ -5,20 +5,16 @@ using Akka.Hosting;
 using Akka.Persistence.Query;
 using Akka.Streams;
 using Akka.Streams.Dsl;
-using RaftActors.Coordination;
+using RaftActors.Clustering;
 using RaftActors.Hosting;
 using RaftActors.Persistence;
 using Wallets;
 
 WebApplicationBuilder builder = WebApplication.CreateBuilder(args);
-IConfigurationSection raft = builder.Configuration.GetSection("Raft");
-string[] seeds = [.. raft.GetSection("Nodes").GetChildren().Select(node => $"akka.tcp://wallets@{node.Value}")];
 builder.Services.AddAkka("wallets", akka => akka
-    .WithRaft(raft)
-    .WithRaftPersistence(journalBuilder: journal => journal.AddWriteEventAdapter<DepositTagger>("tags", [typeof(Deposited)]))
-    .WithRaftLease()
-    .WithRaftSplitBrainResolver()
-    .WithClustering(new ClusterOptions { SeedNodes = seeds })
+    .WithRaftCluster(
+        builder.Configuration.GetSection("Raft"),
+        journalBuilder: journal => journal.AddWriteEventAdapter<DepositTagger>("tags", [typeof(Deposited)]))
     .WithShardRegion<Wallet>(
         "wallets",
         owner => Props.Create<Wallet>(owner),
@@ -41,12 +37,17 @@ app.Run();
 
 static async Task<IResult> AskAsync(IActorRef wallets, IWalletMessage message)
 {
-    try
+    for (int attempt = 0; attempt < 20; attempt++)
     {
-        return Results.Ok(await wallets.Ask<long>(message, TimeSpan.FromSeconds(10)));
+        try
+        {
+            return Results.Ok(await wallets.Ask<long>(message, TimeSpan.FromSeconds(1)));
+        }
+        catch (AskTimeoutException)
+        {
+            // Sharding can drop a message while its wallet moves. These messages are safe to repeat.
+        }
     }
-    catch (AskTimeoutException)
-    {
-        return Results.Problem("No answer in time. Send the request again.", statusCode: StatusCodes.Status503ServiceUnavailable);
-    }
+
+    return Results.Problem("No answer in time. Send the request again.", statusCode: StatusCodes.Status503ServiceUnavailable);
 }

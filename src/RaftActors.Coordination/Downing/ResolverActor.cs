@@ -1,21 +1,20 @@
 using Akka.Actor;
 using Akka.Cluster;
 using Akka.Event;
-using RaftActors.Coordination.Table;
 using ClusterMember = Akka.Cluster.Member;
 
 namespace RaftActors.Coordination.Downing;
 
 /// <summary>
 /// The split brain resolver, on every member of the cluster. While any member is unreachable, all probe each other and report whom they
-/// miss. A voter among the <see cref="Connectivity.Survivors"/> downs the rest, under a lock, since its reports may differ from another's.
+/// miss. A node carries out its <see cref="Decision"/> once that is stable, and under a lock, since others may have other reports.
 /// </summary>
 /// <remarks>
 /// A side without a quorum waits, because it cannot tell whether any other side has one. It downs itself when it hears that it has been
 /// removed. Time is counted in ticks, so that a pause of this process blames nobody. A cluster that has no voter among its members has
 /// nobody to decide and nobody to protect, so Akka's resolver runs there.
 /// </remarks>
-internal sealed class ResolverActor(RaftLocks locks, TimeSpan stableAfter, Props ofAkka) : UntypedActor, IWithTimers
+internal sealed class ResolverActor(RaftLocks locks, VoterWatch voters, TimeSpan stableAfter, Props ofAkka) : UntypedActor, IWithTimers
 {
     public const string Name = "raft-resolver";
 
@@ -33,9 +32,7 @@ internal sealed class ResolverActor(RaftLocks locks, TimeSpan stableAfter, Props
     private readonly Dictionary<Address, (IReadOnlySet<Address> Missed, long At)> _reports = [];
     private readonly Dictionary<UniqueAddress, long> _excludedSince = [];
     private readonly HashSet<Address> _announced = [];
-    private IReadOnlySet<ClusterMember> _unreachable = new HashSet<ClusterMember>();
-    private Voters? _voters;
-    private bool _hasLeader;
+    private ClusterEvent.CurrentClusterState _state = new();
     private IActorRef? _akka;
     private long _now;
     private long? _voterlessSince;
@@ -62,8 +59,8 @@ internal sealed class ResolverActor(RaftLocks locks, TimeSpan stableAfter, Props
             case var _ when ReferenceEquals(message, Tick):
                 OnTick();
                 break;
-            case ClusterEvent.CurrentClusterState fresh:
-                _unreachable = fresh.Unreachable.ToHashSet();
+            case ClusterEvent.CurrentClusterState state:
+                OnState(_state = state);
                 break;
             case ActorIdentity { Subject: { } there } when _probingSince is not null:
                 _heardAt[there.Path.Address] = _now;
@@ -71,24 +68,17 @@ internal sealed class ResolverActor(RaftLocks locks, TimeSpan stableAfter, Props
             case string text:
                 OnMessage(ResolverMessage.Decode(text), text);
                 break;
-            case VotersKnown known:
-                _voters = known.Status is { } status ? new Voters(status.Membership, Own) : _voters;
-                _hasLeader = known.Status is { Leader.IsNone: false };
-                break;
             case Acquired acquired:
                 (_lock, _acquiredAt, _releaseAt, _isAcquiring) = (acquired.Lock, _now, _now + (2 * SilentTicks), false);
                 if (_lock is not null && _probingSince is not null)
                 {
-                    Decide(_cluster.State);
+                    // Decides again, with what the lock's previous holder has done.
+                    _cluster.SendCurrentClusterState(Self);
                 }
 
                 break;
         }
     }
-
-    // The cluster's leader removes the others by itself, reachable or not.
-    private static bool Stays(ClusterMember member) =>
-        member.Status is not (MemberStatus.Down or MemberStatus.Exiting or MemberStatus.Removed);
 
     private static ActorSelection At(Address node, string actor) => Context.ActorSelection(new RootActorPath(node) / "system" / actor);
 
@@ -104,16 +94,13 @@ internal sealed class ResolverActor(RaftLocks locks, TimeSpan stableAfter, Props
             // In Cluster.State, a member that another has quarantined stays unreachable even after that one's removal.
             _cluster.SendCurrentClusterState(Self);
         }
+    }
 
-        ClusterEvent.CurrentClusterState state = _cluster.State;
-        ClusterMember[] unreachable = [.. state.Members.Where(member => Stays(member) && _unreachable.Contains(member))];
-        if (unreachable.Length > 0 || _voters is null || _now % _stableTicks == 0)
-        {
-            ReadVoters();
-        }
-
+    private void OnState(ClusterEvent.CurrentClusterState state)
+    {
+        ClusterMember[] unreachable = [.. state.Members.Where(member => member.Stays() && state.Unreachable.Contains(member))];
         LookForVoters(state);
-        if (unreachable.Length == 0 || !Stays(_cluster.SelfMember) || _akka is not null)
+        if (unreachable.Length == 0 || !_cluster.SelfMember.Stays() || _akka is not null)
         {
             (_probingSince, _removedSince, _quarantinedSince) = (null, null, null);
             _heardAt.Clear();
@@ -133,15 +120,6 @@ internal sealed class ResolverActor(RaftLocks locks, TimeSpan stableAfter, Props
         Decide(state);
     }
 
-    private void ReadVoters()
-    {
-        if (locks.Settings.Voters.Count == 0 && RaftStreams.Get(Context.System).TryGetStream(LockStateMachine.StreamId, out var stream))
-        {
-            _ = stream.GetStatusAsync(CancellationToken.None).PipeTo(
-                Self, success: status => new VotersKnown(status), failure: _ => new VotersKnown(null));
-        }
-    }
-
     private void LookForVoters(ClusterEvent.CurrentClusterState state)
     {
         HashSet<Address> members = [.. state.Members.Select(member => member.Address)];
@@ -156,8 +134,7 @@ internal sealed class ResolverActor(RaftLocks locks, TimeSpan stableAfter, Props
         }
 
         _announced.IntersectWith(members);
-        bool isVoterless = members.Count > 0 && _announced.Count == 0
-            && !members.Overlaps(locks.Settings.Voters.Select(voter => Voters.AddressOf(voter, Own)));
+        bool isVoterless = members.Count > 0 && _announced.Count == 0 && !members.Overlaps(voters.Configured.Addresses);
         _voterlessSince = isVoterless ? _voterlessSince ?? _now : null;
         if (_now - _voterlessSince >= _stableTicks)
         {
@@ -172,7 +149,7 @@ internal sealed class ResolverActor(RaftLocks locks, TimeSpan stableAfter, Props
 
     private void Probe(ClusterEvent.CurrentClusterState state, ClusterMember[] unreachable)
     {
-        HashSet<Address> missed = [.. state.Members.Where(Stays).Select(member => member.Address).Where(IsMissed)];
+        HashSet<Address> missed = [.. state.Members.Where(ClusterStates.Stays).Select(member => member.Address).Where(IsMissed)];
         _reports[Own] = (missed, _now);
         string report = new ResolverMessage.Missed(Own, missed).Encode();
         foreach (Address other in state.Members.Select(member => member.Address).Where(address => address != Own))
@@ -213,9 +190,8 @@ internal sealed class ResolverActor(RaftLocks locks, TimeSpan stableAfter, Props
                 }
 
                 break;
-            case ResolverMessage.AmIMember(var uid) when Stays(_cluster.SelfMember):
-                bool isRemoved = HasQuorum(state)
-                    && !state.Members.Any(m => m.Address == Sender.Path.Address && m.UniqueAddress.Uid == uid);
+            case ResolverMessage.AmIMember(var uid) when _cluster.SelfMember.Stays():
+                bool isRemoved = HasQuorum() && !state.Has(Sender.Path.Address, uid);
                 Sender.Tell(isRemoved ? new ResolverMessage.Removed(uid).Encode() : new ResolverMessage.Undecided().Encode(), Self);
                 break;
             case ResolverMessage.Voter:
@@ -238,9 +214,8 @@ internal sealed class ResolverActor(RaftLocks locks, TimeSpan stableAfter, Props
         }
     }
 
-    private bool HasQuorum(ClusterEvent.CurrentClusterState state) => _cluster.SelfMember.Status == MemberStatus.Up
-        && _voters is { } voters
-        && voters.IsQuorum(state.Members.Where(m => Stays(m) && !_unreachable.Contains(m)).Select(m => m.Address).ToHashSet());
+    private bool HasQuorum() =>
+        _cluster.SelfMember.Status == MemberStatus.Up && voters.HasMember && voters.Current.IsQuorum(_state.Reachable());
 
     private void OnRemoved()
     {
@@ -261,13 +236,13 @@ internal sealed class ResolverActor(RaftLocks locks, TimeSpan stableAfter, Props
 
     private void Decide(ClusterEvent.CurrentClusterState state)
     {
-        ClusterMember[] members = [.. state.Members.Where(Stays)];
-        HashSet<Address>? survivors = SurvivorsOf(state, members);
+        ClusterMember[] members = [.. state.Members.Where(ClusterStates.Stays)];
+        (IReadOnlySet<Address>? survivors, bool downsOthers, bool downsItself) = Decision.Of(ViewOf(state, members));
 
         // Whom an exiting member has missed stays unreachable until that member is down, which keeps the leader from removing it.
         HashSet<UniqueAddress> excluded =
         [
-            .. members.Concat(state.Members.Where(m => m.Status == MemberStatus.Exiting && _unreachable.Contains(m)))
+            .. members.Concat(state.Members.Where(m => m.Status == MemberStatus.Exiting && state.Unreachable.Contains(m)))
                 .Where(m => survivors?.Contains(m.Address) == false).Select(m => m.UniqueAddress),
         ];
         foreach (UniqueAddress back in _excludedSince.Keys.Where(member => !excluded.Contains(member)).ToArray())
@@ -277,16 +252,15 @@ internal sealed class ResolverActor(RaftLocks locks, TimeSpan stableAfter, Props
 
         Address[] overdue =
             [.. excluded.Where(m => !_excludedSince.TryAdd(m, _now) && _now - _excludedSince[m] >= _stableTicks).Select(m => m.Address)];
-        _quarantinedSince = survivors is null && IsNeedlessAndQuarantined(members) ? _quarantinedSince ?? _now : null;
+        _quarantinedSince = downsItself ? _quarantinedSince ?? _now : null;
         if (_now - _quarantinedSince >= _stableTicks && TryLock() && _now - _acquiredAt > SilentTicks)
         {
             // By now, the lock's previous holder counts as silent if it has done the same.
             DownSelf("quarantines keep the voters apart, which only a restart ends, and the others have a quorum");
         }
-        else if (overdue.Length > 0 && survivors!.Contains(Own) && _hasLeader && TryLock())
+        else if (overdue.Length > 0 && downsOthers && TryLock())
         {
-            // A member without a leader may have missed a change of the voters. Every quorum includes one that has a leader.
-            LogLines.Downs(_log, string.Join(", ", overdue.Order()), string.Join(", ", survivors.Order()));
+            LogLines.Downs(_log, string.Join(", ", overdue.Order()), string.Join(", ", survivors!.Order()));
             Array.ForEach(overdue, _cluster.Down);
 
             // The next to decide must know of this, or each of two could down another voter.
@@ -306,33 +280,20 @@ internal sealed class ResolverActor(RaftLocks locks, TimeSpan stableAfter, Props
         return _lock is { IsHeld: true };
     }
 
-    /// <summary>Akka.Remote quarantines members in a partition that lasts for minutes. Waiting would then never end.</summary>
-    private bool IsNeedlessAndQuarantined(ClusterMember[] members)
+    private ResolverView ViewOf(ClusterEvent.CurrentClusterState state, ClusterMember[] members) => new(
+        Own,
+        members.Select(member => member.Address).ToHashSet(),
+        _reports.Where(r => _now - r.Value.At <= SilentTicks).ToDictionary(r => r.Key, r => r.Value.Missed),
+        voters.Current)
     {
-        Address[] others = [.. members.Select(member => member.Address).Where(a => a != Own && _voters?.Addresses.Contains(a) == true)];
-        Address[] apart = [.. others.Where(a => IsMissed(a) && _now - _undecidedAt.GetValueOrDefault(a, int.MinValue) <= SilentTicks)];
-        return apart.Length > 0 && _voters!.IsQuorum(others.Where(a => !IsMissed(a)).Concat(apart).ToHashSet());
-    }
+        HasMember = voters.HasMember,
+        HasLeader = voters.Status is { Leader.IsNone: false },
+        Rejoining = [.. state.Members.Where(m => m.Status == MemberStatus.Down).Select(m => m.Address).Intersect(Within(1, _heardAt))],
+        Undecided = [.. Within(SilentTicks, _undecidedAt)],
+    };
 
-    /// <summary>Null on a node that is no voter, and so does not know who is.</summary>
-    private HashSet<Address>? SurvivorsOf(ClusterEvent.CurrentClusterState state, ClusterMember[] members)
-    {
-        if (_voters is not { } voters)
-        {
-            return null;
-        }
-
-        // A restarted voter votes already, but joins only when its predecessor has been removed, which an unreachable member prevents.
-        Address[] rejoining =
-        [
-            .. state.Members.Where(m => m.Status == MemberStatus.Down && _now - _heardAt.GetValueOrDefault(m.Address, int.MinValue) <= 1)
-                .Select(m => m.Address),
-        ];
-        Connectivity links = new(
-            members.Select(member => member.Address).ToHashSet(),
-            _reports.Where(r => _now - r.Value.At <= SilentTicks).ToDictionary(r => r.Key, r => r.Value.Missed));
-        return links.Survivors(voters.Addresses, nodes => voters.IsQuorum(nodes.Concat(rejoining).ToHashSet()));
-    }
+    private IEnumerable<Address> Within(int ticks, Dictionary<Address, long> answers) =>
+        answers.Where(answer => _now - answer.Value <= ticks).Select(answer => answer.Key);
 
     private void Release()
     {
@@ -341,8 +302,6 @@ internal sealed class ResolverActor(RaftLocks locks, TimeSpan stableAfter, Props
     }
 
     private record Local : INoSerializationVerificationNeeded, IDeadLetterSuppression;
-
-    private sealed record VotersKnown(StreamStatus? Status) : Local;
 
     private sealed record Acquired(RaftLock? Lock) : Local;
 }

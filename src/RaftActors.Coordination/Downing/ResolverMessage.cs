@@ -13,6 +13,8 @@ internal abstract record ResolverMessage
             new Missed(reporter, members.Select(AddressOf).OfType<Address>().ToHashSet()),
         ["member?", var uid] when int.TryParse(uid, CultureInfo.InvariantCulture, out int number) => new AmIMember(number),
         ["removed", var uid] when int.TryParse(uid, CultureInfo.InvariantCulture, out int number) => new Removed(number),
+        ["inside", var uid] when int.TryParse(uid, CultureInfo.InvariantCulture, out int number) => new Inside(number),
+        ["outside", var uid] when int.TryParse(uid, CultureInfo.InvariantCulture, out int number) => new Outside(number),
         ["undecided"] => new Undecided(),
         ["voter"] => new Voter(),
         _ => null,
@@ -50,5 +52,17 @@ internal abstract record ResolverMessage
     public sealed record Removed(int Uid) : ResolverMessage
     {
         public override string Encode() => string.Create(CultureInfo.InvariantCulture, $"removed {Uid}");
+    }
+
+    /// <summary>The sender holds the cluster lock, and its cluster includes the process with this UID.</summary>
+    public sealed record Inside(int Uid) : ResolverMessage
+    {
+        public override string Encode() => string.Create(CultureInfo.InvariantCulture, $"inside {Uid}");
+    }
+
+    /// <summary>The sender holds the cluster lock, and its cluster does not include the process with this UID.</summary>
+    public sealed record Outside(int Uid) : ResolverMessage
+    {
+        public override string Encode() => string.Create(CultureInfo.InvariantCulture, $"outside {Uid}");
     }
 }

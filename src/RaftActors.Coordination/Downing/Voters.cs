@@ -1,4 +1,5 @@
 using Akka.Actor;
+using RaftActors.Configuration;
 
 namespace RaftActors.Coordination.Downing;
 
@@ -7,13 +8,14 @@ namespace RaftActors.Coordination.Downing;
 /// <param name="own">This node's address, which completes those of the form <c>host:port</c>.</param>
 internal sealed class Voters(StreamMembership membership, Address own)
 {
-    private readonly Dictionary<NodeId, Address> _addresses =
-        membership.Voters.Union(membership.OutgoingVoters).ToDictionary(id => id, id => AddressOf(membership.Find(id)!.Address, own));
+    private readonly Dictionary<NodeId, Address> _addresses = membership.Voters.Union(membership.OutgoingVoters)
+        .ToDictionary(id => id, id => PeerAddress.Resolve(membership.Find(id)!.Address, own));
 
     public IReadOnlySet<Address> Addresses => field ??= _addresses.Values.ToHashSet();
 
-    public static Address AddressOf(string voter, Address own) =>
-        Address.Parse(voter.Contains("://", StringComparison.Ordinal) ? voter : $"{own.Protocol}://{own.System}@{voter}");
+    /// <summary>Voters of which only the addresses are known. Any majority counts as their quorum.</summary>
+    public static Voters At(IEnumerable<string> addresses, Address own) => new(
+        new StreamMembership([.. addresses.Distinct().Select((at, i) => new Member(new NodeId((uint)i + 1), MemberKind.Voter, at))]), own);
 
     /// <summary>Whether these nodes can elect a leader and commit by themselves, also while the membership changes.</summary>
     public bool IsQuorum(IReadOnlySet<Address> nodes) => IsQuorum(nodes, membership.Voters, membership.Quorum)

@@ -24,6 +24,9 @@ internal sealed class Claim(string name, TimeSpan? wait, TimeSpan? timeout)
     /// <summary>Asked whenever the timeout is over: whether to try for as long again.</summary>
     public Func<bool>? IsStillWanted { get; init; }
 
+    /// <summary>Asked before each attempt. While it is false, the voters are not asked.</summary>
+    public Func<bool>? IsAllowed { get; init; }
+
     public ClaimState State { get; set; }
 
     public long Token { get; set; }

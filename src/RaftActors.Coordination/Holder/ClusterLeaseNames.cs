@@ -36,6 +36,12 @@ internal static class ClusterLeaseNames
     public static Func<bool>? LifeOfCaller(ActorSystem system, string name) =>
         Caller(system, name) is not null && RunningActor.Cell is { } cell ? () => !cell.IsTerminated : null;
 
+    /// <summary>Finds, on any thread, the singleton that the <see cref="Caller"/> runs; null if that is no singleton's manager.</summary>
+    public static Func<IActorRef?>? SingletonOfCaller(ActorSystem system, string name) =>
+        Caller(system, name) is not null && RunningActor.Cell is { } cell && AkkaSettings.SingletonNameOf(cell.Props) is { } child
+            ? () => cell.GetChildren().FirstOrDefault(actor => actor.Path.Name == child)
+            : null;
+
     /// <summary>Whatever cannot be found out is left out, which only makes the lease exclude more.</summary>
     public static string ScopeOfCaller(ActorSystem system, string name)
     {
@@ -47,7 +53,7 @@ internal static class ClusterLeaseNames
         bool isAmbiguous = IsShard(system, name) && (TypeOf(caller) + Uri.UnescapeDataString(caller.Name)).Contains('-');
         string type = isAmbiguous ? string.Create(CultureInfo.InvariantCulture, $"{TypeOf(caller).Length}/") : "";
 
-        string? role = RunningActor.Role;
+        string? role = RunningActor.Cell is { } cell ? AkkaSettings.RoleOf(cell.Props) : null;
         if (role is null)
         {
             LogLines.RoleUnknown(Logging.GetLogger(system, typeof(RaftLease)), name);
@@ -75,16 +81,5 @@ internal static class ClusterLeaseNames
     private abstract class RunningActor : UntypedActor
     {
         public static ActorCell? Cell => Context as ActorCell;
-
-        /// <summary>Empty if it has none, and null if its settings cannot be found.</summary>
-        /// <remarks>By name, because this package depends neither on Akka.Cluster.Tools nor on sharding.</remarks>
-        public static string? Role => Context?.Props.Arguments?.Select(argument => argument?.GetType() switch
-        {
-            { Name: "ClusterSingletonManagerSettings" or "ClusterShardingSettings" } settings =>
-                settings.GetProperty("Role") is { } property ? $"{property.GetValue(argument)}"
-                : settings.GetField("Role") is { } member ? $"{member.GetValue(argument)}"
-                : null,
-            _ => null,
-        }).OfType<string>().FirstOrDefault();
     }
 }

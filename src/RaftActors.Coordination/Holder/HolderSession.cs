@@ -308,6 +308,11 @@ internal sealed class HolderSession(string owner, LeaseTimings timings, int maxL
             return;
         }
 
+        if (now >= claim.NextTry && claim.IsAllowed?.Invoke() == false)
+        {
+            claim.NextTry = now + RetryAfter;
+        }
+
         if (!claim.WaitsInQueue && now >= claim.NextTry && _held.ContainsKey(claim.Name))
         {
             Refuse(claim, now);

@@ -14,6 +14,8 @@ namespace RaftActors.Coordination.Table;
 /// PassOver       3, session 16, index of the last renewal 8
 /// its result     turns lost 4
 /// WakeUp         session 16, list of turns (8 each); a message, which is not stored
+/// the query      1, name of a lock, prefix of owners; since 0.6.0, under any version
+/// its answer     list of (session 16, owner, index of the last renewal 8, holds that lock 1)
 /// </code>
 /// Version 1 of the state machine adds kind 3 and the optional parts in brackets.
 /// Trailing bytes are skipped. An unknown kind is rejected, so a new kind must wait for a new state machine version.
@@ -26,6 +28,7 @@ internal static class LockFormat
     private const byte RenewKind = 1;
     private const byte ExpireKind = 2;
     private const byte PassOverKind = 3;
+    private const byte SessionsQuery = 1;
 
     /// <summary>Throws for unpaired surrogates, which would otherwise make different names equal.</summary>
     public static readonly UTF8Encoding Utf8 = new(encoderShouldEmitUTF8Identifier: false, throwOnInvalidBytes: true);
@@ -66,6 +69,21 @@ internal static class LockFormat
         writer.WriteList(wakeUp.Turns, writer.Write);
     });
 
+    public static byte[] Encode(IReadOnlyCollection<SessionInfo> sessions) => Write(writer => writer.WriteList(sessions, session =>
+    {
+        writer.Write(session.Id.ToByteArray());
+        writer.Write(session.Owner);
+        writer.Write(session.RenewedAt);
+        writer.Write(session.IsHolder);
+    }));
+
+    public static byte[] EncodeQuery(string name, string prefix) => Write(writer =>
+    {
+        writer.Write(SessionsQuery);
+        writer.Write(name);
+        writer.Write(prefix);
+    });
+
     public static byte[] EncodeCount(int count) => Write(writer => writer.Write(count));
 
     /// <summary>Reads a command as that version of the state machine does.</summary>
@@ -85,6 +103,13 @@ internal static class LockFormat
         });
 
     public static WakeUp DecodeWakeUp(byte[] data) => Read(data, reader => new WakeUp(reader.ReadGuid(), ReadNumbers(reader)));
+
+    public static (string Name, string Prefix) DecodeQuery(byte[] data) => Read(data, reader => reader.ReadByte() == SessionsQuery
+        ? (reader.ReadName(), reader.ReadName())
+        : throw new InvalidDataException("The lock stream has no such query."));
+
+    public static List<SessionInfo> DecodeSessions(byte[] data) => Read(data, reader =>
+        ReadList(reader, () => new SessionInfo(reader.ReadGuid(), reader.ReadName(), reader.ReadInt64(), reader.ReadBoolean())));
 
     public static int DecodeCount(byte[] data) => Read(data, reader => reader.ReadInt32());
 

@@ -9,6 +9,7 @@ internal static class LockLimits
     public const int Sessions = 10_000;
     public const int Waiters = 1_000_000;
     public const int TurnsPerMessage = 1000;
+    public const int SessionsPerAnswer = 16;
 
     public static readonly TimeSpan MinTimeout = TimeSpan.FromSeconds(1);
     public static readonly TimeSpan MaxTimeout = TimeSpan.FromDays(1);

@@ -57,6 +57,12 @@ internal sealed class LockStateMachine : IStateMachine<byte[], byte[]>, IStreame
         return result;
     }
 
+    public object Query(object query)
+    {
+        (string name, string prefix) = LockFormat.DecodeQuery((byte[])query);
+        return LockFormat.Encode(_table.List(name, prefix));
+    }
+
     public List<(LockCommand Command, string Owner)> Overdue()
     {
         lock (_gate)

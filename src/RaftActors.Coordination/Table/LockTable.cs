@@ -152,6 +152,15 @@ internal sealed class LockTable
         }
     }
 
+    /// <summary>The holder of a lock, and then the most recently renewed sessions whose owners start with this prefix.</summary>
+    public List<SessionInfo> List(string name, string prefix) =>
+    [
+        .. _sessions.Values.Select(s => new SessionInfo(s.Id, s.Owner, s.RenewedAt, s.Locks.ContainsKey(name)))
+            .Where(s => s.IsHolder || s.Owner.StartsWith(prefix, StringComparison.Ordinal))
+            .OrderByDescending(s => (s.IsHolder, s.RenewedAt))
+            .Take(LockLimits.SessionsPerAnswer),
+    ];
+
     public ulong Hash() => _sessions.Values.Aggregate(
         _locksHash + _queues.Hash,
         (hash, s) => hash + s.HashOf(s.Owner, s.RenewedAt) + (ulong)(s.IsAbsent ? ~s.QueuedSince : s.QueuedSince));

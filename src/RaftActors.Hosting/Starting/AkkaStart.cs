@@ -46,6 +46,13 @@ internal sealed class AkkaStart(AkkaHostedService akka, IServiceProvider service
         }
     }
 
+    /// <inheritdoc cref="RunStepAsync(Func{Task})"/>
+    public static Task RunStepAsync(Action step) => RunStepAsync(() =>
+    {
+        step();
+        return Task.CompletedTask;
+    });
+
     public async Task StartAsync(CancellationToken cancellationToken)
     {
         // Creates the system, which binds the port and reads the certificates.

@@ -10,25 +10,30 @@ namespace RaftActors;
 /// </summary>
 /// <param name="builder">The actor system's builder.</param>
 /// <param name="path">The setting.</param>
-/// <param name="akkaDefault">For a setting of sharding, whose defaults Akka.Cluster.Hosting mixes into the application's HOCON.</param>
+/// <param name="akkaDefault">For sharding and singletons, whose defaults Akka.Cluster.Hosting mixes into the application's HOCON.</param>
 /// <param name="instead">Our default, given the whole configuration.</param>
 internal sealed class LateDefault(AkkaConfigurationBuilder builder, string path, string? akkaDefault, Func<Config, string> instead)
     : IHoconElement
 {
-    // Sharding's reference.conf sets it, and an application has no reason to.
-    private const string OfSharding = "akka.actor.serializers.akka-sharding";
+    // The reference.conf of sharding and that of singletons each set one of these, and an application has no reason to.
+    private static readonly string[] Marks = ["akka.actor.serializers.akka-sharding", "akka.actor.serializers.akka-singleton"];
 
-    /// <summary>Whether the value in this configuration comes from sharding's own defaults, and not from the application.</summary>
-    public static bool IsOfSharding(Config config, string path, string? akkaDefault) =>
-        config.GetString(path, null) == akkaDefault && Source(config, path) is var source && Source(source, OfSharding) == source
-        && source.HasPath(OfSharding);
+    private string Path => path;
 
-    public void Add()
+    /// <summary>Whether the value in this configuration comes from Akka's own defaults, and not from the application.</summary>
+    public static bool IsOfAkka(Config config, string path, string? akkaDefault) =>
+        config.GetString(path, null) == akkaDefault && Source(config, path) is var source
+        && Array.Exists(Marks, mark => Source(source, mark) == source && source.HasPath(mark));
+
+    /// <summary>Adds several as one layer, because each layer copies the whole configuration.</summary>
+    public static void Add(AkkaConfigurationBuilder builder, LateDefault[] defaults)
     {
-        Config setting = ConfigurationFactory.ParseString($"{path} = late");
-        setting.GetValue(path).NewValue(this);
-        builder.AddHocon(setting, HoconAddMode.Prepend);
+        Config layer = ConfigurationFactory.ParseString(string.Join('\n', defaults.Select(setting => $"{setting.Path} = late")));
+        Array.ForEach(defaults, setting => layer.GetValue(setting.Path).NewValue(setting));
+        builder.AddHocon(layer, HoconAddMode.Prepend);
     }
+
+    public void Add() => Add(builder, [this]);
 
     public bool IsString() => true;
 
@@ -40,7 +45,7 @@ internal sealed class LateDefault(AkkaConfigurationBuilder builder, string path,
             if (layer.GetValue(path) is { } value
                 && !value.Values.Exists(static element => element is LateDefault)
                 && value.GetString() is { } text
-                && !IsOfSharding(layer, path, akkaDefault))
+                && !IsOfAkka(layer, path, akkaDefault))
             {
                 return text;
             }

@@ -38,12 +38,7 @@ internal sealed partial class BankProcesses : WebProcesses
 
     /// <summary>Without rebalancing, a node that stays healthy has no reason to stop an account.</summary>
     public void StartNode(int node, params string[] settings) => Start(node, Application(
-        node,
-        Program,
-        [
-            "node", "--EndWithInput=true", "--akka:cluster:sharding:rebalance-interval=1h",
-            .. Nodes.Select(seed => $"--Seeds:{seed - 1}=akka.tcp://bank@{AddressOf(seed)}"), .. settings,
-        ]));
+        node, Program, ["node", "--EndWithInput=true", "--akka:cluster:sharding:rebalance-interval=1h", .. settings]));
 
     /// <summary>Waits for these nodes, opens the accounts, and keeps depositing into the busy ones.</summary>
     public async Task OpenAsync(params int[] nodes)

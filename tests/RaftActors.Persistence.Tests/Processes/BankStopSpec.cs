@@ -15,7 +15,7 @@ public sealed class BankStopSpec(ITestOutputHelper output)
         // With these timeouts, a phase that needs the journal in vain never ends, and a lease that was not released never expires.
         string[] settings =
         [
-            .. bank.RaftArguments(1, bank.Nodes), "--Lease:Timeout=01:00:00",
+            .. bank.RaftArguments(1, bank.Nodes), "--akka:coordination:lease:raft:heartbeat-timeout=1h",
             "--akka:coordinated-shutdown:phases:cluster-sharding-shutdown-region:timeout=1h",
             "--akka:coordinated-shutdown:phases:cluster-exiting:timeout=1h",
         ];

@@ -68,11 +68,9 @@ public sealed class SeparateVotersSpec(ITestOutputHelper output) : IDisposable
     private void StartNode(int node) => _bank.StartNode(
         node,
         [
-            $"--Port={_bank.PortOf(node)}", "--Persistence:Timeout=00:00:12", "--Lease:Timeout=00:00:20",
-            "--akka:cluster:seed-node-timeout=1s", "--akka:cluster:sharding:state-store-mode=ddata",
-            .. from section in (string[])["Persistence", "Lease"]
-               from voter in Voters
-               select $"--{section}:Voters:{-voter - 1}=akka.tcp://raftactors@{_bank.AddressOf(voter)}",
+            $"--Raft:Address={_bank.AddressOf(node)}", "--akka:persistence:raft:timeout=12s",
+            "--akka:coordination:lease:raft:heartbeat-timeout=20s", "--akka:cluster:sharding:state-store-mode=ddata",
+            .. Voters.Select(voter => $"--Raft:Nodes:{-voter}=akka.tcp://raftactors@{_bank.AddressOf(voter)}"),
         ]);
 
     /// <summary>Waits until <c>raftactors status</c> shows the journal as ready on all of them.</summary>

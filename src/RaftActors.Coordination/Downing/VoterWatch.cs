@@ -1,0 +1,42 @@
+using Akka.Actor;
+using RaftActors.Coordination.Table;
+
+namespace RaftActors.Coordination.Downing;
+
+/// <summary>What this node knows about the voters of the lock stream. One actor refreshes it, and any thread may read it.</summary>
+internal sealed class VoterWatch(ExtendedActorSystem system, RaftLocks locks)
+{
+    private Task _reading = Task.CompletedTask;
+    private volatile Voters? _ofMember;
+    private volatile StreamStatus? _status;
+
+    /// <summary>The voters that the configuration lists.</summary>
+    public Voters Configured { get; } = Voters.At(locks.VoterAddresses, system.Provider.DefaultAddress);
+
+    /// <summary>The voters according to this node's member of the stream, or else the configured ones.</summary>
+    public Voters Current => _ofMember ?? Configured;
+
+    /// <summary>Whether <see cref="Current"/> comes from a member of the stream.</summary>
+    public bool HasMember => _ofMember is not null;
+
+    /// <summary>The last status of this node's member; null if there is none.</summary>
+    public StreamStatus? Status => _status;
+
+    public void Refresh()
+    {
+        if (_reading.IsCompleted && locks.Settings.Voters.Count == 0
+            && RaftStreams.Get(system).TryGetStream(LockStateMachine.StreamId, out RaftStream? stream))
+        {
+            _reading = ReadAsync(stream);
+        }
+    }
+
+    private async Task ReadAsync(RaftStream stream)
+    {
+        _status = await Attempt.OrNullAsync(stream.GetStatusAsync(CancellationToken.None)).ConfigureAwait(false);
+        if (_status?.Membership is { } membership && membership.Voters.Any())
+        {
+            _ofMember = new Voters(membership, system.Provider.DefaultAddress);
+        }
+    }
+}

@@ -1,0 +1,239 @@
+using Akka.Actor;
+using Akka.Cluster;
+using Akka.Event;
+using RaftActors.Coordination.Downing;
+using RaftActors.Coordination.Holder;
+
+namespace RaftActors.Coordination.Joining;
+
+/// <summary>Joins or founds the Akka.Cluster, and downs this node if it finds itself in a second one.</summary>
+/// <remarks>
+/// The one cluster is the one that has a quorum of the voters among its reachable members. While none has, it is that of the node that
+/// holds the <em>cluster lock</em>. All its members wait in that lock's queue, so the lock is free only when none of them is left, and only
+/// then can another node take it and found a cluster.
+/// </remarks>
+internal sealed class MembershipActor : UntypedActor, IWithTimers
+{
+    public const string Name = "raft-cluster";
+
+    private static readonly TimeSpan Interval = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan IntervalAtStart = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan StartLasts = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan JoinEvery = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan WarnEvery = TimeSpan.FromSeconds(30);
+
+    // Members with an earlier release do not take the lock. So a free lock is left alone while a node is silent, and for longer while
+    // one is in another cluster.
+    private static readonly TimeSpan WaitForSilentNodes = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan WaitForOtherCluster = TimeSpan.FromSeconds(10);
+
+    private static readonly Tick Next = new();
+
+    private readonly Cluster _cluster = Cluster.Get(Context.System);
+    private readonly ILoggingAdapter _log = Context.GetLogger();
+    private readonly TimeSpan _startedAt = Now;
+    private readonly Objections _objections = new();
+    private readonly ClusterNode _node;
+    private readonly VoterWatch _voters;
+    private readonly bool _joins;
+    private readonly KeptLock _lock;
+    private readonly ClusterSurvey _survey;
+    private readonly Predecessor _predecessor;
+    private ClusterEvent.CurrentClusterState _state = new();
+    private bool _hasQuorum;
+    private bool _isConfirmed;
+    private int _joinAttempts;
+    private TimeSpan _joinAt;
+    private TimeSpan _warnAt = Now + WarnEvery;
+
+    public MembershipActor(ClusterNode node, RaftLocks locks, VoterWatch voters, bool joins)
+    {
+        string lockName = $"{Context.System.Name}-{Name}";
+        (_node, _voters, _joins) = (node, voters, joins);
+        _lock = new KeptLock(locks, lockName);
+        _survey = new ClusterSurvey(_cluster.System, locks, lockName);
+        _predecessor = new Predecessor(Context.System, locks, _log);
+    }
+
+    public ITimerScheduler Timers { get; set; } = null!;
+
+    private static TimeSpan Now => Context.System.Scheduler.MonotonicClock;
+
+    private Address Own => _cluster.SelfAddress;
+
+    private int Uid => _cluster.SelfUniqueAddress.Uid;
+
+    private bool IsMember => !_state.Members.IsEmpty;
+
+    protected override void PreStart() => Self.Tell(Next);
+
+    protected override void OnReceive(object message)
+    {
+        switch (message)
+        {
+            case Tick when !_cluster.IsTerminated:
+                Timers.StartSingleTimer(Next, Next, Now - _startedAt < StartLasts ? IntervalAtStart : Interval);
+                _voters.Refresh();
+                _predecessor.Replace(_voters.Status);
+                _cluster.SendCurrentClusterState(Self);
+                break;
+            case ClusterEvent.CurrentClusterState state:
+                _state = state;
+                Step();
+                break;
+            case string text:
+                OnMessage(ResolverMessage.Decode(text));
+                break;
+        }
+    }
+
+    private void Step()
+    {
+        _hasQuorum = _voters.Current.IsQuorum(_state.Reachable());
+        if (CoordinatedShutdown.Get(Context.System).ShutdownReason is not null)
+        {
+            return;
+        }
+
+        Standing standing = _hasQuorum ? new Standing(IsConfirmed: true) : LookAround();
+        (_node.Standing, _isConfirmed) = (standing, _isConfirmed || standing.IsConfirmed);
+        if (standing.IsConfirmed)
+        {
+            _lock.Queue();
+        }
+        else if (Now >= _warnAt)
+        {
+            _warnAt = Now + WarnEvery;
+            LogLines.NotInCluster(_log, standing.Reason);
+        }
+    }
+
+    private Standing LookAround()
+    {
+        _survey.ReadSessions(Now);
+        Address[] voters = Outside(_voters.Current.Addresses.Union(_voters.Configured.Addresses));
+        Address[] contacts = Outside(voters.Union(_survey.Live));
+        _survey.Probe(_isConfirmed ? [] : contacts);
+        Address[] members = [.. contacts.Where(n => _survey.PresenceOf(n) == Presence.Member).OrderBy(n => n != _survey.Holder)];
+        if (IsMember)
+        {
+            IEnumerable<Address> holder = contacts.Union(_isConfirmed ? [] : _state.Reachable()).Where(node => node == _survey.Holder);
+            Ask(Name, voters.Intersect(members.Union(_survey.Live)).Union(holder));
+
+            // A voter with 0.5.0 has only this actor.
+            Ask(ResolverActor.Name, voters.Intersect(members));
+            if (_objections.Latest(Now) is { } objector)
+            {
+                return new Standing(IsConfirmed: false, $"it is in a stray cluster, beside that of {objector}, and will shut down");
+            }
+
+            if (_isConfirmed || _lock.IsHeld)
+            {
+                return new Standing(IsConfirmed: true);
+            }
+        }
+        else if (_joins && members.Length > 0)
+        {
+            return Join(members);
+        }
+
+        Standing standing = IsMember || _joins
+            ? ClaimLock([.. Outside(contacts.Union(_survey.Listed)).Select(_survey.PresenceOf)])
+            : new Standing(IsConfirmed: false, "it has not joined through the seed nodes or the bootstrap of the application");
+        return standing with { AwaitsRollout = voters.Any(voter => _survey.PresenceOf(voter) == Presence.EarlierBuild) };
+    }
+
+    private Standing Join(Address[] members)
+    {
+        // The first attempt only downs this node's predecessor. A member that is exiting ignores all of them.
+        const int AttemptsPerMember = 4;
+        Address target = members[_joinAttempts / AttemptsPerMember % members.Length];
+        _lock.Release();
+        if (Now >= _joinAt)
+        {
+            (_joinAt, _joinAttempts) = (Now + JoinEvery, _joinAttempts + 1);
+            _cluster.Join(target);
+        }
+
+        return new Standing(IsConfirmed: false, $"it is joining the cluster of {target}");
+    }
+
+    /// <summary>Takes the cluster lock if there seems to be no other cluster: to found one, or for the one that this node is in.</summary>
+    private Standing ClaimLock(Presence[] others)
+    {
+        TimeSpan wait = others.Contains(Presence.Member) ? WaitForOtherCluster
+            : others.Contains(Presence.Unknown) ? WaitForSilentNodes
+            : TimeSpan.Zero;
+        bool hasWaited = Now - _survey.AnsweredSince >= wait;
+        if (_lock.IsHeld && !IsMember)
+        {
+            LogLines.FoundsCluster(_log);
+            _cluster.Join(Own);
+        }
+        else if (hasWaited && _survey.Holder is null)
+        {
+            _lock.TryAcquire();
+        }
+
+        // Voters that cannot name the holder must not keep the other members of its cluster waiting.
+        return new Standing(IsConfirmed: IsMember && hasWaited && _survey.AreVotersTooOld, _survey switch
+        {
+            { AnsweredSince: null } => "no quorum of the voters answers",
+            { AreVotersTooOld: true } => "the voters cannot name the cluster's members before they are upgraded to 0.6.0",
+            { Holder: { } holder } when holder != Own => $"it waits until {holder} answers, or its cluster lock expires",
+            _ => "it waits for the cluster lock",
+        });
+    }
+
+    private Address[] Outside(IEnumerable<Address> nodes) =>
+        [.. nodes.Where(node => node != Own && node.System == Own.System && node.Protocol == Own.Protocol).Except(_state.Reachable())];
+
+    private void Ask(string actor, IEnumerable<Address> nodes)
+    {
+        foreach (Address node in nodes)
+        {
+            Context.ActorSelection(new RootActorPath(node) / "system" / actor).Tell(new ResolverMessage.AmIMember(Uid).Encode(), Self);
+        }
+    }
+
+    /// <summary>Null unless this node knows that its own cluster is the one.</summary>
+    private ResolverMessage? AnswerFor(Address node, int uid) => _state.Has(node, uid) switch
+    {
+        _ when !IsMember || !_cluster.SelfMember.Stays() => null,
+        false when _hasQuorum && _voters.HasMember => new ResolverMessage.Removed(uid),
+        false when _lock.IsHeld => new ResolverMessage.Outside(uid),
+        true when _lock.IsHeld => new ResolverMessage.Inside(uid),
+        _ => null,
+    };
+
+    private void OnMessage(ResolverMessage? message)
+    {
+        switch (message)
+        {
+            case ResolverMessage.AmIMember(var uid) when AnswerFor(Sender.Path.Address, uid) is { } answer:
+                Sender.Tell(answer.Encode(), Self);
+                break;
+            case ResolverMessage.Inside(var uid) when uid == Uid:
+                _isConfirmed = true;
+                Step();
+                break;
+            case ResolverMessage.Removed(var uid) when uid == Uid:
+                OnObjection(hasQuorum: true);
+                break;
+            case ResolverMessage.Outside(var uid) when uid == Uid:
+                OnObjection(hasQuorum: false);
+                break;
+        }
+    }
+
+    private void OnObjection(bool hasQuorum)
+    {
+        if (!_hasQuorum && _objections.Add(Sender.Path.Address, hasQuorum, Now) && _cluster.SelfMember.Stays())
+        {
+            LogLines.EndsStrayCluster(_log, $"{Sender.Path.Address}");
+            _cluster.Down(Own);
+        }
+    }
+
+    private sealed record Tick : INoSerializationVerificationNeeded, IDeadLetterSuppression;
+}
