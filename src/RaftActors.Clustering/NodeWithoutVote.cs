@@ -23,7 +23,7 @@ internal static class NodeWithoutVote
             }
             """);
         return builder.AddHocon(
-            NodeConfiguration.Overrides(node).WithFallback(remoting).WithFallback(Configuration.RaftSettings.Serializers()),
+            NodeConfiguration.Overrides(node).WithFallback(remoting).WithFallback(Transport.RaftTransport.Config).WithFallback(Configuration.RaftSettings.Serializers()),
             HoconAddMode.Append);
     }
 }

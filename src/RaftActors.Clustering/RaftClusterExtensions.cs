@@ -44,8 +44,10 @@ public static class RaftClusterExtensions
         bool isVoter = string.IsNullOrEmpty(address) || TestNode.Current is not null;
         string[] voters = isVoter ? [] : [.. node.Nodes.Values];
         _ = isVoter ? RaftHostingExtensions.AddNode(builder, node) : NodeWithoutVote.AddTo(builder, node, address!);
-        builder.WithRaftPersistence((options => options.Voters = voters) + persistence, journalBuilder, snapshotBuilder)
-            .WithRaftLease((options => (options.Voters, options.Timeout) = (voters, ClusterTimings.LeaseTimeout)) + lease);
+
+        // The leases first: a restarted node frees those of its predecessor without waiting for the recovery of the journal.
+        builder.WithRaftLease((options => (options.Voters, options.Timeout) = (voters, ClusterTimings.LeaseTimeout)) + lease)
+            .WithRaftPersistence((options => options.Voters = voters) + persistence, journalBuilder, snapshotBuilder);
         ClusterTimings.AddTo(builder);
         return ClusterNode.AddTo(builder, joins: true).WithClustering();
     }

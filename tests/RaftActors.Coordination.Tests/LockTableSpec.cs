@@ -237,6 +237,21 @@ public sealed class LockTableSpec
         ],
         samples: "Samples");
 
+    [Fact]
+    public void The_query_must_list_the_holder_and_the_sessions_of_one_system_and_keep_its_format()
+    {
+        LockTable table = new();
+        table.Apply(Renew(Guid.Empty, 1, ["a"]), 1, TimeSpan.Zero);
+        table.Apply(Renew(Ann, 1, ["b"]) with { Owner = "other" }, 2, TimeSpan.Zero);
+        table.Apply(Renew(Bob, 1, ["a"]), 3, TimeSpan.Zero);
+        const string Answer = "01000000" + "00000000000000000000000000000000" + "016E" + "0100000000000000" + "01";
+
+        Assert.Equal([new(Guid.Empty, "n", 1, true), new(Bob, "n", 3, false)], table.List("a", "n"));
+        Assert.Equal("010161016E", Convert.ToHexString(LockFormat.EncodeQuery("a", "n")));
+        Assert.Equal(Answer, Convert.ToHexString(LockFormat.Encode(table.List("a", "x"))));
+        Assert.Equal(table.List("a", "x"), LockFormat.DecodeSessions(Convert.FromHexString(Answer)));
+    }
+
     private static LockCommand Decode(string hex, int version) => LockFormat.DecodeCommand(Convert.FromHexString(hex), version);
 
     /// <summary>Acquires "a"; without a scope, as release 0.3.0 does.</summary>

@@ -29,26 +29,51 @@ public sealed class ResolverSpec
     {
         HashSet<(int, int)> links = [.. broken.Split(' ').Select(link => (link[0] - '0', link[1] - '0'))];
 
-        Assert.Equal(kept, string.Concat(Survivors(voters, nodes, links, judge) ?? []));
+        ResolverView view = ViewOf(
+            judge, [.. Enumerable.Range(1, nodes)], VotersAt(Enumerable.Range(1, voters)), (a, b) => links.Overlaps([(a, b), (b, a)]));
+
+        Assert.Equal(kept, string.Concat(Numbers(Decision.Of(view).Survivors ?? Nodes())));
+    }
+
+    [Theory]
+    [InlineData(1, true)]
+    [InlineData(2, true)]
+    [InlineData(3, true)]
+    [InlineData(4, true)]
+    [InlineData(5, false)]
+    public void Every_matrix_of_links_must_leave_a_connected_quorum_if_it_has_one_whichever_nodes_vote(int size, bool isDirected)
+    {
+        for (int voters = 1; voters < 1 << size; voters++)
+        {
+            CheckAllMatrices(size, Subset([.. Enumerable.Range(1, size)], voters), isDirected);
+        }
+    }
+
+    [Theory]
+    [InlineData(3)]
+    [InlineData(5)]
+    [Trait("Tier", "Extended")]
+    public void So_must_every_matrix_of_five_nodes_in_which_links_fail_in_one_direction(int voters) =>
+        CheckAllMatrices(5, [.. Enumerable.Range(1, voters)], isDirected: true);
+
+    [Fact]
+    public void A_voter_without_a_leader_must_not_decide_and_another_node_only_for_a_quorum_that_rejoins()
+    {
+        ResolverView voter = ViewOf(1, [1, 2, 3], VotersAt(1, 2, 3), (a, b) => a == 3 || b == 3);
+        ResolverView other = ViewOf(4, [3, 4], VotersAt(1, 2, 3), (_, _) => true);
+        ResolverView[] views =
+            [voter, voter with { HasLeader = false }, other with { Rejoining = [At(1)] }, other with { Rejoining = [At(1), At(2)] }];
+
+        Assert.Equal([true, false, false, true], views.Select(view => Decision.Of(view).DownsOthers));
     }
 
     [Fact]
-    public void It_must_find_connected_survivors_with_a_majority_for_all_broken_links_of_five_nodes_that_leave_any()
+    public void A_quarantined_voter_must_down_itself_only_if_the_others_run_and_have_a_quorum()
     {
-        (int A, int B)[] all = [.. from a in Enumerable.Range(1, 5) from b in Enumerable.Range(a + 1, 5 - a) select (a, b)];
-        for (int pattern = 0; pattern < 1 << all.Length; pattern++)
-        {
-            HashSet<(int A, int B)> broken = [.. all.Where((_, bit) => ((pattern >> bit) & 1) == 1)];
-            int[][] decisions =
-                [.. Enumerable.Range(1, 3).Select(judge => Survivors(3, 5, broken, judge) is { } kept && kept.Contains(judge) ? kept : [])];
+        ResolverView alone = ViewOf(1, [1, 2, 3], VotersAt(1, 2, 3), (_, _) => true);
+        ResolverView[] views = [alone, alone with { Undecided = [At(2)] }, alone with { Undecided = [At(2), At(3)] }];
 
-            Assert.Equal(broken.Count(link => link.B <= 3) < 3, decisions.Any(kept => kept.Length > 0));
-            Assert.All(decisions.Where(kept => kept.Length > 0), kept =>
-            {
-                Assert.True(kept.Count(node => node <= 3) >= 2);
-                Assert.DoesNotContain(broken, link => kept.Contains(link.A) && kept.Contains(link.B));
-            });
-        }
+        Assert.Equal([false, false, true], views.Select(view => Decision.Of(view).DownsItself));
     }
 
     [Fact]
@@ -69,6 +94,8 @@ public sealed class ResolverSpec
     [InlineData("missed akka.tcp://app@host:1")]
     [InlineData("member? -17")]
     [InlineData("removed 17")]
+    [InlineData("inside 17")]
+    [InlineData("outside 17")]
     [InlineData("undecided")]
     [InlineData("voter")]
     public void Messages_must_keep_their_format(string text) => Assert.Equal(text, ResolverMessage.Decode(text)!.Encode());
@@ -88,15 +115,45 @@ public sealed class ResolverSpec
     private static IEnumerable<Member> Members(params IEnumerable<int> nodes) =>
         nodes.Select(node => new Member(new NodeId((uint)node), MemberKind.Voter, $"host:{node}"));
 
-    private static int[]? Survivors(int voters, int size, HashSet<(int, int)> broken, int judge)
+    private static int[] Numbers(IEnumerable<Address> nodes) => [.. nodes.Select(node => node.Port!.Value).Order()];
+
+    private static T[] Subset<T>(T[] all, int bits) => [.. all.Where((_, bit) => ((bits >> bit) & 1) == 1)];
+
+    private static Voters VotersAt(params IEnumerable<int> nodes) => new(new StreamMembership([.. Members(nodes)]), At(1));
+
+    /// <summary>Whichever node gets the lock, it keeps a connected majority. And one of them wants the lock if there is any.</summary>
+    private static void CheckAllMatrices(int size, int[] voters, bool isDirected)
     {
         int[] nodes = [.. Enumerable.Range(1, size)];
-        Voters quorum = new(new StreamMembership([.. Members(nodes[..voters])]), At(judge));
-        Connectivity links = new(Nodes(nodes), nodes
-            .Where(node => nodes.Any(relay => Reaches(judge, relay) && Reaches(relay, node)))
-            .ToDictionary(At, IReadOnlySet<Address> (node) => Nodes(nodes.Where(other => !Reaches(node, other)))));
-        return links.Survivors(quorum.Addresses, quorum.IsQuorum)?.Select(node => node.Port!.Value).Order().ToArray();
+        Voters quorum = VotersAt(voters);
+        (int, int)[] links = [.. from a in nodes from b in nodes where isDirected ? a != b : a < b select (a, b)];
+        int[][] groups = [.. Enumerable.Range(0, 1 << voters.Length).Select(bits => Subset(voters, bits))];
+        for (int pattern = 0; pattern < 1 << links.Length; pattern++)
+        {
+            HashSet<(int, int)> broken = [.. Subset(links, pattern)];
+            Decision[] decisions = [.. nodes.Select(judge => Decision.Of(ViewOf(judge, nodes, quorum, Misses)))];
+            int[][] kept = [.. decisions.Where(decision => decision.DownsOthers).Select(decision => Numbers(decision.Survivors!))];
+            if (!kept.All(CanServe) || groups.Any(CanServe) != kept.Length > 0 || decisions.Any(decision => decision.DownsItself))
+            {
+                Assert.Fail($"Voters {string.Concat(voters)} without {string.Concat(broken)} keep "
+                    + $"[{string.Join(" or ", kept.Select(group => string.Concat(group)))}].");
+            }
 
-        bool Reaches(int a, int b) => !broken.Contains((a, b)) && !broken.Contains((b, a));
+            bool Misses(int a, int b) => broken.Contains((a, b)) || (!isDirected && broken.Contains((b, a)));
+
+            bool CanServe(int[] group) => 2 * group.Count(voters.Contains) > voters.Length && !group.Any(a => group.Any(b => Misses(a, b)));
+        }
+    }
+
+    /// <summary>A report passes a link that works for either end, and is relayed once, to those whom the relay does not miss.</summary>
+    private static ResolverView ViewOf(int judge, int[] nodes, Voters voters, Func<int, int, bool> misses)
+    {
+        Dictionary<Address, IReadOnlySet<Address>> reports = nodes
+            .Where(node => nodes.Any(relay => (Reaches(node, relay) || Reaches(relay, node)) && Reaches(relay, judge)))
+            .ToDictionary(At, IReadOnlySet<Address> (node) => Nodes(nodes.Where(other => !Reaches(node, other))));
+        bool isVoter = voters.Addresses.Contains(At(judge));
+        return new ResolverView(At(judge), Nodes(nodes), reports, voters) { HasMember = isVoter, HasLeader = isVoter };
+
+        bool Reaches(int a, int b) => a == b || !misses(a, b);
     }
 }

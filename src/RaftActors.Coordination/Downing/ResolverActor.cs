@@ -156,10 +156,9 @@ internal sealed class ResolverActor(RaftLocks locks, VoterWatch voters, TimeSpan
         {
             // Every member answers this, also one with another resolver, but not through a quarantine.
             At(other, "cluster").Tell(new Identify(null), Self);
-            if (!IsMissed(other))
-            {
-                At(other, Name).Tell(report, Self);
-            }
+
+            // Also to those that it misses, who may still hear it, and would not know that anything is wrong.
+            At(other, Name).Tell(report, Self);
         }
 
         foreach (ClusterMember other in unreachable)

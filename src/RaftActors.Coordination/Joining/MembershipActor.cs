@@ -18,7 +18,7 @@ internal sealed class MembershipActor : UntypedActor, IWithTimers
 
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan IntervalAtStart = TimeSpan.FromMilliseconds(100);
-    private static readonly TimeSpan StartLasts = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan StartLasts = TimeSpan.FromSeconds(20);
     private static readonly TimeSpan JoinEvery = TimeSpan.FromMilliseconds(500);
     private static readonly TimeSpan WarnEvery = TimeSpan.FromSeconds(30);
 
@@ -65,6 +65,8 @@ internal sealed class MembershipActor : UntypedActor, IWithTimers
 
     private bool IsMember => !_state.Members.IsEmpty;
 
+    private bool IsStarting => (!_isConfirmed || _predecessor.IsPending) && Now - _startedAt < StartLasts;
+
     protected override void PreStart() => Self.Tell(Next);
 
     protected override void OnReceive(object message)
@@ -72,7 +74,7 @@ internal sealed class MembershipActor : UntypedActor, IWithTimers
         switch (message)
         {
             case Tick when !_cluster.IsTerminated:
-                Timers.StartSingleTimer(Next, Next, Now - _startedAt < StartLasts ? IntervalAtStart : Interval);
+                Timers.StartSingleTimer(Next, Next, IsStarting ? IntervalAtStart : Interval);
                 _voters.Refresh();
                 _predecessor.Replace(_voters.Status);
                 _cluster.SendCurrentClusterState(Self);

@@ -20,6 +20,8 @@ internal sealed class Predecessor(ActorSystem system, RaftLocks locks, ILoggingA
 
     private Task<KeptLock?>? _takeover;
 
+    public bool IsPending => _hasLockedFolder && _takeover is not { IsCompletedSuccessfully: true, Result: not null };
+
     /// <summary>To be called periodically, by one actor.</summary>
     /// <param name="member">The status of this node's member of the lock stream.</param>
     public void Replace(StreamStatus? member)

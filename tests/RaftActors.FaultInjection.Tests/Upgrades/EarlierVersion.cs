@@ -44,12 +44,12 @@ internal sealed class EarlierVersion(string commit)
         return Path.Combine(Repository.Root, "src", project, "bin", own.Parent!.Name, own.Name);
     }
 
-    /// <summary>Builds KvServer, unless an earlier run has.</summary>
-    /// <returns>Its KvServer.dll.</returns>
-    public async Task<string> BuildAsync()
+    /// <summary>Builds an example, unless an earlier run has.</summary>
+    /// <returns>Its assembly.</returns>
+    public async Task<string> BuildAsync(string example = "examples/KvServer")
     {
         await ExtractAsync();
-        return await BuildAsync("examples/KvServer", "KvServer");
+        return await BuildAsync(example, Path.GetFileName(example));
     }
 
     /// <summary>Builds the template's application, unless an earlier run has.</summary>

@@ -6,24 +6,46 @@ using Akka.Cluster.Hosting;
 using Akka.Cluster.Sharding;
 using Akka.Hosting;
 using Akka.Persistence;
+using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
+using RaftActors.Clustering;
 using RaftActors.Coordination;
+using RaftActors.FaultInjection.Tests.Chaos;
 using RaftActors.Hosting;
 using RaftActors.Tests.Shared;
 
 namespace RaftActors.Persistence.Tests.Sharding;
 
-/// <summary>An Akka.Cluster that is set up as the README says, with remembered entities. Nodes 1 to 3 are the voters.</summary>
+/// <summary>An Akka.Cluster with remembered entities. Its first nodes are the voters.</summary>
 internal sealed class ShardedHosts : HostCluster
 {
-    public ShardedHosts()
-        : base(3) => Timeouts = ProductDefaults;
+    /// <summary>The last node to stop has nobody to hand over to.</summary>
+    public const string QuickStop = """
+        akka.coordinated-shutdown { default-phase-timeout = 1s, phases.cluster-exiting.timeout = 1s }
+        akka.coordinated-shutdown.phases.cluster-sharding-shutdown-region.timeout = 1s
+        """;
+
+    private static readonly string[] Ids = [.. Enumerable.Range(1, 12).Select(n => $"{n}")];
+
+    private PeerLinks? _links;
+
+    public ShardedHosts(int voters = 3)
+        : base(voters) => Timeouts = ProductDefaults;
+
+    /// <summary><c>WithRaftCluster</c>, instead of the four calls and seed nodes.</summary>
+    public bool UsesOneCall { get; init; }
+
+    /// <summary>More keys for the section of that call.</summary>
+    public Dictionary<string, string?> Options { get; } = [];
 
     public int Shards { get; init; } = 12;
 
     /// <summary>Runs after the settings, and before the rest of a node's setup.</summary>
     public Action<int, AkkaConfigurationBuilder>? Prepare { get; set; }
+
+    /// <summary>Runs at the end of a node's setup.</summary>
+    public Action<int, AkkaConfigurationBuilder>? Finish { get; set; }
 
     /// <summary>The voters have the name of the cluster's actor systems, but do not join it.</summary>
     public bool AreVotersOutside { get; init; }
@@ -61,6 +83,60 @@ internal sealed class ShardedHosts : HostCluster
         (await this[node].GetRequiredService<HealthCheckService>().CheckHealthAsync(check => check.Tags.Contains("ready"))).Status
         != HealthStatus.Unhealthy;
 
+    public async Task<HealthReportEntry> ClusterHealthAsync(int node) =>
+        (await this[node].GetRequiredService<HealthCheckService>().CheckHealthAsync()).Entries["raft-cluster"];
+
+    public bool HasEnded(int node) => System(node).WhenTerminated.IsCompleted;
+
+    public int CountLogged(string text) => Log.Count(line => $"{line.Message}".Contains(text, StringComparison.Ordinal));
+
+    /// <summary>Starts these nodes, and all entities when the nodes are ready.</summary>
+    public async Task ServeAsync(params int[] nodes)
+    {
+        await StartNodesAsync(nodes);
+        await Task.WhenAll(nodes.Select(node => Poll.UntilAsync(() => ClusterHealthAsync(node), h => h.Status == HealthStatus.Healthy)));
+        await WriteAllAsync(nodes[0]);
+    }
+
+    /// <summary>Lets the links between the nodes up to this number be cut. To be called before they start.</summary>
+    public void RelayLinks(int size)
+    {
+        Dictionary<int, (int Public, int Own)> ports = Enumerable.Range(1, size).ToDictionary(n => n, n => (Port(n), NewPort()));
+        Prepare += (node, akka) => akka.AddHocon(
+            $"akka.remote.dot-netty.tcp {{ port = {ports[node].Own}, public-port = {ports[node].Public} }}", HoconAddMode.Prepend);
+        (_links = new(ports)).Open();
+    }
+
+    public void Heal() => _links!.HealAll();
+
+    public void Cut(int[] these, int[] those)
+    {
+        foreach ((int a, int b) in these.SelectMany(a => those.Select(b => (a, b))))
+        {
+            _links!.Cut(a, b);
+            _links.Cut(b, a);
+        }
+    }
+
+    public async Task UntilServedByAsync(params int[] nodes)
+    {
+        await UntilMembersAsync(nodes);
+        await Poll.UntilAsync(
+            () => Task.FromResult(Entities.Keys.ToArray()),
+            running => running.Length == Ids.Length && running.All(entity => nodes.Contains(entity.Node)));
+        Assert.All(await WriteAllAsync(nodes[0]), count => Assert.True(count > 1));
+    }
+
+    // A shard that moves or loses its lease drops messages.
+    public Task<long[]> WriteAllAsync(int node) => Task.WhenAll(Ids.Select(
+        id => Poll.RetryAsync(() => WriteAsync(node, id, TimeSpan.FromSeconds(5)), e => e is AskTimeoutException)));
+
+    public override async ValueTask DisposeAsync()
+    {
+        await base.DisposeAsync();
+        await (_links?.DisposeAsync() ?? ValueTask.CompletedTask);
+    }
+
     // Cluster.State misses it when a quarantined member is reachable again.
     private Task<ClusterEvent.CurrentClusterState> StateAsync(int node)
     {
@@ -78,6 +154,44 @@ internal sealed class ShardedHosts : HostCluster
     {
         akka.AddHocon(Settings, HoconAddMode.Prepend);
         Prepare?.Invoke(node, akka);
+        bool isOutside = AreVotersOutside && Founders.Contains(node);
+        if (UsesOneCall && !isOutside)
+        {
+            akka.WithRaftCluster(SectionOf(node));
+        }
+        else
+        {
+            AddPlugins(node, akka);
+        }
+
+        if (isOutside)
+        {
+            return;
+        }
+
+        if (!UsesOneCall)
+        {
+            IEnumerable<int> seeds = AreVotersOutside ? [4] : Founders;
+            akka.WithRaftSplitBrainResolver()
+                .WithClustering(new ClusterOptions { SeedNodes = [.. seeds.Select(seed => $"akka.tcp://{Name}@{Address(seed)}")] });
+        }
+
+        akka.WithShardRegion<Entity>(
+            "entities",
+            id => Props.Create(() => new Entity(id, node, Entities)),
+            HashCodeMessageExtractor.Create(Shards, message => message as string),
+            new ShardOptions { RememberEntities = true, RememberEntitiesStore = RememberEntitiesStore.Eventsourced });
+        Finish?.Invoke(node, akka);
+    }
+
+    private IConfigurationRoot SectionOf(int node) => new ConfigurationBuilder()
+        .AddInMemoryCollection(Founders.ToDictionary(n => $"Nodes:{n}", string? (n) => Address(n)))
+        .AddInMemoryCollection([Founders.Contains(node) ? new("NodeId", $"{node}") : new("Address", Address(node))])
+        .AddInMemoryCollection([new("DataPath", DataOf(node)), .. Options])
+        .Build();
+
+    private void AddPlugins(int node, AkkaConfigurationBuilder akka)
+    {
         string[] voters = Founders.Contains(node) ? [] : [.. Founders.Select(Alias ?? Address)];
         if (voters is [])
         {
@@ -90,19 +204,6 @@ internal sealed class ShardedHosts : HostCluster
         }
 
         akka.WithRaftPersistence(journal => journal.Voters = voters).WithRaftLease(lease => lease.Voters = voters);
-        if (AreVotersOutside && voters is [])
-        {
-            return;
-        }
-
-        IEnumerable<int> seeds = AreVotersOutside ? [4] : Founders;
-        akka.WithRaftSplitBrainResolver()
-            .WithClustering(new ClusterOptions { SeedNodes = [.. seeds.Select(seed => $"akka.tcp://{Name}@{Address(seed)}")] })
-            .WithShardRegion<Entity>(
-                "entities",
-                id => Props.Create(() => new Entity(id, node, Entities)),
-                HashCodeMessageExtractor.Create(Shards, message => message as string),
-                new ShardOptions { RememberEntities = true, RememberEntitiesStore = RememberEntitiesStore.Eventsourced });
     }
 
     private sealed class Entity : ReceivePersistentActor

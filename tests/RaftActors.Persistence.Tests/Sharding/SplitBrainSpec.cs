@@ -7,7 +7,6 @@ using Akka.Event;
 using Akka.Hosting;
 using Akka.Remote;
 using RaftActors.Coordination;
-using RaftActors.FaultInjection.Tests.Chaos;
 using RaftActors.Hosting;
 using RaftActors.Tests.Shared;
 
@@ -22,7 +21,7 @@ public sealed class SplitBrainSpec : IAsyncLifetime
     private const string OfAkka = nameof(Akka.Cluster.SBR.SplitBrainResolverProvider);
 
     // Only what shortens the waits.
-    private const string Quick = """
+    internal const string Quick = $$"""
         akka.remote.retry-gate-closed-for = 200ms
         akka.coordination.lease.raft { heartbeat-timeout = 8s, heartbeat-interval = 800ms }
         akka.cluster {
@@ -32,14 +31,10 @@ public sealed class SplitBrainSpec : IAsyncLifetime
           singleton.lease-retry-interval = 300ms
           sharding { lease-retry-interval = 300ms, retry-interval = 300ms, shard-failure-backoff = 500ms }
         }
-        akka.coordinated-shutdown { default-phase-timeout = 1s, phases.cluster-exiting.timeout = 1s }
-        akka.coordinated-shutdown.phases.cluster-sharding-shutdown-region.timeout = 1s
+        {{ShardedHosts.QuickStop}}
         """;
 
-    private static readonly string[] Ids = [.. Enumerable.Range(1, 12).Select(n => $"{n}")];
-
     private ShardedHosts _hosts = null!;
-    private PeerLinks? _links;
 
     [Fact]
     public Task Two_voters_must_serve_all_entities_when_they_are_cut_off_from_three_other_nodes() => CutOffTwoAsync(Quick);
@@ -54,9 +49,9 @@ public sealed class SplitBrainSpec : IAsyncLifetime
         await StartAsync(3, Quick);
         int[] ends = [.. _hosts.Founders.Take(2).OrderBy(_hosts.Port)];
 
-        Cut([1], [2]);
+        _hosts.Cut([1], [2]);
 
-        await UntilServedByAsync(ends[0], 3);
+        await _hosts.UntilServedByAsync(ends[0], 3);
         await _hosts.System(ends[1]).WhenTerminated.WaitAsync(Poll.Limit);
     }
 
@@ -65,13 +60,13 @@ public sealed class SplitBrainSpec : IAsyncLifetime
     {
         await StartAsync(4, Quick);
 
-        Cut([1, 4], [2, 3]);
-        Cut([2], [3]);
+        _hosts.Cut([1, 4], [2, 3]);
+        _hosts.Cut([2], [3]);
         await _hosts.WarnedAsync("downs nobody");
         await Poll.UntilAsync(() => _hosts.Entities.IsEmpty);
-        _links!.HealAll();
+        _hosts.Heal();
 
-        await UntilServedByAsync(1, 2, 3, 4);
+        await _hosts.UntilServedByAsync(1, 2, 3, 4);
     }
 
     [Fact]
@@ -80,13 +75,13 @@ public sealed class SplitBrainSpec : IAsyncLifetime
     {
         await StartAsync(3, Quick);
 
-        Cut([1], [2, 3]);
-        Cut([2], [3]);
+        _hosts.Cut([1], [2, 3]);
+        _hosts.Cut([2], [3]);
         await _hosts.StopAsync(2, 3);
-        _links!.HealAll();
+        _hosts.Heal();
         await _hosts.StartNodesAsync(2);
 
-        await UntilServedByAsync(1, 2);
+        await _hosts.UntilServedByAsync(1, 2);
     }
 
     [Fact]
@@ -96,28 +91,26 @@ public sealed class SplitBrainSpec : IAsyncLifetime
         await StartAsync(3, Quick);
         Cluster[] all = [.. _hosts.Founders.Select(ClusterOf)];
 
-        Cut([1], [2, 3]);
-        Cut([2], [3]);
+        _hosts.Cut([1], [2, 3]);
+        _hosts.Cut([2], [3]);
         foreach ((Cluster by, UniqueAddress on) in from a in all from b in all where a != b select (a, b.SelfUniqueAddress))
         {
             ((IRemoteActorRefProvider)by.System.Provider).Quarantine(on.Address, on.Uid);
         }
 
         await _hosts.WarnedAsync("downs nobody");
-        _links!.HealAll();
+        _hosts.Heal();
 
         for (int restarts = 1; restarts <= 2; restarts++)
         {
-            await Poll.UntilAsync(() => _hosts.Running.Any(HasEnded));
+            await Poll.UntilAsync(() => _hosts.Running.Any(_hosts.HasEnded));
             await Task.Delay(TimeSpan.FromSeconds(restarts == 1 ? 15 : 0));
-            int ended = Assert.Single(_hosts.Running, HasEnded);
+            int ended = Assert.Single(_hosts.Running, _hosts.HasEnded);
             await _hosts.StopAsync(ended);
             await _hosts.StartNodesAsync(ended);
         }
 
-        await UntilServedByAsync(1, 2, 3);
-
-        bool HasEnded(int node) => _hosts.System(node).WhenTerminated.IsCompleted;
+        await _hosts.UntilServedByAsync(1, 2, 3);
     }
 
     [Fact]
@@ -126,9 +119,9 @@ public sealed class SplitBrainSpec : IAsyncLifetime
     {
         await StartAsync(6, new ShardedHosts { Settings = Quick, AreVotersOutside = true });
 
-        Cut([6], [1, 2, 3, 4, 5]);
+        _hosts.Cut([6], [1, 2, 3, 4, 5]);
 
-        await UntilServedByAsync(4, 5);
+        await _hosts.UntilServedByAsync(4, 5);
     }
 
     [Fact]
@@ -140,7 +133,7 @@ public sealed class SplitBrainSpec : IAsyncLifetime
         await StartAsync(4, hosts);
 
         // Akka's resolver would down a node that is alone.
-        Cut([4], [1, 2, 3]);
+        _hosts.Cut([4], [1, 2, 3]);
 
         await _hosts.WarnedAsync("downs nobody");
         Assert.Equal(MemberStatus.Up, Cluster.Get(_hosts.System(4)).SelfMember.Status);
@@ -161,7 +154,7 @@ public sealed class SplitBrainSpec : IAsyncLifetime
         await Poll.UntilAsync(() => first.State.Unreachable.Count > 0);
         handOver.SetResult(Done.Instance);
 
-        await UntilServedByAsync(1, 2, 3);
+        await _hosts.UntilServedByAsync(1, 2, 3);
     }
 
     [Fact]
@@ -176,7 +169,7 @@ public sealed class SplitBrainSpec : IAsyncLifetime
         await Task.Delay(TimeSpan.FromSeconds(3));
         _hosts.Log.Clear();
         await Task.Delay(TimeSpan.FromSeconds(12));
-        await UntilServedByAsync(1, 2, 3);
+        await _hosts.UntilServedByAsync(1, 2, 3);
         Assert.False(_hosts.HasLogged($"[{ClusterOf(1).SelfAddress}] are still unreachable"));
     }
 
@@ -198,9 +191,9 @@ public sealed class SplitBrainSpec : IAsyncLifetime
         _hosts.Prepare += (_, akka) => akka.AddHocon("akka.cluster.split-brain-resolver.stable-after = 5s", HoconAddMode.Prepend);
         await _hosts.StartNodesAsync(3);
         await _hosts.UntilMembersAsync(1, 2, 3);
-        Cut([1], [2]);
+        _hosts.Cut([1], [2]);
 
-        await UntilServedByAsync(ends[1], 3);
+        await _hosts.UntilServedByAsync(ends[1], 3);
     }
 
     /// <param name="calls">
@@ -263,10 +256,9 @@ public sealed class SplitBrainSpec : IAsyncLifetime
 
     public async Task DisposeAsync()
     {
-        if (_links is not null)
+        if (_hosts is not null)
         {
             await _hosts.DisposeAsync();
-            await _links.DisposeAsync();
         }
     }
 
@@ -287,14 +279,14 @@ public sealed class SplitBrainSpec : IAsyncLifetime
         int[] others = [1, 4, 5];
         Task[] ends = [.. others.Select(node => _hosts.System(node).WhenTerminated)];
 
-        Cut([2, 3], others);
+        _hosts.Cut([2, 3], others);
 
-        await UntilServedByAsync(2, 3);
+        await _hosts.UntilServedByAsync(2, 3);
         await Poll.UntilAsync(
             () => Task.WhenAll(_hosts.Running.Select(_hosts.IsReadyAsync)), ready => ready is [false, true, true, false, false]);
-        _links!.HealAll();
+        _hosts.Heal();
         await Task.WhenAll(ends).WaitAsync(Poll.Limit);
-        await UntilServedByAsync(2, 3);
+        await _hosts.UntilServedByAsync(2, 3);
         Assert.False(_hosts.HasLogged(Warning));
     }
 
@@ -304,35 +296,10 @@ public sealed class SplitBrainSpec : IAsyncLifetime
     {
         int[] nodes = [.. Enumerable.Range(1, size)];
         _hosts = hosts;
-        Dictionary<int, (int Public, int Own)> ports = nodes.ToDictionary(node => node, node => (_hosts.Port(node), _hosts.NewPort()));
-        _hosts.Prepare = (node, akka) => akka.AddHocon(
-            $"akka.remote.dot-netty.tcp {{ port = {ports[node].Own}, public-port = {ports[node].Public} }}", HoconAddMode.Prepend);
-        (_links = new(ports)).Open();
+        _hosts.RelayLinks(size);
         await _hosts.StartNodesAsync(nodes);
         int[] members = hosts.AreVotersOutside ? nodes[3..] : nodes;
         await _hosts.UntilMembersAsync(members);
-        await WriteAllAsync(members[0]);
+        await _hosts.WriteAllAsync(members[0]);
     }
-
-    private void Cut(int[] these, int[] those)
-    {
-        foreach ((int a, int b) in these.SelectMany(a => those.Select(b => (a, b))))
-        {
-            _links!.Cut(a, b);
-            _links.Cut(b, a);
-        }
-    }
-
-    private async Task UntilServedByAsync(params int[] nodes)
-    {
-        await _hosts.UntilMembersAsync(nodes);
-        await Poll.UntilAsync(
-            () => Task.FromResult(_hosts.Entities.Keys.ToArray()),
-            running => running.Length == Ids.Length && running.All(entity => nodes.Contains(entity.Node)));
-        Assert.All(await WriteAllAsync(nodes[0]), count => Assert.True(count > 1));
-    }
-
-    // A shard that moves or loses its lease drops messages.
-    private Task<long[]> WriteAllAsync(int node) => Task.WhenAll(Ids.Select(
-        id => Poll.RetryAsync(() => _hosts.WriteAsync(node, id, TimeSpan.FromSeconds(5)), e => e is AskTimeoutException)));
 }

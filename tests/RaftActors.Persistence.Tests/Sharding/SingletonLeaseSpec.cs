@@ -1,0 +1,48 @@
+using System.Collections.Concurrent;
+using Akka.Actor;
+using Akka.Cluster;
+using Akka.Cluster.Hosting;
+using RaftActors.Tests.Shared;
+
+namespace RaftActors.Persistence.Tests.Sharding;
+
+/// <summary>With the short timeouts of <c>WithRaftCluster</c>, only its lease keeps a singleton from running twice.</summary>
+[Collection(Alone.Name)]
+public sealed class SingletonLeaseSpec
+{
+    [Fact]
+    public Task A_singleton_that_ignores_its_termination_message_must_not_run_twice_when_its_node_is_downed() => RunAsync(
+        (hosts, oldest) => Cluster.Get(hosts.System((oldest % 3) + 1)).Down(Cluster.Get(hosts.System(oldest)).SelfAddress));
+
+    [Fact]
+    public Task Nor_must_it_when_its_node_is_cut_off() =>
+        RunAsync((hosts, oldest) => hosts.Cut([oldest], [.. hosts.Founders.Except([oldest])]));
+
+    private static async Task RunAsync(Action<ShardedHosts, int> fault)
+    {
+        ConcurrentQueue<int> changes = new();
+        await using ShardedHosts hosts = new() { UsesOneCall = true, Settings = ShardedHosts.QuickStop };
+        hosts.RelayLinks(3);
+        hosts.Finish = (node, akka) => akka.WithSingleton<Deaf>(
+            "deaf", Props.Create(() => new Deaf(node, changes)), new ClusterSingletonOptions { TerminationMessage = "stop" });
+        await hosts.ServeAsync(1, 2, 3);
+        await Poll.UntilAsync(() => !changes.IsEmpty);
+        int oldest = changes.First();
+
+        fault(hosts, oldest);
+
+        await Poll.UntilAsync(() => changes.Any(node => node > 0 && node != oldest));
+        Assert.Equal([oldest, -oldest], changes.Take(2));
+        await hosts.UntilServedByAsync([.. hosts.Founders.Except([oldest])]);
+    }
+
+    /// <summary>Records its node when it starts, and the negative when it stops.</summary>
+    private sealed class Deaf(int node, ConcurrentQueue<int> changes) : ActorBase
+    {
+        protected override void PreStart() => changes.Enqueue(node);
+
+        protected override void PostStop() => changes.Enqueue(-node);
+
+        protected override bool Receive(object message) => true;
+    }
+}
