@@ -1,4 +1,3 @@
-using Akka.Cluster.Hosting;
 using Akka.Hosting;
 using Akka.Persistence.Hosting;
 using Microsoft.Extensions.Configuration;
@@ -49,6 +48,6 @@ public static class RaftClusterExtensions
         builder.WithRaftLease((options => (options.Voters, options.Timeout) = (voters, ClusterTimings.LeaseTimeout)) + lease)
             .WithRaftPersistence((options => options.Voters = voters) + persistence, journalBuilder, snapshotBuilder);
         ClusterTimings.AddTo(builder);
-        return ClusterNode.AddTo(builder, joins: true).WithClustering();
+        return ClusterProvider.AddTo(ClusterNode.AddTo(builder, joins: true));
     }
 }

@@ -77,9 +77,10 @@ public sealed class RaftLease : Lease
             return Task.FromException<bool>(new LeaseException(reason));
         }
 
-        if (ClusterLeaseNames.SingletonOfCaller(_system, Settings.LeaseName) is { } singleton)
+        Func<IActorRef?>? guarded = ClusterLeaseNames.GuardedByCaller(_system, Settings.LeaseName);
+        if (guarded is not null)
         {
-            leaseLostCallback = (_ => StopInTime(singleton())) + leaseLostCallback;
+            leaseLostCallback = (_ => StopInTime(guarded())) + leaseLostCallback;
         }
 
         lock (_gate)
@@ -101,7 +102,7 @@ public sealed class RaftLease : Lease
             {
                 Scope = ClusterLeaseNames.ScopeOfCaller(_system, Settings.LeaseName),
                 OnLost = leaseLostCallback,
-                IsAllowed = ClusterLeaseNames.Caller(_system, Settings.LeaseName) is null ? null : () => ClusterNode.MayLease(_system),
+                IsAllowed = guarded is null ? null : () => ClusterNode.MayLease(_system),
 
                 // After a failure it would only ask again, but pause for lease-retry-interval first, even if the voters are back.
                 IsStillWanted = ClusterLeaseNames.LifeOfCaller(_system, Settings.LeaseName),
@@ -121,8 +122,8 @@ public sealed class RaftLease : Lease
         Task<bool> confirmed;
         lock (_gate)
         {
-            if (CurrentHolder() is { Claim: { } held } manager && manager.Client.IsHeld(held)
-                && ClusterLeaseNames.SingletonOfCaller(_system, Settings.LeaseName)?.Invoke() is { } singleton)
+            if (_isSingleton && CurrentHolder() is { Claim: { } held } manager && manager.Client.IsHeld(held)
+                && ClusterLeaseNames.GuardedByCaller(_system, Settings.LeaseName)?.Invoke() is { } singleton)
             {
                 manager.Claim = null;
                 return ReleaseAfterAsync(singleton, manager.Client, held);
@@ -154,12 +155,15 @@ public sealed class RaftLease : Lease
 
     private ActorPath? CallingShard() => _isShard ? ClusterLeaseNames.Caller(_system, Settings.LeaseName) : null;
 
-    /// <summary>Its manager only sends it a message, which may wait behind others, or behind a write to an unreachable journal.</summary>
-    private void StopInTime(IActorRef? singleton)
+    /// <summary>
+    /// After a loss, a singleton only gets a message, which may wait behind a write to an unreachable journal. A shard that is being handed
+    /// off ignores the loss altogether.
+    /// </summary>
+    private void StopInTime(IActorRef? guarded)
     {
-        if (singleton is not null)
+        if (guarded is not null)
         {
-            _ = Task.Delay(_locks.Settings.Timings.Margin / 2).ContinueWith(_ => _system.Stop(singleton), TaskScheduler.Default);
+            _ = Task.Delay(_locks.Settings.Timings.Margin / 2).ContinueWith(_ => _system.Stop(guarded), TaskScheduler.Default);
         }
     }
 

@@ -31,6 +31,12 @@ public static class RaftLeaseExtensions
         ArgumentNullException.ThrowIfNull(builder);
         RaftLeaseOptions options = new();
         configure?.Invoke(options);
+        if (options.Voters.Count == 0 && DeclaredStreams.Has(builder, LockStateMachine.StreamName))
+        {
+            throw new RaftConfigurationException(
+                nameof(WithRaftLease), null, "is called twice. WithRaftCluster includes it, and takes its options as the argument 'lease'");
+        }
+
         builder.AddHocon(options.ToConfig(), HoconAddMode.Append);
         if (options.GuardSingletonsAndShards)
         {

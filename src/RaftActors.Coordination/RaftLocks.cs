@@ -94,12 +94,14 @@ public sealed class RaftLocks : IExtension
     internal LockClient ClientOfNamesake(ActorPath shard, int earlier) =>
         _namesakes[shard] = _furtherClients.GetOrAdd(earlier, _ => new Lazy<LockClient>(StartClient)).Value;
 
-    /// <summary>The holder of a lock, and sessions of actor systems with this one's name. Null from voters before 0.6.0.</summary>
-    internal async Task<List<SessionInfo>?> ListSessionsAsync(string name)
+    /// <summary>The holder of a lock, and then the most recently renewed sessions. Null from voters before 0.6.0.</summary>
+    /// <param name="name">The lock.</param>
+    /// <param name="prefix">What the owners of those sessions start with; null for actor systems with this one's name.</param>
+    internal async Task<List<SessionInfo>?> ListSessionsAsync(string name, string? prefix = null)
     {
         try
         {
-            string prefix = $"{_system.Provider.DefaultAddress.Protocol}://{_system.Name}@";
+            prefix ??= $"{_system.Provider.DefaultAddress.Protocol}://{_system.Name}@";
             return LockFormat.DecodeSessions(await AskAsync(new StreamQuery(LockFormat.EncodeQuery(name, prefix))).ConfigureAwait(false));
         }
         catch (QueryFailedException e) when (e.Answer.Reason.Contains("does not implement Query", StringComparison.Ordinal))
@@ -108,9 +110,11 @@ public sealed class RaftLocks : IExtension
         }
     }
 
-    /// <summary>Ends the session of a process that is certainly gone, and returns how many locks that has freed.</summary>
+    /// <summary>Ends a session that certainly nobody relies on, and returns how many locks that has freed.</summary>
     internal async Task<int> ExpireAsync(SessionInfo dead) =>
-        LockFormat.DecodeCount(await AskAsync(LockFormat.Encode(new LockCommand.Expire(dead.Id, dead.RenewedAt))).ConfigureAwait(false));
+        LockFormat.DecodeCount(await ProposeAsync(new LockCommand.Expire(dead.Id, dead.RenewedAt)).ConfigureAwait(false));
+
+    internal Task<byte[]> ProposeAsync(LockCommand command) => AskAsync(LockFormat.Encode(command));
 
     private Task<byte[]> AskAsync(object request) => _streamClient.Value.Ask<byte[]>(request, Settings.Timings.AnswerLimit);
 

@@ -26,6 +26,9 @@ internal sealed class DeclaredStreams : Setup
         return declared._starts.GetOrAdd(name, static _ => new(TaskCreationOptions.RunContinuationsAsynchronously));
     }
 
+    public static bool Has(AkkaConfigurationBuilder builder, string name) =>
+        builder.Setups.OfType<DeclaredStreams>().Any(declared => declared._starts.ContainsKey(name));
+
     public static bool Has(ActorSystem system, string name) =>
         system.Settings.Setup.Get<DeclaredStreams>() is { HasValue: true } declared && declared.Value._starts.ContainsKey(name);
 

@@ -36,11 +36,11 @@ internal static class ClusterLeaseNames
     public static Func<bool>? LifeOfCaller(ActorSystem system, string name) =>
         Caller(system, name) is not null && RunningActor.Cell is { } cell ? () => !cell.IsTerminated : null;
 
-    /// <summary>Finds, on any thread, the singleton that the <see cref="Caller"/> runs; null if that is no singleton's manager.</summary>
-    public static Func<IActorRef?>? SingletonOfCaller(ActorSystem system, string name) =>
-        Caller(system, name) is not null && RunningActor.Cell is { } cell && AkkaSettings.SingletonNameOf(cell.Props) is { } child
-            ? () => cell.GetChildren().FirstOrDefault(actor => actor.Path.Name == child)
-            : null;
+    /// <summary>Finds, on any thread, what the <see cref="Caller"/>'s lease guards: a manager's singleton, or a shard itself.</summary>
+    public static Func<IActorRef?>? GuardedByCaller(ActorSystem system, string name) =>
+        Caller(system, name) is null || RunningActor.Cell is not { } cell ? null
+        : IsShard(system, name) ? () => cell.Self
+        : () => cell.GetChildren().FirstOrDefault(actor => actor.Path.Name == AkkaSettings.SingletonNameOf(cell.Props));
 
     /// <summary>Whatever cannot be found out is left out, which only makes the lease exclude more.</summary>
     public static string ScopeOfCaller(ActorSystem system, string name)

@@ -39,8 +39,14 @@ internal sealed class MembershipActor : UntypedActor, IWithTimers
     private readonly KeptLock _lock;
     private readonly ClusterSurvey _survey;
     private readonly Predecessor _predecessor;
+    private readonly ClusterHistory _history;
     private ClusterEvent.CurrentClusterState _state = new();
     private bool _hasQuorum;
+
+    // This node has founded its cluster, with the lock or as the first seed, and has not recorded that yet.
+    private bool _isFounder;
+
+    // This node has been known to be in the one cluster. Only an objection or the history ends that.
     private bool _isConfirmed;
     private int _joinAttempts;
     private TimeSpan _joinAt;
@@ -53,6 +59,7 @@ internal sealed class MembershipActor : UntypedActor, IWithTimers
         _lock = new KeptLock(locks, lockName);
         _survey = new ClusterSurvey(_cluster.System, locks, lockName);
         _predecessor = new Predecessor(Context.System, locks, _log);
+        _history = new ClusterHistory(locks, _cluster.SelfUniqueAddress);
     }
 
     public ITimerScheduler Timers { get; set; } = null!;
@@ -67,7 +74,11 @@ internal sealed class MembershipActor : UntypedActor, IWithTimers
 
     private bool IsStarting => (!_isConfirmed || _predecessor.IsPending) && Now - _startedAt < StartLasts;
 
-    protected override void PreStart() => Self.Tell(Next);
+    protected override void PreStart()
+    {
+        _cluster.Subscribe(Self, typeof(ClusterEvent.MemberDowned), typeof(ClusterEvent.MemberUp));
+        Self.Tell(Next);
+    }
 
     protected override void OnReceive(object message)
     {
@@ -80,8 +91,15 @@ internal sealed class MembershipActor : UntypedActor, IWithTimers
                 _cluster.SendCurrentClusterState(Self);
                 break;
             case ClusterEvent.CurrentClusterState state:
+                _isFounder |= !IsMember && state.Members.Count == 1;
                 _state = state;
                 Step();
+                break;
+            case ClusterEvent.MemberUp:
+                _cluster.SendCurrentClusterState(Self);
+                break;
+            case ClusterEvent.MemberDowned downed when _isConfirmed && downed.Member.Address != Own:
+                _history.RecordDowning(downed.Member.UniqueAddress);
                 break;
             case string text:
                 OnMessage(ResolverMessage.Decode(text));
@@ -101,12 +119,28 @@ internal sealed class MembershipActor : UntypedActor, IWithTimers
         (_node.Standing, _isConfirmed) = (standing, _isConfirmed || standing.IsConfirmed);
         if (standing.IsConfirmed)
         {
-            _lock.Queue();
+            StayInCluster();
         }
         else if (Now >= _warnAt)
         {
             _warnAt = Now + WarnEvery;
             LogLines.NotInCluster(_log, standing.Reason);
+        }
+    }
+
+    private void StayInCluster()
+    {
+        _lock.Queue();
+        if (_isFounder)
+        {
+            _isFounder = false;
+            _history.RecordFounding();
+        }
+
+        if (_history.WhyOutdated(_state, Now) is { } reason && _cluster.SelfMember.Stays())
+        {
+            LogLines.DownsItself(_log, reason);
+            _cluster.Down(Own);
         }
     }
 

@@ -26,6 +26,7 @@ internal sealed class RegionProbe(Cluster cluster, IActorRef region, Props props
         props.Type.Assembly.GetType("Akka.Cluster.Sharding.GetCurrentRegions")?.GetField("Instance")?.GetValue(null);
 
     private readonly string _type = props.Arguments.OfType<string>().First();
+    private readonly string _role = AkkaSettings.RoleOf(props) ?? "";
     private readonly Lock _gate = new();
     private Task _probe = Task.CompletedTask;
     private HealthCheckResult? _last;
@@ -33,6 +34,9 @@ internal sealed class RegionProbe(Cluster cluster, IActorRef region, Props props
     private TimeSpan? _failingSince;
 
     private string Unreached => $"the shard region '{_type}' reaches no coordinator";
+
+    private int MinRegions =>
+        _role.Length == 0 ? cluster.Settings.MinNrOfMembers : cluster.Settings.MinNrOfMembersOfRole.GetValueOrDefault(_role, 1);
 
     public async Task<HealthCheckResult> CheckAsync(CancellationToken cancellation)
     {
@@ -51,10 +55,15 @@ internal sealed class RegionProbe(Cluster cluster, IActorRef region, Props props
 
     private async Task ProbeAsync()
     {
-        HealthCheckResult? ready = await IsReachedAsync().ConfigureAwait(false) ? HealthCheckResult.Healthy()
-            : await AwaitsRolloutAsync().ConfigureAwait(false)
-                ? HealthCheckResult.Degraded($"{Unreached}: the oldest node with its role must have this region too")
-                : null;
+        HealthCheckResult? ready = await CountRegionsAsync().ConfigureAwait(false) switch
+        {
+            0 when await AwaitsRolloutAsync().ConfigureAwait(false) =>
+                HealthCheckResult.Degraded($"{Unreached}: the oldest node with its role must have this region too"),
+            0 => null,
+            int count when count < MinRegions => HealthCheckResult.Degraded(
+                $"'{_type}' has {count} shard regions, and a coordinator that starts places no shard with fewer than min-nr-of-members"),
+            _ => HealthCheckResult.Healthy(),
+        };
         lock (_gate)
         {
             TimeSpan now = MonotonicClock.Read();
@@ -63,17 +72,16 @@ internal sealed class RegionProbe(Cluster cluster, IActorRef region, Props props
         }
     }
 
-    // Without a coordinator, the region itself answers with an empty list.
-    private async Task<bool> IsReachedAsync() => _question is null
-        || (await Attempt.OrNullAsync(region.Ask(_question, AnswerWithin)).ConfigureAwait(false) is { } answer
-            && answer.GetType().GetField("Regions")?.GetValue(answer) is not IReadOnlyCollection<Address> { Count: 0 });
+    /// <summary>Without a coordinator, the region itself answers with none. A sharding that cannot be asked counts as complete.</summary>
+    private async Task<int> CountRegionsAsync() => _question is null ? int.MaxValue
+        : await Attempt.OrNullAsync(region.Ask(_question, AnswerWithin)).ConfigureAwait(false) is not { } answer ? 0
+        : (answer.GetType().GetField("Regions")?.GetValue(answer) as IReadOnlyCollection<Address>)?.Count ?? int.MaxValue;
 
     /// <summary>The coordinator runs on the oldest node, which a deployment with a new type of entities may reach last.</summary>
     private async Task<bool> AwaitsRolloutAsync()
     {
-        string? role = AkkaSettings.RoleOf(props);
         ClusterMember? oldest = cluster.State.Members
-            .Where(member => member.Status == MemberStatus.Up && (string.IsNullOrEmpty(role) || member.HasRole(role)))
+            .Where(member => member.Status == MemberStatus.Up && (_role.Length == 0 || member.HasRole(_role)))
             .Min(ClusterMember.AgeOrdering);
         string manager = $"system/{region.Path.Parent!.Name}/{Uri.EscapeDataString(_type)}Coordinator";
         PeerProbe probe = new(cluster.System, over => Task.Delay(AnswerWithin, over));

@@ -1,4 +1,5 @@
 using RaftActors.FaultInjection.Tests.Upgrades;
+using RaftActors.Tests.Shared;
 using RaftActors.Tests.Shared.Processes;
 using Xunit.Abstractions;
 
@@ -24,13 +25,34 @@ internal sealed class WalletNodes(ITestOutputHelper output) : WebProcesses(outpu
     public int Oldest() =>
         Voters.Single(node => !this[node].HasExited && this[node].Output.Contains("started singleton actor", StringComparison.Ordinal));
 
-    public Task StartAsync(params int[] nodes) => Task.WhenAll(nodes.Select(async node =>
+    public void Start(int node)
     {
         string[] role = Voters.Contains(node) ? RaftArguments(node, Voters) : [.. NodeList(Voters), $"--Raft:Address={AddressOf(node)}"];
         Start(node, Application(node, Program, [.. role, $"--Raft:Hocon={Hocon}", "--Logging:LogLevel:Akka=Information"]));
-        await GetAsync(node, "/health/ready");
-        Note($"node {node} is ready");
-    }));
+    }
+
+    public async Task StartAsync(params int[] nodes)
+    {
+        Array.ForEach(nodes, Start);
+        await Task.WhenAll(nodes.Select(node => GetAsync(node, "/health/ready")));
+        Note($"{string.Join(", ", nodes)} ready");
+    }
+
+    /// <summary>Restarts those that exit, until all have been healthy for long enough to have heard of their removal.</summary>
+    public Task SuperviseAsync(int[] nodes)
+    {
+        int healthyRounds = 0;
+        return Poll.UntilAsync(
+            async () =>
+            {
+                await Task.Delay(500);
+                Array.ForEach(Array.FindAll(nodes, node => this[node].HasExited), Start);
+                WebReply?[] replies = await Task.WhenAll(nodes.Select(node => TrySendAsync(node, HttpMethod.Get, "/health/ready")));
+                healthyRounds = replies.All(reply => reply?.Body == "Healthy") ? healthyRounds + 1 : 0;
+                return healthyRounds == 10;
+            },
+            what: "all nodes stay healthy");
+    }
 
     /// <summary>Deposits into wallets all over the shards, which must then have every deposit once.</summary>
     /// <param name="node">The node that is asked.</param>

@@ -7,6 +7,7 @@ using Akka.Cluster.Tools.Singleton;
 using Akka.Configuration;
 using Akka.Hosting;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
+using RaftActors.Coordination;
 using RaftActors.Tests.Shared;
 
 namespace RaftActors.Persistence.Tests.Sharding;
@@ -37,6 +38,27 @@ public sealed class ClusterSetupSpec : IAsyncLifetime
         ];
         Assert.Equal("1s 2s 9s 1ms 100ms 1s 250ms 500ms", string.Join(' ', keys.Select(key => config.GetString(key))));
         Assert.Equal(["web"], Cluster.Get(_hosts.System(1)).SelfRoles);
+    }
+
+    [Fact]
+    public async Task Appended_settings_of_sharding_must_not_be_hidden_by_its_defaults()
+    {
+        _hosts.Appended = "akka.cluster.sharding.state-store-mode = ddata";
+
+        await _hosts.ServeAsync(1);
+
+        ClusterShardingSettings settings = ClusterShardingSettings.Create(_hosts.System(1));
+        Assert.Equal(StateStoreMode.DData, settings.StateStoreMode);
+        Assert.Equal(TimeSpan.FromMilliseconds(100), settings.CoordinatorSingletonSettings.LeaseSettings!.LeaseRetryInterval);
+        Assert.True(_hosts.System(1).Settings.Config.HasPath("akka.actor.serializers.akka-pubsub"));
+    }
+
+    [Fact]
+    public async Task A_leftover_call_of_WithRaftLease_must_be_named()
+    {
+        _hosts.Finish = (_, akka) => akka.WithRaftLease();
+
+        Assert.Contains("WithRaftCluster includes it", await RefusalAsync());
     }
 
     [Fact]
@@ -95,7 +117,7 @@ public sealed class ClusterSetupSpec : IAsyncLifetime
     {
         await _hosts.ServeAsync(1);
         ActorSystem system = _hosts.System(1);
-        await using (await Coordination.RaftLocks.Get(system).AcquireAsync("app-singleton-akka://app/system/sharding/ownCoordinator"))
+        await using (await RaftLocks.Get(system).AcquireAsync("app-singleton-akka://app/system/sharding/ownCoordinator"))
         {
             await ClusterSharding.Get(system).StartAsync("own", Props.Empty, ClusterShardingSettings.Create(system), Extractor);
             await UntilAsync(1, HealthStatus.Unhealthy, "'own' reaches no coordinator");
@@ -118,6 +140,8 @@ public sealed class ClusterSetupSpec : IAsyncLifetime
         await _hosts.StartNodesAsync(3);
 
         await UntilAsync(3, HealthStatus.Degraded, "'new' reaches no coordinator: the oldest node");
+        await _hosts.StopAsync(2, 3);
+        await UntilAsync(1, HealthStatus.Degraded, "fewer than min-nr-of-members");
     }
 
     [Fact]

@@ -75,6 +75,32 @@ public sealed class OneClusterSpec
         await hosts.UntilServedByAsync(rivals);
     }
 
+    [Theory]
+    [InlineData("the cluster has continued without it")]
+    [InlineData("another cluster has been founded without it")]
+    [Trait("Tier", "Extended")]
+    public async Task A_node_that_was_left_behind_must_end_even_if_all_who_knew_it_have_restarted(string reason)
+    {
+        await using ShardedHosts hosts = new() { UsesOneCall = true, Settings = ShardedHosts.QuickStop };
+        hosts.RelayLinks(3);
+        await hosts.ServeAsync(1, 2, 3);
+        hosts.Cut([2], [1, 3]);
+        if (reason.Contains("founded", StringComparison.Ordinal))
+        {
+            await hosts.StopAsync(1, 3);
+            await hosts.StartNodesAsync(1, 3);
+        }
+
+        await hosts.UntilServedByAsync(1, 3);
+        await hosts.StopAsync(1, 3);
+        hosts.Heal();
+        await hosts.StartNodesAsync(1, 3);
+
+        await Poll.UntilAsync(() => hosts.HasEnded(2));
+        await hosts.UntilServedByAsync(1, 3);
+        Assert.True(hosts.HasLogged(reason));
+    }
+
     [Fact]
     public async Task Nodes_must_find_each_other_through_voters_outside_their_cluster()
     {

@@ -36,6 +36,9 @@ internal sealed class ShardedHosts : HostCluster
     /// <summary><c>WithRaftCluster</c>, instead of the four calls and seed nodes.</summary>
     public bool UsesOneCall { get; init; }
 
+    /// <summary>HOCON that is appended right after that call.</summary>
+    public string Appended { get; set; } = "";
+
     /// <summary>More keys for the section of that call.</summary>
     public Dictionary<string, string?> Options { get; } = [];
 
@@ -157,7 +160,7 @@ internal sealed class ShardedHosts : HostCluster
         bool isOutside = AreVotersOutside && Founders.Contains(node);
         if (UsesOneCall && !isOutside)
         {
-            akka.WithRaftCluster(SectionOf(node));
+            akka.WithRaftCluster(SectionOf(node)).AddHocon(Appended, HoconAddMode.Append);
         }
         else
         {

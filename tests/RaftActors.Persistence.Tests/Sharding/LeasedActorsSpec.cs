@@ -2,13 +2,15 @@ using System.Collections.Concurrent;
 using Akka.Actor;
 using Akka.Cluster;
 using Akka.Cluster.Hosting;
+using Akka.Cluster.Sharding;
+using Akka.Hosting;
 using RaftActors.Tests.Shared;
 
 namespace RaftActors.Persistence.Tests.Sharding;
 
-/// <summary>With the short timeouts of <c>WithRaftCluster</c>, only its lease keeps a singleton from running twice.</summary>
+/// <summary>With the short timeouts of <c>WithRaftCluster</c>, only its lease keeps an actor from running twice.</summary>
 [Collection(Alone.Name)]
-public sealed class SingletonLeaseSpec
+public sealed class LeasedActorsSpec
 {
     [Fact]
     public Task A_singleton_that_ignores_its_termination_message_must_not_run_twice_when_its_node_is_downed() => RunAsync(
@@ -17,6 +19,36 @@ public sealed class SingletonLeaseSpec
     [Fact]
     public Task Nor_must_it_when_its_node_is_cut_off() =>
         RunAsync((hosts, oldest) => hosts.Cut([oldest], [.. hosts.Founders.Except([oldest])]));
+
+    [Fact]
+    public async Task An_entity_that_ignores_its_hand_off_must_stop_when_the_lease_is_lost()
+    {
+        ConcurrentQueue<int> changes = new();
+        await using ShardedHosts hosts = new(voters: 1)
+        {
+            UsesOneCall = true,
+            AreVotersOutside = true,
+            Settings = ShardedHosts.QuickStop
+                + "\nakka.cluster.sharding.handoff-timeout = 1h, akka.coordination.lease.raft.heartbeat-timeout = 5s",
+            Finish = (node, akka) => akka.WithShardRegion<Deaf>(
+                "deaf",
+                _ => Props.Create(() => new Deaf(node, changes)),
+                HashCodeMessageExtractor.Create(1, message => message as string),
+                new ShardOptions { HandOffStopMessage = "stop" }),
+        };
+        await hosts.StartNodesAsync(1);
+        await hosts.ServeAsync(2);
+        IActorRef region = await ActorRegistry.For(hosts.System(2)).GetAsync<Deaf>();
+        region.Tell("ann");
+        await Poll.UntilAsync(() => !changes.IsEmpty);
+        region.Tell(GracefulShutdown.Instance);
+        await hosts.LoggedAsync("deaf: Starting shutting down shards");
+
+        await hosts.StopAsync(1);
+
+        await Poll.UntilAsync(() => changes.Contains(-2));
+        Assert.False(hosts.HasEnded(2));
+    }
 
     private static async Task RunAsync(Action<ShardedHosts, int> fault)
     {
