@@ -20,7 +20,7 @@ tests:
   - eval_time: 8m
     alertname: RaftMemberDown
     exp_alerts:
-    - exp_labels: { job: shop, raftactors_peer_id: "3" }
+    - exp_labels: { severity: warning, job: shop, raftactors_peer_id: "3" }
   - { eval_time: 15m, alertname: RaftPeerFarBehind }
 
 - name: the leader of another cluster hides no outage
@@ -43,12 +43,12 @@ tests:
   - eval_time: 3m
     alertname: RaftStreamWithoutLeader
     exp_alerts:
-    - exp_labels: { job: shop, raftactors_stream_name: orders }
+    - exp_labels: { severity: critical, job: shop, raftactors_stream_name: orders }
   - { eval_time: 6m, alertname: RaftMemberNotReady }
   - eval_time: 7m
     alertname: RaftMemberNotReady
     exp_alerts:
-    - exp_labels: { job: shop, raftactors_stream_name: orders, raftactors_node_id: "1" }
+    - exp_labels: { severity: warning, job: shop, raftactors_stream_name: orders, raftactors_node_id: "1" }
 
 - name: first one stream disappears, then its cluster, then the other
   interval: 1m
@@ -68,17 +68,17 @@ tests:
   - eval_time: 8m
     alertname: RaftStreamDown
     exp_alerts:
-    - exp_labels: { job: shop, raftactors_stream_name: stock }
+    - exp_labels: { severity: critical, job: shop, raftactors_stream_name: stock }
   - { eval_time: 8m, alertname: RaftAllNodesDown }
   - eval_time: 13m
     alertname: RaftAllNodesDown
     exp_alerts:
-    - exp_labels: { job: shop }
+    - exp_labels: { severity: critical, job: shop }
   - eval_time: 18m
     alertname: RaftAllNodesDown
     exp_alerts:
-    - exp_labels: { job: shop }
-    - exp_labels: { job: bank }
+    - exp_labels: { severity: critical, job: shop }
+    - exp_labels: { severity: critical, job: bank }
 
 - name: no node has ever been seen
   interval: 1m
@@ -88,7 +88,7 @@ tests:
   - eval_time: 2m
     alertname: RaftAllNodesDown
     exp_alerts:
-    - exp_labels: {}
+    - exp_labels: { severity: critical }
 
 - name: one tenant is deleted, and another is gone with its nodes
   interval: 1m
@@ -110,7 +110,7 @@ tests:
   - eval_time: 11m
     alertname: RaftStreamDown
     exp_alerts:
-    - exp_labels: { job: shop, raftactors_stream_name: accounts/down, catalog: "true" }
+    - exp_labels: { severity: critical, job: shop, raftactors_stream_name: accounts/down, catalog: "true" }
 
 - name: slow members, beside a busy cluster that is well
   interval: 1m
@@ -141,16 +141,16 @@ tests:
   - eval_time: 6m
     alertname: RaftPeerFarBehind
     exp_alerts:
-    - exp_labels: { job: shop, raftactors_stream_name: orders, raftactors_peer_id: "2" }
+    - exp_labels: { severity: warning, job: shop, raftactors_stream_name: orders, raftactors_peer_id: "2" }
   - { eval_time: 1m, alertname: RaftLeaderChangesOften }
   - eval_time: 10m
     alertname: RaftLeaderChangesOften
     exp_alerts:
-    - exp_labels: { job: shop, raftactors_stream_name: orders }
+    - exp_labels: { severity: warning, job: shop, raftactors_stream_name: orders }
   - eval_time: 10m
     alertname: RaftJournalSlow
     exp_alerts:
-    - exp_labels: { job: shop, raftactors_node_id: "1" }
+    - exp_labels: { severity: warning, job: shop, raftactors_node_id: "1" }
 
 - name: members that need an operator
   interval: 1m
@@ -174,16 +174,16 @@ tests:
   - eval_time: 2m
     alertname: RaftStateDiverged
     exp_alerts:
-    - exp_labels: { job: shop, raftactors_stream_name: orders, raftactors_node_id: "2" }
+    - exp_labels: { severity: critical, job: shop, raftactors_stream_name: orders, raftactors_node_id: "2" }
   - eval_time: 6m
     alertname: RaftMemberNeedsOperator
     exp_alerts:
-    - exp_labels: { job: shop, raftactors_stream_name: orders, raftactors_node_id: "1", raftactors_health: needs-upgrade }
+    - exp_labels: { severity: critical, job: shop, raftactors_stream_name: orders, raftactors_node_id: "1", raftactors_health: needs-upgrade }
   - { eval_time: 50m, alertname: RaftStateNotVerified }
   - eval_time: 80m
     alertname: RaftStateNotVerified
     exp_alerts:
-    - exp_labels: { job: shop, raftactors_stream_name: orders, raftactors_node_id: "2" }
+    - exp_labels: { severity: warning, job: shop, raftactors_stream_name: orders, raftactors_node_id: "2" }
 
 - name: timers and keys
   interval: 1m
@@ -209,17 +209,17 @@ tests:
   - eval_time: 8m
     alertname: RaftTimersOverdue
     exp_alerts:
-    - exp_labels: { job: shop, raftactors_stream_name: orders }
+    - exp_labels: { severity: warning, job: shop, raftactors_stream_name: orders }
   - { eval_time: 8m, alertname: RaftTimersNearLimit }
   - eval_time: 12m
     alertname: RaftTimersNearLimit
     exp_alerts:
-    - exp_labels: { job: shop, raftactors_stream_name: orders }
+    - exp_labels: { severity: warning, job: shop, raftactors_stream_name: orders }
   - { eval_time: 1m, alertname: RaftKeysNearLimit }
   - eval_time: 12m
     alertname: RaftKeysNearLimit
     exp_alerts:
-    - exp_labels: { job: shop, raftactors_stream_name: orders }
+    - exp_labels: { severity: warning, job: shop, raftactors_stream_name: orders }
       exp_annotations: &remedy
         remedy: Shorten idempotency-key-retention, raise max-idempotency-bytes, or keep the state on disk.
 
@@ -234,7 +234,7 @@ tests:
   - eval_time: 3m
     alertname: RaftKeysNearLimit
     exp_alerts:
-    - exp_labels: { job: shop, raftactors_stream_name: orders }
+    - exp_labels: { severity: warning, job: shop, raftactors_stream_name: orders }
       exp_annotations: *remedy
 
 - name: a rollout that is slow, and then stays blocked by one node
@@ -252,7 +252,7 @@ tests:
   - eval_time: 16m
     alertname: RaftFinalizationBlocked
     exp_alerts:
-    - exp_labels: { job: shop, raftactors_peer_id: "3" }
+    - exp_labels: { severity: warning, job: shop, raftactors_peer_id: "3" }
 
 - name: readers that are stuck, also across a failover, and readers that are not
   interval: 1m
@@ -278,13 +278,13 @@ tests:
   - eval_time: 12m
     alertname: RaftReaderStuck
     exp_alerts:
-    - exp_labels: { job: shop, raftactors_stream_name: orders, reader: hangs }
-    - exp_labels: { job: shop, raftactors_stream_name: orders, reader: fails }
+    - exp_labels: { severity: warning, job: shop, raftactors_stream_name: orders, reader: hangs }
+    - exp_labels: { severity: warning, job: shop, raftactors_stream_name: orders, reader: fails }
   - { eval_time: 12m, alertname: RaftReaderFailing }
   - eval_time: 18m
     alertname: RaftReaderFailing
     exp_alerts:
-    - exp_labels: { job: shop, raftactors_stream_name: orders, reader: fails }
+    - exp_labels: { severity: warning, job: shop, raftactors_stream_name: orders, reader: fails }
 
 - name: one node loses locks
   interval: 1m
@@ -298,7 +298,7 @@ tests:
   - eval_time: 17m
     alertname: RaftLockLost
     exp_alerts:
-    - exp_labels: { job: shop, instance: a }
+    - exp_labels: { severity: warning, job: shop, instance: a }
   - { eval_time: 30m, alertname: RaftLockLost }
 
 - name: a certificate nears its end and is renewed, and an authority has expired
@@ -315,11 +315,11 @@ tests:
   - eval_time: 12m
     alertname: RaftCertificateExpiresSoon
     exp_alerts:
-    - exp_labels: { job: shop, instance: a, certificate: node }
+    - exp_labels: { severity: warning, job: shop, instance: a, certificate: node }
   - eval_time: 25m
     alertname: RaftCertificateExpiresSoon
     exp_alerts:
-    - exp_labels: { job: shop, instance: b, certificate: authority }
+    - exp_labels: { severity: warning, job: shop, instance: b, certificate: authority }
 
 - name: a member stalls for a moment and later for good, another is degraded, and a client fails
   interval: 1m
@@ -337,15 +337,15 @@ tests:
   - eval_time: 5m
     alertname: RaftMemberStalled
     exp_alerts:
-    - exp_labels: { job: shop, raftactors_stream_name: orders, raftactors_node_id: "1", raftactors_health: stalled }
+    - exp_labels: { severity: critical, job: shop, raftactors_stream_name: orders, raftactors_node_id: "1", raftactors_health: stalled }
   - eval_time: 6m
     alertname: RaftMemberDegraded
     exp_alerts:
-    - exp_labels: { job: shop, raftactors_stream_name: orders, raftactors_node_id: "2", raftactors_health: degraded }
+    - exp_labels: { severity: warning, job: shop, raftactors_stream_name: orders, raftactors_node_id: "2", raftactors_health: degraded }
   - eval_time: 5m
     alertname: RaftClientFailing
     exp_alerts:
-    - exp_labels: { job: shop, instance: web }
+    - exp_labels: { severity: critical, job: shop, instance: web }
 
 - name: the first command of a stream throws, and much later another
   interval: 1m
@@ -358,12 +358,12 @@ tests:
   - eval_time: 6m
     alertname: RaftCommandsFailing
     exp_alerts:
-    - exp_labels: { job: shop, raftactors_stream_name: orders }
+    - exp_labels: { severity: warning, job: shop, raftactors_stream_name: orders }
   - { eval_time: 20m, alertname: RaftCommandsFailing }
   - eval_time: 28m
     alertname: RaftCommandsFailing
     exp_alerts:
-    - exp_labels: { job: shop, raftactors_stream_name: orders }
+    - exp_labels: { severity: warning, job: shop, raftactors_stream_name: orders }
   - { eval_time: 40m, alertname: RaftCommandsFailing }
 
 - name: a disk fills up, and tenants take the file descriptors
@@ -382,14 +382,14 @@ tests:
   - eval_time: 8m
     alertname: RaftDiskLow
     exp_alerts:
-    - exp_labels: { job: shop, raftactors_node_id: "1", folder: journal }
+    - exp_labels: { severity: warning, job: shop, raftactors_node_id: "1", folder: journal }
   - { eval_time: 8m, alertname: RaftDiskFull }
   - eval_time: 11m
     alertname: RaftDiskFull
     exp_alerts:
-    - exp_labels: { job: shop, raftactors_node_id: "1", folder: journal }
+    - exp_labels: { severity: critical, job: shop, raftactors_node_id: "1", folder: journal }
   - { eval_time: 8m, alertname: RaftFilesNearLimit }
   - eval_time: 12m
     alertname: RaftFilesNearLimit
     exp_alerts:
-    - exp_labels: { job: shop, raftactors_node_id: "1" }
+    - exp_labels: { severity: warning, job: shop, raftactors_node_id: "1" }

@@ -31,6 +31,16 @@ public sealed partial class AlertsSpec : IDisposable
         Assert.All(alerts, alert => Assert.Contains($"`{alert}`", manual, StringComparison.Ordinal));
     }
 
+    [Fact]
+    public void Every_alert_must_have_the_severity_that_the_manual_gives()
+    {
+        string manual = File.ReadAllText(Path.Combine(Repository.Root, "docs/reference/metrics.md"));
+        string[] rules = File.ReadAllText(Path.Combine(Folder, "alerts.yml")).Split("- alert: ")[1..];
+
+        Assert.All(rules, rule =>
+            Assert.Contains($"| `{rule.Split()[0]}` | {Severity().Match(rule).Groups[1]} |", manual, StringComparison.Ordinal));
+    }
+
     [PromtoolFact]
     public async Task Every_query_of_the_Grafana_dashboard_must_be_valid()
     {
@@ -60,7 +70,7 @@ public sealed partial class AlertsSpec : IDisposable
             all => all.Where(s => s.Name == "raftactors_peer_up").OrderBy(s => s["raftactors_peer_id"]).Select(s => s.Value).ToArray()
                 is [1, 0]);
 
-        object[] expected = [new { exp_labels = new { raftactors_peer_id = "3" } }];
+        object[] expected = [new { exp_labels = new { severity = "warning", raftactors_peer_id = "3" } }];
         var test = new
         {
             interval = "1m",
@@ -76,6 +86,9 @@ public sealed partial class AlertsSpec : IDisposable
 
     [GeneratedRegex(@"- alert: (\w+)")]
     private static partial Regex Alert();
+
+    [GeneratedRegex(@"labels: \{ severity: (critical|warning)\b")]
+    private static partial Regex Severity();
 
     // JSON is YAML too.
     private string Write(object content)
