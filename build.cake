@@ -208,8 +208,8 @@ var largeTypes = new Dictionary<string, int>
 {
     ["RaftActors.Dcf.Dcf"] = 1277,
     ["RaftActors.Journal.Wal.LogWriter"] = 827,
-    ["RaftActors.Protocol.RaftCore"] = 752,
-    ["RaftActors.Protocol.RaftState"] = 742,
+    ["RaftActors.Protocol.RaftCore"] = 746,
+    ["RaftActors.Protocol.RaftState"] = 738,
     ["RaftActors.RaftStream"] = 652,
     ["RaftActors.TestKit.LocalCluster"] = 1363,
     ["RaftActors.TestKit.Simulation.SimulatedMember"] = 1420,

@@ -393,3 +393,19 @@ tests:
     alertname: RaftFilesNearLimit
     exp_alerts:
     - exp_labels: { severity: warning, job: shop, raftactors_node_id: "1" }
+
+- name: an empty disk is healed between two scrapes, and another before the first
+  interval: 1m
+  input_series:
+  - series: 'raftactors_healings_total{job="shop", raftactors_stream_name="orders", raftactors_node_id="1"}'
+    values: 0x5 1x3 stale 0x70
+  - series: 'raftactors_healings_total{job="bank", raftactors_stream_name="orders", raftactors_node_id="1"}'
+    values: _x6 1x75
+  alert_rule_test:
+  - { eval_time: 4m, alertname: RaftEmptyDiskHealing }
+  - eval_time: 30m
+    alertname: RaftEmptyDiskHealing
+    exp_alerts:
+    - exp_labels: { severity: warning, job: shop }
+    - exp_labels: { severity: warning, job: bank }
+  - { eval_time: 75m, alertname: RaftEmptyDiskHealing }

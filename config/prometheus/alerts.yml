@@ -12,6 +12,11 @@ groups:
     expr: count by (cluster, namespace, job, raftactors_peer_id) (raftactors_peer_up == 0)
     for: 2m
     labels: { severity: warning }
+  - alert: RaftEmptyDiskHealing      # find out why the node lost its data; event 1030 names it. A healing may be over between two scrapes
+    expr: |
+      group by (cluster, namespace, job) (
+        increase(raftactors_healings_total[1h]) > 0 or (raftactors_healings_total > 0 unless raftactors_healings_total offset 1h))
+    labels: { severity: warning }
   - alert: RaftMemberNotReady        # the health check or the page says why
     expr: raftactors_ready == 0
     for: 5m

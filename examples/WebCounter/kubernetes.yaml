@@ -100,6 +100,8 @@ spec:
             - { name: Raft__Nodes__3, value: "counter-3.counter-nodes:4001" }
             # Otherwise two members with new volumes could found an empty cluster while the third, which has the data, is down.
             - { name: Raft__WaitForAllFounders, value: "true" }
+            # A member whose volume is lost catches up from the others, and votes again.
+            - { name: Raft__HealEmptyDisks, value: "true" }
             - { name: Raft__ListenOn, value: "0.0.0.0" }
             - { name: Raft__DataPath, value: "/data" }
             - { name: Raft__Tls__Certificate, value: "/tls/tls.crt" }

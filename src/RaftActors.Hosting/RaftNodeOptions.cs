@@ -34,6 +34,12 @@ public sealed class RaftNodeOptions
     /// </summary>
     public bool WaitForAllFounders { get; set; }
 
+    /// <summary>
+    /// True to replace a member that returns with an empty disk, without an operator: while the other voters are healthy, it loses its
+    /// vote, catches up as a learner and votes again. Its former disk is refused from then on. Set it on all nodes.
+    /// </summary>
+    public bool HealEmptyDisks { get; set; }
+
     /// <summary>When a deployment is finalized. <see cref="FinalizeMode.Manual"/> on any node holds the whole cluster.</summary>
     public FinalizeMode Finalize { get; set; }
 
@@ -74,6 +80,7 @@ public sealed class RaftNodeOptions
             raft-actors {
               {{(Finalize == FinalizeMode.Automatic ? "" : $"finalize = {Finalize}")}}
               stream-defaults.wait-for-all-founders = {{(WaitForAllFounders ? "on" : "off")}}
+              {{(HealEmptyDisks ? "stream-defaults.heal-empty-disks = on" : "")}}
             }
             """);
         Config more = NodeConfiguration.Overrides(this);

@@ -101,7 +101,7 @@ public sealed partial class RaftCore
                 break;
 
             case ReadIndexReply reply:
-                if (!FollowNewerTerm(from, reply.Term))
+                if (!_roles.FollowNewerTerm(from, reply.Term))
                 {
                     _forwardedReads.OnReply(from, reply);
                 }
@@ -112,7 +112,7 @@ public sealed partial class RaftCore
 
     private void OnReadRequest(NodeId from, ReadIndexRequest request)
     {
-        FollowNewerTerm(from, request.Term);
+        _roles.FollowNewerTerm(from, request.Term);
         if (_state.Leadership is { } leadership)
         {
             leadership.Reads.Ask(from, request.Context);
@@ -125,18 +125,6 @@ public sealed partial class RaftCore
         {
             _state.Send(from, new ReadIndexReply(_state.Term, request.Context, false, LogIndex.Zero));
         }
-    }
-
-    /// <summary>"If RPC request or response contains term T > currentTerm: set currentTerm = T, convert to follower" (Raft paper, figure 2).</summary>
-    private bool FollowNewerTerm(NodeId from, Term term)
-    {
-        if (term <= _state.Term)
-        {
-            return false;
-        }
-
-        _roles.BecomeFollower(term, NodeId.None, NodeId.None, $"member {from} has a newer term");
-        return true;
     }
 
     private void Drop(NodeId from, string reason)

@@ -20,6 +20,7 @@ public sealed partial class RaftCore
     private readonly LeadershipTransfers _transfers;
     private readonly LeaderReview _review;
     private readonly MembershipChanges _changes;
+    private readonly DiskHealing _healing;
     private readonly ForcedRecovery _recovery;
     private readonly LeaderReads _leaderReads;
     private readonly ForwardedReads _forwardedReads;
@@ -58,7 +59,8 @@ public sealed partial class RaftCore
         _recovery = new ForcedRecovery(_state, _roles, _election, _leader, _changes);
         _leaderReads = new LeaderReads(_state, _leader);
         _snapshots = new SnapshotTransfer(_state, _roles, _leader, _follower);
-        _introductions = new Introductions(_state, _leader);
+        _healing = new DiskHealing(_state, _leader, _changes);
+        _introductions = new Introductions(_state, _leader, _healing);
         _guard = new StreamGuard(_state, _leader);
         _committed = new CommittedEntries(_state, _roles);
         _handle = Handle;
@@ -169,7 +171,10 @@ public sealed partial class RaftCore
     public ulong Incarnation => _state.Incarnations.Own != 0 ? _state.Incarnations.Own : _state.Options.Incarnation;
 
     /// <summary>True when this member lost its journal while it belonged to the stream, as others have said. It takes no part until it is removed and added again.</summary>
-    public bool HasLostJournal => _state.HasLostJournal;
+    public bool HasLostJournal => _state.Loss.IsRefused;
+
+    /// <summary>Which members are being healed, and on the leader what that waits for, as text; null when none is.</summary>
+    public string? HealingStatus => _healing.Describe();
 
     /// <summary>
     /// True while this member waits to be added, or has not yet received the entry that added it: it neither votes nor campaigns.
@@ -460,6 +465,7 @@ public sealed partial class RaftCore
                 if (_state.Leadership is { } leading)
                 {
                     _recovery.OnHeartbeat(leading);
+                    _healing.OnHeartbeat(leading);
                 }
 
                 break;

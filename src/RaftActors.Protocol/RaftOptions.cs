@@ -258,6 +258,9 @@ public sealed record RaftOptions
     /// <summary>An empty member helps to found the stream only when every listed node has answered. False: a quorum is enough.</summary>
     public bool WaitsForAllFounders { get; init; }
 
+    /// <summary>As leader, this member begins to heal peers that return with an empty disk. Any leader finishes a healing.</summary>
+    public bool HealsEmptyDisks { get; init; }
+
     /// <summary>
     /// An empty member never founds the stream. It joins one that a listed node holds, or reports <see cref="Effect.FoundingDue"/>.
     /// </summary>

@@ -36,6 +36,9 @@ internal sealed class VirtualHosts(
     /// <summary>The node has an empty disk at its next start.</summary>
     public void LoseDisk(int node) => Assert.True(_disks.TryRemove(node, out _));
 
+    /// <summary>The node has this disk at its next start.</summary>
+    public void Mount(int node, MemoryDisk disk) => _disks[node] = disk;
+
     /// <summary>Runs the <c>raftactors</c> program on a machine of its own.</summary>
     public async Task<(int Code, string Output)> RunToolAsync(params string[] arguments)
     {

@@ -54,6 +54,13 @@ public sealed class LifeCycleSpec(LifeProcess lives) : IClassFixture<LifeProcess
         "16 4 manual 25 disk Deploy:3+Churn CorrectSql:1 RepairJournal:2 Backup RollBack:0 FinishDeployment Skip:0 Replace:0 "
         + "Rebuild Restore:4 CorrectSql:0 LoseStores:0 LoseStores:5+Crash LoseStores:10 LoseStores:15+Churn");
 
+    [Theory]
+    [Trait("Tier", "Extended")]
+    [InlineData("61 4 automatic 25 disk HealDisk:0+Churn Deploy:1 HealDisk:1+Crash FinishDeployment Restore:0 HealDisk:2+Partition")]
+    [InlineData("62 3 automatic 100000 ReaderLeaves HealDisk:0 Replace:1 HealDisk:2+BadCommands ReaderReturns Recover HealDisk:0")]
+    [InlineData("63 1 manual 25 Add Add HealDisk:0 MoveNode:1 HealDisk:1 HealDisk:2+SlowLink")]
+    public Task An_empty_disk_heals_at_any_point_of_a_life(string plan) => lives.RunAsync(plan);
+
     [Fact]
     public Task A_purge_costs_no_write_and_no_reader_a_command() => lives.RunAsync("52 3 automatic 100000 Purge+Churn");
 

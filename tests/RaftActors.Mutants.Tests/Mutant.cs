@@ -182,6 +182,12 @@ public enum Mutant
 
     /// <summary>A rebuild takes the member's own snapshot for the leader's.</summary>
     RebuildEndsWithOwnSnapshot,
+
+    /// <summary>A voter that loses its disk again while it is healed stays a learner.</summary>
+    HealingForgetsKind,
+
+    /// <summary>A disk that has been replaced is healed like an empty one.</summary>
+    FormerDiskIsHealed,
 }
 
 /// <summary>Which mutant is on.</summary>

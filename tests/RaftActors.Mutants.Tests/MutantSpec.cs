@@ -91,6 +91,7 @@ public sealed class MutantSpec(ITestOutputHelper output) : IDisposable
     {
         Mutant.GenerationsAreMixed => "disasters",
         Mutant.LostJournalsCount => "losses",
+        Mutant.HealingForgetsKind or Mutant.FormerDiskIsHealed => "healing",
         Mutant.MemberListCountsAtEveryStart or Mutant.EmptyNodesFoundWithoutAsking or Mutant.JournalOfAnotherNodeIsUsed => "edits",
         Mutant.StreamsAreMixed => "strangers",
         Mutant.LeaseIgnoresDrift or Mutant.LeaseSurvivesTransfer => "leases",

@@ -12,7 +12,8 @@ namespace RaftActors.Hosting.Catalog;
 internal sealed class CatalogHost : IHostedLifecycleService, IHealthCheck, IDisposable
 {
     // The catalog already guarantees that a stream is founded once, so creating one need not wait for a node that is down.
-    private static readonly Config Forced = ConfigurationFactory.ParseString("wait-for-all-founders = off");
+    // It also replaces lost replicas itself, as soon as their node has caught up with the catalog's own stream.
+    private static readonly Config Forced = ConfigurationFactory.ParseString("wait-for-all-founders = off, heal-empty-disks = off");
 
     private readonly HostShutdown _host;
     private readonly Func<IStateMachine> _stateMachine;

@@ -108,9 +108,12 @@ internal sealed class CatalogLeader(CatalogLink catalog, RaftStream stream, Term
         bool IsAway(NodeId id) => status.Peers.FirstOrDefault(p => p.Node == id) is { } peer
             && (!peer.Reachable || peer.Match < (state.Nodes.GetValueOrDefault(id.Value) is { IsAway: true } ? recent : older));
 
+        // A log-only member is a learner while it is healed, and must get no replicas then either.
+        Member? healing = status.Membership.Healing;
         return
         [
-            .. status.Membership.Members.Where(m => m.Kind != MemberKind.LogOnly).OrderBy(m => m.Id)
+            .. status.Membership.Members.Select(m => m.Id == healing?.Id ? healing : m)
+                .Where(m => m.Kind != MemberKind.LogOnly).OrderBy(m => m.Id)
                 .Select(m => new SurveyedNode(m.Id.Value, m.Address, IsAway(m.Id))),
         ];
     }

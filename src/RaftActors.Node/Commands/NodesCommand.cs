@@ -94,7 +94,7 @@ internal sealed class NodesCommand(TargetNode node, uint old)
     }
 
     private MembershipChange.Add Add(MemberReport stream, Member successor) =>
-        new(successor with { Kind = stream.Membership.KindOf(old), Group = stream.Membership.Groups?.GetValueOrDefault(old) ?? 0 });
+        new(successor with { Kind = stream.Membership.IntendedKindOf(old), Group = stream.Membership.Groups?.GetValueOrDefault(old) ?? 0 });
 
     private Task<int> ChangeAsync(MemberReport[] streams, Func<MemberReport, MembershipChange> change, CancellationToken token) =>
         streams.Length == 0

@@ -35,6 +35,20 @@ internal sealed class RoleTransitions
         Enter(Role.Follower, leader, _state.Leadership?.Transfer is { IsAsked: true, Reason: { } why } ? why : reason);
     }
 
+    /// <summary>
+    /// "If RPC request or response contains term T > currentTerm: set currentTerm = T, convert to follower" (Raft paper, figure 2).
+    /// </summary>
+    public bool FollowNewerTerm(NodeId from, Term term)
+    {
+        if (term <= _state.Term)
+        {
+            return false;
+        }
+
+        BecomeFollower(term, NodeId.None, NodeId.None, $"member {from} has a newer term");
+        return true;
+    }
+
     /// <summary>From follower; again from pre-candidate and candidate when a round came to nothing (thesis section 9.6).</summary>
     public void BecomePreCandidate(string reason)
     {

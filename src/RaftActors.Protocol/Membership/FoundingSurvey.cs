@@ -95,7 +95,11 @@ internal sealed class FoundingSurvey(RaftState state)
 
         // Only the sole founder can have added other voters, so it has lost its disk. As a founder it would elect itself again.
         bool hasOutgrownSelf = founders.Voters is [var sole] && sole == state.Self && current.Voters.Any(id => id != state.Self);
-        if (hasOutgrownSelf || founders.Find(state.Self) is null || founders.JoinedAt(state.Self) != EntryId.Zero)
+
+        // A founder accepts the stream's identity only from another founder, so one that has outlasted them all would wait for ever.
+        bool isLastFounder = founders.Peers(state.Self) is [_, ..] others && !current.Members.IsEmpty
+            && others.All(id => current.Find(id) is null);
+        if (hasOutgrownSelf || isLastFounder || founders.Find(state.Self) is null || founders.JoinedAt(state.Self) != EntryId.Zero)
         {
             return Joining(theirs);
         }

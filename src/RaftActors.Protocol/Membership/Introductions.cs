@@ -18,16 +18,18 @@ internal sealed class Introductions
 
     private readonly RaftState _state;
     private readonly LeaderReplication _leader;
+    private readonly DiskHealing _healing;
     private readonly Dictionary<NodeId, (EntryId Joined, ulong Context, TimeSpan At)> _asked = [];
     private readonly Dictionary<NodeId, ulong> _told = [];
     private readonly Queue<RaftInput.Received> _held = new();
     private ulong _context;
     private bool _saysLost;
 
-    public Introductions(RaftState state, LeaderReplication leader)
+    public Introductions(RaftState state, LeaderReplication leader, DiskHealing healing)
     {
         _state = state;
         _leader = leader;
+        _healing = healing;
         _context = new SeededRandom((state.Options.RandomSeed * 0x9E3779B97F4A7C15) ^ state.Self.Value).Next() | 1;
     }
 
@@ -120,16 +122,11 @@ internal sealed class Introductions
                 continue;
             }
 
-            if (membership.Find(met.Member) is null || membership.JoinedAt(met.Member) != met.Joined)
-            {
-                continue;
-            }
-
-            if (met.Member != _state.Self)
+            if (met.Member != _state.Self && membership.Find(met.Member) is not null && membership.JoinedAt(met.Member) == met.Joined)
             {
                 Meet(met.Member, met.Joined, met.Incarnation);
             }
-            else if (Known.Own != 0 && met.Incarnation != Known.Own)
+            else if (met.Member == _state.Self && Known.Own != 0)
             {
                 HearOfLoss(from, met);
             }
@@ -196,6 +193,15 @@ internal sealed class Introductions
     {
         NodeId from = received.From;
         StreamMembership membership = _state.Membership;
+        if (_state.Loss.Applies && Known.OwnTenure is null && received.Incarnation != 0
+            && received.Message is InstallSnapshot or AppendEntries { Batches.Count: > 0 })
+        {
+            // The log stays empty until the new tenure is stored. After a restart, only that record keeps this member from campaigning
+            // with the first part of the log, in which it is still a voter.
+            Ask(from);
+            return Verdict.Refused;
+        }
+
         if (received.Incarnation == 0 || received.Message is Introduction || membership.Find(from) is null)
         {
             return Verdict.Admitted;
@@ -226,7 +232,7 @@ internal sealed class Introductions
         {
             if (_state.Leadership?.Find(from) is { IsAnotherIncarnation: true } back)
             {
-                back.IsAnotherIncarnation = false;
+                (back.IsAnotherIncarnation, back.OtherDisk) = (false, null);
             }
 
             return isPromise && known.Mark > _state.Outbox.Durable ? Verdict.Held : Verdict.Admitted;
@@ -242,7 +248,7 @@ internal sealed class Introductions
         };
         if (!mayBeBack)
         {
-            Refuse(from, known.Incarnation, received.Incarnation);
+            Refuse(received, known.Incarnation);
         }
 
         return mayBeBack ? Verdict.Admitted : Verdict.Refused;
@@ -252,15 +258,19 @@ internal sealed class Introductions
     {
         if (incarnation != 0 && Known.Find(member, joined) is null)
         {
-            _state.Persist(new MemberMet(member, joined, incarnation));
+            // The membership knows better than the first answer, which may come from a disk that was replaced.
+            ulong recorded = _state.Membership.TenureOf(member).Incarnation;
+            _state.Persist(new MemberMet(member, joined, recorded != 0 ? recorded : incarnation));
         }
     }
 
-    private void Refuse(NodeId from, ulong known, ulong met)
+    private void Refuse(RaftInput.Received received, ulong known)
     {
+        (NodeId from, ulong met) = (received.From, received.Incarnation);
         if (_state.Leadership?.Find(from) is { } peer)
         {
             _leader.StopFeeding(peer);
+            _healing.OnRefused(peer, received);
         }
 
         if (_told.GetValueOrDefault(from) != met)
@@ -281,8 +291,8 @@ internal sealed class Introductions
         }
 
 #endif
-        _state.LostJournalIn = known.Joined;
-        if (!_saysLost)
+        _state.Loss.Hear(known.Joined);
+        if (!_saysLost && _state.Loss.IsRefused)
         {
             _saysLost = true;
             _state.Emit(new Effect.JournalWasLost(by, known.Incarnation));

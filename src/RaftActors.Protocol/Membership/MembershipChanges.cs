@@ -19,6 +19,10 @@ internal sealed class MembershipChanges
         _transfers = transfers;
     }
 
+    /// <summary>True when this member leads, and a change could begin now.</summary>
+    public bool IsIdle => _state.Leadership is { Change: null, Transfer: null } leadership && !_state.Membership.IsJoint
+        && _state.CommitIndex >= LogIndex.Max(leadership.NoOp, _state.Memberships.CurrentIndex);
+
     /// <summary>An operator wants a change.</summary>
     public void OnChange(RaftInput.ChangeMembership input)
     {
@@ -48,19 +52,25 @@ internal sealed class MembershipChanges
             return;
         }
 
-        if (TryPlan(_state.Membership, input.Change, out StreamMembership? target) is { } reason)
+        if (WhyInvalid(leadership, input.Change, out StreamMembership? target) is { } reason)
         {
             Refuse(input.Ticket, ChangeRefusal.Invalid, reason);
             return;
         }
 
-        if (WhyNotWithoutTheLost(leadership, target!) is { } lost)
-        {
-            Refuse(input.Ticket, ChangeRefusal.Invalid, lost);
-            return;
-        }
-
         Begin(leadership, input.Ticket, target!);
+    }
+
+    /// <summary>Why a change is impossible with the present members; null when it leads to <paramref name="target"/>.</summary>
+    public string? WhyInvalid(Leadership leadership, MembershipChange change, out StreamMembership? target) =>
+        TryPlan(_state.Membership, change, out target) ?? WhyNotWithoutTheLost(leadership, target!);
+
+    /// <summary>Makes a member a learner, and records that it is being healed. The caller has checked that this is possible.</summary>
+    public void BeginHealing(Leadership leadership, HealingRecord healing)
+    {
+        StreamMembership current = _state.Membership;
+        ImmutableArray<Member> members = [.. current.Members.Select(m => m.Id == healing.Id ? m with { Kind = MemberKind.Learner } : m)];
+        Begin(leadership, 0, new(members, default, current.Quorum) { Recovery = current.Recovery, HealingRecord = healing });
     }
 
     /// <summary>Called at the end of every step of a leader: takes the next step of what is under way as soon as the last one is committed.</summary>
@@ -181,7 +191,11 @@ internal sealed class MembershipChanges
         int removed = current.Voters.Count(id => !change.Target.Voters.Contains(id));
         if (added + removed > 1 || !QuorumRule.MayFollow(current, change.Target))
         {
-            StreamMembership joint = new(change.Target.Members, current.Members, change.Target.Quorum, current.Quorum) { Recovery = current.Recovery };
+            StreamMembership joint = new(change.Target.Members, current.Members, change.Target.Quorum, current.Quorum)
+            {
+                Recovery = current.Recovery,
+                HealingRecord = change.Target.HealingRecord,
+            };
             _replication.AppendMembership(leadership, EntryKind.Membership, joint);
             return;
         }
@@ -277,7 +291,13 @@ internal sealed class MembershipChanges
             return reason;
         }
 
-        target = new StreamMembership(members, default, change.Quorum ?? current.Quorum) { Recovery = current.Recovery?.Without(members) };
+        target = new StreamMembership(members, default, change.Quorum ?? current.Quorum)
+        {
+            Recovery = current.Recovery?.Without(members),
+
+            // Setting a member's kind ends its healing, even if it stays a learner.
+            HealingRecord = (change as MembershipChange.ChangeKind)?.Id == current.HealingRecord?.Id ? null : current.HealingRecord,
+        };
         return target.Quorum.WhyImpossible(members);
     }
 
@@ -314,7 +334,8 @@ internal sealed class MembershipChanges
     }
 
     private static bool IsSame(StreamMembership one, StreamMembership other) =>
-        one.Quorum == other.Quorum && one.Members.OrderBy(m => m.Id).SequenceEqual(other.Members.OrderBy(m => m.Id));
+        one.Quorum == other.Quorum && one.HealingRecord == other.HealingRecord
+        && one.Members.OrderBy(m => m.Id).SequenceEqual(other.Members.OrderBy(m => m.Id));
 
     private void Refuse(long ticket, ChangeRefusal refusal, string reason) =>
         _state.Emit(new Effect.ChangeRefused(ticket, refusal, reason, _state.Leader));

@@ -13,7 +13,7 @@ namespace RaftActors.Protocol;
 /// generation 8 (number in the upper half, origin in the lower), first term 8, base term 8 and index 8, then a list of members like the two in front: those left out.
 /// 4, tenures: number of members that were not there from the beginning 2, then for each id 4, term 8 and index 8 of the entry that took it
 /// in. 5, identity of the stream 4. 6, incarnations: for each member of section 4, in its order, in which one it was taken in 8; 0 when
-/// nobody had met it.
+/// nobody had met it. 7, healing: id 4, the kind that the member gets back 1, and the incarnation of its new disk 8.
 /// </remarks>
 internal static class MembershipSections
 {
@@ -23,6 +23,8 @@ internal static class MembershipSections
     private const byte Tenures = 4;
     private const byte Identity = 5;
     private const byte Incarnations = 6;
+    private const byte Healing = 7;
+    private const int HealingSize = 13;
     private const int TenureSize = 20;
     private const int Head = 5;
     private const int RecoverySize = 32;
@@ -62,6 +64,11 @@ internal static class MembershipSections
             Add(bytes, Incarnations, [.. membership.Tenures.SelectMany(tenure => Eight(tenure.Incarnation))]);
         }
 
+        if (membership.HealingRecord is { } healing)
+        {
+            Add(bytes, Healing, [.. Four(unchecked((int)healing.Id.Value)), (byte)healing.Kind, .. Eight(healing.Incarnation)]);
+        }
+
         return [.. bytes];
     }
 
@@ -74,6 +81,7 @@ internal static class MembershipSections
         ImmutableArray<MemberTenure> tenures = [];
         ReadOnlySpan<byte> incarnations = [];
         StreamIdentity identity = default;
+        HealingRecord? healing = null;
         while (!bytes.IsEmpty)
         {
             int length = bytes.Length < Head ? -1 : BinaryPrimitives.ReadInt32LittleEndian(bytes[1..]);
@@ -91,6 +99,7 @@ internal static class MembershipSections
                 Recovery => TryReadRecovery(section, out recovery),
                 Tenures => TryReadTenures(section, out tenures),
                 Identity => TryReadIdentity(section, out identity),
+                Healing => TryReadHealing(section, out healing),
                 _ => true,
             };
             if (!isRead)
@@ -106,8 +115,18 @@ internal static class MembershipSections
             Recovery = recovery,
             Tenures = With(incarnations, tenures),
             Identity = identity,
+            HealingRecord = healing,
         };
         return true;
+    }
+
+    private static bool TryReadHealing(ReadOnlySpan<byte> bytes, out HealingRecord? healing)
+    {
+        healing = bytes.Length < HealingSize ? null : new HealingRecord(
+            new NodeId(BinaryPrimitives.ReadUInt32LittleEndian(bytes)),
+            (MemberKind)bytes[4],
+            BinaryPrimitives.ReadUInt64LittleEndian(bytes[5..]));
+        return healing is { Kind: <= MemberKind.LogOnly, Incarnation: not 0 };
     }
 
     private static bool TryReadIdentity(ReadOnlySpan<byte> bytes, out StreamIdentity identity)

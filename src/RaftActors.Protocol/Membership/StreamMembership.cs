@@ -71,6 +71,15 @@ public sealed class StreamMembership
     /// </summary>
     public StreamIdentity Identity { get; init; }
 
+    /// <summary>
+    /// The member that lost its data and is being healed, with the kind that it gets back; null when there is none. Until then
+    /// <see cref="Members"/> has it as a learner.
+    /// </summary>
+    public Member? Healing => HealingRecord is { } healing ? Find(healing.Id)! with { Kind = healing.Kind } : null;
+
+    /// <summary>The healing in progress. Only a learner's record is kept, so removing or promoting the member ends its healing.</summary>
+    internal HealingRecord? HealingRecord { get; init => field = value is not null && Learners.Contains(value.Id) ? value : null; }
+
     /// <summary>The entries that took in those members that have not been there from the beginning.</summary>
     internal ImmutableArray<MemberTenure> Tenures { get; init; } = [];
 
@@ -138,22 +147,26 @@ public sealed class StreamMembership
     /// <param name="before">The membership in force until then.</param>
     /// <param name="at">The entry.</param>
     /// <param name="met">The incarnations that the leader has met by now.</param>
-    internal StreamMembership Following(StreamMembership before, EntryId at, KnownIncarnations? met = null) => new(Members, Outgoing, Quorum, OutgoingQuorum)
-    {
-        Recovery = Recovery,
-        Identity = Identity,
-        Tenures =
-        [
-            .. Peers(NodeId.None)
-                .Select(id => before.Find(id) is null ? new MemberTenure(id, at) : before.TenureOf(id))
-                .Where(tenure => tenure.Joined != EntryId.Zero)
-                .Select(
-                    tenure =>
-                        tenure.Incarnation == 0
-                            ? tenure with { Incarnation = met?.Find(tenure.Id, tenure.Joined)?.Incarnation ?? 0 }
-                            : tenure),
-        ],
-    };
+    /// <param name="beginsTenure">The member that is being healed joins with this entry too, in its new incarnation.</param>
+    internal StreamMembership Following(StreamMembership before, EntryId at, KnownIncarnations? met = null, bool beginsTenure = false) =>
+        new(Members, Outgoing, Quorum, OutgoingQuorum)
+        {
+            HealingRecord = HealingRecord,
+            Recovery = Recovery,
+            Identity = Identity,
+            Tenures =
+            [
+                .. Peers(NodeId.None)
+                    .Select(id => beginsTenure && id == HealingRecord!.Id ? new MemberTenure(id, at, HealingRecord.Incarnation)
+                        : before.Find(id) is null ? new MemberTenure(id, at) : before.TenureOf(id))
+                    .Where(tenure => tenure.Joined != EntryId.Zero)
+                    .Select(
+                        tenure =>
+                            tenure.Incarnation == 0
+                                ? tenure with { Incarnation = met?.Find(tenure.Id, tenure.Joined)?.Incarnation ?? 0 }
+                                : tenure),
+            ],
+        };
 
     /// <inheritdoc/>
     public override string ToString()
@@ -166,7 +179,8 @@ public sealed class StreamMembership
     }
 
     /// <summary>The same stream with other members, deciding by the same rule.</summary>
-    internal StreamMembership With(ImmutableArray<Member> members) => new(members, default, Quorum) { Recovery = Recovery?.Without(members), Identity = Identity };
+    internal StreamMembership With(ImmutableArray<Member> members) =>
+        new(members, default, Quorum) { Recovery = Recovery?.Without(members), Identity = Identity, HealingRecord = HealingRecord };
 
     /// <summary>True when both have the same quorums. Order, addresses and priorities do not matter for that.</summary>
     internal bool DecidesLike(StreamMembership other) =>
@@ -179,6 +193,7 @@ public sealed class StreamMembership
         {
             Recovery = Recovery,
             Tenures = Tenures,
+            HealingRecord = HealingRecord,
             Identity = Identity,
         };
 
@@ -186,7 +201,13 @@ public sealed class StreamMembership
     internal StreamMembership Of(StreamIdentity identity) =>
         identity == Identity || !identity.IsGiven
             ? this
-            : new(Members, Outgoing, Quorum, OutgoingQuorum) { Recovery = Recovery, Tenures = Tenures, Identity = identity };
+            : new(Members, Outgoing, Quorum, OutgoingQuorum)
+            {
+                Recovery = Recovery,
+                Tenures = Tenures,
+                Identity = identity,
+                HealingRecord = HealingRecord,
+            };
 
     /// <summary>Everybody but <paramref name="self"/>, each once, in order of ids.</summary>
     public ImmutableArray<NodeId> Peers(NodeId self) =>

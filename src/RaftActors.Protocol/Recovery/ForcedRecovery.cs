@@ -64,7 +64,8 @@ internal sealed class ForcedRecovery
             EntryBatch.AfterGap(since, last.Index.Next, index, entry)));
         _state.WasRemoved = false;
         _toPromote.Clear();
-        _toPromote.AddRange(known.Where(m => m.Kind != MemberKind.Learner && m.Id != _state.Self && input.Survivors.Contains(m.Id)));
+        _toPromote.AddRange(known.Select(m => m.Id == before.Healing?.Id ? before.Healing : m)
+            .Where(m => m.Kind != MemberKind.Learner && m.Id != _state.Self && input.Survivors.Contains(m.Id)));
         _asked = (input.Ticket, _state.LastMark);
         _election.OnAsked();
     }
@@ -240,7 +241,7 @@ internal sealed class ForcedRecovery
 
         // What lies between could have been acknowledged: it is not thrown away in passing.
         bool mayFollow = isNamed
-            && (hasNothing || _state.Generation.Number == generation.Number - 1)
+            && (_state.Log.Last == EntryId.Zero || _state.Generation.Number == generation.Number - 1)
             && recovery.Base.IsAtLeastAsUpToDateAs(_state.Log.Last)
             && _state.CommitIndex <= recovery.Base.Index;
         _roles.BecomeFollower(_state.Term, NodeId.None, NodeId.None, $"member {from} has advanced to generation {generation}");

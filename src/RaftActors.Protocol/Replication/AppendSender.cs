@@ -97,8 +97,9 @@ internal sealed class AppendSender(RaftState state, SendPolicy policy)
     {
         if (peer.State == PeerState.Probing)
         {
+            // Another incarnation rejects the last entry, and so tells whether its log is empty.
             peer.HoldProbes();
-            SendAppend(leadership, peer, peer.Next.Previous, []);
+            SendAppend(leadership, peer, peer.IsAnotherIncarnation ? state.Log.Last.Index : peer.Next.Previous, []);
         }
         else
         {

@@ -58,7 +58,7 @@ internal sealed class HeartbeatPolicy(RaftState state, AppendSender sender)
             && state.Options is { LeaseReads: false, FullConsensus: false }
             && !Pacing.IsOn(state.Options)
             && state.Fitness == Fitness.Fit
-            && leadership is { Transfer: null, Change: null, Writes.IsOverdue: false }
+            && leadership is { Transfer: null, Change: null, IsHealing: false, Writes.IsOverdue: false }
             && leadership.Rate.PerSecond * state.Options.HeartbeatInterval.TotalSeconds < ManyBatches
             && state.Options.ElectionTimeoutMin > 2 * state.Options.HeartbeatInterval;
     }

@@ -138,7 +138,7 @@ internal sealed class LeaderQuiescence(RaftState state, AppendSender sender)
         && state is { Fitness: Fitness.Fit, DiskSpace: DiskSpace.Enough }
         && !DiskQuorum.IsLacking(state, leadership)
         && leadership.Transfer is null
-        && leadership.Change is null
+        && leadership is { Change: null, IsHealing: false }
         && leadership.Reads.Count == 0
         && !state.Membership.IsJoint
         && (!state.Options.Identifies || state.Identity.IsGiven)

@@ -111,7 +111,7 @@ internal sealed class LeaderReplication
     /// <summary>
     /// A membership goes into the log and is in force from this moment on (thesis section 4.1): the peers are those of the new one, and so are the quorums.
     /// </summary>
-    public void AppendMembership(Leadership leadership, EntryKind kind, StreamMembership membership)
+    public void AppendMembership(Leadership leadership, EntryKind kind, StreamMembership membership, bool beginsTenure = false)
     {
 #if RAFT_MUTANTS
         if (Mutants.Active != Mutant.ChangeBeforeOwnCommit)
@@ -125,7 +125,8 @@ internal sealed class LeaderReplication
         Invariant.That(
             membership.IsJoint || _state.Membership.IsJoint || QuorumRule.MayFollow(_state.Membership, membership),
             "Quorums of two memberships that follow each other must meet.");
-        membership = membership.Of(_state.Identity).Following(_state.Membership, new EntryId(_state.Term, _state.Log.Last.Index.Next), _state.Incarnations);
+        membership = membership.Of(_state.Identity)
+            .Following(_state.Membership, new EntryId(_state.Term, _state.Log.Last.Index.Next), _state.Incarnations, beginsTenure);
         ProposedEntry entry = new(kind, MembershipCodec.Encode(membership));
         _state.Persist(new EntriesAppended(EntryBatch.Create(_state.Term, _state.Log.Last.Index.Next, [entry])));
         leadership.Adopt(_state);

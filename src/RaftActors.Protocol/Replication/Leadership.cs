@@ -11,6 +11,7 @@ internal sealed class Leadership
     public Leadership(RaftState state, LogIndex noOp)
     {
         NoOp = noOp;
+        IsHealing = state.Membership.HealingRecord is not null;
 
         // Nobody has asked for anything yet: the stream may rest as soon as everybody has what there is.
         BusyAt = state.Now - state.Options.QuiesceAfter;
@@ -79,6 +80,9 @@ internal sealed class Leadership
 
     /// <summary>The change of the membership that is under way; null when there is none.</summary>
     public PendingChange? Change { get; set; }
+
+    /// <summary>A member is being healed, or waits for it. The leader then keeps sending its own heartbeats.</summary>
+    public bool IsHealing { get; set; }
 
     /// <summary>The transfer that is under way; null when there is none.</summary>
     public PendingTransfer? Transfer { get; set; }

@@ -110,6 +110,9 @@ internal sealed class PeerProgress
     /// <summary>Who answers is not who belongs to the stream (<see cref="Introductions"/>): it is not fed.</summary>
     public bool IsAnotherIncarnation { get; set; }
 
+    /// <summary>What the answers of that other incarnation have shown; null unless this leader may heal the peer.</summary>
+    public OtherDisk? OtherDisk { get; set; }
+
     /// <summary>It refuses what it has acknowledged: an old copy of its disk was put back, or a part of it is lost. What it acknowledged does not count until it has it again.</summary>
     public bool HasForgotten => _denials >= 2;
 

@@ -18,6 +18,7 @@ internal sealed partial class RaftState
         Memberships = new MembershipHistory(options.Membership);
         Log = new RaftLog(options.MaxLogBytesInMemory, options.MaxLogEntriesInMemory, options.SpareLogBytesInMemory);
         Reads = new EntryReads(this);
+        Loss = new JournalLoss(this);
         Applying = new ApplyQueue(options);
         Timers = new Timers(Effects);
         Quiescence = new Quiescence(Effects);
@@ -48,13 +49,8 @@ internal sealed partial class RaftState
     /// <summary>Which incarnations are known; see <see cref="Introductions"/>.</summary>
     public KnownIncarnations Incarnations { get; } = new();
 
-    /// <summary>The tenure of this member in which another incarnation of it took part: it lost its journal since.</summary>
-    public EntryId? LostJournalIn { get; set; }
-
-    /// <summary>
-    /// This member lost its journal, and with it the memory of its votes, in the tenure that is still the present one as far as it knows.
-    /// </summary>
-    public bool HasLostJournal => LostJournalIn is { } tenure && Membership.Find(Self) is not null && Membership.JoinedAt(Self) == tenure;
+    /// <summary>Whether this member lost its journal.</summary>
+    public JournalLoss Loss { get; }
 
     /// <summary>The membership in force: the last one in the log, committed or not.</summary>
     public StreamMembership Membership => Memberships.Current;
@@ -142,7 +138,7 @@ internal sealed partial class RaftState
     /// with it the memory of its votes: it gives none before a leader has taken it in.
     /// </summary>
     /// <remarks>The same for a member that follows a forced recovery, until it has what that began with.</remarks>
-    public bool IsJoining => Membership.Members.IsEmpty || Log.Last.Term < Since || HasLostJournal || IsBeforeItsTenure
+    public bool IsJoining => Membership.Members.IsEmpty || Log.Last.Term < Since || Loss.Applies || IsBeforeItsTenure
         || WouldVoteUnfounded;
 
     /// <summary>

@@ -82,7 +82,9 @@ public sealed class RandomLosses(CoreCluster cluster, SimulationSchedule schedul
             return;
         }
 
-        SimulatedMember[] victims = _lost is null ? [.. cluster.Members.Where(m => MayLose(m) && (!cluster.Profile.OldDisks || MayForget(m)))] : [];
+        SimulatedMember[] victims = _lost is null
+            ? [.. cluster.Members.Where(m => MayLose(cluster, m) && (!cluster.Profile.OldDisks || MayForget(m)))]
+            : [];
         if (victims.Length == 0)
         {
             cluster.Time.In(cluster.Profile.OldDisks ? Soon : Again, Strike);
@@ -160,7 +162,7 @@ public sealed class RandomLosses(CoreCluster cluster, SimulationSchedule schedul
     /// The others know its incarnation, for certain, and are enough without it; see "An empty disk" in docs/internals/protocol.md for what
     /// happens otherwise.
     /// </summary>
-    private bool MayLose(SimulatedMember victim) =>
+    internal static bool MayLose(CoreCluster cluster, SimulatedMember victim) =>
         cluster.Leader is { Core: { } leader }
         && leader.Membership.IsVoter(victim.Id)
         && !leader.IsChangingMembership

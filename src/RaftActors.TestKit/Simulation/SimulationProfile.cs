@@ -23,7 +23,7 @@ public sealed record SimulationProfile
     public static IReadOnlyList<string> Names { get; } =
     [
         "all", "calm", "network", "storage", "time", "crashes", "operators", "sessions", "quorums", "disasters", "losses", "leases",
-        "consensus", "ahead", "strangers", "edits", "unfit", "defaults", "restores", "features", "mistakes", "firewall",
+        "consensus", "ahead", "strangers", "edits", "unfit", "defaults", "restores", "features", "mistakes", "firewall", "healing",
     ];
 
     /// <summary>Members that vote and apply.</summary>
@@ -61,6 +61,9 @@ public sealed record SimulationProfile
 
     /// <summary>Some of those members get an old copy of their disk instead of an empty one.</summary>
     public bool OldDisks { get; init; }
+
+    /// <summary>Members lose their journals, and leaders heal them (<see cref="RandomHealings"/>).</summary>
+    internal bool Healing { get; init; }
 
     /// <summary>Members of another cluster, which uses the same ids and addresses, speak to members of this one.</summary>
     public bool Strangers { get; init; }
@@ -284,6 +287,17 @@ public sealed record SimulationProfile
             "firewall" => Calm with { Firewall = true, Leases = true, ElectionOrder = all.ElectionOrder, SubmitEvery = all.SubmitEvery },
             "losses" => all with { Voters = Math.Max(3, all.Voters), Quorums = false, Quorum = QuorumRule.Majority, BitRot = false, Losses = true },
             "restores" => all with { Voters = Math.Max(3, all.Voters), Quorums = false, Quorum = QuorumRule.Majority, BitRot = false, Losses = true, OldDisks = true },
+            "healing" => (random.Fork(184).Chance(0.3) ? WithDefaults(all) : all) with
+            {
+                Healing = true,
+                Voters = Math.Max(3, all.Voters),
+                Quorums = false,
+                Quorum = QuorumRule.Majority,
+                BitRot = false,
+                Edits = false,
+                OldStarts = 0,
+                StartsWithoutFounding = 0,
+            },
             "strangers" => all with { Strangers = true, OldStarts = 0 },
             "edits" => all with { Edits = true, OldStarts = 0, StartsWithoutFounding = 0 },
             "features" => WithFeatures(all, random.Fork(351)),
@@ -534,6 +548,7 @@ public sealed record SimulationProfile
         LeaseReads = Leases,
         MaxClockDrift = Leases ? Drift : 0,
         PrioritySwitchAfter = 2 * ElectionTimeoutMax,
+        HealsEmptyDisks = Healing,
         CatchUpMargin = 5,
         CatchUpTimeout = 4 * ElectionTimeoutMax,
         RandomSeed = seed,

@@ -25,6 +25,7 @@ public static class Simulator
         RandomSessions sessions = new(cluster, schedule);
         RandomFaults faults = new(cluster, schedule);
         RandomLosses losses = new(cluster, schedule);
+        RandomHealings healings = new(cluster, schedule);
         RandomDisasters disasters = new(cluster, schedule);
         RandomFlow flow = new(cluster, schedule);
         RandomRot rot = new(cluster, schedule);
@@ -43,6 +44,7 @@ public static class Simulator
             new RandomEdits(cluster, schedule).Begin();
             new RandomUnfitness(cluster, schedule).Begin();
             losses.Begin();
+            healings.Begin();
             flow.Begin();
             rot.Begin();
             strangers.Begin();
@@ -68,7 +70,7 @@ public static class Simulator
                 throw NotLive(cluster, $"a member that lost its journal cannot be removed: {Describe(cluster)}");
             }
 
-            if (features?.Finish() is { } unsettled)
+            if ((healings.Finish() ?? features?.Finish()) is { } unsettled)
             {
                 throw NotLive(cluster, unsettled);
             }
@@ -215,7 +217,7 @@ public static class Simulator
         return false;
     }
 
-    private static string Describe(CoreCluster cluster) => string.Join("; ", cluster.Members.Select(m => m.Core is { } core
+    internal static string Describe(CoreCluster cluster) => string.Join("; ", cluster.Members.Select(m => m.Core is { } core
         ? $"{m.Id} {core.Role} term {core.Term} commit {core.CommitIndex} last {core.LastEntry} applied {m.Applied.Count} members {Ids(core.Membership.Members)}/{Ids(core.Membership.Outgoing)}@{core.MembershipIndex}"
         : $"{m.Id} is down"));
 

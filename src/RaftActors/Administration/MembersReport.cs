@@ -1,3 +1,5 @@
+using System.Text.Json.Serialization;
+
 namespace RaftActors.Administration;
 
 /// <summary>The membership in a <see cref="MemberReport"/>. The voters include the log-only members.</summary>
@@ -16,6 +18,10 @@ internal readonly record struct MembersReport(uint[]? Voters, uint[]? Outgoing, 
     /// <summary>The group of each member that has one.</summary>
     public Dictionary<uint, int>? Groups { get; init; }
 
+    /// <summary>The learner that is being healed, and the kind that it gets back. Absent when there is none.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public Dictionary<uint, string>? Healing { get; init; }
+
     internal IEnumerable<uint> All => (Voters ?? []).Union(Outgoing ?? []).Union(Learners ?? []).Union(Loggers ?? []).Order();
 
     public static MembersReport Of(StreamMembership m) => new(Ids(m.Voters), Ids(m.OutgoingVoters), Ids(m.Learners), Ids(m.Loggers))
@@ -25,10 +31,15 @@ internal readonly record struct MembersReport(uint[]? Voters, uint[]? Outgoing, 
         RequiredGroups = [.. m.Quorum.RequiredGroups],
         Excluded = Ids(m.Recovery?.Excluded.Select(member => member.Id) ?? []),
         Groups = m.Members.Where(member => member.Group != 0).ToDictionary(member => member.Id.Value, member => member.Group),
+        Healing = m.Healing is { } healing ? new() { [healing.Id.Value] = MembershipWords.WordFor(healing.Kind) } : null,
     };
 
     public MemberKind KindOf(uint node) =>
         Loggers?.Contains(node) == true ? MemberKind.LogOnly : Learners?.Contains(node) == true ? MemberKind.Learner : MemberKind.Voter;
+
+    /// <summary>The same, but for a member that is being healed the kind that it gets back.</summary>
+    public MemberKind IntendedKindOf(uint node) =>
+        Healing?.GetValueOrDefault(node) is { } kind ? MembershipWords.KindOf(kind) : KindOf(node);
 
     /// <summary>
     /// How many of these members may fail, whichever they are, while the stream can still elect a leader, commit and serve.

@@ -51,6 +51,10 @@ public sealed record StreamSettings
     [Setting]
     public bool WaitForAllFounders { get; init; }
 
+    /// <summary><c>heal-empty-disks</c>.</summary>
+    [Setting]
+    public bool HealEmptyDisks { get; init; }
+
     /// <summary><c>full-consensus</c>.</summary>
     [Setting]
     public required bool FullConsensus { get; init; }
@@ -387,6 +391,7 @@ public sealed record StreamSettings
         QuiesceAfter = QuiesceAfter,
         PreVote = PreVote,
         WaitsForAllFounders = WaitForAllFounders,
+        HealsEmptyDisks = HealEmptyDisks,
         CheckQuorum = CheckQuorum,
         FullConsensus = FullConsensus,
         CommitNoticesAfterApply = true,

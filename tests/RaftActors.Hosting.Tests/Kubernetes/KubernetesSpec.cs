@@ -29,6 +29,9 @@ public sealed partial class KubernetesSpec(ITestOutputHelper output)
     }
 
     [Fact]
+    public void Empty_volumes_must_be_healed() => Assert.Equal("true", _manifest.Settings["Raft:HealEmptyDisks"]);
+
+    [Fact]
     public void Only_evictions_within_the_budget_must_stop_members()
     {
         YamlMappingNode budget = (YamlMappingNode)_manifest.Of("PodDisruptionBudget", "spec");
@@ -52,7 +55,7 @@ public sealed partial class KubernetesSpec(ITestOutputHelper output)
 
     [Fact]
     [Trait("Tier", "Extended")]
-    public async Task Member_that_lost_its_volume_must_come_back_as_the_README_says()
+    public async Task Member_that_lost_its_volume_must_come_back_by_itself_and_with_the_commands_of_the_README()
     {
         await using Network.Site issuer = new();
         RaftTlsOptions secret = issuer.Tls("counter");
@@ -71,9 +74,9 @@ public sealed partial class KubernetesSpec(ITestOutputHelper output)
         Directory.Delete(servers.DataOf(2), recursive: true);
         Start(2);
         await ProbeAsync(2, "livenessProbe");
+        await ProbeAsync(2, "readinessProbe");
+        Assert.Equal(5, await servers.TotalAsync(2));
 
-        // The lost member may have led: a read is answered when another does.
-        await servers.TotalAsync(1);
         MatchCollection commands = Commands().Matches(await File.ReadAllTextAsync(Path.Combine(Example, "README.md")));
         Assert.Equal(2, commands.Count);
         foreach (Match command in commands)

@@ -135,6 +135,7 @@ internal sealed class Life
             Procedure.Drain => _nodes.DrainAsync(pick),
             Procedure.Replace => _nodes.ReplaceAsync(pick),
             Procedure.MoveNode => _nodes.MoveAsync(pick),
+            Procedure.HealDisk => _nodes.HealDiskAsync(pick),
             Procedure.LoseDisk => _nodes.LoseDiskAsync(pick),
             Procedure.LoseStores => _nodes.LoseStoresAsync(pick),
             Procedure.LoseTwoNodes => _nodes.LoseTwoAsync(pick),

@@ -66,6 +66,15 @@ internal sealed class NodeChanges(Cluster cluster, Tool tool, Deployments deploy
         await AddAsync(cluster.NewNode(node.Id, deployments.ForNodeBeside(cluster.Nodes), node.Address));
     }
 
+    /// <summary>A node restarts on an empty disk. The operator does nothing about it.</summary>
+    public async Task HealDiskAsync(int pick)
+    {
+        await GrowAndSettleAsync(3);
+        ServiceNode node = cluster.Nodes[pick % cluster.Nodes.Count];
+        await node.RestartAsync(kill: true, whileDown: () => node.Disk = new MemoryDisk());
+        await GrowAndSettleAsync(3);
+    }
+
     /// <summary>
     /// A node finds its stores missing, overwritten, outdated, or exchanged between its streams. The operator does nothing about it.
     /// </summary>

@@ -61,6 +61,7 @@ internal enum Procedure
     Purge,
     CorrectSql,
     RepairJournal,
+    HealDisk,
 }
 
 /// <summary>What else happens while a procedure runs.</summary>

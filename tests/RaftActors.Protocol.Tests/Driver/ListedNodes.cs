@@ -114,7 +114,12 @@ internal sealed class ListedNodes
 
     private void Send(RaftCore from, NodeId to, PeerMessage message)
     {
-        RaftInput.Received received = new(from.Options.Self, message) { Identity = from.Identity, Incarnation = from.Incarnation };
+        RaftInput.Received received = new(from.Options.Self, message)
+        {
+            Identity = from.Identity,
+            Incarnation = from.Incarnation,
+            Generation = from.Generation,
+        };
         Later(from, () => Step(to.Value, received));
     }
 

@@ -98,6 +98,18 @@ public sealed class MembershipCodecSpec
     }
 
     [Fact]
+    public void A_healing_stays_as_it_was_frozen()
+    {
+        const string frozen = "02" + "0100" + "03000000" + "01" + "00000000" + "0300" + "633a33" + "0000"
+            + "07" + "0d000000" + "03000000" + "02" + "0807060504030201";
+        HealingRecord healing = new(new NodeId(3), MemberKind.LogOnly, 0x0102030405060708);
+        StreamMembership sample = new([new Member(new NodeId(3), MemberKind.Learner, "c:3")]) { HealingRecord = healing };
+        Assert.Equal(frozen, Convert.ToHexString(MembershipCodec.Encode(sample)), ignoreCase: true);
+        Assert.True(MembershipCodec.TryDecode(Convert.FromHexString(frozen), out StreamMembership? read));
+        Assert.Equal(healing, read.HealingRecord);
+    }
+
+    [Fact]
     public void Damaged_sections_never_throw()
     {
         byte[] good = Convert.FromHexString(FrozenWithSections + FrozenOfRecovery[38..]);

@@ -33,6 +33,7 @@ public sealed class SimulationSpec(ITestOutputHelper output)
     [InlineData("quorums")]
     [InlineData("disasters")]
     [InlineData("losses")]
+    [InlineData("healing")]
     [InlineData("leases")]
     [InlineData("consensus")]
     [InlineData("ahead")]

@@ -163,7 +163,7 @@ internal static class LogLines
     public static void MemberLostJournal(ILoggingAdapter log, StreamId stream, NodeId node, Effect.IncarnationRefused refused) =>
         log.Event(30).Error(
             "Stream {Stream} node {Node}: node {Member} has incarnation ID {Met:x16} instead of {Known:x16}: it lost its journal, and "
-            + "its messages are ignored. Restart it on its original data, or remove it and add it again",
+            + "its messages are ignored. Unless it is healed, restart it on its original data, or remove it and add it again",
             stream, node, refused.Member, refused.Met, refused.Known);
 
     public static void AcknowledgementForgotten(
@@ -180,7 +180,7 @@ internal static class LogLines
     public static void JournalWasLost(ILoggingAdapter log, StreamId stream, NodeId node, NodeId by) =>
         log.Event(32).Error(
             "Stream {Stream} node {Node}: node {By} reports that this node lost its journal, so it cannot take part in the stream. "
-            + "Restart it on its original data, or remove it and add it again",
+            + "Unless it is healed, restart it on its original data, or remove it and add it again",
             stream, node, by);
 
     public static void TakesNoPart(ILoggingAdapter log, StreamId stream, NodeId node, string why) =>

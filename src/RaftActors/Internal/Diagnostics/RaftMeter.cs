@@ -45,8 +45,11 @@ internal static class RaftMeter
 
     private static readonly Counter<long> LeaderChanges = Meter.CreateCounter<long>("raftactors.leader.changes", "{change}", "How often this member learned of a new leader.");
 
+    private static readonly Counter<long> Healings = Meter.CreateCounter<long>(
+        "raftactors.healings", "{healing}", "How often this member has seen the healing of an empty disk begin.");
+
     private static readonly SeriesLimit ProposalSeries = new(), ErrorSeries = new(), JournalSeries = new();
-    private static readonly SeriesLimit SnapshotSeries = new(), LeaderSeries = new(), CommandSeries = new();
+    private static readonly SeriesLimit SnapshotSeries = new(), LeaderSeries = new(), CommandSeries = new(), HealingSeries = new();
 
     /// <summary>Where other parts of the library publish their instruments, such as a <see cref="StreamGauge"/>.</summary>
     public static MeterParts Parts { get; } = new(Meter, TimeProvider.System);
@@ -114,5 +117,13 @@ internal static class RaftMeter
         {
             LeaderChanges.Add(1, LeaderSeries.TagsOf(member));
         }
+
+        // The series must exist before the first healing, or that one would not show as an increase.
+        if (Healings.Enabled && member.Definition.IsDeclared)
+        {
+            Healings.Add(0, HealingSeries.TagsOf(member));
+        }
     }
+
+    public static void HealingBegan(StreamContext member) => Healings.Add(1, HealingSeries.TagsOf(member));
 }

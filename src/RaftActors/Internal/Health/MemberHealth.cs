@@ -20,6 +20,7 @@ internal sealed class MemberHealth(INode node, Applying applying, DiskWatch disk
         member => member.Stalled(),
         member => member.NoLeader(),
         member => member.DiskPreventsCatchingUp(),
+        member => member.AwaitsVote(),
         member => member.CatchingUp(),
         member => member.SlowDisk(),
         member => member.ConflictingHistory(),
@@ -211,9 +212,10 @@ internal sealed class MemberHealth(INode node, Applying applying, DiskWatch disk
 
     private Finding? Stalled() => progress.WhyStalled is { } why ? (StreamHealth.Stalled, why) : null;
 
-    private Finding? Degraded() => (applying.Migration?.Describe(node.Now) ?? Shortage() ?? progress.WhyDegraded ?? Warnings()) is { } why
-        ? (StreamHealth.Degraded, why)
-        : null;
+    private Finding? Degraded() =>
+        (applying.Migration?.Describe(node.Now) ?? Shortage() ?? node.Core.HealingStatus ?? progress.WhyDegraded ?? Warnings()) is { } why
+            ? (StreamHealth.Degraded, why)
+            : null;
 
     // A catalog speaks for its tenants, which would all say the same.
     private string? Shortage() => !node.Link.Definition.IsDeclared ? null
@@ -224,6 +226,11 @@ internal sealed class MemberHealth(INode node, Applying applying, DiskWatch disk
         : null;
 
     private Finding? DiskPreventsCatchingUp() => !_hasCaughtUp && disk.IsSilent ? (StreamHealth.SlowDisk, disk.WhySlow) : null;
+
+    // If it were ready, a rollout would stop one of the remaining voters.
+    private Finding? AwaitsVote() => node.Core.Membership.Healing is { Kind: not MemberKind.Learner } member && member.Id == node.Link.Self
+        ? (StreamHealth.CatchingUp, "this member lost its data and is being healed: it waits for the leader to give its vote back")
+        : null;
 
     private Finding? CatchingUp() =>
         (IsFarBehind || !_hasCaughtUp ? WhyBehind() : applying.WhyUnchecked) is { } why ? (StreamHealth.CatchingUp, why) : null;

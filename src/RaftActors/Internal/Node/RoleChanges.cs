@@ -91,8 +91,30 @@ internal sealed class RoleChanges(
     {
         features.Step(new MembershipChanged());
         LogLines.MembershipChanged(node.Log, node.Link.Id, node.Link.Self, change);
+        ReportHealing(change);
         peers.Channels.Adopt(node.Core.Membership);
         node.Publish(new StreamMembershipChanged(node.Link.Id, node.Link.Self, change.Membership, change.Index));
         health.LogChange();
+    }
+
+    /// <summary>Every member reports a healing, so that the alert survives a restart of the leader.</summary>
+    private void ReportHealing(Effect.MembershipChanged change)
+    {
+        // A member that catches up also receives healings from before its time.
+        if (node.Core.IsJoining || change.Index <= node.Core.Membership.JoinedAt(node.Link.Self).Index)
+        {
+            return;
+        }
+
+        switch (node.Core.MembershipAt(change.Index.Previous).Healing, change.Membership.Healing)
+        {
+            case (null, { } member):
+                HealingLogLines.Began(node.Log, node.Link.Id, node.Link.Self, member.Id);
+                RaftMeter.HealingBegan(node.Link);
+                break;
+            case ({ } member, null):
+                HealingLogLines.Ended(node.Log, node.Link.Id, node.Link.Self, member.Id, change.Membership);
+                break;
+        }
     }
 }

@@ -16,7 +16,11 @@ internal static class MembershipText
 
     /// <summary>Null while a member takes part, or will by itself.</summary>
     public static string? WhyItTakesNoPart(RaftCore core) =>
-        core.HasLostJournal ? "this member lost its journal after it joined, so the others ignore it. Remove it and add it again"
+        core is { HasLostJournal: true, Options.HealsEmptyDisks: true }
+            ? "this member lost its journal, so the others ignore it. " + (core.LastEntry == EntryId.Zero
+                ? "A leader heals it once the other voters are healthy, unless it was removed. The leader's health says more"
+                : "This disk has been replaced: restart the node on its current disk, or on an empty one")
+        : core.HasLostJournal ? "this member lost its journal after it joined, so the others ignore it. Remove it and add it again"
         : core.IsRemoved ? "this member was removed from the stream. Stop the stream on this node, or add the member again"
         : null;
 
