@@ -11,13 +11,12 @@ import tempfile, time
 
 sys.dont_write_bytecode = True
 from cluster import Failure, Processes, Run, wait_until
-from hosts import Host, isolate
+from hosts import PEERS, WEB, Host, isolate, web_node
 from rig import SLOW_DISK, slow_disk
-from rows import build, failures_noted, get, say, table
+from rows import build, clock, failures_noted, get, say, table
 from writers import Load, Target, post
 
 WEB_COUNTER = "examples/WebCounter/WebCounter"
-WEB, PEERS = 5000, 4000
 BITS = 20  # Each node counts in its own bits of the counter, so the open writes of the failed node cannot hide a duplicate.
 
 
@@ -85,15 +84,9 @@ class Readme(System):
         self.hosts = hosts
         self.targets = [Target(host.address, WEB, post(f"/add/{1 << BITS * n}"), post("/add/0")) for n, host in enumerate(hosts)]
         program = build(WEB_COUNTER, True, built=o.built)
-        nodes = [f"--Raft:Nodes:{n + 1}={host.address}:{PEERS}" for n, host in enumerate(hosts)]
-        logging = ["--Logging:LogLevel:Default=Warning"] if not o.logs else [
-            "--Logging:LogLevel:Microsoft=Warning", "--Logging:Console:FormatterName=simple",
-            "--Logging:Console:FormatterOptions:SingleLine=true", "--Logging:Console:FormatterOptions:TimestampFormat=HH:mm:ss.fff "]
-        for n, host in enumerate(hosts):
+        for n in range(len(hosts)):
             disk = [*slow_disk(data, f"{self.folder(n)}.delay"), f"SLOW_DISK_COUNT={self.folder(n)}.delayed"]
-            self.spawn(n, [*host.enter, "env", "-C", self.folder(n), *disk, "dotnet", program, f"--urls=http://0.0.0.0:{WEB}",
-                           f"--contentRoot={os.path.dirname(os.path.abspath(__file__))}", f"--Raft:NodeId={n + 1}", *nodes, *logging,
-                           *(f"--{setting}" for setting in o.set)])
+            self.spawn(n, [*web_node(hosts, n, program, self.folder(n), disk, bool(o.logs)), *(f"--{setting}" for setting in o.set)])
 
     def ready(self, node: int) -> bool:
         return bool(get(f"http://{self.hosts[node].address}:{WEB}/health/ready"))
@@ -172,7 +165,7 @@ async def observe(o: argparse.Namespace, name: str, system: System, hosts: list[
     fault = time.monotonic()
     rate = load.rate(fault - 1, fault)
     if o.logs:
-        say(f"{name} of node {leader + 1} at {time.strftime('%H:%M:%S')}.{int(time.time() % 1 * 1000):03}")
+        say(f"{name} of node {leader + 1} at {clock()}")
     inject(name, system, hosts, leader)
     watching = asyncio.create_task(load.watch(lambda: not load.running, probing=bool(case.etcd_case)))
     while (end := time.monotonic()) < fault + o.seconds and (case.sync_ms or load.rate_back(rate, fault, end) > end - fault - 2):

@@ -4,6 +4,7 @@ import os, subprocess, sys
 from cluster import Failure
 
 NETWORK = "192.0.2"  # Reserved for documentation.
+WEB, PEERS = 5000, 4000  # The ports on each host.
 PARENT = "RAFT_BENCH_PARENT_NETWORK"
 
 
@@ -46,3 +47,16 @@ class Host:
     def unplug(self) -> None:
         """Nothing arrives any more, and nobody is told."""
         shell(f"ip link set {self.link} nomaster")
+
+    def plug(self) -> None:
+        shell(f"ip link set {self.link} master hosts")
+
+
+def web_node(hosts: list[Host], node: int, program: str, folder: str, variables: list[str], verbose: bool) -> list[str]:
+    """The command that runs a web application on one of the hosts, with all of them in its section Raft."""
+    nodes = [f"--Raft:Nodes:{n + 1}={host.address}:{PEERS}" for n, host in enumerate(hosts)]
+    logging = ["--Logging:LogLevel:Default=Warning"] if not verbose else [
+        "--Logging:LogLevel:Microsoft=Warning", "--Logging:Console:FormatterName=simple",
+        "--Logging:Console:FormatterOptions:SingleLine=true", "--Logging:Console:FormatterOptions:TimestampFormat=HH:mm:ss.fff "]
+    return [*hosts[node].enter, "env", "-C", folder, *variables, "dotnet", program, f"--urls=http://0.0.0.0:{WEB}",
+            f"--contentRoot={os.path.dirname(os.path.abspath(__file__))}", f"--Raft:NodeId={node + 1}", *nodes, *logging]

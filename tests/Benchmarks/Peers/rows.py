@@ -10,6 +10,7 @@ BENCH_NODE = "tests/Benchmarks/Cluster/RaftActors.Bench"
 RUNTIME = "linux-arm64" if os.uname().machine == "aarch64" else "linux-x64"
 WEB = 500  # How far the web server of a ReadmeNode is above its own port.
 BRAFT, README = "braft", "readme"
+OPENER = urllib.request.build_opener(urllib.request.ProxyHandler({}))
 BEGAN = time.monotonic()
 
 
@@ -100,9 +101,9 @@ def place_leaders(cluster: Cluster) -> None:
     wait_until(are_placed, f"the leaders of {cluster.name}", 180)
 
 
-def opened(url: str, posted: bytes | None = None) -> IO[bytes]:
+def opened(url: str, posted: bytes | None = None, method: str | None = None) -> IO[bytes]:
     """Never through a proxy. A status of 400 or more is an OSError."""
-    return urllib.request.build_opener(urllib.request.ProxyHandler({})).open(url, posted, timeout=30)
+    return OPENER.open(urllib.request.Request(url, posted, method=method), timeout=30)
 
 
 def get(url: str, posted: bytes | None = None) -> str:
@@ -121,6 +122,11 @@ def restart(cluster: Cluster) -> tuple[float, float]:
     cluster.wait_for(node)
     cluster.ask(node, "read", 120)
     return ready, time.monotonic() - began
+
+
+def clock() -> str:
+    """The time of day, as in the logs of the nodes."""
+    return f"{time.strftime('%H:%M:%S')}.{int(time.time() % 1 * 1000):03}"
 
 
 def say(text: str) -> None:
