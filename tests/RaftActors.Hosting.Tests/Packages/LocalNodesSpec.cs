@@ -5,27 +5,31 @@ using Xunit.Abstractions;
 
 namespace RaftActors.Hosting.Tests.Packages;
 
-/// <summary>All ways to start the template's application, one after another in one folder. Only the ports differ from the manual.</summary>
+/// <summary>All ways to start a template's application, one after another in one folder. Only the ports differ from the manual.</summary>
 [Collection(Alone.Name)]
 [Trait("Tier", "Extended")]
 public sealed partial class LocalNodesSpec(PackagesFixture made, ITestOutputHelper log) : IClassFixture<PackagesFixture>, IDisposable
 {
     private const int AppHost = 0;
     private const int Development = 80;
-    private const string Nails = "/stock/nails";
 
     private static readonly int[] Nodes = [1, 2, 3];
+    private static readonly Application Shop = new("raft-app", "Shop", "/stock/nails", HttpMethod.Post, amount => $"{amount}");
+
+    private static readonly Application Bank =
+        new("raft-cluster", "Bank", "/wallets/ann", HttpMethod.Put, amount => $"deposits/{Guid.NewGuid()}?amount={amount}");
 
     private readonly WebProcesses _servers = new(log) { Host = "localhost" };
+    private Application _application = Shop;
 
-    private string Solution => Path.Combine(made.Folder, "Shop");
+    private string Solution => Path.Combine(made.Folder, _application.Name);
 
-    private string Project => Path.Combine(Solution, "Shop");
+    private string Project => Path.Combine(Solution, _application.Name);
 
     [Fact]
     public async Task Development_node_AppHost_and_the_README_s_commands_must_each_find_their_data()
     {
-        await CreateAsync();
+        await CreateAsync(Shop);
         await RunDevelopmentNodeAsync(expected: 7);
         await RunAppHostAsync(expected: 100);
         await RunAppHostAsync(expected: 200);
@@ -42,6 +46,16 @@ public sealed partial class LocalNodesSpec(PackagesFixture made, ITestOutputHelp
         Assert.False(Directory.Exists(Path.Combine(Project, "data")));
     }
 
+    [Fact]
+    public async Task Wallets_must_keep_their_deposits_however_their_nodes_are_started()
+    {
+        await CreateAsync(Bank);
+        await RunDevelopmentNodeAsync(expected: 7);
+        await RunAppHostAsync(expected: 100);
+        await RunNodesAsync(node => CommandOf(Path.Combine(Solution, "README.md"), $"--Raft:NodeId {node}"), expected: 200);
+        await RunDevelopmentNodeAsync(expected: 14);
+    }
+
     public void Dispose() => _servers.Dispose();
 
     private static string CommandOf(string readme, string part) => File.ReadLines(readme)
@@ -55,9 +69,10 @@ public sealed partial class LocalNodesSpec(PackagesFixture made, ITestOutputHelp
         ? $"{_servers.WebPortOf(int.Parse(port.Groups["node"].Value))}"
         : $"{_servers.PortOf(0, port.Value)}");
 
-    private async Task CreateAsync()
+    private async Task CreateAsync(Application application)
     {
-        await made.RunTemplateAsync(made.Folder, "-n", "Shop", "--aspire");
+        _application = application;
+        await made.RunTemplateAsync(made.Folder, application.Template, "-n", application.Name, "--aspire");
         foreach (string pattern in (string[])["launchSettings.json", "appsettings.Production.json", "AppHost.cs"])
         {
             foreach (string file in Directory.GetFiles(Solution, pattern, SearchOption.AllDirectories))
@@ -76,7 +91,7 @@ public sealed partial class LocalNodesSpec(PackagesFixture made, ITestOutputHelp
     {
         Start(Development, Project, "dotnet run");
         await _servers.GetAsync(Development, "/health/ready");
-        Assert.Equal(expected, await _servers.TryAddAsync(Development, 7, Nails));
+        Assert.Equal(expected, await AddAsync(Development, 7));
         await StopAsync([Development], [Development]);
     }
 
@@ -103,9 +118,16 @@ public sealed partial class LocalNodesSpec(PackagesFixture made, ITestOutputHelp
     private async Task MustReplicateAsync(int expected)
     {
         await Task.WhenAll(Nodes.Select(node => _servers.GetAsync(node, "/health/ready")));
-        Assert.Equal(expected, await _servers.TryAddAsync(1, 100, Nails));
-        Assert.Equal(expected, await _servers.TotalAsync(2, Nails));
-        Assert.Equal(expected, await _servers.TotalAsync(3, Nails));
+        Assert.Equal(expected, await AddAsync(1, 100));
+        Assert.Equal(expected, await _servers.TotalAsync(2, _application.Total));
+        Assert.Equal(expected, await _servers.TotalAsync(3, _application.Total));
+    }
+
+    private async Task<long> AddAsync(int node, int amount)
+    {
+        WebReply? reply = await _servers.TrySendAsync(node, _application.Method, $"{_application.Total}/{_application.Add(amount)}");
+        Assert.True(reply is { IsSuccess: true }, $"Node {node} has answered: {reply}");
+        return reply.As<long>();
     }
 
     private async Task StopAsync(int[] processes, int[] nodes)
@@ -116,4 +138,7 @@ public sealed partial class LocalNodesSpec(PackagesFixture made, ITestOutputHelp
             await Poll.UntilAsync(async () => await _servers.TrySendAsync(node, HttpMethod.Get, "/health/live") is null);
         }
     }
+
+    /// <summary><c>Total</c> is the path of a number. A request with <c>Method</c> to its subpath <c>Add</c> increases it.</summary>
+    private sealed record Application(string Template, string Name, string Total, HttpMethod Method, Func<int, string> Add);
 }

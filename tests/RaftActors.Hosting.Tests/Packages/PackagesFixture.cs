@@ -46,12 +46,12 @@ public sealed class PackagesFixture : IAsyncLifetime
         return Task.CompletedTask;
     }
 
-    /// <summary>Installs the template for this call alone, and runs <c>dotnet new raft-app</c> in a folder.</summary>
-    public async Task RunTemplateAsync(string folder, params string[] options)
+    /// <summary>Installs the templates for this call alone, and runs <c>dotnet new</c> in a folder.</summary>
+    public async Task RunTemplateAsync(string folder, string template, params string[] options)
     {
         string[] hive = ["--debug:custom-hive", Path.Combine(Folder, "templates", Path.GetRandomFileName())];
         await RunAsync(folder, "dotnet", ["new", "install", Path.Combine(Packages, $"RaftActors.Templates.{Version}.nupkg"), .. hive]);
-        await RunAsync(folder, "dotnet", ["new", "raft-app", .. options, .. hive]);
+        await RunAsync(folder, "dotnet", ["new", template, .. options, .. hive]);
     }
 
     /// <summary>Runs a command that must succeed, and gives what it printed.</summary>

@@ -18,6 +18,7 @@ public sealed class PackagesSpec(PackagesFixture made, ITestOutputHelper log) : 
     {
         string[] files = Directory.GetFiles(PackagesFixture.Packages, $"*.{made.Version}.nupkg");
         Assert.Contains(files, f => Path.GetFileName(f).StartsWith("RaftActors.TestKit.", StringComparison.Ordinal));
+        Assert.Contains(files, f => Path.GetFileName(f).StartsWith("RaftActors.Clustering.", StringComparison.Ordinal));
         Assert.Contains(files, f => Path.GetFileName(f).StartsWith("RaftActors.Coordination.", StringComparison.Ordinal));
         Assert.Contains(files, f => Path.GetFileName(f).StartsWith("RaftActors.Persistence.", StringComparison.Ordinal));
         Assert.Contains(files, f => Path.GetFileName(f).StartsWith("RaftActors.Sqlite.", StringComparison.Ordinal));
@@ -97,7 +98,7 @@ public sealed class PackagesSpec(PackagesFixture made, ITestOutputHelper log) : 
     [Fact]
     public async Task Template_must_make_an_application_whose_tests_pass()
     {
-        await made.RunTemplateAsync(made.Folder, "-n", "my-shop 2");
+        await made.RunTemplateAsync(made.Folder, "raft-app", "-n", "my-shop 2");
         string project = Path.Combine(made.Folder, "my-shop 2", "my-shop 2");
         string output = await made.RunAsync(Path.Combine(made.Folder, "my-shop 2"), "dotnet", "test");
 
@@ -128,15 +129,41 @@ public sealed class PackagesSpec(PackagesFixture made, ITestOutputHelper log) : 
         }
     }
 
+    [Fact]
+    public async Task Cluster_template_must_make_an_application_whose_tests_pass()
+    {
+        // The template has a class Wallet, and an actor system's name can have no dot or space.
+        const string Name = "Wallet.my api";
+        await made.RunTemplateAsync(made.Folder, "raft-cluster", "-n", Name);
+        string solution = Path.Combine(made.Folder, Name);
+
+        Assert.Contains("Passed!", await made.RunAsync(solution, "dotnet", "test"), StringComparison.Ordinal);
+
+        Assert.Equal([Name, $"{Name}.Tests"], Directory.GetDirectories(solution).Select(Path.GetFileName).Order());
+        Assert.Contains("namespace WalletApp.my_api;", Read($"{Name}/Wallet.cs"), StringComparison.Ordinal);
+        Assert.Contains("AddAkka(\"wallet-my-api\"", Read($"{Name}/Program.cs"), StringComparison.Ordinal);
+        Assert.Contains("/data/wallet-my-api/", Read($"{Name}/appsettings.Production.json"), StringComparison.Ordinal);
+        Assert.Contains("/data/wallet-my-api/", Read(".gitignore"), StringComparison.Ordinal);
+        Assert.Contains("CallCountingDelayMs", Read($"{Name}/bin/Debug/net10.0/{Name}.runtimeconfig.json"), StringComparison.Ordinal);
+        Assert.DoesNotContain("AppHost", Read("README.md"), StringComparison.Ordinal);
+
+        string project = Path.Combine(solution, Name);
+        TestProgram deployed = TestProgram.Dotnet(Path.Combine(project, "bin", "Debug", "net10.0", $"{Name}.dll")).In(project);
+        (await deployed.RunAsync()).MustBe(1, "Say which node this process is");
+
+        string Read(string file) => File.ReadAllText(Path.Combine(solution, file));
+    }
+
     [Theory]
     [Trait("Tier", "Extended")]
-    [InlineData("Stock")]
-    [InlineData("Stock.my-api")]
-    [InlineData("data")]
-    public async Task Template_must_take_a_name_that_it_also_uses_itself(string name)
+    [InlineData("raft-app", "Stock")]
+    [InlineData("raft-app", "Stock.my-api")]
+    [InlineData("raft-app", "data")]
+    [InlineData("raft-cluster", "Wallets")]
+    public async Task Template_must_take_a_name_that_it_also_uses_itself(string template, string name)
     {
         string folder = Directory.CreateDirectory(Path.Combine(made.Folder, $"named-{name}")).FullName;
-        await made.RunTemplateAsync(folder, "-n", name, "-o", ".");
+        await made.RunTemplateAsync(folder, template, "-n", name, "-o", ".");
         await made.RunAsync(folder, "git", "init", "--quiet");
 
         Assert.Contains("Passed!", await made.RunAsync(folder, "dotnet", "test"), StringComparison.Ordinal);
