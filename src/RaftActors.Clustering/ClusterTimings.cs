@@ -1,4 +1,5 @@
 using Akka.Hosting;
+using RaftActors.Coordination;
 using RaftActors.Coordination.Downing;
 
 namespace RaftActors.Clustering;
@@ -22,6 +23,11 @@ internal static class ClusterTimings
                 Always("unreachable-nodes-reaper-interval", "200ms"),
                 Always("failure-detector.heartbeat-interval", "500ms"),
                 WithOurResolver("split-brain-resolver.stable-after", "6s", otherwise: "20s"),
+
+                // While no voter is a member, Akka's resolver decides. By majority, the survivor of two nodes could down itself.
+                WithOurResolver("split-brain-resolver.active-strategy", "lease-majority", otherwise: "keep-majority"),
+                Always("split-brain-resolver.lease-majority.lease-implementation", RaftLease.Option.ConfigPath),
+                WithOurResolver("split-brain-resolver.lease-majority.release-after", "12s", otherwise: "40s"),
                 WithOurResolver("split-brain-resolver.down-all-when-unstable", "off", otherwise: "on"),
 
                 // Akka reads 0 as "as long as stable-after".

@@ -36,16 +36,33 @@ public static class RaftClusterExtensions
         Action<RaftLeaseOptions>? lease = null)
     {
         ArgumentNullException.ThrowIfNull(section);
-        RaftNodeOptions node = new();
-        new ConfigurationBuilder().AddInMemoryCollection(section.AsEnumerable(true).Where(k => k.Key != "Address")).Build()
-            .BindRaftOptions(node);
-        string? address = section["Address"];
-        bool isVoter = string.IsNullOrEmpty(address) || TestNode.Current is not null;
-        string[] voters = isVoter ? [] : [.. node.Nodes.Values];
-        _ = isVoter ? RaftHostingExtensions.AddNode(builder, node) : NodeWithoutVote.AddTo(builder, node, address!);
+        return builder.WithRaftCluster(section.BindRaftOptions, journalBuilder, snapshotBuilder, persistence, lease);
+    }
 
-        // The leases first: a restarted node frees those of its predecessor without waiting for the recovery of the journal.
-        builder.WithRaftLease((options => (options.Voters, options.Timeout) = (voters, ClusterTimings.LeaseTimeout)) + lease)
+    /// <summary>The same with options in code.</summary>
+    /// <param name="builder">The actor system's builder.</param>
+    /// <param name="configure">Sets the voters, and this node's ID and data path, or else its address.</param>
+    /// <param name="journalBuilder">Adds event adapters and a health check to the journal.</param>
+    /// <param name="snapshotBuilder">Adds a health check to the snapshot store.</param>
+    /// <param name="persistence">Changes the options of the journal.</param>
+    /// <param name="lease">Changes the options of the leases, whose timeout is 11 s here.</param>
+    /// <exception cref="RaftConfigurationException">An option is missing or invalid.</exception>
+    public static AkkaConfigurationBuilder WithRaftCluster(
+        this AkkaConfigurationBuilder builder,
+        Action<RaftNodeOptions> configure,
+        Action<AkkaPersistenceJournalBuilder>? journalBuilder = null,
+        Action<AkkaPersistenceSnapshotBuilder>? snapshotBuilder = null,
+        Action<RaftPersistenceOptions>? persistence = null,
+        Action<RaftLeaseOptions>? lease = null)
+    {
+        ArgumentNullException.ThrowIfNull(builder);
+        ArgumentNullException.ThrowIfNull(configure);
+        RaftNodeOptions node = new();
+        configure(node);
+        bool isVoter = node.NodeId != 0 || string.IsNullOrEmpty(node.Address) || TestNode.Current is not null;
+        string[] voters = isVoter ? [] : [.. node.Nodes.Values];
+        (isVoter ? NodeSetup.Add(builder, node) : NodeSetup.AddWithoutData(builder, node))
+            .WithRaftLease((options => (options.Voters, options.Timeout) = (voters, ClusterTimings.LeaseTimeout)) + lease)
             .WithRaftPersistence((options => options.Voters = voters) + persistence, journalBuilder, snapshotBuilder);
         ClusterTimings.AddTo(builder);
         return ClusterProvider.AddTo(ClusterNode.AddTo(builder, joins: true));

@@ -1,7 +1,6 @@
 using System.Globalization;
 using Akka.Actor;
 using Akka.DependencyInjection;
-using Akka.Event;
 using Akka.Hosting;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
@@ -10,7 +9,6 @@ using RaftActors.Hosting.Health;
 using RaftActors.Hosting.Starting;
 using RaftActors.Hosting.Testing;
 using RaftActors.Internal.Stores;
-using RaftActors.Remoting;
 
 namespace RaftActors.Hosting;
 
@@ -30,7 +28,7 @@ public static class RaftHostingExtensions
         ArgumentNullException.ThrowIfNull(configure);
         RaftNodeOptions options = new();
         configure(options);
-        return AddNode(builder, options);
+        return NodeSetup.Add(builder, options);
     }
 
     /// <summary>The same with options from the application's configuration, for instance the section <c>Raft</c> of appsettings.json.</summary>
@@ -158,24 +156,5 @@ public static class RaftHostingExtensions
             : throw new InvalidOperationException(
                 $"RaftStream<{typeof(TCommand).Name}, {typeof(TResult).Name}> is registered for the streams {string.Join(", ", names)}. "
                 + $"Say which one is meant, for instance with [FromKeyedServices(\"{name}\")]."));
-    }
-
-    internal static AkkaConfigurationBuilder AddNode(AkkaConfigurationBuilder builder, RaftNodeOptions options)
-    {
-        if (TestNode.Current is null)
-        {
-            EphemeralPort.Bind(builder, options);
-        }
-
-        builder.AddHocon(TestNode.Current?.Replace(builder, options) ?? options.ToConfig(), HoconAddMode.Append).WithRaftHealthChecks();
-        builder.WithActors((system, _) => AkkaStart.RunStepAsync(() =>
-        {
-            NodeConfiguration.CheckAddress((ExtendedActorSystem)system);
-            NodeConfiguration.CheckPlugins(system.Settings.Config);
-        }));
-        builder.WithActors((system, _) => WatchedDataFolder.Report(system));
-
-        // The application's own filter stays: only one can be there.
-        return builder.Setups.Any(s => s is LogFilterSetup) ? builder : builder.AddSetup(new LogFilterSetup([new PeerLogFilter()]));
     }
 }

@@ -24,6 +24,12 @@ public sealed class RaftNodeOptions
     public Dictionary<string, string> Nodes { get; set; } = [];
 
     /// <summary>
+    /// With <c>WithRaftCluster</c>, instead of a <see cref="NodeId"/>: the <c>host:port</c> of a member of the Akka.Cluster that is no voter
+    /// and has no data. Port 0 chooses a free one.
+    /// </summary>
+    public string? Address { get; set; }
+
+    /// <summary>
     /// True on a node that is added to a running cluster: it founds no stream, and waits for <c>raftactors members add</c>.
     /// </summary>
     public bool Join { get; set; }
@@ -67,6 +73,20 @@ public sealed class RaftNodeOptions
         Config placement = Placement();
         Config own = ConfigurationFactory.ParseString(
             $$"""
+            raft-actors {
+              {{(Finalize == FinalizeMode.Automatic ? "" : $"finalize = {Finalize}")}}
+              stream-defaults.wait-for-all-founders = {{(WaitForAllFounders ? "on" : "off")}}
+              {{(HealEmptyDisks ? "stream-defaults.heal-empty-disks = on" : "")}}
+            }
+            """);
+        return WithRemoting(placement.WithFallback(own)).WithFallback(RaftJournal.DefaultConfig());
+    }
+
+    /// <summary>Adds <see cref="Hocon"/>, <see cref="Tls"/>, and the settings of Akka.Remote that every node has.</summary>
+    internal Config WithRemoting(Config own)
+    {
+        Config remoting = ConfigurationFactory.ParseString(
+            $$"""
             akka.actor.provider = remote
             {{FilteringLoggerMailbox.Setting}}
             akka.remote {
@@ -77,16 +97,13 @@ public sealed class RaftNodeOptions
                 receive-buffer-size = 0b
               }
             }
-            raft-actors {
-              {{(Finalize == FinalizeMode.Automatic ? "" : $"finalize = {Finalize}")}}
-              stream-defaults.wait-for-all-founders = {{(WaitForAllFounders ? "on" : "off")}}
-              {{(HealEmptyDisks ? "stream-defaults.heal-empty-disks = on" : "")}}
-            }
             """);
-        Config more = NodeConfiguration.Overrides(this);
-        return more.WithFallback(RaftTransport.Config).WithFallback(placement).WithFallback(own)
-            .WithFallback(RaftSettings.Serializers()).WithFallback(RaftJournal.DefaultConfig());
+        return NodeConfiguration.Overrides(this).WithFallback(RaftTransport.Config).WithFallback(own).WithFallback(remoting)
+            .WithFallback(RaftSettings.Serializers());
     }
+
+    internal string Listener(string host, int port) =>
+        $"akka.remote.dot-netty.tcp {{ hostname = {Quoted(ListenOn ?? host)}, public-hostname = {Quoted(host)}, port = {port} }}";
 
     /// <summary>Which node this is, and where it listens and stores its data.</summary>
     internal Config Placement()
@@ -105,11 +122,7 @@ public sealed class RaftNodeOptions
         string nodes = string.Join('\n', Nodes.Select(n => $"{Quoted(n.Key)} = {Quoted(n.Value)}"));
         return ConfigurationFactory.ParseString(
             $$"""
-            akka.remote.dot-netty.tcp {
-              hostname = {{Quoted(ListenOn ?? host)}}
-              public-hostname = {{Quoted(host)}}
-              port = {{port}}
-            }
+            {{Listener(host, port)}}
             raft-actors {
               node-id = {{NodeId}}
               join = {{(Join ? "on" : "off")}}
@@ -161,9 +174,14 @@ public sealed class RaftNodeOptions
                 + $"--Raft:NodeId {Nodes.Keys.First()}");
         }
 
+        return Split($"{nameof(Nodes)}:{NodeId}", address);
+    }
+
+    internal static (string Host, int Port) Split(string key, string address)
+    {
         int colon = address.LastIndexOf(':');
         return colon > 0 && int.TryParse(address.AsSpan(colon + 1), NumberStyles.None, CultureInfo.InvariantCulture, out int port) && port <= 65535
             ? (address[..colon].Trim('[', ']'), port)
-            : throw new RaftConfigurationException($"{nameof(Nodes)}:{NodeId}", address, "must be host:port");
+            : throw new RaftConfigurationException(key, address, "must be host:port");
     }
 }

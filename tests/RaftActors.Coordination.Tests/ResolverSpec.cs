@@ -68,6 +68,14 @@ public sealed class ResolverSpec
     }
 
     [Fact]
+    public void A_node_that_joins_over_a_broken_link_must_not_displace_one_that_serves()
+    {
+        ResolverView view = ViewOf(3, [1, 2, 3], VotersAt(1, 2, 3), (a, b) => a + b == 3) with { Joining = [At(1)] };
+
+        Assert.Equal([2, 3], Numbers(Decision.Of(view).Survivors!));
+    }
+
+    [Fact]
     public void A_quarantined_voter_must_down_itself_only_if_the_others_run_and_have_a_quorum()
     {
         ResolverView alone = ViewOf(1, [1, 2, 3], VotersAt(1, 2, 3), (_, _) => true);

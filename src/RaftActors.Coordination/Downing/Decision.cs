@@ -21,7 +21,7 @@ internal sealed record Decision(IReadOnlySet<Address>? Survivors, bool DownsOthe
         return new Decision(survivors, DownsOthers: mayDecide && survivors.Contains(view.Own), DownsItself: false);
     }
 
-    /// <summary>Prefers more members, then more voters, then lower addresses, so nodes with the same reports choose the same.</summary>
+    /// <summary>Prefers more members, then more voters, then those that are up, then lower addresses.</summary>
     private static HashSet<Address>? SurvivorsOf(ResolverView view)
     {
         IReadOnlySet<Address> voters = view.Voters.Addresses;
@@ -44,7 +44,7 @@ internal sealed record Decision(IReadOnlySet<Address>? Survivors, bool DownsOthe
         return Choices([.. running.Except(contested)], [.. contested.Where(voters.Contains)])
             .Where(choice => view.Voters.IsQuorum(choice.Concat(view.Rejoining).ToHashSet()))
             .Select(choice => others.Aggregate(choice, (chosen, next) => rivals[next].Overlaps(chosen) ? chosen : [.. chosen, next]))
-            .MaxBy(choice => (choice.Count, choice.Count(voters.Contains)));
+            .MaxBy(choice => (choice.Count, choice.Count(voters.Contains), -view.Joining.Count(choice.Contains)));
 
         IEnumerable<HashSet<Address>> Choices(HashSet<Address> chosen, Address[] open) => open is [var next, .. var rest]
             ? (rivals[next].Overlaps(chosen) ? [] : Choices([.. chosen, next], rest)).Concat(Choices(chosen, rest))

@@ -30,7 +30,7 @@ internal sealed class DowningProvider(ActorSystem system, Cluster cluster) : IDo
     public static void Choose(AkkaConfigurationBuilder builder) =>
         new LateDefault(builder, Setting, akkaDefault: null, static config =>
         {
-            Type provider = config.HasPath("akka.cluster.split-brain-resolver.active-strategy")
+            Type provider = LateDefault.OfApplication(config, "akka.cluster.split-brain-resolver.active-strategy") is not null
                 ? typeof(SplitBrainResolverProvider)
                 : typeof(DowningProvider);
             return $"{provider.FullName}, {provider.Assembly.GetName().Name}";

@@ -286,7 +286,8 @@ internal sealed class ResolverActor(RaftLocks locks, VoterWatch voters, TimeSpan
         voters.Current)
     {
         HasMember = voters.HasMember,
-        HasLeader = voters.Status is { Leader.IsNone: false },
+        HasLeader = voters.HasLeader,
+        Joining = [.. members.Where(m => m.Status is MemberStatus.Joining or MemberStatus.WeaklyUp).Select(m => m.Address)],
         Rejoining = [.. state.Members.Where(m => m.Status == MemberStatus.Down).Select(m => m.Address).Intersect(Within(1, _heardAt))],
         Undecided = [.. Within(SilentTicks, _undecidedAt)],
     };

@@ -16,6 +16,9 @@ internal sealed record ResolverView(
     /// <summary>That member knows a leader. One that does not may have missed a change of the voters.</summary>
     public bool HasLeader { get; init; }
 
+    /// <summary>Members that are not up yet, and so run no singleton and no shard.</summary>
+    public IReadOnlyCollection<Address> Joining { get; init; } = [];
+
     /// <summary>
     /// Members that are down, and whose successors answer. A restarted voter votes already, but joins only when its predecessor has been
     /// removed, which an unreachable member prevents.

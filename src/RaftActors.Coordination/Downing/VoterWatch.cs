@@ -8,7 +8,7 @@ internal sealed class VoterWatch(ExtendedActorSystem system, RaftLocks locks)
 {
     private Task _reading = Task.CompletedTask;
     private volatile Voters? _ofMember;
-    private volatile StreamStatus? _status;
+    private volatile bool _hasLeader;
 
     /// <summary>The voters that the configuration lists.</summary>
     public Voters Configured { get; } = Voters.At(locks.VoterAddresses, system.Provider.DefaultAddress);
@@ -19,8 +19,8 @@ internal sealed class VoterWatch(ExtendedActorSystem system, RaftLocks locks)
     /// <summary>Whether <see cref="Current"/> comes from a member of the stream.</summary>
     public bool HasMember => _ofMember is not null;
 
-    /// <summary>The last status of this node's member; null if there is none.</summary>
-    public StreamStatus? Status => _status;
+    /// <summary>Whether that member knows a leader.</summary>
+    public bool HasLeader => _hasLeader;
 
     public void Refresh()
     {
@@ -33,8 +33,9 @@ internal sealed class VoterWatch(ExtendedActorSystem system, RaftLocks locks)
 
     private async Task ReadAsync(RaftStream stream)
     {
-        _status = await Attempt.OrNullAsync(stream.GetStatusAsync(CancellationToken.None)).ConfigureAwait(false);
-        if (_status?.Membership is { } membership && membership.Voters.Any())
+        StreamStatus? status = await Attempt.OrNullAsync(stream.GetStatusAsync(CancellationToken.None)).ConfigureAwait(false);
+        _hasLeader = status is { Leader.IsNone: false };
+        if (status?.Membership is { } membership && membership.Voters.Any())
         {
             _ofMember = new Voters(membership, system.Provider.DefaultAddress);
         }

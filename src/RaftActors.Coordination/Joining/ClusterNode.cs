@@ -1,6 +1,7 @@
 using Akka.Actor;
 using Akka.Actor.Setup;
 using Akka.Cluster;
+using Akka.Configuration;
 using Akka.Hosting;
 using RaftActors.Coordination.Downing;
 using RaftActors.Coordination.Readiness;
@@ -16,6 +17,7 @@ internal sealed class ClusterNode : IExtension
     private readonly bool _joins;
     private volatile Standing? _standing;
     private volatile ClusterReadiness? _readiness;
+    private volatile bool _hasRecovered;
 
     private ClusterNode(ExtendedActorSystem system)
     {
@@ -26,6 +28,9 @@ internal sealed class ClusterNode : IExtension
     }
 
     public ClusterActors Actors { get; }
+
+    /// <summary>The streams of the leases and the journal have started on this node, if it has them.</summary>
+    public bool HasRecovered => _hasRecovered;
 
     /// <summary>Written by the <see cref="MembershipActor"/>; null if there is none.</summary>
     public Standing? Standing
@@ -59,8 +64,7 @@ internal sealed class ClusterNode : IExtension
                 (system, _, token) => Of(system)._readiness?.CheckAsync(token) ?? ClusterReadiness.Unchecked,
                 tags: ["raft", "ready"])
             .WithActors((system, _) => AkkaStart.RunStepAsync(Of(system).Start))
-            .AddStartup((system, _) => AkkaStart.RunStepAsync(
-                () => Of(system).Actors.Refusal is { } refusal ? Task.FromException(refusal) : Task.CompletedTask));
+            .AddStartup((system, _) => AkkaStart.RunStepAsync(Of(system).FinishStart));
     }
 
     private static ClusterNode Of(ActorSystem system) => system.WithExtension<ClusterNode, Provider>();
@@ -76,17 +80,34 @@ internal sealed class ClusterNode : IExtension
         (Cluster cluster, RaftLocks locks) = (Cluster.Get(_system), RaftLocks.Get(_system));
         locks.CheckVoters();
         VoterWatch voters = new(_system, locks);
-        SeedCheck.Check(cluster.Settings.SeedNodes, cluster.SelfAddress, locks.Settings.Voters.Count > 0 ? [] : voters.Configured.Addresses);
+
+        // A node that is no voter may know the voters by other names than they announce.
+        IEnumerable<Address> announced = locks.Settings.Voters.Count > 0 ? [] : voters.Configured.Addresses;
+        SeedCheck.Check(cluster.Settings.SeedNodes, cluster.SelfAddress, announced);
         provider?.Start(locks, voters);
 
-        bool joins = _joins && cluster.Settings.SeedNodes.IsEmpty && !TestNode.IsIn(_system)
-            && !_system.Settings.Config.HasPath("akka.management.cluster.bootstrap");
+        bool joins = _joins && cluster.Settings.SeedNodes.IsEmpty && !TestNode.IsIn(_system) && !UsesBootstrap();
+        Predecessor? predecessor = Predecessor.Of(_system, locks);
         Standing = new Standing(IsConfirmed: false, "it is starting");
         _readiness = new ClusterReadiness(cluster, this, locks.Settings.Timings.Timeout);
         _system.SystemActorOf(
-            Props.Create(() => new MembershipActor(this, locks, voters, joins)).WithDispatcher(cluster.Settings.UseDispatcher),
+            Props.Create(() => new MembershipActor(this, locks, voters, predecessor, joins)).WithDispatcher(cluster.Settings.UseDispatcher),
             MembershipActor.Name);
     }
+
+    private void FinishStart()
+    {
+        _hasRecovered = true;
+        if (Actors.Refusal is { } refusal)
+        {
+            throw refusal;
+        }
+    }
+
+    /// <summary>Only the application's own HOCON counts: Akka.Management injects the bootstrap's defaults even if it is not used.</summary>
+    private bool UsesBootstrap() => _system.Settings.Setup.Get<BootstrapSetup>().Value.Config.GetOrElse(Config.Empty) is var own
+        && (own.HasPath("akka.management.cluster.bootstrap")
+            || own.GetStringList("akka.extensions", []).Any(name => name.Contains(".ClusterBootstrap", StringComparison.Ordinal)));
 
     private sealed class Choice : Setup
     {

@@ -20,6 +20,7 @@ internal sealed class MembershipActor : UntypedActor, IWithTimers
     private static readonly TimeSpan IntervalAtStart = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan StartLasts = TimeSpan.FromSeconds(20);
     private static readonly TimeSpan JoinEvery = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan JoinEveryWhileRecovering = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan WarnEvery = TimeSpan.FromSeconds(30);
 
     // Members with an earlier release do not take the lock. So a free lock is left alone while a node is silent, and for longer while
@@ -38,7 +39,7 @@ internal sealed class MembershipActor : UntypedActor, IWithTimers
     private readonly bool _joins;
     private readonly KeptLock _lock;
     private readonly ClusterSurvey _survey;
-    private readonly Predecessor _predecessor;
+    private readonly Predecessor? _predecessor;
     private readonly ClusterHistory _history;
     private ClusterEvent.CurrentClusterState _state = new();
     private bool _hasQuorum;
@@ -49,16 +50,15 @@ internal sealed class MembershipActor : UntypedActor, IWithTimers
     // This node has been known to be in the one cluster. Only an objection or the history ends that.
     private bool _isConfirmed;
     private int _joinAttempts;
-    private TimeSpan _joinAt;
+    private TimeSpan _triedToJoinAt;
     private TimeSpan _warnAt = Now + WarnEvery;
 
-    public MembershipActor(ClusterNode node, RaftLocks locks, VoterWatch voters, bool joins)
+    public MembershipActor(ClusterNode node, RaftLocks locks, VoterWatch voters, Predecessor? predecessor, bool joins)
     {
         string lockName = $"{Context.System.Name}-{Name}";
-        (_node, _voters, _joins) = (node, voters, joins);
+        (_node, _voters, _predecessor, _joins) = (node, voters, predecessor, joins);
         _lock = new KeptLock(locks, lockName);
         _survey = new ClusterSurvey(_cluster.System, locks, lockName);
-        _predecessor = new Predecessor(Context.System, locks, _log);
         _history = new ClusterHistory(locks, _cluster.SelfUniqueAddress);
     }
 
@@ -72,7 +72,7 @@ internal sealed class MembershipActor : UntypedActor, IWithTimers
 
     private bool IsMember => !_state.Members.IsEmpty;
 
-    private bool IsStarting => (!_isConfirmed || _predecessor.IsPending) && Now - _startedAt < StartLasts;
+    private bool IsStarting => (!_isConfirmed || _predecessor is { IsPending: true }) && Now - _startedAt < StartLasts;
 
     protected override void PreStart()
     {
@@ -87,7 +87,7 @@ internal sealed class MembershipActor : UntypedActor, IWithTimers
             case Tick when !_cluster.IsTerminated:
                 Timers.StartSingleTimer(Next, Next, IsStarting ? IntervalAtStart : Interval);
                 _voters.Refresh();
-                _predecessor.Replace(_voters.Status);
+                _predecessor?.Replace();
                 _cluster.SendCurrentClusterState(Self);
                 break;
             case ClusterEvent.CurrentClusterState state:
@@ -116,7 +116,8 @@ internal sealed class MembershipActor : UntypedActor, IWithTimers
         }
 
         Standing standing = _hasQuorum ? new Standing(IsConfirmed: true) : LookAround();
-        (_node.Standing, _isConfirmed) = (standing, _isConfirmed || standing.IsConfirmed);
+        _node.Standing = standing with { Unreachable = [.. _state.Unreachable.Where(ClusterStates.Stays).Select(m => m.Address)] };
+        _isConfirmed |= standing.IsConfirmed;
         if (standing.IsConfirmed)
         {
             StayInCluster();
@@ -181,13 +182,15 @@ internal sealed class MembershipActor : UntypedActor, IWithTimers
 
     private Standing Join(Address[] members)
     {
-        // The first attempt only downs this node's predecessor. A member that is exiting ignores all of them.
+        // A member that is exiting ignores all attempts.
         const int AttemptsPerMember = 4;
         Address target = members[_joinAttempts / AttemptsPerMember % members.Length];
         _lock.Release();
-        if (Now >= _joinAt)
+
+        // The first attempt only downs this node's predecessor, whose shards should not come to a node that still recovers.
+        if (_joinAttempts == 0 || Now - _triedToJoinAt >= (_node.HasRecovered ? JoinEvery : JoinEveryWhileRecovering))
         {
-            (_joinAt, _joinAttempts) = (Now + JoinEvery, _joinAttempts + 1);
+            (_triedToJoinAt, _joinAttempts) = (Now, _joinAttempts + 1);
             _cluster.Join(target);
         }
 

@@ -1,55 +1,58 @@
-using System.Globalization;
 using Akka.Actor;
 using Akka.Event;
 using RaftActors.Coordination.Holder;
-using RaftActors.Coordination.Table;
-using RaftActors.Journal;
+using RaftActors.Hosting;
 
 namespace RaftActors.Coordination.Joining;
 
 /// <summary>Frees the leases of the process that ran on this node's data before, without waiting for their timeout.</summary>
 /// <remarks>
-/// Each process holds a lock that is named after the incarnation ID of its write-ahead log. Only one process can have that log open, so
-/// whoever holds the lock at this one's start has ended. An address proves nothing: on an empty disk, the ID is another.
+/// Each process holds a lock that is named after its address and its <see cref="FolderId"/>. So whoever holds that lock at this one's start
+/// has ended. The address alone would prove nothing: a pod can start on an empty disk while its predecessor is only cut off.
 /// </remarks>
-internal sealed class Predecessor(ActorSystem system, RaftLocks locks, ILoggingAdapter log)
+internal sealed class Predecessor(RaftLocks locks, string lockName, ILoggingAdapter log)
 {
-    // A database does not keep a second process out.
-    private readonly bool _hasLockedFolder =
-        system.Settings.Config.GetString("raft-actors.journal.plugin", null) == RaftJournal.JournalPluginId;
+    private readonly KeptLock _lock = new(locks, lockName);
+    private Task? _takeover;
 
-    private Task<KeptLock?>? _takeover;
+    public bool IsPending => _takeover is not { IsCompletedSuccessfully: true };
 
-    public bool IsPending => _hasLockedFolder && _takeover is not { IsCompletedSuccessfully: true, Result: not null };
+    /// <summary>Null on a node that has no data folder of its own.</summary>
+    public static Predecessor? Of(ExtendedActorSystem system, RaftLocks locks)
+    {
+        if (system.Settings.Config.GetString("raft-actors.state-directory", null) is not { Length: > 0 } folder
+            || FolderId.TryLock(Path.Combine(folder, $"process-{RaftStreams.Get(system).Settings.NodeId}")) is not { } id)
+        {
+            return null;
+        }
+
+        system.RegisterOnTermination(id.Dispose);
+        string name = $"raft-process-{system.Provider.DefaultAddress.HostPort()}-{id.Value}";
+        return new Predecessor(locks, name, Logging.GetLogger(system, typeof(Predecessor)));
+    }
 
     /// <summary>To be called periodically, by one actor.</summary>
-    /// <param name="member">The status of this node's member of the lock stream.</param>
-    public void Replace(StreamStatus? member)
+    public void Replace()
     {
-        if (_takeover is { IsCompletedSuccessfully: true, Result: { } mark })
+        if (!IsPending)
         {
-            mark.Queue();
+            _lock.Queue();
         }
-        else if (_hasLockedFolder && member is { Incarnation: not 0 } && _takeover is not { IsCompleted: false })
+        else if (_takeover is null or { IsCanceled: true } or { Exception: not null })
         {
-            _takeover = Attempt.OrNullAsync(TakeOverAsync(
-                string.Create(CultureInfo.InvariantCulture, $"{system.Name}-raft-process-{member.Node}-{member.Incarnation:x}")));
+            _takeover = TakeOverAsync();
         }
     }
 
-    private async Task<KeptLock> TakeOverAsync(string name)
+    private async Task TakeOverAsync()
     {
         // The expiry has no effect if the predecessor's last renewal commits after the query.
-        while ((await locks.ListSessionsAsync(name).ConfigureAwait(false))?.Find(session => session.IsHolder) is { } dead)
+        while ((await locks.ListSessionsAsync(lockName).ConfigureAwait(false))?.Find(session => session.IsHolder) is { } dead)
         {
             if (await locks.ExpireAsync(dead).ConfigureAwait(false) is > 0 and int count)
             {
                 LogLines.PredecessorExpired(log, count);
             }
         }
-
-        KeptLock mark = new(locks, name);
-        mark.Queue();
-        return mark;
     }
 }

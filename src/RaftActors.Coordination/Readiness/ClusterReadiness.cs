@@ -44,8 +44,8 @@ internal sealed class ClusterReadiness(Cluster cluster, ClusterNode node, TimeSp
         }
 
         _wasHealthy = true;
-        return node.Actors.Refusal is { } late
-            ? HealthCheckResult.Degraded(late.Message)
+        return node.Actors.Refusal is { } late ? HealthCheckResult.Degraded(late.Message)
+            : node.Standing?.Unreachable is [_, ..] lost ? HealthCheckResult.Degraded($"unreachable members: {string.Join(", ", lost)}")
             : HealthCheckResult.Healthy($"this node is up in the cluster, and {results.Length} shard regions reach their coordinators");
     }
 

@@ -23,6 +23,7 @@ public sealed class PeerLogFilter : LogFilterBase
         "Disassociated",
         "Removing receive buffers for",
         "No response from remote for outbound association",
+        "Quarantined address",
     ];
 
     private readonly ConcurrentDictionary<string, bool> _members = new();

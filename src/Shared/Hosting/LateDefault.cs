@@ -40,6 +40,12 @@ internal sealed class LateDefault(AkkaConfigurationBuilder builder, string path,
     public string GetString()
     {
         Config whole = builder.Configuration.GetOrElse(Config.Empty);
+        return OfApplication(whole, path, akkaDefault) ?? instead(whole);
+    }
+
+    /// <summary>The value that the application has set; null if there are only defaults.</summary>
+    public static string? OfApplication(Config whole, string path, string? akkaDefault = null)
+    {
         for (Config? layer = whole; layer is not null; layer = layer.Fallback)
         {
             if (layer.GetValue(path) is { } value
@@ -51,7 +57,7 @@ internal sealed class LateDefault(AkkaConfigurationBuilder builder, string path,
             }
         }
 
-        return instead(whole);
+        return null;
     }
 
     public bool IsArray() => false;

@@ -73,6 +73,26 @@ public sealed class WalletFaultsSpec(ITestOutputHelper output)
 
     [Fact]
     [Trait("Tier", "Extended")]
+    public async Task An_empty_disk_must_heal_and_prove_nothing_about_the_leases_of_its_predecessor()
+    {
+        using WalletNodes nodes = new(output) { Hocon = "raft-actors.stream-defaults.heal-empty-disks = on" };
+        await nodes.StartAsync(Voters);
+        await nodes.DepositAsync(1);
+        int emptied = nodes.Oldest();
+
+        await nodes.KillAsync(emptied);
+        Directory.Delete(nodes.DataOf(emptied), recursive: true);
+        await nodes.StartAsync(emptied);
+        await nodes.DepositAsync(emptied);
+        Assert.Equal((1, 1), (nodes.CountLogged(Founding), nodes.CountLogged("has stopped renewing")));
+
+        // From here on, the quorum needs its vote.
+        await nodes.KillAsync(nodes.Oldest());
+        await nodes.DepositAsync(emptied);
+    }
+
+    [Fact]
+    [Trait("Tier", "Extended")]
     public async Task The_tutorial_of_the_latest_release_must_roll_to_this_one_and_back_in_one_cluster()
     {
         using WalletNodes nodes = new(output);

@@ -83,6 +83,35 @@ public sealed class ClusterSetupSpec : IAsyncLifetime
     }
 
     [Theory]
+    [InlineData("Address", "host7", "must be host:port")]
+    [InlineData("Address", "akka.tcp://app@host7:1", "must be host:port")]
+    [InlineData("Address", "0.0.0.0:1", "Set ListenOn")]
+    [InlineData("Address", null, "is that of a voter")]
+    [InlineData("Address", "", "Say which node this process is")]
+    [InlineData("NodeId", "1", "that has no NodeId")]
+    public async Task A_wrong_section_of_a_node_that_is_no_voter_must_be_refused(string key, string? value, string reason)
+    {
+        _hosts.Options[key] = value ?? _hosts.Address(1);
+
+        Assert.Contains(reason, await RefusalAsync(node: 2));
+    }
+
+    [Fact]
+    public async Task Joining_must_be_left_to_a_bootstrap_only_if_the_application_configures_one()
+    {
+        const string Bootstrap = "akka.management.cluster.bootstrap.new-cluster-enabled = on";
+        _hosts.Prepare = (_, akka) => akka.WithActors((system, _) => system.Settings.InjectTopLevelFallback(Bootstrap));
+        await _hosts.ServeAsync(1);
+        _hosts.Appended = Bootstrap;
+        await _hosts.StartNodesAsync(2);
+        await UntilAsync(2, HealthStatus.Unhealthy, "the bootstrap of the application");
+
+        await Cluster.Get(_hosts.System(2)).JoinSeedNodesAsync([Cluster.Get(_hosts.System(1)).SelfAddress]);
+
+        await UntilAsync(2, HealthStatus.Healthy, "is up");
+    }
+
+    [Theory]
     [InlineData("/user/own")]
     [InlineData("/system/sharding/own")]
     public async Task A_singleton_or_region_without_a_lease_must_stop_the_start(string path)

@@ -29,7 +29,7 @@ public sealed class LeasedActorsSpec
             UsesOneCall = true,
             AreVotersOutside = true,
             Settings = ShardedHosts.QuickStop
-                + "\nakka.cluster.sharding.handoff-timeout = 1h, akka.coordination.lease.raft.heartbeat-timeout = 5s",
+                + "\nakka.cluster.sharding.handoff-timeout = 1h, akka.coordination.lease.raft.heartbeat-timeout = 6s",
             Finish = (node, akka) => akka.WithShardRegion<Deaf>(
                 "deaf",
                 _ => Props.Create(() => new Deaf(node, changes)),

@@ -1,6 +1,7 @@
 using Akka.Cluster;
 using Akka.Cluster.Hosting;
 using Akka.Hosting;
+using Microsoft.Extensions.Diagnostics.HealthChecks;
 using RaftActors.Tests.Shared;
 using RaftActors.Transport.Tests.Support;
 
@@ -111,6 +112,23 @@ public sealed class OneClusterSpec
 
         await hosts.UntilServedByAsync(4, 5, 6);
         Assert.Equal(1, hosts.CountLogged(Founding));
+    }
+
+    [Fact]
+    [Trait("Tier", "Extended")]
+    public async Task The_survivor_of_two_such_nodes_must_be_degraded_and_then_serve_alone()
+    {
+        await using ShardedHosts hosts = new(voters: 1) { UsesOneCall = true, AreVotersOutside = true, Settings = ShardedHosts.QuickStop };
+        hosts.RelayLinks(3);
+        (int lost, int survivor) = hosts.Port(2) < hosts.Port(3) ? (2, 3) : (3, 2);
+        await hosts.StartNodesAsync(1);
+        await hosts.ServeAsync(survivor);
+        await hosts.ServeAsync(lost);
+
+        hosts.Cut([lost], [1, survivor]);
+
+        await Poll.UntilAsync(() => hosts.ClusterHealthAsync(survivor), health => health.Status == HealthStatus.Degraded);
+        await hosts.UntilServedByAsync(survivor);
     }
 
     [Fact]

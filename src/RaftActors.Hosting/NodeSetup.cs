@@ -1,0 +1,67 @@
+using Akka.Actor;
+using Akka.Configuration;
+using Akka.Event;
+using Akka.Hosting;
+using RaftActors.Configuration;
+using RaftActors.Hosting.Starting;
+using RaftActors.Hosting.Testing;
+using RaftActors.Remoting;
+
+namespace RaftActors.Hosting;
+
+/// <summary>Adds what <see cref="RaftNodeOptions"/> say to an actor system's builder.</summary>
+internal static class NodeSetup
+{
+    /// <summary>A node that can run streams.</summary>
+    /// <exception cref="RaftConfigurationException">An option is missing or invalid.</exception>
+    public static AkkaConfigurationBuilder Add(AkkaConfigurationBuilder builder, RaftNodeOptions options)
+    {
+        if (TestNode.Current is null)
+        {
+            Require(options, string.IsNullOrEmpty(options.Address), "is only for a node of WithRaftCluster that has no NodeId");
+            EphemeralPort.Bind(builder, options);
+        }
+
+        builder.AddHocon(TestNode.Current?.Replace(builder, options) ?? options.ToConfig(), HoconAddMode.Append).WithRaftHealthChecks();
+        builder.WithActors((system, _) => AkkaStart.RunStepAsync(() =>
+        {
+            NodeConfiguration.CheckAddress((ExtendedActorSystem)system);
+            NodeConfiguration.CheckPlugins(system.Settings.Config);
+        }));
+        return FilterLog(builder).WithActors((system, _) => WatchedDataFolder.Report(system));
+    }
+
+    /// <summary>Only the remoting of a node at <see cref="RaftNodeOptions.Address"/>.</summary>
+    /// <exception cref="RaftConfigurationException">An option is missing or invalid.</exception>
+    public static AkkaConfigurationBuilder AddWithoutData(AkkaConfigurationBuilder builder, RaftNodeOptions options)
+    {
+        (string host, int port) = RaftNodeOptions.Split(nameof(options.Address), options.Address!);
+        Require(options, !host.Contains('@', StringComparison.Ordinal), "must be host:port");
+        Require(options, host is not ("0.0.0.0" or "::"), "must be where the others reach this node. Set ListenOn for the interface");
+        Require(options, options.Nodes.Count > 0, "needs the voters in Nodes");
+        Require(
+            options,
+            !options.Nodes.Values.Any(voter => $"@{voter}".EndsWith($"@{options.Address}", StringComparison.OrdinalIgnoreCase)),
+            "is that of a voter in Nodes. A voter has a NodeId instead");
+        Config remoting = options.WithRemoting(ConfigurationFactory.ParseString(options.Listener(host, port)));
+        return FilterLog(builder).AddHocon(remoting, HoconAddMode.Append).WithActors((system, _) =>
+        {
+            foreach (string voter in options.Nodes.Values.Where(PeerAddress.IsValid))
+            {
+                PeerLogFilter.Of(system)?.Add(PeerAddress.Resolve(voter, ((ExtendedActorSystem)system).Provider.DefaultAddress));
+            }
+        });
+    }
+
+    // The application's own filter stays: only one can be there.
+    private static AkkaConfigurationBuilder FilterLog(AkkaConfigurationBuilder builder) =>
+        builder.Setups.Any(s => s is LogFilterSetup) ? builder : builder.AddSetup(new LogFilterSetup([new PeerLogFilter()]));
+
+    private static void Require(RaftNodeOptions options, bool holds, string allowed)
+    {
+        if (!holds)
+        {
+            throw new RaftConfigurationException(nameof(options.Address), options.Address, allowed);
+        }
+    }
+}
