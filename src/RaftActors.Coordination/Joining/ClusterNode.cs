@@ -85,6 +85,7 @@ internal sealed class ClusterNode : IExtension
         IEnumerable<Address> announced = locks.Settings.Voters.Count > 0 ? [] : voters.Configured.Addresses;
         SeedCheck.Check(cluster.Settings.SeedNodes, cluster.SelfAddress, announced);
         provider?.Start(locks, voters);
+        HostExit.AddTo(_system);
 
         bool joins = _joins && cluster.Settings.SeedNodes.IsEmpty && !TestNode.IsIn(_system) && !UsesBootstrap();
         Predecessor? predecessor = Predecessor.Of(_system, locks);

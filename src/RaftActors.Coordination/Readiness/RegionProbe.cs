@@ -33,7 +33,7 @@ internal sealed class RegionProbe(Cluster cluster, IActorRef region, Props props
     private bool _wasReady;
     private TimeSpan? _failingSince;
 
-    private string Unreached => $"the shard region '{_type}' reaches no coordinator";
+    private string Unreached => $"the shard region '{_type}' reaches no coordinator on the oldest node with its role";
 
     private int MinRegions =>
         _role.Length == 0 ? cluster.Settings.MinNrOfMembers : cluster.Settings.MinNrOfMembersOfRole.GetValueOrDefault(_role, 1);
@@ -58,7 +58,7 @@ internal sealed class RegionProbe(Cluster cluster, IActorRef region, Props props
         HealthCheckResult? ready = await CountRegionsAsync().ConfigureAwait(false) switch
         {
             0 when await AwaitsRolloutAsync().ConfigureAwait(false) =>
-                HealthCheckResult.Degraded($"{Unreached}: the oldest node with its role must have this region too"),
+                HealthCheckResult.Degraded($"{Unreached}, which does not have this region yet"),
             0 => null,
             int count when count < MinRegions => HealthCheckResult.Degraded(
                 $"'{_type}' has {count} shard regions, and a coordinator that starts places no shard with fewer than min-nr-of-members"),
@@ -78,13 +78,16 @@ internal sealed class RegionProbe(Cluster cluster, IActorRef region, Props props
         : (answer.GetType().GetField("Regions")?.GetValue(answer) as IReadOnlyCollection<Address>)?.Count ?? int.MaxValue;
 
     /// <summary>The coordinator runs on the oldest node, which a deployment with a new type of entities may reach last.</summary>
+    /// <remarks>If that node has only a proxy, the regions lack a role, and waiting does not help.</remarks>
     private async Task<bool> AwaitsRolloutAsync()
     {
         ClusterMember? oldest = cluster.State.Members
             .Where(member => member.Status == MemberStatus.Up && (_role.Length == 0 || member.HasRole(_role)))
             .Min(ClusterMember.AgeOrdering);
-        string manager = $"system/{region.Path.Parent!.Name}/{Uri.EscapeDataString(_type)}Coordinator";
+        string path = $"system/{region.Path.Parent!.Name}/{Uri.EscapeDataString(_type)}";
         PeerProbe probe = new(cluster.System, over => Task.Delay(AnswerWithin, over));
-        return oldest is null || await probe.HasAsync($"{oldest.Address}", manager).ConfigureAwait(false) == false;
+        return oldest is null || await Task.WhenAll(HasAsync("Coordinator"), HasAsync("Proxy")).ConfigureAwait(false) is [false, false];
+
+        Task<bool?> HasAsync(string suffix) => probe.HasAsync($"{oldest.Address}", path + suffix);
     }
 }

@@ -1,4 +1,5 @@
 using Akka.Actor;
+using Akka.Actor.Dsl;
 using Akka.Cluster;
 using Akka.Cluster.Hosting;
 using Akka.Cluster.Hosting.SBR;
@@ -6,7 +7,9 @@ using Akka.Cluster.Sharding;
 using Akka.Cluster.Tools.Singleton;
 using Akka.Configuration;
 using Akka.Hosting;
+using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
+using Microsoft.Extensions.Hosting;
 using RaftActors.Coordination;
 using RaftActors.Tests.Shared;
 
@@ -156,6 +159,31 @@ public sealed class ClusterSetupSpec : IAsyncLifetime
     }
 
     [Fact]
+    public async Task An_oldest_node_that_has_only_a_proxy_must_not_pass_for_a_rollout()
+    {
+        await _hosts.ServeAsync(1);
+
+        await ClusterSharding.Get(_hosts.System(1)).StartProxyAsync("own", role: null!, Extractor);
+
+        await Poll.UntilAsync(async () => (await _hosts.ClusterHealthAsync(1)).Status != HealthStatus.Healthy);
+        Assert.Equal(HealthStatus.Unhealthy, (await _hosts.ClusterHealthAsync(1)).Status);
+    }
+
+    [Fact]
+    public async Task An_actor_that_hangs_must_not_keep_the_host_of_a_downed_node_running()
+    {
+        _hosts.Appended = "akka.coordinated-shutdown.phases.actor-system-terminate.timeout = 1s";
+        await _hosts.ServeAsync(1);
+        CancellationToken stopping = _hosts[1].GetRequiredService<IHostApplicationLifetime>().ApplicationStopping;
+        _hosts.System(1).ActorOf(actor => actor.OnPostStop = _ => stopping.WaitHandle.WaitOne(2 * Poll.Limit));
+        Cluster cluster = Cluster.Get(_hosts.System(1));
+
+        cluster.Down(cluster.SelfAddress);
+
+        await Poll.UntilAsync(() => stopping.IsCancellationRequested);
+    }
+
+    [Fact]
     public async Task What_waits_for_further_nodes_must_not_block_their_start()
     {
         _hosts.Prepare = (_, akka) => akka.AddHocon("akka.cluster.min-nr-of-members = 2", HoconAddMode.Append);
@@ -168,7 +196,7 @@ public sealed class ClusterSetupSpec : IAsyncLifetime
             .WithShardRegionProxy<IMessageExtractor>("elsewhere", "backend", Extractor);
         await _hosts.StartNodesAsync(3);
 
-        await UntilAsync(3, HealthStatus.Degraded, "'new' reaches no coordinator: the oldest node");
+        await UntilAsync(3, HealthStatus.Degraded, "'new' reaches no coordinator");
         await _hosts.StopAsync(2, 3);
         await UntilAsync(1, HealthStatus.Degraded, "fewer than min-nr-of-members");
     }
