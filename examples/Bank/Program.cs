@@ -22,8 +22,7 @@ builder.Services.AddAkka("bank", akka =>
     akka.WithRaftCluster(configuration.GetSection("Raft"), journalBuilder: TagDeposits);
 
     // From here on it is plain Akka.NET.
-    akka.AddHocon(configuration.GetSection("akka"), HoconAddMode.Prepend)
-        .WithShardRegion<Account>(
+    akka.WithShardRegion<Account>(
             "accounts",
             (_, _, resolver) => name => resolver.Props<Account>(name),
             HashCodeMessageExtractor.Create(12, message => (message as IAccountCommand)?.Account),

@@ -41,6 +41,7 @@ public sealed class ResolverSpec
     [InlineData(3, true)]
     [InlineData(4, true)]
     [InlineData(5, false)]
+    [Trait("Tier", "Full")]
     public void Every_matrix_of_links_must_leave_a_connected_quorum_if_it_has_one_whichever_nodes_vote(int size, bool isDirected)
     {
         for (int voters = 1; voters < 1 << size; voters++)

@@ -9,6 +9,7 @@ internal sealed class VoterWatch(ExtendedActorSystem system, RaftLocks locks)
     private Task _reading = Task.CompletedTask;
     private volatile Voters? _ofMember;
     private volatile bool _hasLeader;
+    private volatile bool _awaitsMember = locks.Settings.Voters.Count == 0;
 
     /// <summary>The voters that the configuration lists.</summary>
     public Voters Configured { get; } = Voters.At(locks.VoterAddresses, system.Provider.DefaultAddress);
@@ -21,6 +22,9 @@ internal sealed class VoterWatch(ExtendedActorSystem system, RaftLocks locks)
 
     /// <summary>Whether that member knows a leader.</summary>
     public bool HasLeader => _hasLeader;
+
+    /// <summary>False until this node's member has started, because the voters may have changed since they were configured.</summary>
+    public bool IsQuorum(IReadOnlySet<Address> nodes) => !_awaitsMember && Current.IsQuorum(nodes);
 
     public void Refresh()
     {
@@ -39,5 +43,7 @@ internal sealed class VoterWatch(ExtendedActorSystem system, RaftLocks locks)
         {
             _ofMember = new Voters(membership, system.Provider.DefaultAddress);
         }
+
+        _awaitsMember &= status is null or { Health: StreamHealth.Starting };
     }
 }

@@ -3,6 +3,7 @@ using Akka.Actor.Setup;
 using Akka.Cluster;
 using Akka.Configuration;
 using Akka.Hosting;
+using Microsoft.Extensions.Diagnostics.HealthChecks;
 using RaftActors.Coordination.Downing;
 using RaftActors.Coordination.Readiness;
 using RaftActors.Hosting.Starting;
@@ -59,15 +60,17 @@ internal sealed class ClusterNode : IExtension
         DowningProvider.Choose(builder);
         return builder.AddSetup(new Choice { Joins = joins })
             .WithExtension<Provider>()
-            .WithHealthCheck(
-                ClusterReadiness.Name,
-                (system, _, token) => Of(system)._readiness?.CheckAsync(token) ?? ClusterReadiness.Unchecked,
-                tags: ["raft", "ready"])
+            .WithHealthCheck(ClusterReadiness.Name, (system, _, token) => CheckAsync(system, token), tags: ["raft", "ready"])
+            .AddSetup(new StartCondition(
+                async (system, token) => (await CheckAsync(system, token).ConfigureAwait(false)).Status != HealthStatus.Unhealthy))
             .WithActors((system, _) => AkkaStart.RunStepAsync(Of(system).Start))
             .AddStartup((system, _) => AkkaStart.RunStepAsync(Of(system).FinishStart));
     }
 
     private static ClusterNode Of(ActorSystem system) => system.WithExtension<ClusterNode, Provider>();
+
+    private static Task<HealthCheckResult> CheckAsync(ActorSystem system, CancellationToken cancellation) =>
+        Of(system)._readiness?.CheckAsync(cancellation) ?? ClusterReadiness.Unchecked;
 
     private void Start()
     {

@@ -109,7 +109,7 @@ internal sealed class MembershipActor : UntypedActor, IWithTimers
 
     private void Step()
     {
-        _hasQuorum = _voters.Current.IsQuorum(_state.Reachable());
+        _hasQuorum = _voters.IsQuorum(_state.Reachable());
         if (CoordinatedShutdown.Get(Context.System).ShutdownReason is not null)
         {
             return;

@@ -45,7 +45,8 @@ internal sealed class TestNodeService(TestNode node, ActorSystem system) : IHost
         RaftStreams streams = RaftStreams.Get(system);
         long start = TimeProvider.System.GetTimestamp();
         while (TimeProvider.System.GetElapsedTime(start) < MaxWait
-            && await IsStartingAsync(streams, cancellationToken).ConfigureAwait(false))
+            && (await IsStartingAsync(streams, cancellationToken).ConfigureAwait(false)
+                || !await StartCondition.IsMetAsync(system, cancellationToken).ConfigureAwait(false)))
         {
             await Task.Delay(Interval, TimeProvider.System, cancellationToken).ConfigureAwait(false);
         }

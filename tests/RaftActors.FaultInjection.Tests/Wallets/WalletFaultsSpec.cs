@@ -1,4 +1,5 @@
 using RaftActors.FaultInjection.Tests.Upgrades;
+using RaftActors.Tests.Shared.Processes;
 using Xunit.Abstractions;
 using static RaftActors.FaultInjection.Tests.Wallets.WalletNodes;
 
@@ -89,6 +90,29 @@ public sealed class WalletFaultsSpec(ITestOutputHelper output)
         // From here on, the quorum needs its vote.
         await nodes.KillAsync(nodes.Oldest());
         await nodes.DepositAsync(emptied);
+    }
+
+    [Fact]
+    [Trait("Tier", "Extended")]
+    public async Task A_voter_that_has_replaced_another_must_count_although_no_other_node_lists_it()
+    {
+        using WalletNodes nodes = new(output);
+        await nodes.StartAsync(Voters);
+        await nodes.DepositAsync(1);
+        await nodes.KillAsync(3);
+        nodes.Start(4, nodes.Application(4, nodes.Program, [.. nodes.RaftArguments(4, [1, 2, 3, 4]), "--Raft:Join=true"]));
+        await nodes.GetAsync(4, "/health/live");
+        string[] replace = ["nodes", "replace", "--node", nodes.AddressOf(1), "--id", "3", "--with", "4", "--address", nodes.AddressOf(4)];
+        string tool = Path.Combine(EarlierVersion.OutputOf("RaftActors.Node"), "RaftActors.Node.dll");
+        (await TestProgram.Dotnet(tool, replace).RunAsync()).MustBe(0);
+        await nodes.DepositAsync(4, mayFail: true);
+
+        await nodes.KillAsync(1, 2);
+        await nodes.StartAsync(1);
+
+        await nodes.DepositAsync(1, mayFail: true);
+        await nodes.DepositAsync(4);
+        Assert.Equal(1, nodes.CountLogged(Founding));
     }
 
     [Fact]

@@ -43,10 +43,8 @@ public sealed class BankFaultsSpec(ITestOutputHelper output)
 
         void Start(int node) => bank.StartNode(
             node,
-            [
-                .. bank.RaftArguments(node, bank.Nodes), $"--akka:remote:dot-netty:tcp:port={bank.PortOf(node, "own")}",
-                $"--akka:remote:dot-netty:tcp:public-port={bank.PortOf(node)}",
-            ]);
+            $"akka.remote.dot-netty.tcp {{ port = {bank.PortOf(node, "own")}, public-port = {bank.PortOf(node)} }}",
+            bank.RaftArguments(node, bank.Nodes));
 
         int[] Others(int node) => [.. bank.Nodes.Where(other => other != node)];
 

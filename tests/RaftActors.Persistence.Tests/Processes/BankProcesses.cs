@@ -37,8 +37,8 @@ internal sealed partial class BankProcesses : WebProcesses
     public Customers Customers { get; }
 
     /// <summary>Without rebalancing, a node that stays healthy has no reason to stop an account.</summary>
-    public void StartNode(int node, params string[] settings) => Start(node, Application(
-        node, Program, ["node", "--EndWithInput=true", "--akka:cluster:sharding:rebalance-interval=1h", .. settings]));
+    public void StartNode(int node, string hocon, string[] settings) => Start(node, Application(
+        node, Program, ["node", "--EndWithInput=true", $"--Raft:Hocon=akka.cluster.sharding.rebalance-interval = 1h, {hocon}", .. settings]));
 
     /// <summary>Waits for these nodes, opens the accounts, and keeps depositing into the busy ones.</summary>
     public async Task OpenAsync(params int[] nodes)

@@ -13,18 +13,16 @@ public sealed class BankStopSpec(ITestOutputHelper output)
         using BankProcesses bank = new(nodes: 1, output);
 
         // With these timeouts, a phase that needs the journal in vain never ends, and a lease that was not released never expires.
-        string[] settings =
-        [
-            .. bank.RaftArguments(1, bank.Nodes), "--akka:coordination:lease:raft:heartbeat-timeout=1h",
-            "--akka:coordinated-shutdown:phases:cluster-sharding-shutdown-region:timeout=1h",
-            "--akka:coordinated-shutdown:phases:cluster-exiting:timeout=1h",
-        ];
-        bank.StartNode(1, settings);
+        const string Timeouts = """
+            akka.coordination.lease.raft.heartbeat-timeout = 1h
+            akka.coordinated-shutdown.phases { cluster-sharding-shutdown-region.timeout = 1h, cluster-exiting.timeout = 1h }
+            """;
+        bank.StartNode(1, Timeouts, bank.RaftArguments(1, bank.Nodes));
         await bank.OpenAsync(1);
         await bank.TerminateAsync(1);
         bank.AssertUndisturbed(1);
 
-        bank.StartNode(1, settings);
+        bank.StartNode(1, Timeouts, bank.RaftArguments(1, bank.Nodes));
         await bank.UntilServedByAsync(1);
         await bank.AuditAsync();
     }

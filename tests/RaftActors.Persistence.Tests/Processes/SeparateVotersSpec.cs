@@ -67,9 +67,10 @@ public sealed class SeparateVotersSpec(ITestOutputHelper output) : IDisposable
     // The other spec has the coordinator that is a persistent actor.
     private void StartNode(int node) => _bank.StartNode(
         node,
+        "akka { persistence.raft.timeout = 12s, coordination.lease.raft.heartbeat-timeout = 20s }, "
+            + "akka.cluster.sharding.state-store-mode = ddata",
         [
-            $"--Raft:Address={_bank.AddressOf(node)}", "--akka:persistence:raft:timeout=12s",
-            "--akka:coordination:lease:raft:heartbeat-timeout=20s", "--akka:cluster:sharding:state-store-mode=ddata",
+            $"--Raft:Address={_bank.AddressOf(node)}",
             .. Voters.Select(voter => $"--Raft:Nodes:{-voter}=akka.tcp://raftactors@{_bank.AddressOf(voter)}"),
         ]);
 
