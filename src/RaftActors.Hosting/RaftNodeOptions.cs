@@ -24,8 +24,8 @@ public sealed class RaftNodeOptions
     public Dictionary<string, string> Nodes { get; set; } = [];
 
     /// <summary>
-    /// With <c>WithRaftCluster</c>, instead of a <see cref="NodeId"/>: the <c>host:port</c> of a member of the Akka.Cluster that is no voter
-    /// and has no data. Port 0 chooses a free one.
+    /// With <c>WithRaftCluster</c>, instead of a <see cref="NodeId"/>: the <c>host:port</c> of a member of the Akka.Cluster that is no
+    /// voter and has no data. Port 0 chooses a free one.
     /// </summary>
     public string? Address { get; set; }
 

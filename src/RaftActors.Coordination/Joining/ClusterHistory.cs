@@ -6,8 +6,8 @@ using RaftActors.Coordination.Table;
 namespace RaftActors.Coordination.Joining;
 
 /// <summary>
-/// Records in the lock stream who was downed, and who has founded a cluster. Gossip is lost with the last member. Restarted nodes could then
-/// join one that was cut off and does not know that the cluster has continued without it, and whose regions claim shards that have moved.
+/// Records in the lock stream who was downed, and who has founded a cluster. Gossip is lost with the last member. Restarted nodes could
+/// then join one that was cut off and has not heard of its removal, and whose regions claim shards that have moved.
 /// </summary>
 /// <remarks>
 /// A record is a session without locks, which voters of any release keep for a day. Its owner is a subject and a UID:
@@ -63,7 +63,8 @@ internal sealed class ClusterHistory(RaftLocks locks, UniqueAddress own)
         // All members that see a downing write the same record.
         string text = Text(subject, member);
         Guid id = new(SHA256.HashData(LockFormat.Utf8.GetBytes(text)).AsSpan(0, 16));
-        await locks.ProposeAsync(new LockCommand.Renew(id, 1, LockLimits.MaxTimeout, HoldsNothing: true, text, [], [])).ConfigureAwait(false);
+        LockCommand.Renew record = new(id, Sequence: 1, LockLimits.MaxTimeout, HoldsNothing: true, text, [], []);
+        await locks.ProposeAsync(record).ConfigureAwait(false);
         List<SessionInfo> newestFirst = await ReadAsync(subject).ConfigureAwait(false) ?? [];
         return await Task.WhenAll(newestFirst.Skip(1).Select(locks.ExpireAsync)).ConfigureAwait(false);
     }

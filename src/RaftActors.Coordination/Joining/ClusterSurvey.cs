@@ -70,7 +70,7 @@ internal sealed class ClusterSurvey(ExtendedActorSystem system, RaftLocks locks,
     }
 
     private Session? Track(SessionInfo info) => Address.TryParse(info.Owner, out Address? owner)
-        ? new Session(info, owner, _sessions.GetValueOrDefault(info.Id) is { } last && (last.IsLive || last.Info.RenewedAt < info.RenewedAt))
+        ? new Session(info, owner, _sessions.GetValueOrDefault(info.Id) is { } old && (old.IsLive || old.Info.RenewedAt < info.RenewedAt))
         : null;
 
     private async Task<Presence> ProbeAsync(string node) => await _probe.HasAsync(node, OfMembers).ConfigureAwait(false) switch

@@ -38,7 +38,9 @@ internal sealed partial class BankProcesses : WebProcesses
 
     /// <summary>Without rebalancing, a node that stays healthy has no reason to stop an account.</summary>
     public void StartNode(int node, string hocon, string[] settings) => Start(node, Application(
-        node, Program, ["node", "--EndWithInput=true", $"--Raft:Hocon=akka.cluster.sharding.rebalance-interval = 1h, {hocon}", .. settings]));
+        node,
+        Program,
+        ["node", "--EndWithInput=true", $"--Raft:Hocon=akka.cluster.sharding.rebalance-interval = 1h, {hocon}", .. settings]));
 
     /// <summary>Waits for these nodes, opens the accounts, and keeps depositing into the busy ones.</summary>
     public async Task OpenAsync(params int[] nodes)
