@@ -10,9 +10,7 @@ using Akka.Hosting;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
-using RaftActors.Clustering;
 using RaftActors.Coordination;
-using RaftActors.Hosting;
 using RaftActors.Tests.Shared;
 
 namespace RaftActors.Persistence.Tests.Sharding;
@@ -20,7 +18,7 @@ namespace RaftActors.Persistence.Tests.Sharding;
 /// <summary>The settings of <c>WithRaftCluster</c>, what it refuses, and its readiness.</summary>
 public sealed class ClusterSetupSpec : IAsyncLifetime
 {
-    private static readonly IMessageExtractor Extractor = HashCodeMessageExtractor.Create(3, message => message as string);
+    internal static readonly IMessageExtractor Extractor = HashCodeMessageExtractor.Create(3, message => message as string);
 
     private readonly ShardedHosts _hosts = new(voters: 1) { UsesOneCall = true, Settings = ShardedHosts.QuickStop };
 
@@ -158,16 +156,6 @@ public sealed class ClusterSetupSpec : IAsyncLifetime
         }
 
         await UntilAsync(1, HealthStatus.Healthy, "2 shard regions");
-    }
-
-    [Fact]
-    public async Task A_test_node_must_be_ready_when_its_host_has_started()
-    {
-        await _hosts.StartHostAsync(1, host => host.Services.AddRaftTestNode().AddHealthChecks(), (akka, _) => akka
-            .WithRaftCluster(node => node.Address = _hosts.Address(2))
-            .WithShardRegion<ClusterSetupSpec>("own", _ => Props.Empty, Extractor, new ShardOptions()));
-
-        Assert.Equal(HealthStatus.Healthy, (await _hosts.ClusterHealthAsync(1)).Status);
     }
 
     [Fact]

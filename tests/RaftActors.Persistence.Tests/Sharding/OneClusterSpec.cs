@@ -1,7 +1,11 @@
+using Akka.Actor;
 using Akka.Cluster;
 using Akka.Cluster.Hosting;
 using Akka.Hosting;
+using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
+using RaftActors.Clustering;
+using RaftActors.Hosting;
 using RaftActors.Tests.Shared;
 using RaftActors.Transport.Tests.Support;
 
@@ -41,7 +45,7 @@ public sealed class OneClusterSpec
         hosts.Cut([1], [2, 3]);
 
         // Only the stray cluster has it, so its lease is free.
-        hosts.Finish = (_, akka) => akka.WithSingleton<OneClusterSpec>("stray", Akka.Actor.Props.Empty);
+        hosts.Finish = (_, akka) => akka.WithSingleton<OneClusterSpec>("stray", Props.Empty);
         await hosts.StartNodesAsync(1);
         await Poll.UntilAsync(() => Cluster.Get(hosts.System(1)).IsUp);
         Task end = hosts.System(1).WhenTerminated;
@@ -129,6 +133,17 @@ public sealed class OneClusterSpec
 
         await Poll.UntilAsync(() => hosts.ClusterHealthAsync(survivor), health => health.Status == HealthStatus.Degraded);
         await hosts.UntilServedByAsync(survivor);
+    }
+
+    [Fact]
+    public async Task A_test_node_must_be_ready_when_its_host_has_started()
+    {
+        await using ShardedHosts hosts = new(voters: 1);
+        await hosts.StartHostAsync(1, host => host.Services.AddRaftTestNode().AddHealthChecks(), (akka, _) => akka
+            .WithRaftCluster(node => node.Address = hosts.Address(2))
+            .WithShardRegion<OneClusterSpec>("own", _ => Props.Empty, ClusterSetupSpec.Extractor, new ShardOptions()));
+
+        Assert.Equal(HealthStatus.Healthy, (await hosts.ClusterHealthAsync(1)).Status);
     }
 
     [Fact]
