@@ -142,6 +142,7 @@ internal sealed class MembershipActor : UntypedActor, IWithTimers
         {
             LogLines.DownsItself(_log, reason);
             _cluster.Down(Own);
+            Context.Stop(Self);
         }
     }
 
@@ -271,6 +272,7 @@ internal sealed class MembershipActor : UntypedActor, IWithTimers
         {
             LogLines.EndsStrayCluster(_log, $"{Sender.Path.Address}");
             _cluster.Down(Own);
+            Context.Stop(Self);
         }
     }
 

@@ -146,12 +146,14 @@ public sealed class OneClusterSpec
         Assert.Equal(HealthStatus.Healthy, (await hosts.ClusterHealthAsync(1)).Status);
     }
 
-    [Fact]
-    public async Task Remembered_entities_must_return_after_TLS_is_switched_on()
+    /// <param name="snapshotAfter">The coordinator's registrations are in events, or in a snapshot.</param>
+    [Theory]
+    [InlineData(1000)]
+    [InlineData(9)]
+    public async Task Remembered_entities_must_return_after_TLS_is_switched_on(int snapshotAfter)
     {
-        // The coordinator has a snapshot, and events after it.
         await using ShardedHosts hosts =
-            new() { UsesOneCall = true, Settings = $"{ShardedHosts.QuickStop}\nakka.cluster.sharding.snapshot-after = 9" };
+            new() { UsesOneCall = true, Settings = $"{ShardedHosts.QuickStop}\nakka.cluster.sharding.snapshot-after = {snapshotAfter}" };
         await hosts.ServeAsync(1, 2, 3);
         await hosts.StopAllAsync();
         using TestAuthority authority = new("wallets");
