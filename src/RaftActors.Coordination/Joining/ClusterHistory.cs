@@ -24,6 +24,9 @@ internal sealed class ClusterHistory(RaftLocks locks, UniqueAddress own)
     // The log index of the latest founding that this node knows; null before the first answer.
     private long? _foundedAt;
 
+    // The record of this node's own cluster may arrive after that answer. It is then one of these, even if its founder has left meanwhile.
+    private HashSet<string>? _ownFoundings;
+
     public void RecordFounding() => _ = Attempt.OrNullAsync(WriteAsync(_founded, own));
 
     public void RecordDowning(UniqueAddress member) => _ = Attempt.OrNullAsync(WriteAsync(Downed(member), member));
@@ -31,12 +34,11 @@ internal sealed class ClusterHistory(RaftLocks locks, UniqueAddress own)
     /// <summary>Why this member has to end; null unless that is known. To be called periodically.</summary>
     public string? WhyOutdated(ClusterEvent.CurrentClusterState state, TimeSpan now)
     {
+        _ownFoundings ??= [.. state.Members.Select(member => Text(_founded, member.UniqueAddress))];
         string? reason = null;
         if (_reading is { IsCompletedSuccessfully: true, Result: [{ } downings, { } foundings] })
         {
-            // The record of this node's own cluster may arrive after it has joined.
-            bool isSuperseded = foundings is [var last, ..] && last.RenewedAt > _foundedAt
-                && !state.Members.Any(member => Text(_founded, member.UniqueAddress) == last.Owner);
+            bool isSuperseded = foundings is [var last, ..] && last.RenewedAt > _foundedAt && !_ownFoundings.Contains(last.Owner);
             _foundedAt = Math.Max(_foundedAt ?? 0, foundings.FirstOrDefault()?.RenewedAt ?? 0);
             reason = downings.Exists(record => record.Owner == Text(Downed(own), own)) ? "the cluster has continued without it"
                 : isSuperseded ? "another cluster has been founded without it"
