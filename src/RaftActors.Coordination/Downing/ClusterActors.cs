@@ -1,4 +1,3 @@
-using System.Collections.Concurrent;
 using Akka.Actor;
 using Akka.Event;
 using RaftActors.Coordination.Holder;
@@ -6,46 +5,59 @@ using RaftActors.Coordination.Holder;
 namespace RaftActors.Coordination.Downing;
 
 /// <summary>
-/// Sees each singleton's manager and shard region of this node at its start, and stops those that have no lease: a node that is cut off
-/// keeps running, so nothing else would stop their actors before the others take over. Thread-safe.
+/// Finds the singleton managers and shard regions of this node, and stops those that have no lease: a node that is cut off keeps running,
+/// so nothing else would stop their actors before the others take over. Thread-safe.
 /// </summary>
-internal sealed class ClusterActors(ActorSystem system, bool needsLeases) : ActorProducerPluginBase
+/// <remarks>It walks the actor tree. An actor producer plugin cannot be registered safely while Akka starts its own actors.</remarks>
+internal sealed class ClusterActors(ExtendedActorSystem system, bool needsLeases)
 {
     private const string Manager = "Akka.Cluster.Tools.Singleton.ClusterSingletonManager";
     private const string Region = "Akka.Cluster.Sharding.ShardRegion";
 
-    private readonly ConcurrentDictionary<IActorRef, Props> _regions = new();
+    private static readonly TimeSpan CheckEvery = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan CheckUrgentlyEvery = TimeSpan.FromSeconds(1);
+
     private volatile RaftConfigurationException? _refusal;
+    private Task _check = Task.CompletedTask;
+    private TimeSpan _checkedAt;
 
     /// <summary>Why an actor was stopped; null if none was.</summary>
     public RaftConfigurationException? Refusal => _refusal;
 
     /// <summary>The shard regions and their proxies that run.</summary>
-    public IReadOnlyDictionary<IActorRef, Props> Regions => _regions;
+    public IEnumerable<(IActorRef Actor, Props Props)> Regions => Below(system.SystemGuardian).Where(a => a.Props.Type.FullName == Region);
 
-    /// <summary>A region has a factory for its entities.</summary>
-    public static bool IsProxy(Props props) => props.Type.FullName == Region && !props.Arguments.OfType<Func<string, Props>>().Any();
-
-    public override bool CanBeAppliedTo(Type actorType) => actorType.FullName is Manager or Region;
-
-    public override void AfterIncarnated(ActorBase actor, IActorContext context)
+    /// <summary>Checks in the background, because an application may have millions of actors. To be called by one actor.</summary>
+    public void CheckIfDue(TimeSpan now, bool isUrgent)
     {
-        if (needsLeases && !IsProxy(context.Props) && AkkaSettings.LacksLease(context.Props))
+        if (_check.IsCompleted && now - _checkedAt >= (isUrgent ? CheckUrgentlyEvery : CheckEvery))
         {
-            _refusal = new RaftConfigurationException(
-                $"use-lease of {context.Self.Path.ToStringWithoutAddress()}",
-                null,
-                "must be set, or this singleton or its entities could run twice in a partition. Derive its settings from "
-                + $"Create(system), or give them the lease \"{CoordinationSettings.Path}\"");
-            LogLines.HasNoLease(Logging.GetLogger(system, typeof(RaftLease)), _refusal.Message);
-            system.Stop(context.Self);
-        }
-        else if (actor.GetType().FullName == Region)
-        {
-            _regions[context.Self] = context.Props;
+            (_checkedAt, _check) = (now, Task.Run(Check));
         }
     }
 
-    /// <summary>Despite its name, Akka calls this when the actor ends or restarts.</summary>
-    public override void BeforeIncarnated(ActorBase actor, IActorContext context) => _regions.TryRemove(context.Self, out _);
+    public void Check()
+    {
+        foreach ((IActorRef actor, Props props) in needsLeases ? Below(system.SystemGuardian).Concat(Below(system.Guardian)) : [])
+        {
+            if (!IsProxy(props) && AkkaSettings.LacksLease(props))
+            {
+                _refusal = new RaftConfigurationException(
+                    $"use-lease of {actor.Path.ToStringWithoutAddress()}",
+                    null,
+                    "must be set, or this singleton or its entities could run twice in a partition. Derive its settings from "
+                    + $"Create(system), or give them the lease \"{CoordinationSettings.Path}\"");
+                LogLines.HasNoLease(Logging.GetLogger(system, typeof(RaftLease)), _refusal.Message);
+                system.Stop(actor);
+            }
+        }
+    }
+
+    // A region has a factory for its entities.
+    private static bool IsProxy(Props props) => props.Type.FullName == Region && !props.Arguments.OfType<Func<string, Props>>().Any();
+
+    /// <summary>It does not descend into those that it finds. An actor that has just ended has no <see cref="Props"/> any more.</summary>
+    private static IEnumerable<(IActorRef Actor, Props Props)> Below(IActorRef parent) =>
+        ((parent as ActorRefWithCell)?.Children ?? []).OfType<ActorRefWithCell>().SelectMany(child =>
+            child.Underlying.Props is { Type.FullName: Manager or Region } props ? [(child, props)] : Below(child));
 }

@@ -25,7 +25,6 @@ internal sealed class ClusterNode : IExtension
         (_system, _joins) = (system, system.Settings.Setup.Get<Choice>() is { HasValue: true, Value.Joins: true });
         DowningProvider? provider = DowningProvider.Of(system);
         Actors = new ClusterActors(system, needsLeases: provider is not null && (_joins || provider.HasVotersInside));
-        system.ActorPipelineResolver.Register(Actors);
     }
 
     public ClusterActors Actors { get; }
@@ -59,11 +58,10 @@ internal sealed class ClusterNode : IExtension
 
         DowningProvider.Choose(builder);
         return builder.AddSetup(new Choice { Joins = joins })
-            .WithExtension<Provider>()
+            .WithActors((system, _) => AkkaStart.RunStepAsync(Of(system).Start))
             .WithHealthCheck(ClusterReadiness.Name, (system, _, token) => CheckAsync(system, token), tags: ["raft", "ready"])
             .AddSetup(new StartCondition(
                 async (system, token) => (await CheckAsync(system, token).ConfigureAwait(false)).Status != HealthStatus.Unhealthy))
-            .WithActors((system, _) => AkkaStart.RunStepAsync(Of(system).Start))
             .AddStartup((system, _) => AkkaStart.RunStepAsync(Of(system).FinishStart));
     }
 
@@ -102,6 +100,7 @@ internal sealed class ClusterNode : IExtension
     private void FinishStart()
     {
         _hasRecovered = true;
+        Actors.Check();
         if (Actors.Refusal is { } refusal)
         {
             throw refusal;

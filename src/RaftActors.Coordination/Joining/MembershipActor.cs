@@ -88,6 +88,7 @@ internal sealed class MembershipActor : UntypedActor, IWithTimers
                 Timers.StartSingleTimer(Next, Next, IsStarting ? IntervalAtStart : Interval);
                 _voters.Refresh();
                 _predecessor?.Replace();
+                _node.Actors.CheckIfDue(Now, isUrgent: Now - _startedAt < StartLasts || _state.Unreachable.Count > 0);
                 _cluster.SendCurrentClusterState(Self);
                 break;
             case ClusterEvent.CurrentClusterState state:

@@ -36,7 +36,7 @@ internal sealed class ClusterReadiness(Cluster cluster, ClusterNode node, TimeSp
         HealthCheckResult[] results = CheckMembership() is { } membership
             ? [membership]
             : await Task.WhenAll(node.Actors.Regions.Select(region => _probes
-                .GetValue(region.Key, _ => new RegionProbe(cluster, region.Key, region.Value, _failover))
+                .GetValue(region.Actor, _ => new RegionProbe(cluster, region.Actor, region.Props, _failover))
                 .CheckAsync(cancellation))).ConfigureAwait(false);
         if (Array.FindAll(results, result => result.Status != HealthStatus.Healthy) is [_, ..] problems)
         {

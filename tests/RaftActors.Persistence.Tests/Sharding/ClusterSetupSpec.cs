@@ -124,10 +124,10 @@ public sealed class ClusterSetupSpec : IAsyncLifetime
             Config sharding = ClusterSharding.DefaultConfig().GetConfig("akka.cluster.sharding");
             ClusterShardingSettings settings =
                 ClusterShardingSettings.Create(sharding, system.Settings.Config.GetConfig("akka.cluster.singleton"));
-            IActorRef refused = path == "/user/own"
+            IActorRef started = path == "/user/own"
                 ? StartWithoutLease(system)
                 : await ClusterSharding.Get(system).StartAsync("own", Props.Empty, settings, Extractor);
-            await refused.WatchAsync();
+            Assert.Equal(path, started.Path.ToStringWithoutAddress());
         });
 
         Assert.Contains($"use-lease of {path}", await RefusalAsync());
@@ -141,7 +141,7 @@ public sealed class ClusterSetupSpec : IAsyncLifetime
         await StartWithoutLease(_hosts.System(1)).WatchAsync().WaitAsync(Poll.Limit);
 
         await UntilAsync(1, HealthStatus.Degraded, "use-lease of /user/own");
-        Assert.False(_hosts.HasLogged("started singleton actor [akka://app/user/own"));
+        await _hosts.WarnedAsync("A singleton or shard region is refused");
     }
 
     [Fact]
