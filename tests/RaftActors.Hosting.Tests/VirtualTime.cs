@@ -1,5 +1,4 @@
 using RaftActors.Tests.Shared;
-using RaftActors.Tests.Shared.Virtual;
 using Xunit.Sdk;
 
 namespace RaftActors.Hosting.Tests;
@@ -16,8 +15,8 @@ public sealed class VirtualTime : ITestCollectionHost
     public Task<RunSummary> RunAsync(Func<Task<RunSummary>> tests) => Task.Factory.StartNew(
         () =>
         {
-            Poll.Time = EventLoop.Instance;
-            return EventLoop.Instance.Run(tests);
+            Poll.Time = EventLoop.Current;
+            return EventLoop.Current.Run(tests);
         },
         CancellationToken.None,
         TaskCreationOptions.LongRunning,

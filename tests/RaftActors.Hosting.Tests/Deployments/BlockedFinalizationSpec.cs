@@ -4,7 +4,6 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using RaftActors.Hosting.Tests.Catalog;
 using RaftActors.Tests.Shared;
-using RaftActors.Tests.Shared.Virtual;
 using static RaftActors.Hosting.Tests.Catalog.CatalogDeploymentSpec;
 
 namespace RaftActors.Hosting.Tests.Deployments;
@@ -89,7 +88,7 @@ public sealed class BlockedFinalizationSpec
         listener.Start();
 
         // Gauges show a status that is refreshed every second of real time.
-        await EventLoop.Instance.InRealTimeAsync(async () =>
+        await EventLoop.Current.InRealTimeAsync(async () =>
         {
             for (int tries = 0; tries < 600 && !nodes.SetEquals(blocking); tries++)
             {

@@ -1,7 +1,6 @@
 using Microsoft.Extensions.DependencyInjection;
 using RaftActors.Hosting.Tests.Catalog;
 using RaftActors.Tests.Shared;
-using RaftActors.Tests.Shared.Virtual;
 
 namespace RaftActors.Hosting.Tests.Deployments;
 
@@ -57,7 +56,7 @@ public sealed class CostlyCheckpointSpec
         public ulong StateHash()
         {
             build.Hashed.Add(_balance);
-            EventLoop.Instance.Block(Task.Delay(TimeSpan.FromSeconds(2), EventLoop.Instance));
+            EventLoop.Current.Block(Task.Delay(TimeSpan.FromSeconds(2)));
             return (ulong)_balance;
         }
     }

@@ -1,6 +1,5 @@
 using RaftActors.Sqlite;
 using RaftActors.TestKit.Local;
-using RaftActors.Tests.Shared.Virtual;
 
 namespace RaftActors.Hosting.Tests.Health;
 
@@ -49,7 +48,7 @@ public class Course(Obstacles obstacles) : IStateMachine<Walk>, IApply<Walk, boo
             while (true)
             {
                 await obstacles.PassAsync("service");
-                await Task.Delay(TimeSpan.FromMilliseconds(500), EventLoop.Instance, cancellationToken);
+                await Task.Delay(TimeSpan.FromMilliseconds(500), cancellationToken);
             }
         }
     }

@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using RaftActors.Tests.Shared.Virtual;
 
 namespace RaftActors.Hosting.Tests.Health;
 
@@ -28,7 +27,7 @@ public sealed class Obstacles
     {
         if (PassAsync(place) is { IsCompleted: false } hang)
         {
-            EventLoop.Instance.Block(hang);
+            EventLoop.Current.Block(hang);
         }
 
         return true;

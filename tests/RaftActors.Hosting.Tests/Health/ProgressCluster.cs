@@ -1,7 +1,6 @@
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using RaftActors.Tests.Shared;
-using RaftActors.Tests.Shared.Virtual;
 
 namespace RaftActors.Hosting.Tests.Health;
 

@@ -1,6 +1,5 @@
 using Microsoft.Extensions.DependencyInjection;
 using RaftActors.Tests.Shared;
-using RaftActors.Tests.Shared.Virtual;
 
 namespace RaftActors.Hosting.Tests.Leaders;
 
@@ -32,7 +31,7 @@ public sealed class LeaderServiceSpec
         await first.Leader.Typed<Add>().WriteAsync(new Add(7));
 
         // The exporter of the manual has a timer of its own.
-        await EventLoop.Instance.InRealTimeAsync(() => Poll.UntilAsync(() => warehouse.Stored.Total == 7));
+        await EventLoop.Current.InRealTimeAsync(() => Poll.UntilAsync(() => warehouse.Stored.Total == 7));
         await first.Leader.Stream.StepDownAsync();
         RecordedService second = await runs.OnlyAsync(after: first.Leader.Term);
         await Poll.UntilAsync(() => first.IsDisposed);
@@ -40,7 +39,7 @@ public sealed class LeaderServiceSpec
         await cluster.StopAsync(second.Node);
         Assert.True(second.IsDisposed);
         RecordedService third = await runs.OnlyAsync(after: second.Leader.Term);
-        await EventLoop.Instance.InRealTimeAsync(() => Poll.UntilAsync(() => warehouse.Stored.Token >= third.Leader.Term.Value));
+        await EventLoop.Current.InRealTimeAsync(() => Poll.UntilAsync(() => warehouse.Stored.Token >= third.Leader.Term.Value));
 
         await cluster.StopAsync([.. cluster.Running.Where(node => node != third.Node)]);
         await Poll.UntilAsync(() => runs.Active.Length == 0);

@@ -2,7 +2,6 @@ using System.Collections.Concurrent;
 using System.Data.Common;
 using System.Text;
 using RaftActors.Sqlite;
-using RaftActors.Tests.Shared.Virtual;
 
 namespace RaftActors.Hosting.Tests.Migrations;
 
@@ -49,7 +48,7 @@ internal sealed record Release(int Version)
         Runs.Enqueue(stream);
         if (stream == Slow)
         {
-            EventLoop.Instance.Block(Task.Delay(Duration, EventLoop.Instance));
+            EventLoop.Current.Block(Task.Delay(Duration));
         }
     }
 }

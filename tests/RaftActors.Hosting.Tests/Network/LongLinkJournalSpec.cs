@@ -50,7 +50,7 @@ public sealed class LongLinkJournalSpec
     private static async Task<double> PersistAsync(IActorRef actor, int afterMilliseconds)
     {
         await Task.Delay(TimeSpan.FromMilliseconds(afterMilliseconds), Poll.Time);
-        TimeSpan begin = EventLoop.Instance.Now;
+        TimeSpan begin = EventLoop.Current.Now;
         return (await actor.Ask<TimeSpan>("entry").WaitAsync(Poll.Limit, Poll.Time) - begin).TotalMilliseconds;
     }
 
@@ -59,7 +59,7 @@ public sealed class LongLinkJournalSpec
         public Diary(string id)
         {
             PersistenceId = id;
-            Command<string>(entry => Persist(entry, _ => Sender.Tell(EventLoop.Instance.Now)));
+            Command<string>(entry => Persist(entry, _ => Sender.Tell(EventLoop.Current.Now)));
         }
 
         public override string PersistenceId { get; }

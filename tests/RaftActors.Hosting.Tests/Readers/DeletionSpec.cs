@@ -135,7 +135,7 @@ public sealed class DeletionSpec
     {
         public async Task ReadAsync(AppliedCommand<Note> applied, LeaderContext leader, CancellationToken cancellationToken)
         {
-            await Task.Delay(TimeSpan.FromSeconds(2), EventLoop.Instance, cancellationToken);
+            await Task.Delay(TimeSpan.FromSeconds(2), cancellationToken);
             if (applied.Command.Text == "close")
             {
                 await books.DeleteAsync(leader.Name, cancellationToken);

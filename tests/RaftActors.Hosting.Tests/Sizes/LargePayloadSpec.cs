@@ -28,7 +28,7 @@ public sealed class LargePayloadSpec : IAsyncLifetime
             Settings = $"raft-actors {{ remoting.max-message-bytes = {Limit}, stream-defaults.session-timeout = 1h }}",
         };
 
-    private static TimeSpan Now => EventLoop.Instance.Now;
+    private static TimeSpan Now => EventLoop.Current.Now;
 
     public async Task InitializeAsync()
     {

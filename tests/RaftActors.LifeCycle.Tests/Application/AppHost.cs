@@ -69,7 +69,7 @@ internal static class AppHost
 
             if (hasJournal)
             {
-                akka.WithRaftPersistence().AddHocon(SteppedJournal.Hocon, HoconAddMode.Append);
+                akka.WithRaftPersistence();
             }
         });
         builder.Services.AddRaftStream<TCommand>(IAppClient.Orders).AddRaftCatalog<TMachine, TCommand>(IAppClient.Catalog);

@@ -1,8 +1,6 @@
 using System.Data;
 using Dapper;
 using RaftActors.Sqlite;
-using RaftActors.TestKit.Local;
-using RaftActors.Tests.Shared.Virtual;
 
 namespace RaftActors.LifeCycle.Tests.Application;
 
@@ -13,8 +11,7 @@ internal sealed class Database : SqliteStateMachine
 
     protected override long MaxCommandSteps => 2_000_000;
 
-    public IStateStore Open(string directory) =>
-        new SteppedStore(((IStateOnDisk)this).OpenStore(directory), done => EventLoop.Instance.After(TimeSpan.FromMilliseconds(2), done));
+    public IStateStore Open(string directory) => ((IStateOnDisk)this).OpenStore(directory);
 
     public override void OnVersionRaised(int previous, int current)
     {

@@ -1,5 +1,4 @@
 using RaftActors.Internal.Clients;
-using RaftActors.Tests.Shared.Virtual;
 
 namespace RaftActors.LifeCycle.Tests.Application;
 
@@ -22,8 +21,7 @@ internal sealed class Stalls
 
     public void Block(TimeSpan duration)
     {
-        EventLoop.Instance.Block(Task.WhenAny(_ended.Task, Task.Delay(duration, EventLoop.Instance)));
-        if (_ended.Task.IsCompleted)
+        if (_ended.Task.Wait(duration))
         {
             throw Fatal("The process has ended.");
         }

@@ -2,7 +2,6 @@ using Akka.Actor;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using RaftActors.LifeCycle.Tests.Application;
 using RaftActors.LifeCycle.Tests.Model;
-using RaftActors.Tests.Shared.Virtual;
 
 namespace RaftActors.LifeCycle.Tests.Driver;
 
@@ -80,7 +79,7 @@ internal sealed class Callers(Cluster cluster, Clients clients)
         try
         {
             await clients.CallOnceAsync(node, route.Stream, route.IsWrite ? CommandKind.Plain : null)
-                .WaitAsync(Timeout, EventLoop.Instance);
+                .WaitAsync(Timeout);
             model.Succeeded(route, Now);
         }
         catch (Exception e) when (Cluster.IsOrdinary(e))

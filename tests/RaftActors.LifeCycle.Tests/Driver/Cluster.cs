@@ -57,7 +57,7 @@ internal sealed class Cluster(Plan plan, Trace trace) : IAsyncDisposable
 
     public static async Task InTimeAsync(Task task, string what)
     {
-        await Task.WhenAny(task, Task.Delay(Patience, EventLoop.Instance));
+        await Task.WhenAny(task, Task.Delay(Patience));
         ViolationException.ThrowUnless(task.IsCompleted, "no answer", () => $"{what} has not ended after {Patience.TotalSeconds} s");
         await task;
     }
@@ -65,7 +65,7 @@ internal sealed class Cluster(Plan plan, Trace trace) : IAsyncDisposable
     /// <summary>Repeats a check, which returns what is still wrong, until it returns null.</summary>
     public static async Task UntilAsync(string rule, Func<Task<string?>> check)
     {
-        TimeSpan deadline = EventLoop.Instance.Now + Patience;
+        TimeSpan deadline = EventLoop.Current.Now + Patience;
         while (true)
         {
             string? problem;
@@ -85,7 +85,7 @@ internal sealed class Cluster(Plan plan, Trace trace) : IAsyncDisposable
                 return;
             }
 
-            ViolationException.ThrowUnless(EventLoop.Instance.Now < deadline, rule, () => problem);
+            ViolationException.ThrowUnless(EventLoop.Current.Now < deadline, rule, () => problem);
             await EventLoop.DelayAsync(0.5);
         }
     }

@@ -109,7 +109,7 @@ internal sealed class Failures(Cluster cluster, NodeChanges nodes, Clients clien
         (double began, CommandKind kind) = (Now, call % 17 == 10 ? CommandKind.LargeResult : CommandKind.MediumResult);
         try
         {
-            await clients.ProposeAsync(node, name, kind).WaitAsync(Callers.Timeout, EventLoop.Instance);
+            await clients.ProposeAsync(node, name, kind).WaitAsync(Callers.Timeout);
         }
         catch (Exception e) when (Cluster.IsOrdinary(e))
         {

@@ -3,7 +3,6 @@ using RaftActors.Coordination;
 using RaftActors.Internal.MemberState;
 using RaftActors.LifeCycle.Tests.Application;
 using RaftActors.LifeCycle.Tests.Model;
-using RaftActors.Tests.Shared.Virtual;
 
 namespace RaftActors.LifeCycle.Tests.Driver;
 
@@ -122,7 +121,7 @@ internal sealed class Inspector(Cluster cluster, Clients clients, Outbox outbox)
         StreamModel[] streams = [.. cluster.Model.Streams];
         string name = streams[cluster.Random.Next(streams.Length)].Name;
         IAppStream stream = await cluster.AnyNode().Client.FindAsync(name) ?? throw new ViolationException("lost tenant", name);
-        using CancellationTokenSource limit = new(TimeSpan.FromSeconds(30), EventLoop.Instance);
+        using CancellationTokenSource limit = new(TimeSpan.FromSeconds(30));
         Task<(int Before, Booked Next)> watch = stream.WatchAsync(limit.Token);
         await EventLoop.DelayAsync(0.2);
         await clients.WriteAsync(name);
@@ -143,19 +142,18 @@ internal sealed class Inspector(Cluster cluster, Clients clients, Outbox outbox)
         model.Verify(await stream.QueryAsync(new Entries()), least);
     });
 
-    // Every time another name: a lock whose release was cut off by a fault expires only in real time.
-    private async Task TakeLockAsync() => cluster.Resource.Lock(await EventLoop.Instance.InRealTimeAsync(async () =>
+    private async Task TakeLockAsync()
     {
         ServiceNode node = cluster.AnyNode();
         using CancellationTokenSource limit = new(TimeSpan.FromSeconds(30));
         try
         {
             await using RaftLock held = await node.Get<RaftLocks>().AcquireAsync($"lock {++_locks}", limit.Token);
-            return held.FencingToken;
+            cluster.Resource.Lock(held.FencingToken);
         }
         catch (OperationCanceledException)
         {
             throw new ViolationException("no lock", $"{node} got none in 30 s");
         }
-    }));
+    }
 }

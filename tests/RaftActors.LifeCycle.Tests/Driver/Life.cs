@@ -39,24 +39,40 @@ internal sealed class Life
         _purges = new Purges(cluster, _tool, _clients);
     }
 
-    public static async Task<Outcome> RunAsync(Plan plan)
+    /// <param name="plan">Its seed decides everything else.</param>
+    /// <param name="steps">See <see cref="TraceHash.Log"/>.</param>
+    public static Outcome Run(Plan plan, TextWriter? steps = null)
     {
         Trace trace = new();
-        Cluster cluster = new(plan, trace);
-        Life life = new(cluster);
+        try
+        {
+            return EventLoop.Run(plan.Seed, () =>
+            {
+                EventLoop.Current.Hash.Log = steps;
+                return new Life(new Cluster(plan, trace)).RunAsync();
+            });
+        }
+        catch (SimulationException e)
+        {
+            return new Outcome(new ViolationException("the run cannot go on", $"{e.Message} {e.InnerException}"), trace, 0);
+        }
+    }
+
+    private async Task<Outcome> RunAsync()
+    {
         ViolationException? violation = null;
         try
         {
-            await life.LiveAsync();
+            await LiveAsync();
         }
         catch (Exception e)
         {
             violation = e as ViolationException ?? new ViolationException($"unexpected {e.GetType().Name}", e.ToString());
         }
 
-        Outcome outcome = new(violation, [.. trace.Lines], trace.Elapsed, life._clients.Acknowledged);
-        _ = life._clients.PauseAsync();
-        await cluster.DisposeAsync();
+        Outcome outcome = new(violation, _cluster.Trace, _clients.Acknowledged);
+        _ = _clients.PauseAsync();
+        await _cluster.DisposeAsync();
         return outcome;
     }
 
@@ -214,10 +230,4 @@ internal sealed class Life
                 "a tenant cannot be created", async () => _cluster.Model.Created(await _cluster.AnyNode().Client.CreateAsync(name), name));
         }
     }
-
-    /// <param name="Violation">Null if the service has kept its promises.</param>
-    /// <param name="Trace">What happened.</param>
-    /// <param name="Duration">In virtual time.</param>
-    /// <param name="Commands">How many were acknowledged.</param>
-    internal sealed record Outcome(ViolationException? Violation, string[] Trace, TimeSpan Duration, int Commands);
 }

@@ -1,6 +1,5 @@
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using RaftActors.LifeCycle.Tests.Application;
-using RaftActors.Tests.Shared.Virtual;
 using static RaftActors.LifeCycle.Tests.Model.ViolationException;
 
 namespace RaftActors.LifeCycle.Tests.Driver;
@@ -44,7 +43,7 @@ internal sealed class Migrations(Cluster cluster, Deployments deployments, Clien
     private async Task ReadAsync(ServiceNode node)
     {
         (IAppStream? orders, int least) = (await node.Client.FindAsync(IAppClient.Orders), cluster.Model.Orders.MinCount);
-        cluster.Model.Orders.Read(await orders!.QueryAsync(clients.Query).WaitAsync(TimeSpan.FromSeconds(1), EventLoop.Instance), least);
+        cluster.Model.Orders.Read(await orders!.QueryAsync(clients.Query).WaitAsync(TimeSpan.FromSeconds(1)), least);
         (HealthStatus readiness, bool isLive, string reason) = await Callers.HealthOfAsync(node);
         ThrowUnless(isLive && readiness == HealthStatus.Degraded, "wrong health during a migration", () => $"{node}: {reason}");
     }

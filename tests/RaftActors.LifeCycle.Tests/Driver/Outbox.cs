@@ -1,5 +1,4 @@
 using RaftActors.LifeCycle.Tests.Model;
-using RaftActors.Tests.Shared.Virtual;
 using static RaftActors.LifeCycle.Tests.Model.ViolationException;
 
 namespace RaftActors.LifeCycle.Tests.Driver;
@@ -68,7 +67,7 @@ internal sealed class Outbox(Cluster cluster)
             return;
         }
 
-        using CancellationTokenSource limit = new(Cluster.Patience, EventLoop.Instance);
+        using CancellationTokenSource limit = new(Cluster.Patience);
         try
         {
             await foreach ((LogIndex index, long number) in node.Client.SubscribeAsync(_position, limit.Token))

@@ -118,7 +118,7 @@ internal sealed class PersistentActors(Cluster cluster)
             Task<T> answer = _actor.Ask<T>(message);
 
             // A node's first recovery waits minutes for a majority, so its caller has to give up. A write must end by itself.
-            Task limit = Task.Delay(_hasRecovered ? Timeout.InfiniteTimeSpan : Cluster.Patience / 3, EventLoop.Instance);
+            Task limit = Task.Delay(_hasRecovered ? Timeout.InfiniteTimeSpan : Cluster.Patience / 3);
             if (await Task.WhenAny(answer, _stopped, limit) == limit)
             {
                 _system.Stop(_actor);

@@ -1,5 +1,4 @@
 using RaftActors.LifeCycle.Tests.Application;
-using RaftActors.Tests.Shared.Virtual;
 using static RaftActors.LifeCycle.Tests.Model.ViolationException;
 
 namespace RaftActors.LifeCycle.Tests.Driver;

@@ -121,7 +121,7 @@ internal sealed class ServiceNode(Cluster cluster, uint id, string address, Buil
         };
         try
         {
-            await Task.Run(() => host.StartAsync()).WaitAsync(Cluster.Patience, EventLoop.Instance);
+            await Task.Run(() => host.StartAsync()).WaitAsync(Cluster.Patience);
             _host = host;
             Resources.Watch(new Volume("journal", "disk", null, _ => new(FreeBytes, DiskSize)));
         }

@@ -21,7 +21,7 @@ internal sealed partial class Tool(Cluster cluster)
         Machine machine = cluster.NewMachine(offline?.Disk ?? new MemoryDisk());
         string[] arguments = [.. words, "--config", cluster.WriteSettings(machine, offline)];
         StringBuilder output = new();
-        TimeSpan began = EventLoop.Instance.Now;
+        TimeSpan began = EventLoop.Current.Now;
         cluster.Trace.Note($"  raftactors {string.Join(' ', words)}");
         Task<int> run = ConsoleCapture.RunAsync(
             () => Node.Program.Main(offline is null ? [.. arguments, "--system", AppHost.SystemName] : arguments), output);
@@ -40,7 +40,7 @@ internal sealed partial class Tool(Cluster cluster)
         {
             ViolationException.ThrowUnless(run.IsCompleted, "command hangs", () => $"{string.Join(' ', words)}: {output}");
             cluster.Trace.Note($"  exit code {run.Result}: {output.ToString().TrimEnd().ReplaceLineEndings("\n             ")}");
-            return new Result(run.Result, output.ToString(), EventLoop.Instance.Now - began);
+            return new Result(run.Result, output.ToString(), EventLoop.Current.Now - began);
         }
     }
 

@@ -1,24 +1,27 @@
-using System.Collections.Concurrent;
 using System.Text.RegularExpressions;
 using Microsoft.Extensions.Logging;
 using RaftActors.Tests.Shared.Virtual;
 
 namespace RaftActors.LifeCycle.Tests.Driver;
 
-/// <summary>What the operator did and what the nodes logged, in virtual time. Thread-safe.</summary>
+/// <summary>What the operator did and what the nodes logged, in virtual time. It is part of the run's hash.</summary>
 internal sealed partial class Trace
 {
-    private readonly TimeSpan _began = EventLoop.Instance.Now;
+    public List<string> Lines { get; } = [];
 
-    public ConcurrentQueue<string> Lines { get; } = new();
+    public TimeSpan Elapsed => EventLoop.Current.Now;
 
-    public TimeSpan Elapsed => EventLoop.Instance.Now - _began;
+    public void Note(string line)
+    {
+        Lines.Add($"{Elapsed.TotalSeconds,8:0.000} {line.Replace(Path.GetTempPath(), string.Empty, StringComparison.Ordinal)}");
 
-    public void Note(string line) => Lines.Enqueue($"{Elapsed.TotalSeconds,8:0.000} {line}");
+        // The frames of a stack trace depend on what the JIT compiler has inlined by then.
+        EventLoop.Current.Hash.Add(Lines[^1].Split("   at ")[0]);
+    }
 
     public ILoggerProvider LogOf(uint node, Machine machine) => new NodeLog(this, node, machine);
 
-    // Akka's real time, thread and source.
+    // Akka's time, thread and source.
     [GeneratedRegex(@"^(\[[^\]]*\])+ ")]
     private static partial Regex Prefix();
 

@@ -36,6 +36,11 @@ internal static class OtherPlatform
         using MemoryStream image = new();
         assembly.Save(image);
         image.Position = 0;
-        return new AssemblyLoadContext(AssemblyName).LoadFromStream(image).GetType(source.Name, throwOnError: true)!;
+        return new Beside(source.Assembly).LoadFromStream(image).GetType(source.Name, throwOnError: true)!;
+    }
+
+    private sealed class Beside(Assembly source) : AssemblyLoadContext(AssemblyName)
+    {
+        protected override Assembly Load(AssemblyName assemblyName) => GetLoadContext(source)!.LoadFromAssemblyName(assemblyName);
     }
 }

@@ -16,10 +16,10 @@ internal sealed class Bottleneck
                 return;
             }
 
-            TimeSpan now = EventLoop.Instance.Now;
+            TimeSpan now = EventLoop.Current.Now;
             _busyUntil = (_busyUntil > now ? _busyUntil : now) + TimeSpan.FromSeconds((double)bytes / bytesPerSecond);
             _waiting.Enqueue(deliver);
-            EventLoop.Instance.After(_busyUntil - now, DeliverFirst);
+            EventLoop.Current.After(_busyUntil - now, DeliverFirst);
         }
     }
 

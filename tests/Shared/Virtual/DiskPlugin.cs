@@ -20,9 +20,9 @@ internal sealed class DiskPlugin : UntypedActor
     protected override void OnReceive(object message)
     {
         IActorRef sender = Sender;
-        EventLoop.Instance.After(TimeSpan.FromMilliseconds(2), () =>
+        EventLoop.Current.After(TimeSpan.FromMilliseconds(2), () =>
         {
-            _waiting.Enqueue((message, sender, EventLoop.Instance.Now));
+            _waiting.Enqueue((message, sender, EventLoop.Current.Now));
             if (_waiting.Count == 1)
             {
                 ServeDue();
@@ -40,9 +40,9 @@ internal sealed class DiskPlugin : UntypedActor
     {
         while (_waiting.TryPeek(out (object Message, IActorRef Sender, TimeSpan Since) next))
         {
-            if (!_machine.IsKilled && EventLoop.Instance.Now - next.Since < _machine.DiskDelay)
+            if (!_machine.IsKilled && EventLoop.Current.Now - next.Since < _machine.DiskDelay)
             {
-                EventLoop.Instance.After(TimeSpan.FromMilliseconds(10), ServeDue);
+                EventLoop.Current.After(TimeSpan.FromMilliseconds(10), ServeDue);
                 return;
             }
 

@@ -2,26 +2,23 @@ using Akka.Actor;
 using Akka.Configuration;
 using Akka.Dispatch;
 using Akka.Event;
-using RaftActors.Internal.Timing;
 
 namespace RaftActors.Tests.Shared.Virtual;
 
 /// <summary>An actor system's scheduler on the clock of the <see cref="EventLoop"/>.</summary>
 internal sealed class LoopScheduler(Config config, ILoggingAdapter log)
-    : SchedulerBase(config, log), IDateTimeOffsetNowTimeProvider, ITimerSource, IDisposable
+    : SchedulerBase(config, log), IDateTimeOffsetNowTimeProvider, IDisposable
 {
-    private volatile bool _isDisposed;
-
-    public TimeProvider Time => EventLoop.Instance;
+    private bool _isDisposed;
 
     /// <summary>Work runs only at multiples of this. Akka's scheduler has 10 ms by default.</summary>
     public int TickMilliseconds { get; set; } = 1;
 
-    public override TimeSpan MonotonicClock => EventLoop.Instance.Now;
+    public override TimeSpan MonotonicClock => EventLoop.Current.Now;
 
     public override TimeSpan HighResMonotonicClock => MonotonicClock;
 
-    protected override DateTimeOffset TimeNow => Time.GetUtcNow();
+    protected override DateTimeOffset TimeNow => DateTimeOffset.UtcNow;
 
     public void Dispose() => _isDisposed = true;
 
@@ -52,7 +49,7 @@ internal sealed class LoopScheduler(Config config, ILoggingAdapter log)
     }
 
     private void Plan(TimeSpan delay, Action action, ICancelable? cancelable, TimeSpan? interval = null) =>
-        EventLoop.Instance.After(UntilTickAfter(delay), () =>
+        EventLoop.Current.After(UntilTickAfter(delay), () =>
         {
             if (!_isDisposed && cancelable is not { IsCancellationRequested: true })
             {

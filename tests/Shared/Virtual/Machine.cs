@@ -27,7 +27,7 @@ internal sealed class Machine
 
     private readonly int _number = Interlocked.Increment(ref _count);
     private readonly List<IRunnable> _held = [];
-    private volatile bool _isKilled;
+    private bool _isKilled;
     private Stream? _crashes;
 
     public Machine(MemoryNetwork network, MemoryDisk disk)
@@ -60,12 +60,9 @@ internal sealed class Machine
         get;
         set
         {
-            lock (_held)
-            {
-                field = value;
-                _held.ForEach(EventLoop.Instance.Post);
-                _held.Clear();
-            }
+            field = value;
+            _held.ForEach(EventLoop.Current.Post);
+            _held.Clear();
         }
     }
 
@@ -75,7 +72,6 @@ internal sealed class Machine
     /// <summary>The rate of each of its connections, in each direction.</summary>
     public int BytesPerSecond { get; set; } = int.MaxValue;
 
-    // Akka.Remote times its gate by the real clock.
     public string Hocon => $$"""
         {{Key}} = {{_number}}
         akka.scheduler.implementation = "{{NameOf<LoopScheduler>()}}"
@@ -83,7 +79,6 @@ internal sealed class Machine
         akka.stdout-loglevel = OFF
         akka.log-dead-letters = off
         akka.remote.dot-netty.tcp.transport-class = "{{NameOf<MemoryTransport>()}}"
-        akka.remote.retry-gate-closed-for = 2ms
         raft-actors.journal { plugin = virtual.journal, snapshot-plugin = virtual.snapshots }
         raft-actors.state-directory = {{JsonSerializer.Serialize(States)}}
         virtual.journal { class = "{{NameOf<DiskPlugin>()}}", plugin-dispatcher = akka.actor.default-dispatcher }
@@ -106,16 +101,13 @@ internal sealed class Machine
     /// <summary>Gives an actor its turn on the event loop, as soon as the machine is not frozen.</summary>
     public void Run(IRunnable turn)
     {
-        lock (_held)
+        if (IsFrozen)
         {
-            if (IsFrozen)
-            {
-                _held.Add(turn);
-            }
-            else
-            {
-                EventLoop.Instance.Post(turn);
-            }
+            _held.Add(turn);
+        }
+        else
+        {
+            EventLoop.Current.Post(turn);
         }
     }
 

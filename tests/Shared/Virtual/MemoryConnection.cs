@@ -25,6 +25,7 @@ internal sealed class MemoryConnection : AssociationHandle
     {
         if (!Volatile.Read(ref _isClosed))
         {
+            EventLoop.Current.Hash.Add(payload.Span);
             InboundPayload copy = new(ByteString.CopyFrom(payload.Span));
             int rate = Math.Min(_transport.Machine.BytesPerSecond, Other._transport.Machine.BytesPerSecond);
             _bottleneck.Pass(payload.Length, rate, () => Other.Receive(copy));
@@ -50,10 +51,10 @@ internal sealed class MemoryConnection : AssociationHandle
     {
         lock (_inbox)
         {
-            _inbox.Enqueue((item, EventLoop.Instance.Now));
+            _inbox.Enqueue((item, EventLoop.Current.Now));
             if (_inbox.Count == 1)
             {
-                EventLoop.Instance.After(TimeSpan.Zero, Deliver);
+                EventLoop.Current.After(TimeSpan.Zero, Deliver);
             }
         }
     }
@@ -64,12 +65,12 @@ internal sealed class MemoryConnection : AssociationHandle
         bool isCut = ends.Any(m => !m.IsKilled && (m.IsPartitioned || m.IsFrozen));
         if (!_isClosed && (isCut || !ReadHandlerSource.Task.IsCompleted))
         {
-            EventLoop.Instance.After(TimeSpan.FromMilliseconds(isCut ? 50 : 2), Deliver);
+            EventLoop.Current.After(TimeSpan.FromMilliseconds(isCut ? 50 : 2), Deliver);
             return;
         }
 
         List<IHandleEvent> items = [];
-        TimeSpan sentBy = EventLoop.Instance.Now - ends.Max(m => m.LinkDelay);
+        TimeSpan sentBy = EventLoop.Current.Now - ends.Max(m => m.LinkDelay);
         lock (_inbox)
         {
             while (_inbox.Count > 0 && _inbox.Peek().Sent <= sentBy)
@@ -79,7 +80,7 @@ internal sealed class MemoryConnection : AssociationHandle
 
             if (_inbox.Count > 0)
             {
-                EventLoop.Instance.After(_inbox.Peek().Sent - sentBy, Deliver);
+                EventLoop.Current.After(_inbox.Peek().Sent - sentBy, Deliver);
             }
         }
 

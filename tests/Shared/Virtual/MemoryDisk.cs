@@ -2,7 +2,7 @@ using RaftActors.TestKit.Local;
 
 namespace RaftActors.Tests.Shared.Virtual;
 
-/// <summary>A node's journal and snapshots, as bytes by persistence id and sequence number. Used on the event loop only.</summary>
+/// <summary>A node's journal and snapshots, as bytes by persistence id and sequence number.</summary>
 internal sealed class MemoryDisk
 {
     public Dictionary<string, Shelf> Events { get; } = [];
@@ -12,7 +12,7 @@ internal sealed class MemoryDisk
     /// <summary>The real folder for states on disk. Null until a process has used this disk.</summary>
     public string? States { get; set; }
 
-    /// <summary>The file of <see cref="Machine.RecordCrashes"/>, which threads of the pool write too.</summary>
+    /// <summary>The file of <see cref="Machine.RecordCrashes"/>.</summary>
     public MemoryStream Crashes { get; private set; } = new();
 
     /// <summary>The folder of each member that has a state on disk.</summary>
@@ -27,20 +27,7 @@ internal sealed class MemoryDisk
             return;
         }
 
-        FolderImage? image = null;
-        while (image is null)
-        {
-            try
-            {
-                image = FolderImage.Of(States!);
-            }
-            catch (IOException e) when (e is FileNotFoundException or DirectoryNotFoundException)
-            {
-                // A deleted stream's folder is being removed on the thread pool.
-            }
-        }
-
-        image.WriteTo(States = Path.Combine(Path.GetDirectoryName(States)!, Path.GetRandomFileName()));
+        FolderImage.Of(States!).WriteTo(States = Path.Combine(Path.GetDirectoryName(States)!, Path.GetRandomFileName()));
     }
 
     /// <summary>The process that has the crash file open keeps it, and the disk gets a copy.</summary>

@@ -45,7 +45,7 @@ internal sealed class MemoryTransport : Akka.Remote.Transport.Transport
 
         if (!IsUp || peer is not { IsUp: true, _acceptor.Task.IsCompleted: true } || Machine.IsPartitioned || peer.Machine.IsPartitioned)
         {
-            EventLoop.Instance.After(
+            EventLoop.Current.After(
                 TimeSpan.FromMilliseconds(200),
                 () => dial.SetException(new InvalidAssociationException($"Cannot connect to [{remoteAddress}]: Connection refused.")));
             return dial.Task;
@@ -55,7 +55,7 @@ internal sealed class MemoryTransport : Akka.Remote.Transport.Transport
         MemoryConnection outbound = new(this, source, remoteAddress);
         MemoryConnection inbound = new(peer, peer._address, source) { Other = outbound };
         outbound.Other = inbound;
-        EventLoop.Instance.After(TimeSpan.Zero, () =>
+        EventLoop.Current.After(TimeSpan.Zero, () =>
         {
             peer._acceptor.Task.Result.Notify(new InboundAssociation(inbound));
             dial.SetResult(outbound);

@@ -1,0 +1,31 @@
+namespace RaftActors.Determinism.Substitutes;
+
+/// <summary>What a process can learn about its machine is the same in every run.</summary>
+[Replaces(typeof(Environment), typeof(GC), typeof(DriveInfo), "RaftActors.Threads.ThreadSignal",
+    "RaftActors.Internal.NodeServices.FailoverWarmup")]
+public static class Surroundings
+{
+    public static int ProcessorCount() => 2;
+
+    public static int ProcessId() => 1000;
+
+    public static string MachineName() => "machine";
+
+    public static string UserName() => "operator";
+
+    public static long WorkingSet() => 200 << 20;
+
+    public static long GetTotalMemory(bool forceFullCollection) => 100 << 20;
+
+    public static long TotalSize(DriveInfo drive) => 100L << 30;
+
+    public static long AvailableFreeSpace(DriveInfo drive) => 50L << 30;
+
+    /// <summary>The machine has no futex call, so <c>ThreadSignal</c> uses a monitor, as on Windows.</summary>
+    public static nint CallNumber() => 0;
+
+    /// <summary><c>FailoverWarmup</c> only exercises the JIT compiler, and would do so in the first run of a process alone.</summary>
+    public static void Start(Action<Exception> onFailure)
+    {
+    }
+}

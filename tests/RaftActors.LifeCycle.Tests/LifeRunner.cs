@@ -1,0 +1,74 @@
+using System.Diagnostics;
+using RaftActors.LifeCycle.Tests.Driver;
+using Report = (string Summary, string? Rule, string? Message, string[] Trace);
+
+namespace RaftActors.LifeCycle.Tests;
+
+/// <summary>Runs plans in the <see cref="Sandbox"/>, reports on them, and shrinks one that fails.</summary>
+internal sealed class LifeRunner(string folder, bool writesSteps)
+{
+    private readonly Func<string, TextWriter?, Report> _live = Sandbox.CopyOf(Live);
+
+    /// <summary>Returns whether all have passed.</summary>
+    public bool Run(IEnumerable<Plan> plans, bool keepGoing)
+    {
+        (int passed, int failed) = (0, 0);
+        foreach (Plan plan in plans)
+        {
+            long began = Stopwatch.GetTimestamp();
+            using StreamWriter? steps = writesSteps ? new(PathOf(plan, "steps")) : null;
+            Report report = _live($"{plan}", steps);
+            double seconds = Stopwatch.GetElapsedTime(began).TotalSeconds;
+            Console.WriteLine($"{(report.Rule is null ? "passed" : "FAILED")} {plan} ({report.Summary}) in {seconds:0.0} s");
+            if (report.Rule is null)
+            {
+                passed++;
+                continue;
+            }
+
+            failed++;
+            Explain(plan, report);
+            if (!keepGoing)
+            {
+                Shrink(plan, report);
+                break;
+            }
+        }
+
+        Console.WriteLine($"{passed} of {passed + failed} lives passed.");
+        return failed == 0;
+    }
+
+    // Only types of the core library pass in and out of the sandbox.
+    private static Report Live(string plan, TextWriter? steps)
+    {
+        Outcome outcome = Life.Run(Plan.Parse(plan), steps);
+        return (outcome.Summary, outcome.Violation?.Rule, outcome.Violation?.Message, outcome.Trace);
+    }
+
+    private void Shrink(Plan plan, Report report)
+    {
+        foreach (Plan simpler in plan.Simpler())
+        {
+            if (_live($"{simpler}", null) is var again && again.Rule == report.Rule)
+            {
+                Console.WriteLine($"  also fails: {simpler}");
+                Shrink(simpler, again);
+                return;
+            }
+        }
+
+        Explain(plan, report);
+        Console.WriteLine($"Repeat it with: ./build.sh simulate --life --plan=\"{plan}\"");
+    }
+
+    private void Explain(Plan plan, Report report)
+    {
+        string path = PathOf(plan, "life");
+        File.WriteAllLines(path, [$"{plan}", .. report.Trace, report.Message!]);
+        Console.WriteLine($"  {report.Message}\n  The trace is in {path}");
+    }
+
+    private string PathOf(Plan plan, string kind) =>
+        Path.Combine(Directory.CreateDirectory(folder).FullName, $"{kind}-{plan.Seed}-{plan.Steps.Length}.txt");
+}
