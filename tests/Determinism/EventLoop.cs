@@ -1,4 +1,3 @@
-using System.Runtime.ExceptionServices;
 using RaftActors.Determinism.Scheduling;
 
 namespace RaftActors.Determinism;
@@ -53,6 +52,8 @@ public sealed class EventLoop
     /// <summary>Where the monotonic clock starts. It never goes back, because static fields keep timestamps of earlier runs.</summary>
     internal TimeSpan Uptime { get; }
 
+    internal List<Drive> Drives { get; } = [];
+
     internal ThreadTurns Threads { get; }
 
     internal LoopContext Context { get; }
@@ -74,9 +75,10 @@ public sealed class EventLoop
         loop._ready.Clear();
         loop._timers.Clear();
         loop._conditions.Clear();
+        loop.Drives.Clear();
         if (loop._failure is { } failure)
         {
-            ExceptionDispatchInfo.Throw(failure);
+            throw failure;
         }
 
         return ((Task<T>)loop._main!).GetAwaiter().GetResult();

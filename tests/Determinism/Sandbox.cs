@@ -7,12 +7,13 @@ namespace RaftActors.Determinism;
 /// <summary>
 /// A second copy of the program in this process. Its calls of clocks, random numbers, threads and the thread pool go to the
 /// <see cref="EventLoop"/>. It shares no static field with the first copy, and no type other than those of the core library.
+/// It is for one thread at a time.
 /// </summary>
 public sealed class Sandbox : AssemblyLoadContext
 {
     private const string ContextName = "simulation";
 
-    private static readonly Lazy<Sandbox> Instance = new(() => new Sandbox());
+    private static Sandbox? _instance;
 
     private readonly RewrittenAssemblies _assemblies = new();
 
@@ -28,9 +29,13 @@ public sealed class Sandbox : AssemblyLoadContext
         where T : Delegate
     {
         Type owner = method.Method.DeclaringType!;
-        return Instance.Value.LoadFromAssemblyName(owner.Assembly.GetName()).GetType(owner.FullName!, throwOnError: true)!
+        _instance ??= new Sandbox();
+        return _instance.LoadFromAssemblyName(owner.Assembly.GetName()).GetType(owner.FullName!, throwOnError: true)!
             .GetMethod(method.Method.Name, BindingFlags.Static | BindingFlags.Public | BindingFlags.NonPublic)!.CreateDelegate<T>();
     }
+
+    /// <summary>To be called after a <see cref="SimulationException"/>, as the abandoned threads may hold locks in static fields.</summary>
+    public static void Renew() => _instance = null;
 
     // Tests report their results through the interfaces of xunit.abstractions.
     protected override Assembly? Load(AssemblyName assemblyName) =>

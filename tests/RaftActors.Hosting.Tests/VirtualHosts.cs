@@ -22,13 +22,10 @@ internal sealed class VirtualHosts(
     /// <summary>More settings for the tool's <c>--config</c>.</summary>
     public string ToolHocon { get; set; } = "";
 
-    // Starting and disposing an actor system block until its actors have run, so neither can happen on the loop.
     public override Task<IServiceProvider> StartHostAsync(
         int node, Action<IHostApplicationBuilder>? prepare, Action<AkkaConfigurationBuilder, IConfiguration> configure) =>
-        Task.Run(() => base.StartHostAsync(
-            node, prepare, (akka, settings) => configure(akka.AddHocon(NewMachine(node).Hocon, HoconAddMode.Prepend), settings)));
-
-    public override Task StopAsync(params int[] nodes) => Task.Run(() => base.StopAsync(nodes));
+        base.StartHostAsync(
+            node, prepare, (akka, settings) => configure(akka.AddHocon(NewMachine(node).Hocon, HoconAddMode.Prepend), settings));
 
     /// <summary>For faults of a running node.</summary>
     public Machine MachineOf(int node) => Machine.Of(System(node));
@@ -47,7 +44,7 @@ internal sealed class VirtualHosts(
         File.WriteAllText(config, $"{NewMachine(tool).Hocon}\n{ToolHocon}");
         StringBuilder output = new();
         int code = await ConsoleCapture.RunAsync(() => Node::RaftActors.Node.Program.Main([.. arguments, "--config", config]), output)
-            .WaitAsync(TimeSpan.FromMinutes(5), Poll.Time);
+            .WaitAsync(TimeSpan.FromMinutes(5));
         return (code, output.ToString());
     }
 
@@ -60,9 +57,11 @@ internal sealed class VirtualHosts(
         }
     }
 
+    protected override int NextPort() => _network.NextPort();
+
     private Machine NewMachine(int node)
     {
-        Assert.True(Poll.Time is EventLoop, $"Put the test's class into the collection {nameof(VirtualTime)}.");
+        Assert.True(Sandbox.IsInside, $"Put the test's class into the collection {nameof(VirtualTime)}.");
         Machine machine = new(_network, _disks.GetOrAdd(node, _ => new MemoryDisk { States = Folder.File(Path.GetRandomFileName()) }));
         _machines.Enqueue(machine);
         return machine;

@@ -126,5 +126,5 @@ public sealed class LifeCycleSpec(LifeProcess lives) : IClassFixture<LifeProcess
     [Trait("Tier", "Extended")]
     public Task A_service_keeps_its_promises_through_random_lives() => RunSeedsAsync(first: 1, count: 10);
 
-    private Task RunSeedsAsync(int first, int count) => lives.RunAsync(TestSeed.Range(first, count).Select(seed => $"{Plan.Draw(seed)}"));
+    private Task RunSeedsAsync(int first, int count) => lives.RunAsync(TestSeed.Range(first, count).Select(seed => $"{RandomPlans.Draw(seed)}"));
 }

@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using RaftActors.LifeCycle.Tests.Driver;
+using RaftActors.Tests.Shared.Virtual;
 using Report = (string Summary, string? Rule, string? Message, string[] Trace);
 
 namespace RaftActors.LifeCycle.Tests;
@@ -7,8 +8,6 @@ namespace RaftActors.LifeCycle.Tests;
 /// <summary>Runs plans in the <see cref="Sandbox"/>, reports on them, and shrinks one that fails.</summary>
 internal sealed class LifeRunner(string folder, bool writesSteps)
 {
-    private readonly Func<string, TextWriter?, Report> _live = Sandbox.CopyOf(Live);
-
     /// <summary>Returns whether all have passed.</summary>
     public bool Run(IEnumerable<Plan> plans, bool keepGoing)
     {
@@ -17,7 +16,7 @@ internal sealed class LifeRunner(string folder, bool writesSteps)
         {
             long began = Stopwatch.GetTimestamp();
             using StreamWriter? steps = writesSteps ? new(PathOf(plan, "steps")) : null;
-            Report report = _live($"{plan}", steps);
+            Report report = Live(plan, steps);
             double seconds = Stopwatch.GetElapsedTime(began).TotalSeconds;
             Console.WriteLine($"{(report.Rule is null ? "passed" : "FAILED")} {plan} ({report.Summary}) in {seconds:0.0} s");
             if (report.Rule is null)
@@ -39,9 +38,21 @@ internal sealed class LifeRunner(string folder, bool writesSteps)
         return failed == 0;
     }
 
-    // Only types of the core library pass in and out of the sandbox.
-    private static Report Live(string plan, TextWriter? steps)
+    private static Report Live(Plan plan, TextWriter? steps)
     {
+        Report report = Sandbox.CopyOf(LiveInside)($"{plan}", steps);
+        if (report.Rule == Life.Abandoned)
+        {
+            Sandbox.Renew();
+        }
+
+        return report;
+    }
+
+    // Only types of the core library pass in and out of the sandbox.
+    private static Report LiveInside(string plan, TextWriter? steps)
+    {
+        ConsoleCapture.DiscardOtherOutput();
         Outcome outcome = Life.Run(Plan.Parse(plan), steps);
         return (outcome.Summary, outcome.Violation?.Rule, outcome.Violation?.Message, outcome.Trace);
     }
@@ -50,7 +61,7 @@ internal sealed class LifeRunner(string folder, bool writesSteps)
     {
         foreach (Plan simpler in plan.Simpler())
         {
-            if (_live($"{simpler}", null) is var again && again.Rule == report.Rule)
+            if (Live(simpler, null) is var again && again.Rule == report.Rule)
             {
                 Console.WriteLine($"  also fails: {simpler}");
                 Shrink(simpler, again);

@@ -22,10 +22,18 @@ internal static class Program
         };
         command.SetAction(parsed =>
         {
-            IEnumerable<Plan> all = parsed.GetValue(fromInput) ? ReadPlans()
-                : parsed.GetValue(plans) is { Length: > 0 } texts ? [.. texts.Select(Plan.Parse)]
-                : [.. Enumerable.Range(parsed.GetValue(seed), parsed.GetValue(seeds)).Select(Plan.Draw)];
-            return new LifeRunner(parsed.GetValue(traces)!, parsed.GetValue(steps)).Run(all, parsed.GetValue(keepGoing)) ? 0 : 1;
+            try
+            {
+                IEnumerable<Plan> all = parsed.GetValue(fromInput) ? ReadPlans()
+                    : parsed.GetValue(plans) is { Length: > 0 } texts ? [.. texts.Select(Plan.Parse)]
+                    : Enumerable.Range(parsed.GetValue(seed), parsed.GetValue(seeds)).Select(RandomPlans.Draw);
+                return new LifeRunner(parsed.GetValue(traces)!, parsed.GetValue(steps)).Run(all, parsed.GetValue(keepGoing)) ? 0 : 1;
+            }
+            catch (FormatException e)
+            {
+                Console.Error.WriteLine(e.Message);
+                return 2;
+            }
         });
         return command.Parse(args).Invoke(new InvocationConfiguration { ProcessTerminationTimeout = null, Error = Console.Error });
     }

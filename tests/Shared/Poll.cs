@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.Runtime.CompilerServices;
 
 namespace RaftActors.Tests.Shared;
@@ -7,15 +8,6 @@ internal static class Poll
 {
     /// <summary>The time limit of every wait that is expected to succeed. Only a failing test waits this long.</summary>
     public static readonly TimeSpan Limit = TimeSpan.FromSeconds(90);
-
-    private static readonly AsyncLocal<TimeProvider> Clock = new();
-
-    /// <summary>The clock of the running test: real time, unless its collection sets another.</summary>
-    public static TimeProvider Time
-    {
-        get => Clock.Value ?? TimeProvider.System;
-        set => Clock.Value = value;
-    }
 
     public static Task UntilAsync(
         Func<bool> condition, TimeSpan? timeout = null, [CallerArgumentExpression(nameof(condition))] string what = "") =>
@@ -32,11 +24,11 @@ internal static class Poll
         TimeSpan? timeout = null,
         [CallerArgumentExpression(nameof(condition))] string what = "")
     {
-        long started = Time.GetTimestamp();
+        long started = Stopwatch.GetTimestamp();
         while (true)
         {
             // Taken before the read, so that a pause of the process is always followed by one more attempt.
-            bool isLast = Time.GetElapsedTime(started) > (timeout ?? Limit);
+            bool isLast = Stopwatch.GetElapsedTime(started) > (timeout ?? Limit);
             T value = await read().ConfigureAwait(false);
             if (condition(value))
             {
@@ -56,10 +48,10 @@ internal static class Poll
     /// <summary>Repeats a call while it fails with a transient exception. After <see cref="Limit"/> that exception escapes.</summary>
     public static async Task<T> RetryAsync<T>(Func<Task<T>> call, Func<Exception, bool> isTransient)
     {
-        long started = Time.GetTimestamp();
+        long started = Stopwatch.GetTimestamp();
         while (true)
         {
-            bool isLast = Time.GetElapsedTime(started) > Limit;
+            bool isLast = Stopwatch.GetElapsedTime(started) > Limit;
             try
             {
                 return await call().ConfigureAwait(false);
@@ -73,5 +65,5 @@ internal static class Poll
 
     // A long wait asks less often, because asking takes processor time from what it waits for.
     private static Task PauseAsync(long started) =>
-        Task.Delay(TimeSpan.FromMilliseconds(Math.Clamp(Time.GetElapsedTime(started).TotalMilliseconds / 20, 10, 100)), Time);
+        Task.Delay(TimeSpan.FromMilliseconds(Math.Clamp(Stopwatch.GetElapsedTime(started).TotalMilliseconds / 20, 10, 100)));
 }

@@ -12,7 +12,7 @@ internal sealed class CallRewriter(ModuleDefinition module)
     private readonly Dictionary<MethodReference, Func<Instruction, Instruction[]?>?> _rules = [];
 
     /// <summary>Returns whether anything has changed.</summary>
-    public bool Rewrite() => module.GetTypes().SelectMany(type => type.Methods).Count(method => method.HasBody && Rewrite(method.Body)) > 0;
+    public bool Rewrite() => module.GetTypes().SelectMany(type => type.Methods).Count(m => m.HasBody && Rewrite(m.Body)) > 0;
 
     private static Instruction Copy(Instruction call) => Instruction.Create(call.OpCode, (MethodReference)call.Operand);
 
@@ -56,6 +56,12 @@ internal sealed class CallRewriter(ModuleDefinition module)
 
     private Func<Instruction, Instruction[]?>? RuleFor(MethodReference called)
     {
+        // The report of a test shows the real time that it took.
+        if (module.Name == "xunit.execution.dotnet.dll" && called.DeclaringType.Name == "Stopwatch")
+        {
+            return null;
+        }
+
         if (SubstituteTable.Find(called) is { } substitute)
         {
             MethodReference target = Import(substitute, [.. ArgumentsOf(called.DeclaringType), .. ArgumentsOf(called)]);

@@ -50,7 +50,8 @@ internal sealed partial class RewrittenAssemblies
 
     // Libraries that only compute keep their precompiled code.
     [GeneratedRegex("""
-        ^( System(?!\.(Collections\.(Concurrent|Immutable) | Threading\.(Channels|Tasks\.Parallel) | IO\.Pipelines | CommandLine | Linq\.Async))
+        ^( System(?!\.(Collections\.(Concurrent|Immutable) | Threading\.(Channels|Tasks\.Parallel) | IO\.Pipelines
+                      | CommandLine | Linq\.Async))
          | netstandard | mscorlib | Microsoft\.Win32 | Mono\.Cecil | RaftActors\.Determinism$
          | Newtonsoft | Google\.Protobuf | ZstdSharp | K4os | SQLitePCLRaw | LanguageExt | linq2db )
         """, RegexOptions.IgnorePatternWhitespace | RegexOptions.ExplicitCapture)]
@@ -78,7 +79,7 @@ internal sealed partial class RewrittenAssemblies
             return;
         }
 
-        foreach (DirectoryInfo outdated in folder.Parent!.GetDirectories().Where(d => !d.Name.StartsWith(folder.Name, StringComparison.Ordinal)))
+        foreach (DirectoryInfo outdated in folder.Parent!.GetDirectories().Where(other => other.Name.Split('.')[0] != folder.Name))
         {
             outdated.Delete(recursive: true);
         }

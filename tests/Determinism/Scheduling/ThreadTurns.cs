@@ -30,7 +30,7 @@ internal sealed class ThreadTurns(EventLoop loop)
         {
             if (steps == loop.Steps && !System.Diagnostics.Debugger.IsAttached)
             {
-                throw loop.Fail($"Step {steps} has not ended in {StuckAfter.TotalMinutes} minutes. It spins, or blocks without a substitute.");
+                throw loop.Fail($"Step {steps} has run for {StuckAfter.TotalMinutes} minutes. It spins, or blocks without a substitute.");
             }
         }
     }

@@ -1,7 +1,9 @@
+using Microsoft.Win32.SafeHandles;
+
 namespace RaftActors.Determinism.Substitutes;
 
 /// <summary>Files are real. Their asynchronous calls complete at once, and folders are listed in the order of the names.</summary>
-[Replaces(typeof(File), typeof(FileStream), typeof(Path))]
+[Replaces(typeof(File), typeof(FileStream), typeof(Path), "RaftActors.Disk.DiskSync")]
 public static class Files
 {
     private static readonly Lazy<string> Temporary = new(CreateTemporaryFolder);
@@ -9,7 +11,12 @@ public static class Files
     /// <summary>One of this process, since another with the same seed draws the same file names.</summary>
     public static string GetTempPath() => Temporary.Value;
 
-    public static FileStream NewFileStream(string path, FileStreamOptions options) => new SynchronousFile(path, options);
+    public static FileStream NewFileStream(string path, FileStreamOptions options)
+    {
+        SynchronousFile file = new(path, options);
+        Drive.At(path)?.OnOpened(path, file.SafeFileHandle);
+        return file;
+    }
 
     public static FileStream NewFileStream(string path, FileMode mode, FileAccess access, FileShare share) =>
         NewFileStream(path, new FileStreamOptions { Mode = mode, Access = access, Share = share });
@@ -21,12 +28,40 @@ public static class Files
 
     public static FileStream Create(string path) => NewFileStream(path, FileMode.Create, FileAccess.ReadWrite, FileShare.None);
 
+    public static void Move(string from, string to, bool overwrite)
+    {
+        File.Move(from, to, overwrite);
+        Drive.At(from)?.OnMoved(from, to);
+    }
+
+    public static void Delete(string path)
+    {
+        File.Delete(path);
+        Drive.At(path)?.OnMoved(path, null);
+    }
+
+    /// <summary>Outside of a <see cref="Drive"/>, every write is durable at once.</summary>
+    public static int TrySync(SafeFileHandle file, bool metadata)
+    {
+        Drive.Sync(file);
+        return 0;
+    }
+
+    public static int TrySyncFolder(string path)
+    {
+        Drive.At(path)?.SyncFolder(path);
+        return 0;
+    }
+
     /// <summary>Filters the result of every method that lists a folder.</summary>
     public static T[] Sorted<T>(IEnumerable<T> entries) => [.. entries.OrderBy(entry => $"{entry}", StringComparer.Ordinal)];
 
     private static string CreateTemporaryFolder()
     {
-        DirectoryInfo folder = Directory.CreateTempSubdirectory("raft-simulation-");
+        // SQLite syncs its files itself, which takes no time in memory.
+        const string Memory = "/dev/shm";
+        string root = Directory.Exists(Memory) && new DriveInfo(Memory).TotalSize > 2L << 30 ? Memory : Path.GetTempPath();
+        DirectoryInfo folder = Directory.CreateDirectory(Path.Combine(root, $"raft-simulation-{Guid.NewGuid():N}"));
         AppDomain.CurrentDomain.ProcessExit += (_, _) =>
         {
             try

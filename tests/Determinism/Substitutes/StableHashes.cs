@@ -37,6 +37,7 @@ public static class StableHashes
     private static class Number<T>
     {
         public static readonly bool Is = typeof(T) == typeof(Guid) || (!RuntimeHelpers.IsReferenceOrContainsReferences<T>()
-            && typeof(T).GetFields(BindingFlags.Instance | BindingFlags.Public | BindingFlags.NonPublic) is [{ FieldType.IsPrimitive: true }]);
+            && typeof(T).GetFields(BindingFlags.Instance | BindingFlags.Public | BindingFlags.NonPublic)
+                is [{ FieldType.IsPrimitive: true }]);
     }
 }

@@ -1,7 +1,10 @@
+using System.Reflection;
+using System.Runtime.Loader;
+
 namespace RaftActors.Determinism.Substitutes;
 
 /// <summary>What a process can learn about its machine is the same in every run.</summary>
-[Replaces(typeof(Environment), typeof(GC), typeof(DriveInfo), "RaftActors.Threads.ThreadSignal",
+[Replaces(typeof(Environment), typeof(GC), typeof(DriveInfo), typeof(AppDomain), typeof(MethodBase), "RaftActors.Threads.ThreadSignal",
     "RaftActors.Internal.NodeServices.FailoverWarmup")]
 public static class Surroundings
 {
@@ -20,6 +23,14 @@ public static class Surroundings
     public static long TotalSize(DriveInfo drive) => 100L << 30;
 
     public static long AvailableFreeSpace(DriveInfo drive) => 50L << 30;
+
+    /// <summary>Hides the copy of the program outside of the sandbox.</summary>
+    public static Assembly[] GetAssemblies(AppDomain domain) =>
+        [typeof(object).Assembly, .. domain.GetAssemblies().Except(AssemblyLoadContext.Default.Assemblies)];
+
+    /// <summary>The runtime reads the code of state machines. It must not follow their calls into the substitutes.</summary>
+    public static MethodBody? GetMethodBody(MethodBase method) =>
+        method.Module == typeof(Surroundings).Module ? null : method.GetMethodBody();
 
     /// <summary>The machine has no futex call, so <c>ThreadSignal</c> uses a monitor, as on Windows.</summary>
     public static nint CallNumber() => 0;

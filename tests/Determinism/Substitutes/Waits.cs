@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Runtime.CompilerServices;
+using System.Threading.Channels;
 
 namespace RaftActors.Determinism.Substitutes;
 
@@ -15,18 +16,26 @@ public static class Waits
 
     public static bool WaitAll(Task[] tasks, TimeSpan timeout) => Wait(Task.WhenAll(tasks), timeout);
 
+    public static IAsyncEnumerable<Task<T>> WhenEach<T>(IEnumerable<Task<T>> tasks)
+    {
+        // The channel is rewritten too, unlike an async method of this assembly.
+        Channel<Task<T>> completed = Channel.CreateUnbounded<Task<T>>();
+        Task written = Task.WhenAll(tasks.Select(task => PoolWork.ContinueWith(task, completed.Writer.TryWrite, TaskScheduler.Default)));
+        _ = PoolWork.ContinueWith(written, _ => completed.Writer.Complete(), TaskScheduler.Default);
+        return completed.Reader.ReadAllAsync();
+    }
+
     public static T Result<T>(Task<T> task) => (task.IsCompleted ? task : Completed(task, static t => t.IsCompleted)).Result;
 
-    public static void GetResult(ref TaskAwaiter task) => (task.IsCompleted ? task : Completed(task, static t => t.IsCompleted)).GetResult();
+    public static void GetResult(ref TaskAwaiter task) => Completed(task, static t => t.IsCompleted).GetResult();
 
-    public static T GetResult<T>(ref TaskAwaiter<T> task) =>
-        (task.IsCompleted ? task : Completed(task, static t => t.IsCompleted)).GetResult();
+    public static T GetResult<T>(ref TaskAwaiter<T> task) => Completed(task, static t => t.IsCompleted).GetResult();
 
     public static void GetResult(ref ConfiguredTaskAwaitable.ConfiguredTaskAwaiter task) =>
-        (task.IsCompleted ? task : Completed(task, static t => t.IsCompleted)).GetResult();
+        Completed(task, static t => t.IsCompleted).GetResult();
 
     public static T GetResult<T>(ref ConfiguredTaskAwaitable<T>.ConfiguredTaskAwaiter task) =>
-        (task.IsCompleted ? task : Completed(task, static t => t.IsCompleted)).GetResult();
+        Completed(task, static t => t.IsCompleted).GetResult();
 
     public static void Wait(ManualResetEventSlim signal) => Until(() => signal.IsSet);
 

@@ -163,7 +163,7 @@ public sealed class CatalogClusterSpec
         await cluster.StartAsync(3);
 
         Assert.Equal(new NodeId(3), await firstTarget);
-        await drain.WaitAsync(Poll.Limit, Poll.Time);
+        await drain.WaitAsync(Poll.Limit);
     }
 
     private static async Task ReplaceDiskOfNode3Async(VirtualHosts cluster)

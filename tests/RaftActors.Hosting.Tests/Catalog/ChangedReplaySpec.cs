@@ -23,13 +23,13 @@ public sealed class ChangedReplaySpec
         await cluster.FillAsync(Tenants);
         await cluster.ReadyAsync();
         int first = (int)(await cluster.OpenAsync(1, $"a{Tenants}")).Nodes[0].Value;
-        await Task.Delay(TimeSpan.FromSeconds(3), Poll.Time);
+        await Task.Delay(TimeSpan.FromSeconds(3));
 
         await DeployAsync(cluster, first, Tenants - 1);
         for (int probe = 0; probe < 100; probe++)
         {
             Assert.Equal(HealthStatus.Unhealthy, (await cluster.ReadinessAsync(first)).Status);
-            await Task.Delay(TimeSpan.FromMilliseconds(probe * 3), Poll.Time);
+            await Task.Delay(TimeSpan.FromMilliseconds(probe * 3));
         }
 
         string reason = (await cluster.ReadinessAsync(first)).Entries["raft-ready"].Description!;
@@ -60,7 +60,7 @@ public sealed class ChangedReplaySpec
         for (int start = 0; start < 2; start++)
         {
             await DeployAsync(cluster, 3, Tenants - 1);
-            await Task.Delay(TimeSpan.FromSeconds(10), Poll.Time);
+            await Task.Delay(TimeSpan.FromSeconds(10));
             HealthReportEntry ready = (await cluster.ReadinessAsync(3)).Entries["raft-ready"];
             Assert.Equal(HealthStatus.Unhealthy, ready.Status);
             Assert.Contains("from the majority's", ready.Description, StringComparison.Ordinal);

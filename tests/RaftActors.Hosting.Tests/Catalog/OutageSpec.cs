@@ -40,7 +40,7 @@ public sealed class OutageSpec
         Assert.True(code == 0, output);
 
         Assert.Equal(cluster.Running, held.Nodes.Select(node => (int)node.Value));
-        await cluster.Catalog(1).DrainAsync(dead[1]).WaitAsync(Poll.Limit, Poll.Time);
+        await cluster.Catalog(1).DrainAsync(dead[1]).WaitAsync(Poll.Limit);
         await cluster.SettledAsync();
         long[] balances = await Task.WhenAll(Enumerable.Range(1, 5).Select(n => cluster.BalanceAsync(1, $"a{n}")));
         Assert.Equal([1L, 2, 3, 4, 5], balances);

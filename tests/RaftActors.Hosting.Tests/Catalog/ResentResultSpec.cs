@@ -43,7 +43,7 @@ public sealed class ResentResultSpec
         // The followers store the commands, and the leader does not get to answer them.
         machine.DiskDelay = TimeSpan.FromSeconds(2);
         Task<Page>[] calls = [.. callers.SelectMany(s => Enumerable.Range(0, 100).Select(_ => s.ProposeAsync(new Print(size))))];
-        await Task.Delay(TimeSpan.FromMilliseconds(fault == Fault.StalledDisk ? 1900 : 100), Poll.Time);
+        await Task.Delay(TimeSpan.FromMilliseconds(fault == Fault.StalledDisk ? 1900 : 100));
         Assert.True(fault == Fault.StalledDisk || !calls.Any(call => call.IsCompleted));
         machine.IsFrozen = fault == Fault.Frozen;
         if (fault == Fault.Killed)

@@ -255,7 +255,7 @@ public sealed class DeadlyCallSpec : IAsyncLifetime
         _nodes = new(akka => akka.WithRaftStream<Tally>(_stream), settings: settings);
         await _nodes.UntilAsync(_stream, status => status is { IsReady: true, EffectiveVersion: 1 });
         await Stream(1).ProposeAsync(new Score(1));
-        await Task.Delay(TimeSpan.FromSeconds(2), Poll.Time);
+        await Task.Delay(TimeSpan.FromSeconds(2));
     }
 
     private async Task<RaftStream> LeaderAsync(Func<StreamStatus, bool> condition) => _nodes.Member(

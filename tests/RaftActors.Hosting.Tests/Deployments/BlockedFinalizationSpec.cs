@@ -45,7 +45,7 @@ public sealed class BlockedFinalizationSpec
 
         await DeployAsync(3);
         await cluster.ReadyAsync();
-        await Task.Delay(TimeSpan.FromSeconds(40), Poll.Time);
+        await Task.Delay(TimeSpan.FromSeconds(40));
         Assert.Equal(HealthStatus.Healthy, (await cluster.ReadinessAsync(1)).Status);
         Assert.True((await cluster.System(1).GetRaftStream(Name).GetStatusAsync()).IsRollbackPossible);
 
@@ -59,7 +59,7 @@ public sealed class BlockedFinalizationSpec
 
         async Task ExpectAsync(string reason, params long[] blocking)
         {
-            await Task.Delay(TimeSpan.FromSeconds(35), Poll.Time);
+            await Task.Delay(TimeSpan.FromSeconds(35));
             HealthReportEntry ready = (await cluster.ReadinessAsync(1)).Entries["raft-ready"];
             Assert.Equal(HealthStatus.Degraded, ready.Status);
             Assert.Contains(reason, ready.Description, StringComparison.Ordinal);
@@ -87,18 +87,14 @@ public sealed class BlockedFinalizationSpec
         });
         listener.Start();
 
-        // Gauges show a status that is refreshed every second of real time.
-        await EventLoop.Current.InRealTimeAsync(async () =>
+        // Gauges show a status that is refreshed every second.
+        for (int tries = 0; tries < 600 && !nodes.SetEquals(blocking); tries++)
         {
-            for (int tries = 0; tries < 600 && !nodes.SetEquals(blocking); tries++)
-            {
-                await Task.Delay(100);
-                nodes.Clear();
-                listener.RecordObservableInstruments();
-            }
+            await Task.Delay(100);
+            nodes.Clear();
+            listener.RecordObservableInstruments();
+        }
 
-            return nodes;
-        });
         Assert.Equal(blocking, nodes.Order());
     }
 }

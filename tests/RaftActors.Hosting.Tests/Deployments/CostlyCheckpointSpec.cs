@@ -56,7 +56,7 @@ public sealed class CostlyCheckpointSpec
         public ulong StateHash()
         {
             build.Hashed.Add(_balance);
-            EventLoop.Current.Block(Task.Delay(TimeSpan.FromSeconds(2)));
+            Thread.Sleep(TimeSpan.FromSeconds(2));
             return (ulong)_balance;
         }
     }

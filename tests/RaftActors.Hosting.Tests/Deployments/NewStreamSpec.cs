@@ -30,11 +30,11 @@ public sealed class NewStreamSpec : IAsyncLifetime
         // Node 4 is no voter. A StatefulSet begins with it.
         await DeployAsync(["journal"], 4);
         await DeployAsync(next, 1, 2);
-        long began = Poll.Time.GetTimestamp();
+        long began = TimeProvider.System.GetTimestamp();
         ProposalFailedException write = await Assert.ThrowsAsync<ProposalFailedException>(() => DepositAsync(1, "orders"));
         Exception read = await Assert.ThrowsAsync<QueryFailedException>(() => Stream(2, "orders").QueryAsync(new Balance()));
         Exception create = await Assert.ThrowsAsync<ProposalFailedException>(() => _cluster.Catalog(1).CreateAsync("ann"));
-        Assert.InRange(Poll.Time.GetElapsedTime(began), TimeSpan.Zero, TimeSpan.FromSeconds(1));
+        Assert.InRange(TimeProvider.System.GetElapsedTime(began), TimeSpan.Zero, TimeSpan.FromSeconds(1));
         Assert.True(write.IsCertainlyNotApplied);
         Assert.All([write, read, create], e => Assert.Matches("does not exist yet.*node 3 has not answered", e.Message));
         Assert.Equal(HealthStatus.Degraded, (await _cluster.ReadinessAsync(1)).Status);
@@ -98,7 +98,7 @@ public sealed class NewStreamSpec : IAsyncLifetime
 
         await StartAsync(1, ["stock", "order"]);
 
-        await Task.Delay(Long, Poll.Time);
+        await Task.Delay(Long);
         Assert.Equal(HealthStatus.Unhealthy, (await _cluster.ReadinessAsync(1)).Status);
         await _cluster.WarnedAsync("adds this stream and lacks stream orders");
     }
@@ -108,7 +108,7 @@ public sealed class NewStreamSpec : IAsyncLifetime
     {
         await Task.WhenAll(StartAsync(1, ["stock"]), StartAsync(2, ["stock"]));
 
-        await Task.Delay(3 * Long, Poll.Time);
+        await Task.Delay(3 * Long);
 
         Assert.Equal(HealthStatus.Unhealthy, (await _cluster.ReadinessAsync(1)).Status);
     }
@@ -122,10 +122,10 @@ public sealed class NewStreamSpec : IAsyncLifetime
         await Poll.UntilAsync(() => _cluster.ReadinessAsync(1), report => report.Status == HealthStatus.Unhealthy);
 
         await StartAsync(2, []);
-        await Task.Delay(TimeSpan.FromSeconds(7), Poll.Time);
+        await Task.Delay(TimeSpan.FromSeconds(7));
         await _cluster.StopAsync(2);
 
-        await Task.Delay(Long, Poll.Time);
+        await Task.Delay(Long);
         Assert.Equal(HealthStatus.Unhealthy, (await _cluster.ReadinessAsync(1)).Status);
     }
 
@@ -140,7 +140,7 @@ public sealed class NewStreamSpec : IAsyncLifetime
         (int code, string output) = await _cluster.RunToolAsync($"{add} --id 4 --address {_cluster.Address(4)}".Split(' '));
         Assert.True(code == 0, output);
 
-        await Task.Delay(3 * Long, Poll.Time);
+        await Task.Delay(3 * Long);
         HealthReportEntry ready = (await _cluster.ReadinessAsync(4)).Entries["raft-ready"];
         Assert.Equal(HealthStatus.Unhealthy, ready.Status);
         Assert.Contains("waits to be added", ready.Description, StringComparison.Ordinal);
@@ -157,7 +157,7 @@ public sealed class NewStreamSpec : IAsyncLifetime
         for (int probe = 0; probe < 5; probe++)
         {
             Assert.Equal(HealthStatus.Unhealthy, (await _cluster.ReadinessAsync(4)).Status);
-            await Task.Delay(TimeSpan.FromSeconds(10), Poll.Time);
+            await Task.Delay(TimeSpan.FromSeconds(10));
         }
     }
 

@@ -35,7 +35,7 @@ public sealed class FailedCallSpec
         Assert.Equal(2, await PipelineAsync(move => stream.ProposeAsync(move)));
         Assert.Equal(4, await PipelineAsync(move => session.ProposeAsync(move)));
         Assert.Equal(6, await PipelineAsync(move => client.Ask<int>(move)));
-        await Task.Delay(2 * RaftStreams.Get(cluster.System(2)).GetStream(far.Id).Link.Settings.QuiesceAfter, Poll.Time);
+        await Task.Delay(2 * RaftStreams.Get(cluster.System(2)).GetStream(far.Id).Link.Settings.QuiesceAfter);
         await cluster.StopAsync(4);
         Assert.Equal(4, await PipelineAsync(move => far.ProposeOnceAsync($"{Guid.NewGuid()}", move)));
 
@@ -52,17 +52,17 @@ public sealed class FailedCallSpec
         Assert.Equal(7, await stream.ProposeOnceAsync("passed", Bad));
         Assert.IsType<SnapshotCompleted>(await stream.Stream.TakeSnapshotAsync());
 
-        long start = Poll.Time.GetTimestamp();
+        long start = TimeProvider.System.GetTimestamp();
         for (int i = 0; i < 20; i++)
         {
             await FailsAsync(i % 2 == 0 ? stream.ProposeAsync(Bad) : stream.ProposeOnceAsync($"{i}", Bad));
         }
 
-        Assert.InRange(Poll.Time.GetElapsedTime(start).TotalSeconds, 1, 2.5);
+        Assert.InRange(TimeProvider.System.GetElapsedTime(start).TotalSeconds, 1, 2.5);
         Assert.Equal(7, await stream.ProposeOnceAsync("passed", Bad));
         Assert.Contains("failed repeatedly", await FailsAsync(stream.ProposeAsync(Bad)), StringComparison.Ordinal);
         await stream.ProposeAsync(new Move(2000));
-        await Task.Delay(TimeSpan.FromSeconds(5), Poll.Time);
+        await Task.Delay(TimeSpan.FromSeconds(5));
         Assert.Equal(7, (await Task.WhenAll(stream.ProposeAsync(Bad), stream.ProposeAsync(Bad))).Min());
     }
 
@@ -81,7 +81,7 @@ public sealed class FailedCallSpec
         Assert.IsType<SnapshotCompleted>(await Replica((int)leader.Value).TakeSnapshotAsync());
         Task burst = Task.WhenAll(Enumerable.Range(10, 8).Select(n => FailsAsync(tenant.ProposeAsync(new Move(-n)))));
 
-        await Task.WhenAll(burst, catalog.DrainAsync(leader).WaitAsync(Poll.Limit, Poll.Time));
+        await Task.WhenAll(burst, catalog.DrainAsync(leader).WaitAsync(Poll.Limit));
 
         Assert.Equal(2, await tenant.ProposeAsync(new Move(1)));
 

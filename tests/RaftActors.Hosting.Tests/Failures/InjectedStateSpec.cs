@@ -32,7 +32,7 @@ public sealed class InjectedStateSpec
         RaftCatalog<Move> catalog = cluster[1].GetRequiredService<RaftCatalog<Move>>();
         await (await catalog.CreateAsync("gone")).ProposeAsync(new Move(100));
         await catalog.DeleteAsync("gone");
-        await Task.Delay(TimeSpan.FromSeconds(5), Poll.Time);
+        await Task.Delay(TimeSpan.FromSeconds(5));
         CatalogStream<Move> first = await catalog.CreateAsync("first");
         Assert.Equal(300, await first.ProposeAsync(new Move(300)));
 

@@ -1,7 +1,7 @@
 using Microsoft.Extensions.DependencyInjection;
 using RaftActors.Tests.Shared;
 using RaftActors.Tests.Shared.Virtual;
-using static RaftActors.Tests.Shared.Virtual.EventLoop;
+using static RaftActors.Determinism.EventLoop;
 
 namespace RaftActors.Hosting.Tests.Failures;
 
@@ -215,7 +215,7 @@ public sealed class LostLeaderSpec : IAsyncLifetime
             bool isElsewhere = command.OnlyOn is { } node && node != system.Settings.Config.GetInt("raft-actors.node-id");
             if ((isElsewhere ? Slow : command.Seconds) is > 0 and double seconds)
             {
-                Instance.Block(DelayAsync(seconds));
+                DelayAsync(seconds).Wait();
             }
 
             return command.Throws || isElsewhere ? throw new InvalidOperationException("oops") : _balance;

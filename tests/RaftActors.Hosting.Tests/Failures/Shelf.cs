@@ -36,7 +36,7 @@ internal class Shelf : IStateMachine<Move>, ITimedApply<Move, int>
         {
             byte[] bytes = new byte[sizeof(int)];
             await source.ReadExactlyAsync(bytes, cancellationToken);
-            await Task.Delay(TimeSpan.FromMilliseconds(400), Poll.Time, cancellationToken);
+            await Task.Delay(TimeSpan.FromMilliseconds(400), cancellationToken);
             Count = BitConverter.ToInt32(bytes);
         }
     }

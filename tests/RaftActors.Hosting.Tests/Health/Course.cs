@@ -1,5 +1,4 @@
 using RaftActors.Sqlite;
-using RaftActors.TestKit.Local;
 
 namespace RaftActors.Hosting.Tests.Health;
 
@@ -32,7 +31,7 @@ public class Course(Obstacles obstacles) : IStateMachine<Walk>, IApply<Walk, boo
     {
         public IStateStore OpenStore(string directory) => Obstacles.IsAt("folder")
             ? throw new UnauthorizedAccessException("Access to the path is denied.", new IOException("Permission denied", 13))
-            : new ObstructedStore(new SteppedStore(((IStateOnDisk)new NoTables()).OpenStore(directory), sync => sync()), Obstacles);
+            : new ObstructedStore(((IStateOnDisk)new NoTables()).OpenStore(directory), Obstacles);
     }
 
     public sealed class Reader(Obstacles obstacles) : IRaftReader<Walk>

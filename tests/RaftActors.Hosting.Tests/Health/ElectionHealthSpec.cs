@@ -22,13 +22,13 @@ public sealed class ElectionHealthSpec
         for (int probe = 0; probe < 50 || !transfer.IsCompleted; probe++)
         {
             seen.UnionWith(await ProbeAsync());
-            await Task.Delay(TimeSpan.FromMilliseconds(1), Poll.Time);
+            await Task.Delay(TimeSpan.FromMilliseconds(1));
         }
 
         Assert.Equal([HealthStatus.Degraded, HealthStatus.Healthy], seen.Order());
 
         await cluster.StopAsync(2, 3);
-        await Task.Delay(TimeSpan.FromSeconds(6), Poll.Time);
+        await Task.Delay(TimeSpan.FromSeconds(6));
         Assert.Equal([HealthStatus.Unhealthy], await ProbeAsync());
 
         RaftStream Member(int node) => cluster.System(node).GetRaftStream("counter");
@@ -49,7 +49,7 @@ public sealed class ElectionHealthSpec
 
         cluster.MachineOf(leader).Kill();
         await Poll.UntilAsync(() => events.All<StreamLeaderChanged>().Any(change => change.Leader.IsNone));
-        await Task.Delay(TimeSpan.FromSeconds(1), Poll.Time);
+        await Task.Delay(TimeSpan.FromSeconds(1));
 
         Assert.Equal(HealthStatus.Unhealthy, (await RaftHealth.IsReadyAsync(cluster.System(3 - leader), null!, default)).Status);
     }

@@ -27,7 +27,7 @@ public sealed class Obstacles
     {
         if (PassAsync(place) is { IsCompleted: false } hang)
         {
-            EventLoop.Current.Block(hang);
+            hang.Wait();
         }
 
         return true;

@@ -9,7 +9,7 @@ using RaftActors.Internal.NodeServices;
 using RaftActors.Tests.Shared;
 using static Microsoft.Extensions.Diagnostics.HealthChecks.HealthStatus;
 using static RaftActors.Hosting.Tests.Health.ProgressCluster;
-using static RaftActors.Tests.Shared.Virtual.EventLoop;
+using static RaftActors.Determinism.EventLoop;
 
 namespace RaftActors.Hosting.Tests.Health;
 

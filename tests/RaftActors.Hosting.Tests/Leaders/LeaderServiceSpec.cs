@@ -29,9 +29,7 @@ public sealed class LeaderServiceSpec
 
         RecordedService first = await runs.OnlyAsync();
         await first.Leader.Typed<Add>().WriteAsync(new Add(7));
-
-        // The exporter of the manual has a timer of its own.
-        await EventLoop.Current.InRealTimeAsync(() => Poll.UntilAsync(() => warehouse.Stored.Total == 7));
+        await Poll.UntilAsync(() => warehouse.Stored.Total == 7);
         await first.Leader.Stream.StepDownAsync();
         RecordedService second = await runs.OnlyAsync(after: first.Leader.Term);
         await Poll.UntilAsync(() => first.IsDisposed);
@@ -39,7 +37,7 @@ public sealed class LeaderServiceSpec
         await cluster.StopAsync(second.Node);
         Assert.True(second.IsDisposed);
         RecordedService third = await runs.OnlyAsync(after: second.Leader.Term);
-        await EventLoop.Current.InRealTimeAsync(() => Poll.UntilAsync(() => warehouse.Stored.Token >= third.Leader.Term.Value));
+        await Poll.UntilAsync(() => warehouse.Stored.Token >= third.Leader.Term.Value);
 
         await cluster.StopAsync([.. cluster.Running.Where(node => node != third.Node)]);
         await Poll.UntilAsync(() => runs.Active.Length == 0);
@@ -58,7 +56,7 @@ public sealed class LeaderServiceSpec
 
         // Idle for twice quiesce-after, so the leader has no timers of its own.
         await Poll.UntilAsync(async () =>
-            Poll.Time.GetUtcNow() - (await run.Leader.Stream.GetStatusAsync()).LeaderSince > TimeSpan.FromSeconds(2));
+            TimeProvider.System.GetUtcNow() - (await run.Leader.Stream.GetStatusAsync()).LeaderSince > TimeSpan.FromSeconds(2));
         await cluster.StopAsync([.. cluster.Running.Where(node => node != run.Node)]);
 
         await Poll.UntilAsync(() => runs.Active.Length == 0);

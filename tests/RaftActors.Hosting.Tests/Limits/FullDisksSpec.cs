@@ -34,7 +34,7 @@ public sealed class FullDisksSpec
         await RefusedAsync(() => tenant.ProposeAsync(new Deposit(1)));
         await RefusedAsync(() => cluster.Catalog(2).CreateAsync("new"));
         await (await LeaderAsync(cluster)).StepDownAsync();
-        await Task.Delay(TimeSpan.FromSeconds(3), Poll.Time);
+        await Task.Delay(TimeSpan.FromSeconds(3));
         foreach (int node in cluster.Running)
         {
             await RefusedAsync(() => Declared(cluster, node).ProposeAsync(new Deposit(1)));
@@ -65,7 +65,7 @@ public sealed class FullDisksSpec
         EntryId last = (await leader.GetStatusAsync()).LastEntry;
 
         await RefusedAsync(() => Client(cluster, caller).Ask<long>(new Deposit(1)));
-        await Task.Delay(leader.Link.Settings.SessionTimeout, Poll.Time);
+        await Task.Delay(leader.Link.Settings.SessionTimeout);
         Assert.Equal(last, (await leader.GetStatusAsync()).LastEntry);
 
         await SetFreeAsync(cluster, Plenty, 1, 2, 3);
@@ -162,6 +162,6 @@ public sealed class FullDisksSpec
             Resources(cluster, node).MeasureDisks();
         }
 
-        return Task.Delay(TimeSpan.FromSeconds(3), Poll.Time);
+        return Task.Delay(TimeSpan.FromSeconds(3));
     }
 }

@@ -26,7 +26,7 @@ public sealed class KeyForecastSpec
         for (int key = 0; key < 200; key++)
         {
             await cash.ProposeOnceAsync($"{key:d80}", new Deposit(1));
-            await Task.Delay(TimeSpan.FromSeconds(1.0 / rate), Poll.Time);
+            await Task.Delay(TimeSpan.FromSeconds(1.0 / rate));
             ready = key % 20 == 19 ? (await cluster.ReadinessAsync(1)).Entries["raft-ready"] : ready;
             Assert.True(warns || key < 19 || ready.Status == HealthStatus.Healthy, ready.Description);
         }
@@ -37,7 +37,7 @@ public sealed class KeyForecastSpec
             Assert.Matches(
                 @"take [345]\d% of max-idempotency-bytes, and [78].* a second.*shorten idempotency-key-retention", ready.Description);
             await cluster.WarnedAsync("idempotency keys take");
-            await Task.Delay(TimeSpan.FromMinutes(2), Poll.Time);
+            await Task.Delay(TimeSpan.FromMinutes(2));
             await cluster.ReadyAsync();
         }
     }

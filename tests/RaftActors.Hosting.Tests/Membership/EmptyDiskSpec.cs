@@ -7,7 +7,6 @@ using Microsoft.Extensions.Diagnostics.HealthChecks;
 using RaftActors.Coordination;
 using RaftActors.Hosting.Tests.Catalog;
 using RaftActors.Hosting.Tests.Repairs;
-using RaftActors.LifeCycle.Tests.Application;
 using RaftActors.Persistence;
 using RaftActors.Tests.Shared;
 using RaftActors.Tests.Shared.Virtual;
@@ -24,7 +23,7 @@ public sealed class EmptyDiskSpec
     public async Task Every_kind_of_stream_must_keep_its_data_when_each_node_in_turn_loses_its_disk()
     {
         await using VirtualHosts cluster = await StartAsync(4, hasCatalog: true, akka => akka
-            .WithRaftStream<Library>("library").WithRaftLease().WithRaftPersistence().AddHocon(SteppedJournal.Hocon, HoconAddMode.Append));
+            .WithRaftStream<Library>("library").WithRaftLease().WithRaftPersistence());
         await cluster.FillAsync(4);
         long token = 0;
         foreach (int node in cluster.Founders)
@@ -36,7 +35,7 @@ public sealed class EmptyDiskSpec
             await system.GetRaftStream<AddAuthor>("library").ProposeAsync(new AddAuthor($"{node}"));
             Assert.Equal(node, await system.GetRaftStream<AddAuthor>("library").QueryAsync(new CountAuthors()));
             Assert.Equal(5 + node, await system.GetRaftStream<Deposit>(Stream).ProposeAsync(new Deposit(1)));
-            Assert.Equal(node, await system.ActorOf(Props.Create(() => new Visits())).Ask<long>("visit").WaitAsync(Poll.Limit, Poll.Time));
+            Assert.Equal(node, await system.ActorOf(Props.Create(() => new Visits())).Ask<long>("visit").WaitAsync(Poll.Limit));
             await using RaftLock held = await RaftLocks.Get(system).AcquireAsync("lock");
             Assert.True(held.FencingToken > token);
             token = held.FencingToken;
@@ -55,7 +54,7 @@ public sealed class EmptyDiskSpec
         await HealedAsync(cluster);
 
         await EmptyAsync(cluster, 2, 3);
-        await Task.Delay(TimeSpan.FromSeconds(15), Poll.Time);
+        await Task.Delay(TimeSpan.FromSeconds(15));
         Assert.Equal(2, await cluster.BalanceAsync(3, "one"));
         await SaysAsync(cluster, HealthStatus.Degraded, "accounts/both: no leader", 1);
 
@@ -85,7 +84,7 @@ public sealed class EmptyDiskSpec
 
         await cluster.StopAsync(5);
         await EmptyAsync(cluster, 3);
-        await Task.Delay(TimeSpan.FromSeconds(10), Poll.Time);
+        await Task.Delay(TimeSpan.FromSeconds(10));
         await SaysAsync(cluster, HealthStatus.Degraded, "node 3 lost its data, and healing waits: node 5 does not answer", 1, 2, 4);
         await SaysAsync(cluster, HealthStatus.Unhealthy, "A leader heals it once the other voters are healthy", 3);
 
@@ -96,7 +95,7 @@ public sealed class EmptyDiskSpec
         await cluster.StopAsync(3);
         cluster.Mount(3, former);
         await cluster.StartAsync(3);
-        await Task.Delay(TimeSpan.FromSeconds(10), Poll.Time);
+        await Task.Delay(TimeSpan.FromSeconds(10));
         await SaysAsync(cluster, HealthStatus.Unhealthy, "This disk has been replaced", 3);
         await SaysAsync(cluster, HealthStatus.Degraded, "it runs on a disk that has been replaced", 1, 2, 4, 5);
         Assert.Equal(4, healings);
@@ -115,7 +114,7 @@ public sealed class EmptyDiskSpec
         await cluster.StartAsync(4);
         Assert.Equal(0, (await cluster.ToolAsync($"nodes replace --id 3 --with 4 --address {cluster.Address(4)}")).Code);
         cluster.MachineOf(3).IsPartitioned = false;
-        await Task.Delay(TimeSpan.FromSeconds(10), Poll.Time);
+        await Task.Delay(TimeSpan.FromSeconds(10));
 
         Assert.Equal("voters 1,2,4", $"{(await stream.GetStatusAsync()).Membership}");
     }

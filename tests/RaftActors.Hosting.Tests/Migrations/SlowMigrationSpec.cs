@@ -148,7 +148,7 @@ public sealed class SlowMigrationSpec
 
     private static async Task<IRaftEvent[]> FirstEventsAsync(RaftStream<IUserCommand> users)
     {
-        using CancellationTokenSource late = new(TimeSpan.FromSeconds(1), Poll.Time);
+        using CancellationTokenSource late = new(TimeSpan.FromSeconds(1));
         return [.. (await users.SubscribeAsync(LogIndex.Zero, late.Token).FirstAsync(applied => applied.Command is Greet)).Events];
     }
 

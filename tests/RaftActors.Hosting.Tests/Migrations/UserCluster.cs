@@ -54,7 +54,7 @@ internal sealed class UserCluster : IAsyncDisposable
         return cluster;
     }
 
-    public static Task PassAsync(double seconds) => Task.Delay(TimeSpan.FromSeconds(seconds), Poll.Time);
+    public static Task PassAsync(double seconds) => Task.Delay(TimeSpan.FromSeconds(seconds));
 
     public RaftStream Member(int node, string stream) => Hosts.System(node).GetRaftStream(stream);
 

@@ -48,7 +48,7 @@ internal sealed record Release(int Version)
         Runs.Enqueue(stream);
         if (stream == Slow)
         {
-            EventLoop.Current.Block(Task.Delay(Duration));
+            Thread.Sleep(Duration);
         }
     }
 }

@@ -1,7 +1,6 @@
 using Akka.Actor;
 using Akka.Hosting;
 using Akka.Persistence;
-using RaftActors.LifeCycle.Tests.Application;
 using RaftActors.Persistence;
 using RaftActors.Protocol;
 using RaftActors.Tests.Shared;
@@ -24,7 +23,7 @@ public sealed class LongLinkJournalSpec
     public async Task Persistent_actors_must_not_wait_for_the_round_trips_of_others(Role role, int millisecondsApart)
     {
         await using VirtualHosts cluster =
-            new(3, streams: akka => akka.WithRaftPersistence().AddHocon(SteppedJournal.Hocon, HoconAddMode.Append));
+            new(3, streams: akka => akka.WithRaftPersistence());
         await cluster.StartAllAsync();
         await cluster.ElectAsync();
         StreamStatus[] members = await Elections.StatusAsync(cluster.Founders
@@ -49,9 +48,9 @@ public sealed class LongLinkJournalSpec
     /// <summary>Returns the milliseconds that it has taken.</summary>
     private static async Task<double> PersistAsync(IActorRef actor, int afterMilliseconds)
     {
-        await Task.Delay(TimeSpan.FromMilliseconds(afterMilliseconds), Poll.Time);
+        await Task.Delay(TimeSpan.FromMilliseconds(afterMilliseconds));
         TimeSpan begin = EventLoop.Current.Now;
-        return (await actor.Ask<TimeSpan>("entry").WaitAsync(Poll.Limit, Poll.Time) - begin).TotalMilliseconds;
+        return (await actor.Ask<TimeSpan>("entry").WaitAsync(Poll.Limit) - begin).TotalMilliseconds;
     }
 
     private sealed class Diary : ReceivePersistentActor

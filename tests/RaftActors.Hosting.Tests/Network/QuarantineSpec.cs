@@ -40,7 +40,7 @@ public sealed class QuarantineSpec
         await DepositEverywhereAsync(cluster, from: 1);
         await (await cluster.Catalog(4).CreateAsync("new")).ProposeAsync(new Deposit(1));
         await Task.WhenAll(links.Select((link, i) => AssertCutAsync(link.A, link.B, echoes[i])));
-        await Task.Delay(TimeSpan.FromSeconds(30), Poll.Time);
+        await Task.Delay(TimeSpan.FromSeconds(30));
         await DepositEverywhereAsync(cluster, from: 5);
         await Task.WhenAll(links.Select((link, i) => AssertCutAsync(link.A, link.B, echoes[i])));
         await cluster.ReadyAsync();
@@ -103,11 +103,11 @@ public sealed class QuarantineSpec
         // Each message prolongs it, here until that marker has expired.
         for (long start = Environment.TickCount64; Environment.TickCount64 - start < 500;)
         {
-            await Task.Delay(TimeSpan.FromSeconds(5), Poll.Time);
+            await Task.Delay(TimeSpan.FromSeconds(5));
             await AssertCutAsync(cluster.System(1), cluster.System(2), echo);
         }
 
-        await Task.Delay(TimeSpan.FromSeconds(30), Poll.Time);
+        await Task.Delay(TimeSpan.FromSeconds(30));
 
         await ConnectAsync(cluster.System(1), cluster.System(2));
     }
@@ -126,7 +126,7 @@ public sealed class QuarantineSpec
 
         await ImposeAsync(cluster.System(1), cluster.System(2));
 
-        await Task.Delay(TimeSpan.FromSeconds(20), Poll.Time);
+        await Task.Delay(TimeSpan.FromSeconds(20));
         foreach ((int node, int other) in new[] { (1, 2), (2, 1) })
         {
             string named = $"no connection with {cluster.Address(other)} has lasted since a quarantine";
@@ -139,7 +139,7 @@ public sealed class QuarantineSpec
         await cluster.StopAsync(2);
         await cluster.StartAsync(2);
         await cluster.ReadyAsync();
-        await Task.Delay(TimeSpan.FromSeconds(5), Poll.Time);
+        await Task.Delay(TimeSpan.FromSeconds(5));
         await cluster.StopAsync(2);
         StreamStatus alone = await Poll.UntilAsync(
             () => cluster.System(1).GetRaftStream("accounts").GetStatusAsync(), status => status.Health == StreamHealth.NoLeader);
@@ -168,7 +168,7 @@ public sealed class QuarantineSpec
 
         // Nobody uses the journal or asks for health meanwhile.
         await cluster.StopAsync(1);
-        await Task.Delay(TimeSpan.FromMinutes(2), Poll.Time);
+        await Task.Delay(TimeSpan.FromMinutes(2));
         Assert.Equal(HealthStatus.Unhealthy, (await cluster.ReadinessAsync(node)).Entries["raft-journal"].Status);
         await cluster.StartAsync(1);
         await UntilReadyAsync();

@@ -14,7 +14,7 @@ public sealed class ToolTimeoutSpec
 
         Task<(int Code, string Output)> patient = cluster.RunToolAsync([.. purge, "--timeout", "30"]);
         (_, string byDefault) = await cluster.RunToolAsync(purge);
-        await Task.Delay(TimeSpan.FromSeconds(2), Poll.Time);
+        await Task.Delay(TimeSpan.FromSeconds(2));
         cluster.MachineOf(1).IsFrozen = false;
 
         (int code, string output) = await patient;
@@ -49,7 +49,7 @@ public sealed class ToolTimeoutSpec
         string[] words = [.. command.Split(' ').Select(word => word == "FILE" ? file : word.Replace("NODE", cluster.Address(1)))];
 
         Task<(int Code, string Output)> tool = cluster.RunToolAsync([.. words, "--timeout", "200"]);
-        await Task.Delay(TimeSpan.FromSeconds(150), Poll.Time);
+        await Task.Delay(TimeSpan.FromSeconds(150));
         bool hasWaited = !tool.IsCompleted;
         cluster.MachineOf(1).IsFrozen = false;
 
@@ -67,7 +67,7 @@ public sealed class ToolTimeoutSpec
 
         Task<(int, string Output)> tool =
             cluster.RunToolAsync("nodes", "recover", "--id", "2", "--node", cluster.Address(1), "--timeout", "30");
-        await Task.Delay(TimeSpan.FromSeconds(24), Poll.Time);
+        await Task.Delay(TimeSpan.FromSeconds(24));
         cluster.MachineOf(2).IsFrozen = false;
 
         Assert.Contains("running, or not known", (await tool).Output, StringComparison.Ordinal);
@@ -78,12 +78,12 @@ public sealed class ToolTimeoutSpec
     {
         await using VirtualHosts cluster = await StartFrozenAsync();
         cluster.ToolHocon = "akka.remote { handshake-timeout = 2 s, dot-netty.tcp.connection-timeout = 2 s }";
-        long start = Poll.Time.GetTimestamp();
+        long start = TimeProvider.System.GetTimestamp();
 
         (int code, string output) = await cluster.RunToolAsync("status", "--nodes", cluster.Address(1), "--timeout", "200");
         cluster.MachineOf(1).IsFrozen = false;
 
-        Assert.True(code == 7 && Poll.Time.GetElapsedTime(start) < TimeSpan.FromSeconds(100), output);
+        Assert.True(code == 7 && TimeProvider.System.GetElapsedTime(start) < TimeSpan.FromSeconds(100), output);
     }
 
     [Theory]
@@ -103,9 +103,9 @@ public sealed class ToolTimeoutSpec
         for (int trips = 1; !hasFinished; trips++)
         {
             Task<(int Code, string Output)> tool = cluster.RunToolAsync([.. command, .. options, "--timeout", "30"]);
-            await Task.Delay(trips * 2 * cluster.MachineOf(1).LinkDelay, Poll.Time);
+            await Task.Delay(trips * 2 * cluster.MachineOf(1).LinkDelay);
             (hasFinished, cluster.MachineOf(1).IsFrozen) = (tool.IsCompleted, true);
-            await Task.Delay(TimeSpan.FromSeconds(24), Poll.Time);
+            await Task.Delay(TimeSpan.FromSeconds(24));
             cluster.MachineOf(1).IsFrozen = false;
 
             (int code, string output) = await tool;

@@ -42,7 +42,7 @@ public sealed class ForeignClusterSpec
         await using VirtualHosts cluster = await StartAsync();
         await cluster.StopAsync(2);
         await TakeOverAsync(cluster, theirs);
-        await Task.Delay(TimeSpan.FromSeconds(10), Poll.Time);
+        await Task.Delay(TimeSpan.FromSeconds(10));
 
         await RunAsync(
             cluster, 0, "nodes", "recover", "--id", "2", "--id", "3", "--node", cluster.Address(1), "--confirm", "lose data in 1 stream");
@@ -95,7 +95,7 @@ public sealed class ForeignClusterSpec
     {
         VirtualHosts cluster = new(3, streams: akka => akka.WithRaftStream<Counter>(Ours)) { Timeouts = timeouts };
         await cluster.StartAllAsync();
-        await Task.Delay(TimeSpan.FromSeconds(1), Poll.Time);
+        await Task.Delay(TimeSpan.FromSeconds(1));
         await cluster.System(3).GetRaftStream(Ours).TriggerElectionAsync();
         await AddAsync(cluster, 1, Ours, 5);
         await RunAsync(cluster, 0, "transfer", "--to", "3", "--node", cluster.Address(1), "--stream", Ours);

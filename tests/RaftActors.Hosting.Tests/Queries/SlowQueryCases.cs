@@ -106,7 +106,7 @@ public abstract class SlowQueryCases(Action<Task> block) : IAsyncLifetime
         await Task.WhenAll(before, StartedAsync("blocker"));
 
         TimeSpan soon = TimeSpan.FromMilliseconds(100);
-        using CancellationTokenSource gone = new(soon, Poll.Time);
+        using CancellationTokenSource gone = new(soon);
         await Task.WhenAll(
             Assert.ThrowsAnyAsync<OperationCanceledException>(() => till.QueryAsync(new Report("a"), cancellationToken: gone.Token)),
             Assert.ThrowsAnyAsync<OperationCanceledException>(() => client.QueryAsync(new Report("b"), cancellationToken: gone.Token)),
@@ -144,7 +144,7 @@ public abstract class SlowQueryCases(Action<Task> block) : IAsyncLifetime
         RaftCatalog<Sell> CatalogOf(int node) => Cluster[node].GetRequiredService<RaftCatalog<Sell>>();
     }
 
-    private protected static Task DelayAsync(double seconds) => Task.Delay(TimeSpan.FromSeconds(seconds), Poll.Time);
+    private protected static Task DelayAsync(double seconds) => Task.Delay(TimeSpan.FromSeconds(seconds));
 
     private protected abstract HostCluster NewCluster(
         int nodes, Action<IHostApplicationBuilder> services, Action<AkkaConfigurationBuilder>? streams);

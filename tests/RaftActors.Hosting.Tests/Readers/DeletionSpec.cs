@@ -58,14 +58,14 @@ public sealed class DeletionSpec
         Machine[] machines = [.. cluster.Running.Select(cluster.MachineOf)];
         Array.ForEach(machines, machine => machine.DiskDelay = TimeSpan.FromSeconds(15));
         cluster.MachineOf(follower).IsPartitioned = true;
-        long began = Poll.Time.GetTimestamp();
+        long began = TimeProvider.System.GetTimestamp();
 
         Task<bool> deletion = cluster.Books(follower).ForceDeleteAsync("ann");
         await EventLoop.DelayAsync(4);
         cluster.MachineOf(follower).IsPartitioned = false;
 
         await Assert.ThrowsAsync<TimeoutException>(() => deletion);
-        Assert.InRange(Poll.Time.GetElapsedTime(began).TotalSeconds, 10, 11);
+        Assert.InRange(TimeProvider.System.GetElapsedTime(began).TotalSeconds, 10, 11);
         Array.ForEach(machines, machine => machine.DiskDelay = TimeSpan.Zero);
     }
 
@@ -111,12 +111,12 @@ public sealed class DeletionSpec
 
         Task<bool> deletion = cluster.Books(1).DeleteAsync("ann");
         await Poll.UntilAsync(() => !_sent.IsEmpty);
-        long began = Poll.Time.GetTimestamp();
+        long began = TimeProvider.System.GetTimestamp();
         cluster[1].GetRequiredService<IHostApplicationLifetime>().StopApplication();
 
         Exception refused = await Assert.ThrowsAsync<RaftActorsException>(() => deletion);
         Assert.Contains("the host is stopping", refused.Message, StringComparison.Ordinal);
-        Assert.InRange(Poll.Time.GetElapsedTime(began), TimeSpan.Zero, TimeSpan.FromSeconds(5));
+        Assert.InRange(TimeProvider.System.GetElapsedTime(began), TimeSpan.Zero, TimeSpan.FromSeconds(5));
     }
 
     private async Task<VirtualHosts> StartAsync(int nodes)

@@ -65,7 +65,7 @@ public sealed class RemoteReadingSpec
         int queries = 0;
         Task<int> waiting = client.WaitForAsync(new NoteCount(), count => Interlocked.Increment(ref queries) > 0 && count > 0);
         await Poll.UntilAsync(() => Volatile.Read(ref queries) > 0);
-        await Task.Delay(TimeSpan.FromMilliseconds(500), Poll.Time);
+        await Task.Delay(TimeSpan.FromMilliseconds(500));
         Assert.InRange(queries, 1, 2);
 
         await cluster.Notes(1).ProposeAsync(new Note("a"));

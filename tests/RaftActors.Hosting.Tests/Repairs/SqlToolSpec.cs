@@ -85,7 +85,7 @@ public sealed class SqlToolSpec
 
         JsonNode done = JsonNode.Parse(await SqlAsync(cluster, 3, 0, Delete, "--json", "--confirm", "change 3 rows in library"))!;
 
-        Assert.Equal((3, 1), ((int)done["rows"]!, await noticed.WaitAsync(Poll.Limit, Poll.Time)));
+        Assert.Equal((3, 1), ((int)done["rows"]!, await noticed.WaitAsync(Poll.Limit)));
         Assert.True(cluster.HasLogged($"with entry {done["index"]}: 3 rows (authors: 1 deleted; books: 2 deleted)"));
         Assert.False(cluster.HasLogged("Ada"));
         await library.ProposeAsync(new AddAuthor("Cy"));

@@ -169,7 +169,7 @@ public sealed class LargePayloadSpec : IAsyncLifetime
 
         // Each takes 25 s.
         Machine.Of(_cluster.System(4)).BytesPerSecond = 100_000;
-        using CancellationTokenSource limit = new(TimeSpan.FromSeconds(90), Poll.Time);
+        using CancellationTokenSource limit = new(TimeSpan.FromSeconds(90));
         Assert.True(text == (await _far.SubscribeAsync(before, limit.Token).FirstAsync()).Command.Text);
         Assert.True(text == await _far.WaitForAsync(new Proof(text.Length), _ => true, limit.Token));
         Assert.Equal([text.Length], _proofs);
@@ -189,7 +189,7 @@ public sealed class LargePayloadSpec : IAsyncLifetime
     public async Task Result_must_not_be_transferred_after_its_command_is_cancelled()
     {
         Machine.Of(_cluster.System(4)).BytesPerSecond = TenMegabits;
-        using CancellationTokenSource cancellation = new(TimeSpan.FromSeconds(0.5), Poll.Time);
+        using CancellationTokenSource cancellation = new(TimeSpan.FromSeconds(0.5));
 
         await Assert.ThrowsAsync<ProposalCanceledException>(() => _far.ProposeAsync(new Print(6_000_000), cancellation.Token));
         TimeSpan start = Now;

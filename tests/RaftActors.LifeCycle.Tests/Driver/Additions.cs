@@ -6,7 +6,7 @@ using static RaftActors.LifeCycle.Tests.Model.ViolationException;
 namespace RaftActors.LifeCycle.Tests.Driver;
 
 /// <summary>What a team does that knows only one rule: replace a node, and wait for its readiness.</summary>
-internal sealed class Additions(Cluster cluster, Deployments deployments, Clients clients)
+internal sealed class Additions(Cluster cluster, Deployments deployments, NodeChanges nodes, Clients clients)
 {
     /// <summary>The stream stays for the rest of the life.</summary>
     public async Task AddStreamAsync()
@@ -27,6 +27,12 @@ internal sealed class Additions(Cluster cluster, Deployments deployments, Client
     /// <summary>The added stream has room for over 200 of these keys. They arrive faster than they expire.</summary>
     public async Task FillKeysAsync()
     {
+        if (!deployments.Finalized.HasReturns)
+        {
+            await AddStreamAsync();
+            await nodes.GrowAndSettleAsync(1);
+        }
+
         ServiceNode node = cluster.AnyNode();
         for (int key = 1; key <= 130; key++)
         {
@@ -60,6 +66,8 @@ internal sealed class Additions(Cluster cluster, Deployments deployments, Client
     /// <summary>The last node is forgotten, and then down for a while.</summary>
     public async Task BlockFinalizationAsync()
     {
+        await deployments.RollBackAsync(1);
+        await nodes.GrowAndSettleAsync(3);
         await deployments.DeployAsync(Procedure.Deploy, cluster.Nodes.Count - 2);
         await EventLoop.DelayAsync(35);
         NodeId last = new(cluster.Nodes[^1].Id);
@@ -76,7 +84,11 @@ internal sealed class Additions(Cluster cluster, Deployments deployments, Client
     /// <summary>The broker is away when the tenant gets its last command.</summary>
     public async Task DeleteTenantAsync()
     {
-        StreamModel tenant = cluster.Model.Tenants.First();
+        if (cluster.Model.Tenants.FirstOrDefault() is not { } tenant)
+        {
+            return;
+        }
+
         StreamId id = (await cluster.AnyNode().Client.FindAsync(tenant.Name))!.Id;
         cluster.Broker.IsAway = true;
         await clients.WriteAsync(tenant.Name);

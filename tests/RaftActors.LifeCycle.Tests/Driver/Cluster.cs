@@ -18,6 +18,7 @@ internal sealed class Cluster(Plan plan, Trace trace) : IAsyncDisposable
     private readonly List<ServiceNode> _all = [];
     private readonly List<Machine> _machines = [];
     private readonly List<Task> _burials = [];
+    private readonly string _tinySettings = plan.Setup.HasFlag(Setup.Tiny) ? TinySettings.Draw(plan.Seed, trace) : "";
     private int _files;
     private int _hosts;
 
@@ -34,6 +35,9 @@ internal sealed class Cluster(Plan plan, Trace trace) : IAsyncDisposable
     public Broker Broker { get; } = new();
 
     public ServiceModel Model { get; private set; } = new();
+
+    /// <summary>The state is in SQLite, from the beginning or since a deployment has moved it.</summary>
+    public bool IsOnDisk { get; set; } = plan.IsOnDisk;
 
     /// <summary>Counts restores and forced recoveries.</summary>
     public int History { get; private set; }
@@ -130,8 +134,11 @@ internal sealed class Cluster(Plan plan, Trace trace) : IAsyncDisposable
 
     public void BeginHistory(ServiceModel model) => (Model, History) = (model, History + 1);
 
-    public Machine NewMachine(MemoryDisk disk)
+    /// <param name="disk">Null for the tool on a machine that has no data.</param>
+    public Machine NewMachine(MemoryDisk? disk)
     {
+        disk?.Drive ??= plan.Setup.HasFlag(Setup.Wal) ? new Drive(NewFile("data")) : null;
+        disk ??= new MemoryDisk();
         disk.States ??= NewFile("states");
         _machines.Add(new Machine(Network, disk));
         return _machines[^1];
@@ -148,6 +155,8 @@ internal sealed class Cluster(Plan plan, Trace trace) : IAsyncDisposable
             ["Hocon"] = $$"""
                 {{machine.Hocon}}
                 raft-actors.stream-defaults { snapshot-every-entries = {{plan.SnapshotEvery}}, snapshot-reserved-entries = 5 }
+                raft-actors.journal.wal { segment-size = 64k, spare-segments = 1 }
+                {{_tinySettings}}
                 """,
         };
         if (node is not null)
@@ -155,6 +164,11 @@ internal sealed class Cluster(Plan plan, Trace trace) : IAsyncDisposable
             raft["Nodes"]![$"{node.Id}"] = node.Address;
             (raft["NodeId"], raft["Join"], raft["WaitForAllFounders"]) = (node.Id, node.Joins, true);
             raft["HealEmptyDisks"] = plan.Steps.Any(step => step.Procedure == Procedure.HealDisk);
+        }
+
+        if (machine.Disk.Drive is { } drive)
+        {
+            raft["DataPath"] = drive.Folder;
         }
 
         if (plan.IsManual)

@@ -8,9 +8,11 @@ internal sealed class Deployments(Cluster cluster, Tool tool, Clients clients, I
 {
     private Build? _candidate;
 
-    public Build Finalized { get; private set; } = new(HasNewTypes: false, Version: cluster.Plan.IsOnDisk ? 1 : 0);
-
-    public bool IsOnDisk => cluster.Plan.IsOnDisk || Finalized.MovesAfter is not null;
+    public Build Finalized
+    {
+        get;
+        private set => (field, cluster.IsOnDisk) = (value, cluster.Plan.IsOnDisk || value.MovesAfter is not null);
+    } = new(HasNewTypes: false, Version: cluster.Plan.IsOnDisk ? 1 : 0);
 
     /// <summary>A node that joins must not be the only one with the previous build: the others may have finalized without it.</summary>
     public Build ForNodeBeside(IEnumerable<ServiceNode> others) =>
@@ -25,7 +27,7 @@ internal sealed class Deployments(Cluster cluster, Tool tool, Clients clients, I
         {
             Procedure.DeployTypesOnly when !Finalized.HasNewTypes => Finalized with { HasNewTypes = true },
             Procedure.DeployLogicOnly => Finalized with { Version = Finalized.Version + 1 },
-            Procedure.DeployMove when !IsOnDisk =>
+            Procedure.DeployMove when !cluster.IsOnDisk =>
                 Finalized with { HasNewTypes = true, Version = Finalized.Version + 1, MovesAfter = Finalized.Version },
             _ => Finalized with { HasNewTypes = true, Version = Finalized.Version + 1 },
         };

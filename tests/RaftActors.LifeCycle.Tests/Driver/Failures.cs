@@ -1,7 +1,6 @@
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using RaftActors.LifeCycle.Tests.Application;
 using RaftActors.LifeCycle.Tests.Model;
-using RaftActors.Tests.Shared.Virtual;
 using static RaftActors.LifeCycle.Tests.Model.ViolationException;
 
 namespace RaftActors.LifeCycle.Tests.Driver;
@@ -10,7 +9,7 @@ namespace RaftActors.LifeCycle.Tests.Driver;
 /// The unplanned failures of a machine. While a healthy majority exists, a call on a healthy node gets its result. That it is applied
 /// exactly once is checked after the step, as for every command. The pick chooses a stream and its member as for <see cref="Mistakes"/>.
 /// </summary>
-internal sealed class Failures(Cluster cluster, NodeChanges nodes, Clients clients, Callers callers)
+internal sealed class Failures(Cluster cluster, NodeChanges nodes, Clients clients, Callers callers, MachineFaults faults)
 {
     private const string StaysSlow = "calls stay slow";
 
@@ -23,9 +22,6 @@ internal sealed class Failures(Cluster cluster, NodeChanges nodes, Clients clien
     private const double Duration = 13;
     private const double Recovery = 10;
     private const double Fast = 0.5;
-
-    private static readonly TimeSpan SlowSync = TimeSpan.FromSeconds(0.8);
-    private static readonly TimeSpan SlowHop = TimeSpan.FromSeconds(0.15);
 
     private double Now => cluster.Trace.Elapsed.TotalSeconds;
 
@@ -61,10 +57,10 @@ internal sealed class Failures(Cluster cluster, NodeChanges nodes, Clients clien
             Task lasting = failure switch
             {
                 Procedure.KillNode => victim.RestartAsync(kill: true, Duration),
-                Procedure.FreezeNode => ChangeAsync([victim], "is frozen", Duration, (machine, isOn) => machine.IsFrozen = isOn),
-                Procedure.HungDisk => ChangeAsync(
-                    [victim], "has a hung disk", pick >= 60 ? 2 : Duration, (m, isOn) => m.DiskDelay = isOn ? TimeSpan.MaxValue : default),
-                _ => SlowDownAsync(isEverywhere ? healthy : [victim], failure == Procedure.SlowDisk, Duration),
+                Procedure.FreezeNode => faults.ImpairAsync(Disturbance.Freeze, [victim], Duration),
+                Procedure.HungDisk => faults.ImpairAsync(Disturbance.HungDisk, [victim], pick >= 60 ? 2 : Duration),
+                Procedure.SlowDisk => faults.ImpairAsync(Disturbance.SlowDisk, isEverywhere ? healthy : [victim], Duration),
+                _ => faults.ImpairAsync(Disturbance.SlowLink, isEverywhere ? healthy : [victim], Duration),
             };
 
             // A slow link is not a reason to move leadership.
@@ -89,19 +85,6 @@ internal sealed class Failures(Cluster cluster, NodeChanges nodes, Clients clien
 
         async Task<string> TermsAsync() =>
             string.Join(", ", (await cluster.MembersAsync(IAppClient.FullNameOf(name))).Select(member => $"term {member.Status.Term}"));
-    }
-
-    public Task SlowDownAsync(ServiceNode[] slow, bool isDisk, double seconds) => isDisk
-        ? ChangeAsync(slow, "has a slow disk", seconds, (machine, isOn) => machine.DiskDelay = isOn ? SlowSync : default)
-        : ChangeAsync(slow, "has a slow link", seconds, (machine, isOn) => machine.LinkDelay = isOn ? SlowHop : default);
-
-    private async Task ChangeAsync(ServiceNode[] changed, string what, double seconds, Action<Machine, bool> change)
-    {
-        cluster.Trace.Note($"  {string.Join<ServiceNode>(", ", changed)} {what} for {seconds:0.0} s");
-        List<Machine> machines = [.. changed.Select(node => node.Machine!)];
-        machines.ForEach(machine => change(machine, true));
-        await EventLoop.DelayAsync(seconds);
-        machines.ForEach(machine => change(machine, false));
     }
 
     private async Task CallAsync(ServiceNode node, string name, int call, bool mustBeFast)

@@ -67,7 +67,7 @@ internal sealed partial class FatalMistakes(Cluster cluster, Tool tool, Clients 
             struck = [.. cluster.Nodes.Where(node => node.Get<MemoryFault>().DisarmReplay())];
         }
 
-        ThrowUnless(struck is [] == cluster.Plan.IsOnDisk, "a fault has not happened as planned", () => $"{struck.Length} have replayed");
+        ThrowUnless(struck is [] == cluster.IsOnDisk, "a fault has not happened as planned", () => $"{struck.Length} have replayed");
         await callers.WitnessAsync(struck is [] ? new Damage() : Mistakes.DamageTo(name), () => EventLoop.DelayAsync(3));
         foreach ((ServiceNode node, StreamStatus status) in await cluster.MembersAsync(stream))
         {

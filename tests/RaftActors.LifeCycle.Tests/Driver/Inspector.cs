@@ -43,7 +43,7 @@ internal sealed class Inspector(Cluster cluster, Clients clients, Outbox outbox)
 
     public async Task CheckEndAsync()
     {
-        foreach (ServiceNode node in cluster.Nodes)
+        foreach (ServiceNode node in cluster.Plan.Setup.HasFlag(Setup.Brief) ? [cluster.AnyNode()] : cluster.Nodes)
         {
             await node.StopAsync(kill: true);
             await Task.WhenAll(cluster.Model.Streams.Select(stream => clients.WriteAsync(stream.Name)));

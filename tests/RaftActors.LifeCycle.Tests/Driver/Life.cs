@@ -6,6 +6,8 @@ namespace RaftActors.LifeCycle.Tests.Driver;
 /// <summary>Runs one plan: founds the service, takes each step under load and disturbances, and checks after each.</summary>
 internal sealed class Life
 {
+    public const string Abandoned = "the run cannot go on";
+
     private const int Tenants = 5;
 
     private readonly Cluster _cluster;
@@ -22,6 +24,8 @@ internal sealed class Life
     private readonly Additions _additions;
     private readonly Migrations _migrations;
     private readonly Purges _purges;
+    private readonly MachineFaults _faults;
+    private readonly Storm _storm;
 
     private Life(Cluster cluster)
     {
@@ -33,8 +37,10 @@ internal sealed class Life
         _repairs = new Repairs(cluster, _tool, _deployments, _nodes, _clients, _outbox, _inspector, _badCommands);
         Callers callers = new(cluster, _clients);
         _mistakes = new Mistakes(cluster, _tool, _nodes, _clients, _badCommands, callers);
-        _failures = new Failures(cluster, _nodes, _clients, callers);
-        _additions = new Additions(cluster, _deployments, _clients);
+        _faults = new MachineFaults(cluster);
+        _storm = new Storm(cluster, _tool, _faults, _badCommands, _repairs);
+        _failures = new Failures(cluster, _nodes, _clients, callers, _faults);
+        _additions = new Additions(cluster, _deployments, _nodes, _clients);
         _migrations = new Migrations(cluster, _deployments, _clients);
         _purges = new Purges(cluster, _tool, _clients);
     }
@@ -54,7 +60,7 @@ internal sealed class Life
         }
         catch (SimulationException e)
         {
-            return new Outcome(new ViolationException("the run cannot go on", $"{e.Message} {e.InnerException}"), trace, 0);
+            return new Outcome(new ViolationException(Abandoned, $"{e.Message} {e.InnerException}"), trace);
         }
     }
 
@@ -70,7 +76,7 @@ internal sealed class Life
             violation = e as ViolationException ?? new ViolationException($"unexpected {e.GetType().Name}", e.ToString());
         }
 
-        Outcome outcome = new(violation, _cluster.Trace, _clients.Acknowledged);
+        Outcome outcome = new(violation, _cluster.Trace, _clients.Acknowledged, _faults.Count);
         _ = _clients.PauseAsync();
         await _cluster.DisposeAsync();
         return outcome;
@@ -121,8 +127,10 @@ internal sealed class Life
                 or Procedure.FinishDeployment or Procedure.DeployBrokenBuild);
         _tool.MayFail = (step.Disturbance & ~(Disturbance.Churn | Disturbance.BadCommands)) != 0;
         _tool.KillsNext = step.Disturbance.HasFlag(Disturbance.KillTool);
-        Task disturbances = Task.WhenAll(churns ? ChurnAsync() : Task.CompletedTask, InjectFaultAsync(step.Disturbance));
-        await (hasBadCommands ? _badCommands.SendDuringAsync(() => Do(step.Procedure, step.Pick)) : Do(step.Procedure, step.Pick));
+        Task disturbances = Task.WhenAll(churns ? ChurnAsync() : Task.CompletedTask, _faults.InjectSoonAsync(step.Faults));
+        await (step.Procedure == Procedure.Storm ? _storm.RunAsync(step)
+            : hasBadCommands ? _badCommands.SendDuringAsync(() => Do(step.Procedure, step.Pick))
+            : Do(step.Procedure, step.Pick));
         await disturbances;
         (_tool.MayFail, _tool.KillsNext) = (false, false);
 
@@ -162,6 +170,7 @@ internal sealed class Life
             Procedure.CrashOnThrow => _repairs.CrashOnThrowAsync(pick),
             Procedure.AddStream => _additions.AddStreamAsync(),
             Procedure.BlockFinalization => _additions.BlockFinalizationAsync(),
+            Procedure.DeployOtherResults when _cluster.IsOnDisk => Task.CompletedTask,
             Procedure.DeployOtherResults => _additions.DeployOtherResultsAsync(isKilled: pick % 2 == 1),
             Procedure.DeleteTenant => _additions.DeleteTenantAsync(),
             Procedure.FillKeys => _additions.FillKeysAsync(),
@@ -173,38 +182,6 @@ internal sealed class Life
             >= Procedure.Throw => _mistakes.MakeAsync(procedure, pick),
             _ => EventLoop.DelayAsync(10),
         };
-    }
-
-    private async Task InjectFaultAsync(Disturbance disturbance)
-    {
-        if ((disturbance & (Disturbance.Crash | Disturbance.Partition | Disturbance.SlowDisk | Disturbance.SlowLink)) == 0)
-        {
-            return;
-        }
-
-        // Most procedures take a fraction of a second, and some a minute.
-        await EventLoop.DelayAsync(0.02 * Math.Pow(2, _cluster.Random.Next(9)));
-        double seconds = 0.5 + (_cluster.Random.NextDouble() * 7);
-        if (_cluster.Nodes.Count == 0 || _cluster.Nodes[_cluster.Random.Next(_cluster.Nodes.Count)] is not { IsRunning: true } node)
-        {
-            return;
-        }
-
-        if (disturbance.HasFlag(Disturbance.Crash))
-        {
-            await node.RestartAsync(kill: true, seconds);
-        }
-        else if (!disturbance.HasFlag(Disturbance.Partition))
-        {
-            await _failures.SlowDownAsync([node], disturbance.HasFlag(Disturbance.SlowDisk), 2 * seconds);
-        }
-        else if (node.Machine is { IsPartitioned: false } machine)
-        {
-            _cluster.Trace.Note($"  {node} is partitioned for {seconds:0.0} s");
-            machine.IsPartitioned = true;
-            await EventLoop.DelayAsync(seconds);
-            machine.IsPartitioned = node.IsIsolated;
-        }
     }
 
     private async Task ChurnAsync()

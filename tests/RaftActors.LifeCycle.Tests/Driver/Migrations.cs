@@ -22,7 +22,7 @@ internal sealed class Migrations(Cluster cluster, Deployments deployments, Clien
         // The book on disk opens its store itself, so no second instance can answer a query that uses its fields. A member at which
         // such a query waits is rightly not ready.
         IQuery<int> usual = clients.Query;
-        clients.Query = cluster.Plan.IsOnDisk ? new RowCount() : usual;
+        clients.Query = cluster.IsOnDisk ? new RowCount() : usual;
         bool isSlow = true;
         Build next = await DeployAsync(stalls => stalls.Block(TimeSpan.FromSeconds(isSlow ? 20 : 0)));
         await AwaitReasonAsync("has been running for");

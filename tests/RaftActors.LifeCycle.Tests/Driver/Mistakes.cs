@@ -79,7 +79,7 @@ internal sealed partial class Mistakes(Cluster cluster, Tool tool, NodeChanges n
         string name = cluster.VictimOf(pick);
         ServiceNode caller = await cluster.MemberAsync(name, pick);
         cluster.Nodes.ForEach(node => node.Get<Stalls>().Reports = 0);
-        bool hangs = isEndless && !cluster.Plan.IsOnDisk;
+        bool hangs = isEndless && !cluster.IsOnDisk;
         Damage damage = new()
         {
             MayFail = route => route.Stream == name && RunsIt(route.Node),

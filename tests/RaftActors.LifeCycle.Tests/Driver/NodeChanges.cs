@@ -89,7 +89,7 @@ internal sealed class NodeChanges(Cluster cluster, Tool tool, Deployments deploy
         {
             string[] folders = [.. node.Disk.StateFolders.Order(StringComparer.Ordinal)];
             FolderImage[] now = [.. folders.Select(ImageOf)];
-            ViolationException.ThrowUnless(now.Any(image => image.Files.Count > 0) == deployments.IsOnDisk, "no store", () => $"{node}");
+            ViolationException.ThrowUnless(now.Any(image => image.Files.Count > 0) == cluster.IsOnDisk, "no store", () => $"{node}");
             foreach ((int i, string folder) in folders.Index())
             {
                 FolderImage image = (pick % 4) switch

@@ -3,7 +3,7 @@ using RaftActors.LifeCycle.Tests.Model;
 namespace RaftActors.LifeCycle.Tests.Driver;
 
 /// <summary>How a life has ended.</summary>
-internal sealed class Outcome(ViolationException? violation, Trace trace, int acknowledged)
+internal sealed class Outcome(ViolationException? violation, Trace trace, int acknowledged = 0, int faults = 0)
 {
     /// <summary>Null if the service has kept its promises.</summary>
     public ViolationException? Violation => violation;
@@ -12,5 +12,5 @@ internal sealed class Outcome(ViolationException? violation, Trace trace, int ac
 
     /// <summary>The same in every run of the plan.</summary>
     public string Summary { get; } = $"hash {EventLoop.Current.Hash}, {EventLoop.Current.Steps} steps, {acknowledged} commands, "
-        + $"{trace.Elapsed.TotalSeconds:0} s of virtual time";
+        + $"{faults} faults, {trace.Elapsed.TotalSeconds:0} s of virtual time";
 }

@@ -77,13 +77,11 @@ internal sealed class PersistentActors(Cluster cluster)
     private async Task ReadAsync(long[] expected, bool isRebuild)
     {
         ActorSystem system = cluster.AnyNode().Get<ActorSystem>();
-
-        // Starting a stream blocks until its supervisor has run, which needs this thread.
-        Task<IImmutableList<EventEnvelope>> reading = Task.Run(() => system
+        Task<IImmutableList<EventEnvelope>> reading = system
             .ReadJournalFor<RaftReadJournal>(RaftReadJournal.Identifier)
             .EventsByTag(Account.Tag, Offset.Sequence(_offset))
             .TakeWhile(envelope => envelope.SequenceNr < expected.Length, inclusive: true)
-            .RunWith(Sink.Seq<EventEnvelope>(), system.Materializer()));
+            .RunWith(Sink.Seq<EventEnvelope>(), system.Materializer());
         await Cluster.InTimeAsync(reading, "the projection");
         IImmutableList<EventEnvelope> events = await reading;
 

@@ -216,7 +216,7 @@ internal sealed partial class Repairs(
             isDone: async _ => (await cluster.MembersAsync(stream)).Any(m => m.Status.IsReady));
 
         // A stopped leader cannot copy its state on disk.
-        bool AwaitsCopy(NodeId member) => cluster.Plan.IsOnDisk
+        bool AwaitsCopy(NodeId member) => cluster.IsOnDisk
             && failed.SelectMany(m => m.Status.Peers).Any(p => p.Node == member && p.State == nameof(PeerState.InstallingSnapshot));
     }
 

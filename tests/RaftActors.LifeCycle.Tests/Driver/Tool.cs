@@ -18,7 +18,7 @@ internal sealed partial class Tool(Cluster cluster)
     /// <summary>Runs a command once. For <c>restore</c>, <paramref name="offline"/> is the node whose disk and settings it gets.</summary>
     public async Task<Result> RunAsync(string[] words, ServiceNode? offline = null)
     {
-        Machine machine = cluster.NewMachine(offline?.Disk ?? new MemoryDisk());
+        Machine machine = cluster.NewMachine(offline?.Disk);
         string[] arguments = [.. words, "--config", cluster.WriteSettings(machine, offline)];
         StringBuilder output = new();
         TimeSpan began = EventLoop.Current.Now;
@@ -28,7 +28,14 @@ internal sealed partial class Tool(Cluster cluster)
         if (KillsNext)
         {
             KillsNext = false;
-            machine.WritesLeft = 1 + cluster.Random.Next(20);
+            int writesLeft = 1 + cluster.Random.Next(20);
+            machine.OnWrite = () =>
+            {
+                if (--writesLeft == 0)
+                {
+                    machine.Kill();
+                }
+            };
             await Task.WhenAny(run, EventLoop.DelayAsync(offline is null ? 0.01 + (cluster.Random.NextDouble() * 0.1) : 5));
             machine.Kill();
             cluster.Trace.Note("  the tool is killed");
@@ -36,12 +43,9 @@ internal sealed partial class Tool(Cluster cluster)
         }
 
         await Task.WhenAny(run, EventLoop.DelayAsync(400));
-        lock (output)
-        {
-            ViolationException.ThrowUnless(run.IsCompleted, "command hangs", () => $"{string.Join(' ', words)}: {output}");
-            cluster.Trace.Note($"  exit code {run.Result}: {output.ToString().TrimEnd().ReplaceLineEndings("\n             ")}");
-            return new Result(run.Result, output.ToString(), EventLoop.Current.Now - began);
-        }
+        ViolationException.ThrowUnless(run.IsCompleted, "command hangs", () => $"{string.Join(' ', words)}: {output}");
+        cluster.Trace.Note($"  exit code {run.Result}: {output.ToString().TrimEnd().ReplaceLineEndings("\n             ")}");
+        return new Result(run.Result, output.ToString(), EventLoop.Current.Now - began);
     }
 
     /// <summary>Runs a command until it succeeds, with the confirmation that it asks for if <paramref name="confirms"/> is set.</summary>

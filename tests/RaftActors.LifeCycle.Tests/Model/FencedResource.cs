@@ -2,7 +2,7 @@ using static RaftActors.LifeCycle.Tests.Model.ViolationException;
 
 namespace RaftActors.LifeCycle.Tests.Model;
 
-/// <summary>A resource outside the service, which outlives restores and remembers the tokens that it has seen. Thread-safe.</summary>
+/// <summary>A resource outside the service, which outlives restores and remembers the tokens that it has seen.</summary>
 internal sealed class FencedResource
 {
     private readonly List<(string Name, StreamId Stream, long Term, int History)> _leaders = [];
@@ -10,10 +10,7 @@ internal sealed class FencedResource
 
     public void Lead(string name, StreamId stream, long token, int history)
     {
-        lock (_leaders)
-        {
-            _leaders.Add((name, stream, token, history));
-        }
+        _leaders.Add((name, stream, token, history));
     }
 
     /// <summary>Locks are taken one after the other, and their tokens are log indexes, so tokens grow across names too.</summary>
@@ -26,21 +23,18 @@ internal sealed class FencedResource
     /// <summary>Within a stream, a former leader may arrive late and be refused. One of a later history or stream must never be.</summary>
     public void VerifyTerms()
     {
-        lock (_leaders)
+        foreach (var same in _leaders.GroupBy(l => (l.Stream, l.Term)))
         {
-            foreach (var same in _leaders.GroupBy(l => (l.Stream, l.Term)))
-            {
-                ThrowUnless(same.Count() == 1, "term repeats", () => $"{same.First().Name} had two leaders in term {same.Key.Term}");
-            }
+            ThrowUnless(same.Count() == 1, "term repeats", () => $"{same.First().Name} had two leaders in term {same.Key.Term}");
+        }
 
-            foreach (var leader in _leaders)
-            {
-                long highest = _leaders
-                    .Where(l => l.Name == leader.Name && (l.History, l.Stream).CompareTo((leader.History, leader.Stream)) < 0)
-                    .Select(l => l.Term).DefaultIfEmpty().Max();
-                ThrowUnless(leader.Term < 1L << 53, "token is not exact as a double", () => $"{leader.Name} has {leader.Term}");
-                ThrowUnless(leader.Term > highest, "term went back", () => $"{leader.Name} has term {leader.Term} after {highest}");
-            }
+        foreach (var leader in _leaders)
+        {
+            long highest = _leaders
+                .Where(l => l.Name == leader.Name && (l.History, l.Stream).CompareTo((leader.History, leader.Stream)) < 0)
+                .Select(l => l.Term).DefaultIfEmpty().Max();
+            ThrowUnless(leader.Term < 1L << 53, "token is not exact as a double", () => $"{leader.Name} has {leader.Term}");
+            ThrowUnless(leader.Term > highest, "term went back", () => $"{leader.Name} has term {leader.Term} after {highest}");
         }
     }
 }

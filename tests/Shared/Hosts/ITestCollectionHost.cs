@@ -2,8 +2,9 @@ using Xunit.Sdk;
 
 namespace RaftActors.Tests.Shared;
 
-/// <summary>A collection definition that chooses the thread and the context of its tests and their fixtures.</summary>
+/// <summary>A collection definition that runs its tests itself.</summary>
 internal interface ITestCollectionHost
 {
-    Task<RunSummary> RunAsync(Func<Task<RunSummary>> tests);
+    /// <summary>May block: it has a thread of its own.</summary>
+    RunSummary Run(IEnumerable<IXunitTestCase> tests, IMessageBus results);
 }

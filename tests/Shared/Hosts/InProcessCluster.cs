@@ -70,7 +70,7 @@ internal class InProcessCluster(int founders) : IAsyncDisposable
     public IEnumerable<int> Running => _running.Keys.Where(node => node < FirstOutsider).Order();
 
     /// <summary>A node keeps its port when it restarts.</summary>
-    public int Port(int node) => _ports.GetOrAdd(node, _ => FreePort.Next());
+    public int Port(int node) => _ports.GetOrAdd(node, _ => NextPort());
 
     /// <summary>Gives the node another port for its next start.</summary>
     public void Move(int node) => _ports.TryRemove(node, out _);
@@ -146,6 +146,8 @@ internal class InProcessCluster(int founders) : IAsyncDisposable
         .SelectMany(streams => streams.Streams.Select(id => streams.GetStream(id)))
         .GroupBy(member => member.Id)
         .Select(members => Elections.ElectAsync([.. members])));
+
+    protected virtual int NextPort() => FreePort.Next();
 
     protected void Add(int node, Func<ActorSystem> system, Func<Task> stop)
     {

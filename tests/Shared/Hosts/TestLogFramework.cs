@@ -30,17 +30,19 @@ internal sealed class TestLogFramework(IMessageSink diagnostics) : XunitTestFram
         protected override async Task<RunSummary> RunTestCollectionAsync(
             IMessageBus messageBus, ITestCollection testCollection, IEnumerable<IXunitTestCase> testCases, CancellationTokenSource stop)
         {
-            using Bus bus = new(messageBus, TestLog.Begin());
-            Type? definition = testCollection.CollectionDefinition?.ToRuntimeType();
-            return definition?.IsAssignableTo(typeof(ITestCollectionHost)) == true
-                ? await ((ITestCollectionHost)Activator.CreateInstance(definition)!).RunAsync(RunTestsAsync)
-                : await RunTestsAsync();
+            if (testCollection.CollectionDefinition?.ToRuntimeType() is { } type && type.IsAssignableTo(typeof(ITestCollectionHost)))
+            {
+                ITestCollectionHost host = (ITestCollectionHost)Activator.CreateInstance(type)!;
+                return await Task.Factory.StartNew(
+                    () => host.Run(testCases, messageBus), stop.Token, TaskCreationOptions.LongRunning, TaskScheduler.Default);
+            }
 
-            Task<RunSummary> RunTestsAsync() => base.RunTestCollectionAsync(bus, testCollection, testCases, stop);
+            using Bus bus = new(messageBus.QueueMessage, TestLog.Begin());
+            return await base.RunTestCollectionAsync(bus, testCollection, testCases, stop);
         }
     }
 
-    private sealed class Bus(IMessageBus inner, TestLog log) : IMessageBus
+    internal sealed class Bus(Func<IMessageSinkMessage, bool> send, TestLog log) : IMessageBus
     {
         public bool QueueMessage(IMessageSinkMessage message)
         {
@@ -55,7 +57,7 @@ internal sealed class TestLogFramework(IMessageSink diagnostics) : XunitTestFram
                 log.Clear();
             }
 
-            return inner.QueueMessage(message);
+            return send(message);
         }
 
         public void Dispose() => log.Clear();

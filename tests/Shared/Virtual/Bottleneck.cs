@@ -1,6 +1,6 @@
 namespace RaftActors.Tests.Shared.Virtual;
 
-/// <summary>One direction of a connection with a limited rate: what is written waits for all before it. Thread-safe.</summary>
+/// <summary>One direction of a connection with a limited rate: what is written waits for all before it.</summary>
 internal sealed class Bottleneck
 {
     private readonly Queue<Action> _waiting = new();
@@ -8,26 +8,15 @@ internal sealed class Bottleneck
 
     public void Pass(int bytes, int bytesPerSecond, Action deliver)
     {
-        lock (_waiting)
+        if (bytesPerSecond == int.MaxValue && _waiting.Count == 0)
         {
-            if (bytesPerSecond == int.MaxValue && _waiting.Count == 0)
-            {
-                deliver();
-                return;
-            }
-
-            TimeSpan now = EventLoop.Current.Now;
-            _busyUntil = (_busyUntil > now ? _busyUntil : now) + TimeSpan.FromSeconds((double)bytes / bytesPerSecond);
-            _waiting.Enqueue(deliver);
-            EventLoop.Current.After(_busyUntil - now, DeliverFirst);
+            deliver();
+            return;
         }
-    }
 
-    private void DeliverFirst()
-    {
-        lock (_waiting)
-        {
-            _waiting.Dequeue()();
-        }
+        TimeSpan now = EventLoop.Current.Now;
+        _busyUntil = (_busyUntil > now ? _busyUntil : now) + TimeSpan.FromSeconds((double)bytes / bytesPerSecond);
+        _waiting.Enqueue(deliver);
+        EventLoop.Current.After(_busyUntil - now, () => _waiting.Dequeue()());
     }
 }

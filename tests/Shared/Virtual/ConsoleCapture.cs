@@ -7,6 +7,8 @@ internal sealed class ConsoleCapture : TextWriter
 {
     private static readonly AsyncLocal<StringBuilder?> Output = new();
 
+    private static bool _discardsOtherOutput;
+
     private readonly TextWriter _console;
 
     static ConsoleCapture()
@@ -19,6 +21,9 @@ internal sealed class ConsoleCapture : TextWriter
 
     public override Encoding Encoding => Encoding.UTF8;
 
+    /// <summary>An actor system that ends may print its last lines, whatever its settings are.</summary>
+    public static void DiscardOtherOutput() => _discardsOtherOutput = true;
+
     /// <param name="output">Lock it to read it while the program runs.</param>
     public static Task<int> RunAsync(Func<Task<int>> main, StringBuilder output) => Task.Run(() =>
     {
@@ -30,7 +35,7 @@ internal sealed class ConsoleCapture : TextWriter
     {
         if (Output.Value is not { } output)
         {
-            _console.Write(value);
+            (_discardsOtherOutput ? Null : _console).Write(value);
             return;
         }
 

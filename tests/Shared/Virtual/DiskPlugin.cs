@@ -46,9 +46,9 @@ internal sealed class DiskPlugin : UntypedActor
                 return;
             }
 
-            if (_waiting.Dequeue().Message is WriteMessages or SaveSnapshot && --_machine.WritesLeft == 0)
+            if (_waiting.Dequeue().Message is WriteMessages or SaveSnapshot)
             {
-                _machine.Kill();
+                _machine.OnWrite?.Invoke();
             }
 
             Serve(next.Message, next.Sender, _machine.IsKilled ? null : _machine.Disk);

@@ -9,7 +9,7 @@ internal sealed class LoopDispatcher : MessageDispatcherConfigurator
     private readonly Queued _dispatcher;
 
     public LoopDispatcher(Config config, IDispatcherPrerequisites prerequisites)
-        : base(config, prerequisites) => _dispatcher = new Queued(this, Machine.Of(prerequisites.Settings)) { Throughput = 8 };
+        : base(config, prerequisites) => _dispatcher = new Queued(this, Machine.Of(prerequisites.Settings.Config)) { Throughput = 8 };
 
     public override MessageDispatcher Dispatcher() => _dispatcher;
 

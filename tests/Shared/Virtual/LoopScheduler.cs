@@ -9,6 +9,7 @@ namespace RaftActors.Tests.Shared.Virtual;
 internal sealed class LoopScheduler(Config config, ILoggingAdapter log)
     : SchedulerBase(config, log), IDateTimeOffsetNowTimeProvider, IDisposable
 {
+    private readonly Machine _machine = Machine.Of(config);
     private bool _isDisposed;
 
     /// <summary>Work runs only at multiples of this. Akka's scheduler has 10 ms by default.</summary>
@@ -18,7 +19,7 @@ internal sealed class LoopScheduler(Config config, ILoggingAdapter log)
 
     public override TimeSpan HighResMonotonicClock => MonotonicClock;
 
-    protected override DateTimeOffset TimeNow => DateTimeOffset.UtcNow;
+    protected override DateTimeOffset TimeNow => DateTimeOffset.UtcNow + _machine.ClockOffset;
 
     public void Dispose() => _isDisposed = true;
 

@@ -1,6 +1,6 @@
-using System.Collections.Concurrent;
 using System.Text.Json;
 using Akka.Actor;
+using Akka.Configuration;
 using Akka.Dispatch;
 using RaftActors.Internal.NodeServices;
 
@@ -14,7 +14,7 @@ internal sealed class Machine
 {
     private const string Key = "virtual.machine";
 
-    private static readonly ConcurrentDictionary<int, Machine> All = new();
+    private static readonly Dictionary<int, Machine> All = new();
     private static int _count;
 
     private static readonly string[] Dispatchers =
@@ -25,14 +25,16 @@ internal sealed class Machine
         "akka.persistence.dispatchers.default-stream-dispatcher", "raft-actors.dispatchers.consensus", "raft-actors.dispatchers.user-code",
     ];
 
-    private readonly int _number = Interlocked.Increment(ref _count);
+    private readonly int _number = ++_count;
     private readonly List<IRunnable> _held = [];
+    private readonly Drive? _drive;
     private bool _isKilled;
     private Stream? _crashes;
 
     public Machine(MemoryNetwork network, MemoryDisk disk)
     {
-        (Network, Disk, States) = (network, disk, disk.States);
+        (Network, Disk, States, _drive) = (network, disk, disk.States, disk.Drive);
+        _drive?.WhileSyncing = AwaitDisk;
         All[_number] = this;
     }
 
@@ -47,6 +49,15 @@ internal sealed class Machine
 
     /// <summary>Its packets are delayed, in both directions.</summary>
     public bool IsPartitioned { get; set; }
+
+    /// <summary>Its packets to these machines are delayed, and theirs arrive. A machine is listed once for each cut.</summary>
+    public List<Machine> CutOffFrom { get; } = [];
+
+    /// <summary>The error of the date in its actor system. The monotonic clock has none.</summary>
+    public TimeSpan ClockOffset { get; set; }
+
+    /// <summary>Called while a write to its disk is not yet durable.</summary>
+    public Action? OnWrite { get; set; }
 
     /// <summary>What each of its packets takes longer, in both directions.</summary>
     public TimeSpan LinkDelay { get; set; }
@@ -66,9 +77,6 @@ internal sealed class Machine
         }
     }
 
-    /// <summary>After this many more writes to its disk the process is killed.</summary>
-    public int WritesLeft { get; set; } = int.MaxValue;
-
     /// <summary>The rate of each of its connections, in each direction.</summary>
     public int BytesPerSecond { get; set; } = int.MaxValue;
 
@@ -79,16 +87,16 @@ internal sealed class Machine
         akka.stdout-loglevel = OFF
         akka.log-dead-letters = off
         akka.remote.dot-netty.tcp.transport-class = "{{NameOf<MemoryTransport>()}}"
-        raft-actors.journal { plugin = virtual.journal, snapshot-plugin = virtual.snapshots }
+        {{(_drive is null ? "raft-actors.journal { plugin = virtual.journal, snapshot-plugin = virtual.snapshots }" : "")}}
         raft-actors.state-directory = {{JsonSerializer.Serialize(States)}}
         virtual.journal { class = "{{NameOf<DiskPlugin>()}}", plugin-dispatcher = akka.actor.default-dispatcher }
         virtual.snapshots { class = "{{NameOf<DiskPlugin>()}}", plugin-dispatcher = akka.actor.default-dispatcher }
         {{string.Join('\n', Dispatchers.Select(d => $"{d}.type = \"{NameOf<LoopDispatcher>()}\""))}}
         """;
 
-    public static Machine Of(ActorSystem system) => Of(system.Settings);
+    public static Machine Of(ActorSystem system) => Of(system.Settings.Config);
 
-    public static Machine Of(Settings settings) => All[settings.Config.GetInt(Key)];
+    public static Machine Of(Config config) => All[config.GetInt(Key)];
 
     /// <summary>Gives a node the crash file that it has in real time. To be called before its first stream starts.</summary>
     public static void RecordCrashes(ActorSystem system)
@@ -111,8 +119,17 @@ internal sealed class Machine
         }
     }
 
-    public void Kill()
+    public bool Reaches(Machine other) => !IsPartitioned && !other.IsPartitioned && !CutOffFrom.Contains(other);
+
+    public void Kill() => Kill(losesPower: false);
+
+    public void Kill(bool losesPower)
     {
+        if (_drive is not null && Disk.Drive == _drive)
+        {
+            Disk.Drive = _drive.CopyTo(Path.Combine(Path.GetDirectoryName(_drive.Folder)!, Path.GetRandomFileName()), losesPower);
+        }
+
         if (!_isKilled && Disk.States == States)
         {
             Disk.DetachStates();
@@ -127,7 +144,19 @@ internal sealed class Machine
         Network.Unplug(this);
     }
 
-    public void Forget() => All.TryRemove(_number, out _);
+    public void Forget() => All.Remove(_number);
 
     private static string NameOf<T>() => $"{typeof(T).FullName}, {typeof(T).Assembly.GetName().Name}";
+
+    private void AwaitDisk()
+    {
+        TimeSpan began = EventLoop.Current.Now;
+        Thread.Sleep(Random.Shared.Next(1, 4));
+        while (!IsKilled && EventLoop.Current.Now - began < DiskDelay)
+        {
+            Thread.Sleep(10);
+        }
+
+        OnWrite?.Invoke();
+    }
 }

@@ -23,7 +23,7 @@ internal sealed class MemoryConnection : AssociationHandle
 
     public override bool Write(ByteString payload)
     {
-        if (!Volatile.Read(ref _isClosed))
+        if (!_isClosed)
         {
             EventLoop.Current.Hash.Add(payload.Span);
             InboundPayload copy = new(ByteString.CopyFrom(payload.Span));
@@ -49,20 +49,17 @@ internal sealed class MemoryConnection : AssociationHandle
 
     private void Receive(IHandleEvent item)
     {
-        lock (_inbox)
+        _inbox.Enqueue((item, EventLoop.Current.Now));
+        if (_inbox.Count == 1)
         {
-            _inbox.Enqueue((item, EventLoop.Current.Now));
-            if (_inbox.Count == 1)
-            {
-                EventLoop.Current.After(TimeSpan.Zero, Deliver);
-            }
+            EventLoop.Current.After(TimeSpan.Zero, Deliver);
         }
     }
 
     private void Deliver()
     {
         Machine[] ends = [_transport.Machine, Other._transport.Machine];
-        bool isCut = ends.Any(m => !m.IsKilled && (m.IsPartitioned || m.IsFrozen));
+        bool isCut = ends.Any(m => !m.IsKilled && (m.IsPartitioned || m.IsFrozen)) || ends[1].CutOffFrom.Contains(ends[0]);
         if (!_isClosed && (isCut || !ReadHandlerSource.Task.IsCompleted))
         {
             EventLoop.Current.After(TimeSpan.FromMilliseconds(isCut ? 50 : 2), Deliver);
@@ -71,17 +68,14 @@ internal sealed class MemoryConnection : AssociationHandle
 
         List<IHandleEvent> items = [];
         TimeSpan sentBy = EventLoop.Current.Now - ends.Max(m => m.LinkDelay);
-        lock (_inbox)
+        while (_inbox.Count > 0 && _inbox.Peek().Sent <= sentBy)
         {
-            while (_inbox.Count > 0 && _inbox.Peek().Sent <= sentBy)
-            {
-                items.Add(_inbox.Dequeue().Item);
-            }
+            items.Add(_inbox.Dequeue().Item);
+        }
 
-            if (_inbox.Count > 0)
-            {
-                EventLoop.Current.After(_inbox.Peek().Sent - sentBy, Deliver);
-            }
+        if (_inbox.Count > 0)
+        {
+            EventLoop.Current.After(_inbox.Peek().Sent - sentBy, Deliver);
         }
 
         foreach (IHandleEvent item in items.Where(i => ReadHandlerSource.Task.IsCompleted && (!_isClosed || i is Disassociated)))

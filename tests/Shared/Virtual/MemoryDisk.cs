@@ -12,6 +12,9 @@ internal sealed class MemoryDisk
     /// <summary>The real folder for states on disk. Null until a process has used this disk.</summary>
     public string? States { get; set; }
 
+    /// <summary>If set, the node keeps the real write-ahead log and snapshot files there, and nothing in memory.</summary>
+    public Drive? Drive { get; set; }
+
     /// <summary>The file of <see cref="Machine.RecordCrashes"/>.</summary>
     public MemoryStream Crashes { get; private set; } = new();
 

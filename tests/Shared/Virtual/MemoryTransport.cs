@@ -10,7 +10,7 @@ internal sealed class MemoryTransport : Akka.Remote.Transport.Transport
 {
     private readonly TaskCompletionSource<IAssociationEventListener> _acceptor = new();
     private readonly Address _address;
-    private volatile bool _isClosed;
+    private bool _isClosed;
 
     public MemoryTransport(ActorSystem system, Config config)
     {
@@ -43,7 +43,8 @@ internal sealed class MemoryTransport : Akka.Remote.Transport.Transport
             Machine.Network.Dialled[KeyOf(remoteAddress)] = true;
         }
 
-        if (!IsUp || peer is not { IsUp: true, _acceptor.Task.IsCompleted: true } || Machine.IsPartitioned || peer.Machine.IsPartitioned)
+        if (!IsUp || peer is not { IsUp: true, _acceptor.Task.IsCompleted: true }
+            || !Machine.Reaches(peer.Machine) || !peer.Machine.Reaches(Machine))
         {
             EventLoop.Current.After(
                 TimeSpan.FromMilliseconds(200),

@@ -1,0 +1,141 @@
+using System.Runtime.CompilerServices;
+using Microsoft.Win32.SafeHandles;
+using RaftActors.Determinism.Substitutes;
+
+namespace RaftActors.Determinism;
+
+/// <summary>A real folder whose syncs take virtual time. It knows what has been synced, and so what a loss of power may leave.</summary>
+public sealed class Drive
+{
+    private const int SectorBytes = 512;
+
+    private static readonly ConditionalWeakTable<SafeFileHandle, Inode> Open = [];
+
+    private readonly SortedDictionary<string, Inode> _names = new(StringComparer.Ordinal);
+    private readonly SortedDictionary<string, Inode> _syncedNames = new(StringComparer.Ordinal);
+
+    public Drive(string folder)
+    {
+        Folder = Directory.CreateDirectory(folder).FullName;
+        EventLoop.Current.Drives.Add(this);
+    }
+
+    public string Folder { get; }
+
+    /// <summary>Runs within each sync of a file, before anything is durable. It blocks for as long as the sync takes.</summary>
+    public Action WhileSyncing { get; set; } = () => Threads.Sleep(1);
+
+    /// <summary>Returns what the next process finds if this one ends now. The files of the copy count as synced.</summary>
+    /// <param name="losesPower">
+    /// Each sector that was written since its file's last sync is then old or new. Each folder has its synced names or its present ones.
+    /// </param>
+    public Drive CopyTo(string folder, bool losesPower)
+    {
+        Drive copy = new(folder);
+        foreach (string parent in _names.Keys.Concat(_syncedNames.Keys).Select(Path.GetDirectoryName).OfType<string>().Distinct())
+        {
+            foreach ((string path, Inode file) in In(parent, losesPower && EventLoop.Current.Random.Next(2) == 0 ? _syncedNames : _names))
+            {
+                byte[] written = file.Path is null ? file.Synced : Read(file.Path);
+                copy.Add(Path.GetRelativePath(Folder, path), losesPower ? Tear(file.Synced, written) : written);
+            }
+        }
+
+        return copy;
+    }
+
+    internal static Drive? At(string path) => EventLoop.Current.Drives.FindLast(drive =>
+        path.StartsWith(drive.Folder, StringComparison.Ordinal) && path.AsSpan(drive.Folder.Length) is [] or ['/' or '\\', ..]);
+
+    internal static void Sync(SafeFileHandle handle)
+    {
+        if (Open.TryGetValue(handle, out Inode? file))
+        {
+            // A sync need not cover what is written while it runs.
+            byte[] content = Read(handle);
+            file.Drive.WhileSyncing();
+            file.Synced = content;
+        }
+    }
+
+    // It never hangs: the runtime creates folders under a lock of the process, which all simulated machines share.
+    internal void SyncFolder(string folder)
+    {
+        folder = Path.TrimEndingDirectorySeparator(folder);
+        Threads.Sleep(1);
+        In(folder, _syncedNames).ForEach(name => _syncedNames.Remove(name.Key));
+        In(folder, _names).ForEach(name => _syncedNames.Add(name.Key, name.Value));
+    }
+
+    internal void OnOpened(string path, SafeFileHandle handle)
+    {
+        _names.TryAdd(path, new Inode(this) { Path = path });
+        Open.Add(handle, _names[path]);
+    }
+
+    /// <param name="to">Null if the file was deleted.</param>
+    internal void OnMoved(string from, string? to)
+    {
+        if (_names.Remove(from, out Inode? file) && (file.Path = to) is not null)
+        {
+            OnMoved(to!, null);
+            _names[to!] = file;
+        }
+    }
+
+    private static List<KeyValuePair<string, Inode>> In(string folder, SortedDictionary<string, Inode> names) =>
+        [.. names.Where(name => Path.GetDirectoryName(name.Key.AsSpan()).SequenceEqual(folder))];
+
+    private static byte[] Tear(byte[] synced, byte[] written)
+    {
+        Random random = EventLoop.Current.Random;
+        double share = random.GetItems([0, 0.5, 0.5, 0.9], 1)[0];
+        byte[] torn = new byte[random.NextDouble() < share ? written.Length : synced.Length];
+        for (int at = 0; at < torn.Length; at += SectorBytes)
+        {
+            byte[] source = at < written.Length && random.NextDouble() < share ? written : synced;
+            if (Math.Min(SectorBytes, Math.Min(source.Length, torn.Length) - at) is > 0 and int length)
+            {
+                source.AsSpan(at, length).CopyTo(torn.AsSpan(at));
+            }
+        }
+
+        return torn;
+    }
+
+    private static byte[] Read(string path)
+    {
+        // Lock files are empty, and cannot be opened.
+        if (new FileInfo(path) is not { Exists: true, Length: > 0 })
+        {
+            return [];
+        }
+
+        using SafeFileHandle handle = File.OpenHandle(path, FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete);
+        return Read(handle);
+    }
+
+    private static byte[] Read(SafeFileHandle handle)
+    {
+        byte[] content = GC.AllocateUninitializedArray<byte>((int)RandomAccess.GetLength(handle));
+        return RandomAccess.Read(handle, content, 0) == content.Length ? content : throw new IOException("A read was incomplete.");
+    }
+
+    private void Add(string name, byte[] content)
+    {
+        string path = Path.Combine(Folder, name);
+        Directory.CreateDirectory(Path.GetDirectoryName(path)!);
+        File.WriteAllBytes(path, content);
+        _names[path] = _syncedNames[path] = new Inode(this) { Path = path, Synced = content };
+    }
+
+    private sealed class Inode(Drive drive)
+    {
+        public Drive Drive => drive;
+
+        /// <summary>Null once it is deleted.</summary>
+        public string? Path { get; set; }
+
+        public byte[] Synced { get; set; } = [];
+    }
+}

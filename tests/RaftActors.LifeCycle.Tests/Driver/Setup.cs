@@ -1,0 +1,20 @@
+namespace RaftActors.LifeCycle.Tests.Driver;
+
+/// <summary>What holds for a whole life.</summary>
+[Flags]
+internal enum Setup
+{
+    None = 0,
+
+    /// <summary>The state is in SQLite, and the service has persistent actors.</summary>
+    Disk = 1,
+
+    /// <summary>The real write-ahead log and snapshot files, in place of an Akka.Persistence plugin in memory.</summary>
+    Wal = 2,
+
+    /// <summary>See <see cref="TinySettings"/>.</summary>
+    Tiny = 4,
+
+    /// <summary>The final check stops one node, and not each in turn.</summary>
+    Brief = 8,
+}

@@ -1,0 +1,23 @@
+namespace RaftActors.LifeCycle.Tests.Driver;
+
+/// <summary>Batches, windows and caches so small that a light load meets their limits.</summary>
+internal static class TinySettings
+{
+    private static readonly string[] All =
+    [
+        "max-batch-entries = 2", "max-append-bytes = 1KiB", "max-in-flight-appends = 1", "in-memory-tail-entries = 2",
+        "in-memory-tail-spare = 0", "apply-window-entries = 1", "max-journal-reads = 1", "snapshot-block-bytes = 4KiB",
+        "max-snapshot-transfers = 1", "snapshot-reserved-entries = 0", "snapshot-reserved-for-peers = 0", "catch-up-margin = 2",
+        "state-check-interval = 1s", "quiesce-after = 2s", "compression = lz4, compression-threshold = 64", "lease-reads.enabled = on",
+        "apply-before-own-disk = on",
+    ];
+
+    /// <summary>Returns HOCON with about half of them.</summary>
+    public static string Draw(int seed, Trace trace)
+    {
+        Random random = RandomPlans.RandomOf(~seed);
+        string hocon = $"raft-actors.stream-defaults {{ {string.Join(", ", All.Where(_ => random.Next(2) == 0))} }}";
+        trace.Note(hocon);
+        return hocon;
+    }
+}
