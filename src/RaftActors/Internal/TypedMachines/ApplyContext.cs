@@ -50,6 +50,9 @@ internal sealed class ApplyContext(TimerTable timers, MachineCodec codec, bool i
     /// <summary>The fields of a result count too, because nothing else shows of the state.</summary>
     public bool CountsFields { get; init; }
 
+    /// <inheritdoc cref="ITypedMachine.AfterHandler"/>
+    public Action<EntryId>? AfterHandler { get; set; }
+
     public DateTimeOffset Now => new(Ticks, TimeSpan.Zero);
 
     private long Ticks =>
@@ -79,6 +82,7 @@ internal sealed class ApplyContext(TimerTable timers, MachineCodec codec, bool i
                 : machine is ITimedStateMachine<TCommand, TResult> timed ? timed.Apply(command, this)
                 : Handlers.TryApplyTimed(machine, command, this, out object? handled) ? (TResult)handled!
                 : machine.Apply(command, id, version);
+            AfterHandler?.Invoke(id);
             reply = codec.Complete(result, encoded.Span, isWanted, _whyRejected);
             Outcome = Outcome.Of(command.GetType(), result, CountsFields);
             if (_withheld.Count > 0)

@@ -59,6 +59,9 @@ internal interface ITypedMachine
     /// <summary>A command has ended without an exception or a rejection.</summary>
     bool HasAppliedCommand { get; }
 
+    /// <summary>Called when a command's handler has returned. Only the test kit sets it, and throws there to force an undo.</summary>
+    Action<EntryId>? AfterHandler { get; set; }
+
     /// <summary>For a state in memory.</summary>
     IRewindable Memory { get; }
 

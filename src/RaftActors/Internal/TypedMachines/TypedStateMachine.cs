@@ -70,6 +70,8 @@ internal sealed class TypedStateMachine<TCommand, TResult> : IStateMachine, ITyp
 
     public bool HasAppliedCommand { get; private set; }
 
+    public Action<EntryId>? AfterHandler { get; set => Context.AfterHandler = field = value; }
+
     object ITypedMachine.Application => Machine;
 
     IRewindable ITypedMachine.Memory => Memory;
@@ -98,7 +100,7 @@ internal sealed class TypedStateMachine<TCommand, TResult> : IStateMachine, ITyp
         _codec = codec;
         OwnHash = StateDigest.StateHashOf(machine.GetType(), typeof(IStateMachine<TCommand, TResult>));
         (_hasTimedHandlers, Store) = (Handlers.IsTimed(machine.GetType()), store);
-        Context = new(Tables.Get<TimerTable>(), codec, _hasTimedHandlers, store) { CountsFields = !CanDigest };
+        Context = new(Tables.Get<TimerTable>(), codec, _hasTimedHandlers, store) { CountsFields = !CanDigest, AfterHandler = AfterHandler };
         Memory = new(this, Context, codec, Ineffective);
     }
 
