@@ -2,6 +2,7 @@ using System.Runtime.CompilerServices;
 using Akka.Actor;
 using Akka.Configuration;
 using RaftActors.Internal.Codecs;
+using RaftActors.TestKit.Local;
 using RaftActors.TestKit.Replay;
 
 namespace RaftActors.TestKit;
@@ -48,14 +49,36 @@ public static class StateMachineCheck
         [CallerFilePath] string callerFile = "")
         where TCommand : notnull => CheckAsync(stateMachine, commands, queries, samples, settings, callerFile, isStrict: true);
 
-    private static async Task CheckAsync<TCommand, TResult>(
+    /// <summary>
+    /// Runs the state machine on three members of a <see cref="LocalCluster"/>, under crashes, partitions and snapshots. Timers fire, and
+    /// some commands are made to throw, so that they are undone. Results, events, answers and states must match those of a single instance
+    /// that applies each committed command once. A failure is shrunk, and names the seed that repeats it.
+    /// </summary>
+    /// <typeparam name="TCommand">The base type of all commands.</typeparam>
+    /// <typeparam name="TResult">What a command returns.</typeparam>
+    /// <param name="stateMachine">Creates an empty state machine.</param>
+    /// <param name="commands">
+    /// Sent in order, and then again in random order. They may be rejected or throw. Leave out those that only timers send.
+    /// </param>
+    /// <param name="queries">Asked of all members, during and after the faults.</param>
+    /// <param name="seed">The seed of all random choices; null for <c>RAFT_SEED</c> or a fresh one.</param>
+    /// <param name="settings">Akka configuration, if the application binds serializers of its own.</param>
+    /// <exception cref="StateMachineCheckException">A member differs or stops, a timer's command throws, or a call hangs.</exception>
+    public static Task RunWithFaultsAsync<TCommand, TResult>(
+        Func<IStateMachine<TCommand, TResult>> stateMachine,
+        IEnumerable<TCommand> commands,
+        IEnumerable<object>? queries = null,
+        ulong? seed = null,
+        Config? settings = null)
+        where TCommand : notnull => WithSubjectAsync(stateMachine, commands, queries, settings, subject =>
+            new FaultCheck<TCommand, TResult>(subject).RunAsync(seed ?? ClusterRandom.FreshSeed()));
+
+    internal static async Task WithSubjectAsync<TCommand, TResult>(
         Func<IStateMachine<TCommand, TResult>> stateMachine,
         IEnumerable<TCommand> commands,
         IEnumerable<object>? queries,
-        string? samples,
         Config? settings,
-        string callerFile,
-        bool isStrict)
+        Func<CheckSubject<TCommand, TResult>, Task> check)
         where TCommand : notnull
     {
         ArgumentNullException.ThrowIfNull(stateMachine);
@@ -66,17 +89,32 @@ public static class StateMachineCheck
             throw new ArgumentException("The check needs at least one command.", nameof(commands));
         }
 
-        string? folder = samples is null ? null : StoredSample.Locate(samples, callerFile);
         Config quiet = "akka { loglevel = OFF, stdout-loglevel = OFF, actor.provider = local }";
-        ActorSystem system = ActorSystem.Create("check", quiet.WithFallback(settings ?? Config.Empty));
+        settings ??= Config.Empty;
+        ActorSystem system = ActorSystem.Create("check", quiet.WithFallback(settings));
         try
         {
-            CheckRun<TCommand, TResult> run = new(stateMachine, new ObjectCodec((ExtendedActorSystem)system), [.. queries ?? []]);
-            await run.RunAsync(steps, folder, isInSourceControl: !Path.IsPathRooted(samples), isStrict).ConfigureAwait(false);
+            ObjectCodec objects = new((ExtendedActorSystem)system);
+            await check(new(stateMachine, steps, [.. queries ?? []], settings, objects)).ConfigureAwait(false);
         }
         finally
         {
             await system.Terminate().ConfigureAwait(false);
         }
     }
+
+    private static Task CheckAsync<TCommand, TResult>(
+        Func<IStateMachine<TCommand, TResult>> stateMachine,
+        IEnumerable<TCommand> commands,
+        IEnumerable<object>? queries,
+        string? samples,
+        Config? settings,
+        string callerFile,
+        bool isStrict)
+        where TCommand : notnull => WithSubjectAsync(stateMachine, commands, queries, settings, subject =>
+        {
+            string? folder = samples is null ? null : StoredSample.Locate(samples, callerFile);
+            CheckRun<TCommand, TResult> run = new(subject.Create, subject.Objects, subject.Queries);
+            return run.RunAsync(subject.Commands, folder, isInSourceControl: !Path.IsPathRooted(samples), isStrict);
+        });
 }

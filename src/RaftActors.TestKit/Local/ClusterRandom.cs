@@ -8,6 +8,10 @@ internal sealed class ClusterRandom(ulong seed)
     /// <summary>A stream of its own for each purpose.</summary>
     public static ClusterRandom For(ulong seed, ulong purpose) => new(new SeededRandom(seed ^ (purpose * 0xD1342543DE82EF95)).Next());
 
+    /// <summary>The number in the environment variable RAFT_SEED, or else a random one.</summary>
+    public static ulong FreshSeed() =>
+        ulong.TryParse(Environment.GetEnvironmentVariable("RAFT_SEED"), out ulong given) ? given : (ulong)Random.Shared.Next();
+
     public ulong Next() => _random.Next();
 
     public int Below(int bound) => (int)(Next() % (ulong)bound);

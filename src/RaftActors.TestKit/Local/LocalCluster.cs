@@ -3,6 +3,7 @@ using Akka.Actor;
 using Akka.Configuration;
 using Akka.Event;
 using RaftActors.Internal.Diagnostics;
+using RaftActors.Internal.TypedMachines;
 using RaftActors.TestKit.Local;
 using RaftActors.TestKit.Simulation;
 
@@ -38,7 +39,7 @@ public sealed partial class LocalCluster : IDisposable
 
         _options = options;
         _writes = new WriteHistory(options.TypedStateMachine is not null, Violate);
-        Seed = options.Seed ?? FreshSeed();
+        Seed = options.Seed ?? ClusterRandom.FreshSeed();
         _schedule = ClusterRandom.For(Seed, 1);
         _starts = ClusterRandom.For(Seed, 2);
         Mirror = new ClusterMirror(this);
@@ -139,9 +140,6 @@ public sealed partial class LocalCluster : IDisposable
         Seed,
         cause);
 
-    private static ulong FreshSeed() =>
-        ulong.TryParse(Environment.GetEnvironmentVariable("RAFT_SEED"), out ulong given) ? given : (ulong)Random.Shared.Next();
-
     private static string Describe(LocalMember m) =>
         $"  member {m.Id}: {(m.IsRunning ? m.Paused ? "paused" : "running" : "down")}, {m.Role} in term {m.Term}, applied up to {m.LastApplied}{(m.Failure is { } failure ? ", failed: " + failure : string.Empty)}";
 
@@ -166,7 +164,7 @@ public sealed partial class LocalCluster : IDisposable
         member.Run = run;
         using (Enter())
         {
-            Config config = MemberConfig.For(run, _starts.Next() | 1);
+            Config config = MemberConfig.For(run, _starts.Next() | 1).SafeWithFallback(_options.ApplicationConfig);
             ActorSystem system = ActorSystem.Create($"member-{member.Id}", _options.SystemConfig?.WithFallback(config) ?? config);
             run.System = system;
             IActorRef collector = system.ActorOf(Props.Create(() => new EventCollector(run)), "collector");
@@ -192,6 +190,7 @@ public sealed partial class LocalCluster : IDisposable
                     // A node that is restarted within the same process applies again from the beginning.
                     member.LastApplied = LogIndex.Zero;
                     member.StateMachine = MakeStateMachine(member, system);
+                    (member.StateMachine as ITypedMachine)?.AfterHandler = _options.AfterHandler;
                     AdoptStore(run, member.StateMachine);
                     return member.StateMachine;
                 },

@@ -44,6 +44,12 @@ public sealed record LocalClusterOptions
     /// <summary>Overrides the configuration of each member's actor system.</summary>
     internal Config? SystemConfig { get; init; }
 
+    /// <summary>Configuration that applies only where the cluster sets nothing, such as the bindings of serializers.</summary>
+    internal Config ApplicationConfig { get; init; } = Config.Empty;
+
+    /// <summary>Called on every member when a typed command's handler has returned. If it throws, the command is undone.</summary>
+    internal Action<EntryId>? AfterHandler { get; init; }
+
     /// <summary>Creates a member's observer, which replaces the one that compares applied entries between members.</summary>
     internal Func<NodeId, IStreamObserver>? Observer { get; init; }
 }

@@ -396,17 +396,10 @@ internal sealed class CheckRun<TCommand, TResult>(Func<IStateMachine<TCommand, T
 
     private void Compare(string what, byte[] expected, byte[] actual, string cause)
     {
-        bool areEqual = expected[0] == ValueFormat.Kind && actual[0] == ValueFormat.Kind
-            ? ValueDigest.Of(expected, Likeness.Content) == ValueDigest.Of(actual, Likeness.Content)
-            : expected.AsSpan().SequenceEqual(actual);
-        if (!areEqual)
+        if (!EncodedValues.AreEqual(expected, actual))
         {
-            throw Mistake($"{cause} {what} is {Shown(actual)}, not {Shown(expected)}.");
+            throw Mistake($"{cause} {what} is {EncodedValues.Show(actual)}, not {EncodedValues.Show(expected)}.");
         }
-
-        // The reason for a rejection is a sentence of its own.
-        static string Shown(byte[] value) =>
-            ObjectCodec.IsRejection(value) ? $"\"{ObjectCodec.Describe(value)}\"" : ObjectCodec.Describe(value);
     }
 
     private StateMachineCheckException Mistake(string what) => new($"{_where}: {what}");

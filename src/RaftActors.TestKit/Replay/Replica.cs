@@ -32,12 +32,13 @@ internal sealed class Replica<TCommand, TResult>(IStateMachine<TCommand, TResult
     /// <param name="from">The version so far.</param>
     /// <param name="to">The new one.</param>
     /// <param name="migrate">Replaces the state machine's <c>OnVersionRaised</c>.</param>
-    public void Raise(int from, int to, Action<int, int>? migrate = null)
+    /// <param name="entry">The log entry that raises the version of a new stream, which has no time yet; null without a log.</param>
+    public void Raise(int from, int to, Action<int, int>? migrate = null, EntryId? entry = null)
     {
         if (to > from)
         {
             disk?.EnsureBatch();
-            disk?.Store.BeginVersionRaise(new EntryId(new Term(1), LogIndex.Zero), Start.UtcTicks);
+            disk?.Store.BeginVersionRaise(entry ?? new EntryId(new Term(1), LogIndex.Zero), entry is null ? Start.UtcTicks : 0);
             (migrate ?? machine.OnVersionRaised)(from, to);
             disk?.Store.EndCommand(keepChanges: true);
             disk?.Commit();

@@ -22,6 +22,13 @@ internal sealed class ClusterMirror
         _cores = new CoreCluster(new SimulationProfile { Voters = 0, Spares = MaxNodes }, cluster.Seed, history => AllInvariants.OfCores(history, LargestBatch));
     }
 
+    /// <summary>A member has stored these entries. That precedes their commit.</summary>
+    public event Action<EntryBatch>? Appended;
+
+    public event Action<StreamEvent>? Published;
+
+    public CommittedHistory Committed => _cores.History;
+
     /// <summary>Where events are recorded as values, for pictures; null when nobody wants to know.</summary>
     public SimulationTrace? Recorder { get; private set; }
 
@@ -54,8 +61,14 @@ internal sealed class ClusterMirror
         if (payload is JournaledEvent { Content: var fact } && !_detached)
         {
             Of(member).MirrorDurable(fact);
+            if (fact is EntriesAppended appended)
+            {
+                Appended?.Invoke(appended.Batch);
+            }
         }
     }
+
+    public void OnEvent(StreamEvent streamEvent) => Published?.Invoke(streamEvent);
 
     /// <summary>The core of a member that runs; null while it does not.</summary>
     public RaftCore? CoreOf(NodeId member) => Of(member).Core;

@@ -16,6 +16,7 @@ internal sealed class EventCollector : UntypedActor
         {
             case StreamEvent streamEvent when streamEvent.Stream == LocalCluster.Stream:
                 _run.Cluster.OnEvent(_run, streamEvent);
+                _run.Cluster.Mirror.OnEvent(streamEvent);
                 break;
             case LogEvent log:
                 _run.Cluster.Note(_run.Member.Id, $"{log.LogLevel()}: {log.Message}{(log.Cause is { } cause ? " - " + cause.Message : string.Empty)}");

@@ -35,6 +35,12 @@ internal sealed class ActorFaults
         MayRot = random.Fork(24).Chance(0.3) && _profile.Operators == 0 ? (_profile.Voters - 1) / 2 : 0;
     }
 
+    /// <summary>
+    /// Set when an application's state machine is under test, and told of each fault in words. Only faults that reach a state machine are
+    /// then drawn. Each of them ends by itself, so that shrinking removes a fault together with its end.
+    /// </summary>
+    public Action<string>? Narrator { get; init; }
+
     /// <summary>How many faults came up so far, those that the schedule leaves out included.</summary>
     public int Count { get; private set; }
 
@@ -100,6 +106,16 @@ internal sealed class ActorFaults
         }
     }
 
+    /// <summary>Sets all wall clocks forward, so that replicated timers become due.</summary>
+    public void AdvanceClocks(TimeSpan by)
+    {
+        Narrator?.Invoke($"all clocks advance by {(by.Days > 0 ? $"{by.Days} d" : $"{by.TotalMinutes} min")}");
+        foreach (NodeId member in _cluster.Members)
+        {
+            _cluster.SetClockOffset(member, _cluster.MemberOf(member).ClockOffset + by);
+        }
+    }
+
     private TimeSpan NextAfter(TimeSpan now) =>
         _profile.FaultEvery > TimeSpan.Zero ? now + _times.Between(TimeSpan.FromTicks(1), 2 * _profile.FaultEvery) : TimeSpan.MaxValue;
 
@@ -107,6 +123,12 @@ internal sealed class ActorFaults
     {
         IReadOnlyList<NodeId> all = _cluster.Members;
         NodeId victim = random.Chance(0.5) && _cluster.Leader is { } leader ? leader : random.Pick(all);
+        if (Narrator is not null)
+        {
+            StrikeApplication(victim, random, Narrator);
+            return;
+        }
+
         NodeId other = random.Pick(all);
         if (_profile.ApplyBeforeOwnDisk && _kinds.Length > 0 && random.Fork(5) is var ahead && ahead.Chance(0.4) && _cluster.Leader is { } leading)
         {
@@ -135,6 +157,61 @@ internal sealed class ActorFaults
         else if (_kinds.Length > 0)
         {
             Strike(random.Pick(_kinds), victim, other, random);
+        }
+    }
+
+    private void StrikeApplication(NodeId victim, SimulationRandom random, Action<string> tell)
+    {
+        TimeSpan duration = random.Between(TimeSpan.FromMilliseconds(50), TimeSpan.FromMilliseconds(700));
+        switch (random.Below(12))
+        {
+            case 0 or 1 when _cluster.Running.Contains(victim):
+                CrashAndRestart([victim]);
+                break;
+            case 2 when _cluster.Running.Count > 0:
+                CrashAndRestart(_cluster.Running);
+                break;
+            case 3 or 4 or 5:
+                tell($"member {victim} is cut off");
+                _cluster.Isolate(victim);
+                if (random.Chance(0.7))
+                {
+                    // The others compact their logs, so the victim has to install a snapshot.
+                    Later(duration * 0.9, () => TakeSnapshots(_cluster.Running.Except([victim])));
+                }
+
+                Later(duration, () =>
+                {
+                    tell("the network heals");
+                    _cluster.HealNetwork();
+                });
+                break;
+            case 6 or 7:
+                TakeSnapshots([victim]);
+                break;
+            case 8:
+                TakeSnapshots(_cluster.Running);
+                break;
+            case 9:
+                Strike(FaultKinds.StepDown, victim, victim, random);
+                break;
+            case 10 or 11:
+                AdvanceClocks(random.Pick([TimeSpan.FromMinutes(1), TimeSpan.FromHours(1), TimeSpan.FromDays(1)]));
+                break;
+        }
+
+        void TakeSnapshots(IEnumerable<NodeId> members) => members.ToList().ForEach(member => Ask(_cluster.BeginTakeSnapshot(member)));
+
+        void CrashAndRestart(IReadOnlyList<NodeId> members)
+        {
+            (string who, bool isOne) = (string.Join(", ", members), members.Count == 1);
+            tell(isOne ? $"member {who} crashes" : $"members {who} crash");
+            members.ToList().ForEach(member => Crash(member, random.Chance(0.5)));
+            Later(duration / members.Count, () =>
+            {
+                tell(isOne ? $"member {who} restarts" : $"members {who} restart");
+                members.ToList().ForEach(_cluster.Restart);
+            });
         }
     }
 

@@ -21,6 +21,9 @@ public sealed record ActorSchedule(ulong Seed, string Faults, SimulationProfile 
     /// <summary>Faults to leave out, numbered from 1 in the order in which they come up.</summary>
     public ImmutableHashSet<int> WithoutFaults { get; init; } = [];
 
+    /// <summary>An application's commands to leave out, numbered likewise.</summary>
+    internal ImmutableHashSet<int> WithoutRequests { get; init; } = [];
+
     /// <summary>The schedule of a seed.</summary>
     /// <param name="seed">The seed.</param>
     /// <param name="faults">One of <see cref="SimulationProfile.Names"/>.</param>

@@ -1,0 +1,18 @@
+using RaftActors.Internal.StateMachine;
+
+namespace RaftActors.TestKit.Replay;
+
+/// <summary>How a command or a query has ended.</summary>
+/// <param name="Value">The encoded result, answer or rejection; null if it has thrown.</param>
+/// <param name="Failure">What it has thrown, in words.</param>
+/// <param name="Cause">The exception, if it is known.</param>
+internal sealed record Reply(byte[]? Value, string? Failure = null, Exception? Cause = null)
+{
+    public static Reply Of(Exception thrown) => new(null, CommandFailure.Summarize(thrown, thrown.Message), thrown);
+
+    /// <summary>Any two failures match, because the runtime rewords exceptions.</summary>
+    public bool Matches(Reply other) =>
+        Value is null || other.Value is null ? Value == other.Value : EncodedValues.AreEqual(Value, other.Value);
+
+    public override string ToString() => Value is null ? $"an exception ({Failure})" : EncodedValues.Show(Value);
+}

@@ -1,0 +1,110 @@
+using System.Globalization;
+using System.Text.RegularExpressions;
+using RaftActors.TestKit.Replay;
+using RaftActors.Tests.Shared;
+using Xunit.Abstractions;
+
+namespace RaftActors.TestKit.Tests.Faults;
+
+/// <summary>The mistakes that the check finds only with faults, and how it reports them.</summary>
+public sealed class FaultCheckSpec(ITestOutputHelper output)
+{
+    private static readonly IHotelCommand[] Commands = [new Hold("a"), new Hold("b"), new Release("a")];
+    private static readonly object[] Queries = [new CountLapsed()];
+
+    private static ulong Seed => (ulong)TestSeed.Or(1);
+
+    [Theory]
+    [InlineData(HotelFlaw.LeaderChangesState, "single instance", "becomes leader")]
+    [InlineData(HotelFlaw.LeaderCallbackThrows, "The hotel is not empty.", "becomes leader")]
+    [InlineData(HotelFlaw.OnlyLeaderEmits, "emits is [", "Hold")]
+    [InlineData(HotelFlaw.OnlyLeaderSchedules, "single instance", "Hold")]
+    [InlineData(HotelFlaw.TimerOutlivesHold, "from the timer 'a' throws KeyNotFoundException", "Release")]
+    [InlineData(HotelFlaw.TimerCountIsNotSaved, "The answer to", "from the timer")]
+    [InlineData(HotelFlaw.RepetitionIsNotSaved, "Save and Load must cover all", "takes a snapshot")]
+    [InlineData(HotelFlaw.LoadThrowsAfterTimer, "Cannot load lapsed holds.", "from the timer")]
+    public async Task A_mistake_that_passes_without_faults_must_be_told_in_a_short_story(HotelFlaw flaw, string finding, string step)
+    {
+        await StateMachineCheck.RunStrictAsync(() => new Hotel(flaw), Commands, Queries);
+
+        AssertShortStory(await FailureAsync(CheckAsync(flaw, Seed)), finding, step);
+    }
+
+    [Fact]
+    public async Task A_cache_that_survives_a_rollback_must_be_found_although_no_command_throws()
+    {
+        await StateMachineCheck.RunStrictAsync(() => new Invoices(cachesNumber: true), [5, 7]);
+
+        string report = await FailureAsync(StateMachineCheck.RunWithFaultsAsync(() => new Invoices(true), [5, 7], seed: Seed));
+
+        AssertShortStory(report, "single instance", "to force an undo");
+    }
+
+    [Fact]
+    public async Task The_seed_in_a_report_must_give_the_same_report()
+    {
+        string report = await FailureAsync(CheckAsync(HotelFlaw.LeaderCallbackThrows, Seed));
+        ulong seed = ulong.Parse(Regex.Match(report, @"pass seed: (\d+)").Groups[1].Value, CultureInfo.InvariantCulture);
+
+        Assert.Equal(report, await FailureAsync(CheckAsync(HotelFlaw.LeaderCallbackThrows, seed)));
+    }
+
+    [Fact]
+    public async Task A_failure_that_does_not_repeat_must_say_so() =>
+        Assert.Matches("another outcome", await FailureAsync(StateMachineCheck.RunWithFaultsAsync(() => new Dice(), [1], seed: Seed)));
+
+    [Fact]
+    public async Task A_handler_that_hangs_must_be_named()
+    {
+        TaskCompletionSource released = new();
+        try
+        {
+            string report = await FailureAsync(StateMachineCheck.WithSubjectAsync(
+                () => new Hotel(HotelFlaw.None, released.Task.Wait),
+                Commands,
+                null,
+                null,
+                subject => new FaultCheck<IHotelCommand, object?>(subject) { HangTimeout = TimeSpan.FromSeconds(10) }.RunAsync(Seed)));
+
+            Assert.Matches(@"(?s)\(Lapse on member \d\) has not returned for 10 s.*from the timer.*pass seed", report);
+        }
+        finally
+        {
+            released.SetResult();
+        }
+    }
+
+    [Fact]
+    public async Task A_factory_that_throws_or_shares_its_object_must_be_reported()
+    {
+        Hotel shared = new(HotelFlaw.None);
+        Func<Hotel> broken = () => throw new InvalidOperationException("No such service.");
+
+        Assert.Matches("must create a new", await FailureAsync(StateMachineCheck.RunWithFaultsAsync(() => shared, Commands)));
+        Assert.Matches("No such service", await FailureAsync(StateMachineCheck.RunWithFaultsAsync(broken, Commands)));
+    }
+
+    private static Task CheckAsync(HotelFlaw flaw, ulong seed) =>
+        StateMachineCheck.RunWithFaultsAsync(() => new Hotel(flaw), Commands, Queries, seed);
+
+    private static void AssertShortStory(string report, string finding, string step)
+    {
+        string[] lines = report.Split(Environment.NewLine);
+        Assert.Contains(finding, lines[0], StringComparison.Ordinal);
+        Assert.Equal("The shortest run found, with the results of a single instance:", lines[2]);
+        Assert.Contains(lines[3..^1], line => line.Contains(step, StringComparison.Ordinal));
+        Assert.InRange(lines[3..^1].Length, 1, 20);
+    }
+
+    private async Task<string> FailureAsync(Task check)
+    {
+        string report = (await Assert.ThrowsAsync<StateMachineCheckException>(() => check)).Message;
+        output.WriteLine(report);
+        return report;
+    }
+
+    private sealed class Dice : IStateMachine<int, Guid>
+    {
+        public Guid Apply(int command) => Guid.NewGuid();
+    }
+}
