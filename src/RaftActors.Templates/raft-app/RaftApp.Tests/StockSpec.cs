@@ -8,6 +8,12 @@ namespace RaftApp.Tests;
 /// <summary>Whole clusters in virtual time: a failure names its seed, and the same seed fails again.</summary>
 public sealed class StockSpec
 {
+    // Add each new command and query here.
+    private static readonly IStockCommand[] Commands =
+        [new Change("nails", 100), new Change("screws", 5), new Change("screws", -6), new Discontinue("screws")];
+
+    private static readonly object[] Queries = [new CountOf("nails"), new CountOf("screws")];
+
     [Fact]
     public void Stock_must_never_be_below_zero()
     {
@@ -17,14 +23,15 @@ public sealed class StockSpec
         Assert.Equal(5, stock.Answer(new CountOf("nails")));
     }
 
-    // Add each new command and query here, and commit the files that appear in Samples. They record each release: the check fails if this
-    // build could not read its data, or would refuse commands or lose events while it is deployed over it.
+    // Commit the files that appear in Samples. They record each release: the check fails if this build could not read its data, or would
+    // refuse commands or lose events while it is deployed over it.
     [Fact]
-    public Task Stock_must_be_deterministic_and_survive_restarts_and_upgrades() => StateMachineCheck.RunStrictAsync(
-        () => new Stock(),
-        commands: [new Change("nails", 100), new Change("screws", 5), new Change("screws", -6), new Discontinue("screws")],
-        queries: [new CountOf("nails"), new CountOf("screws")],
-        samples: "Samples");
+    public Task Stock_must_be_deterministic_and_survive_restarts_and_upgrades() =>
+        StateMachineCheck.RunStrictAsync(() => new Stock(), Commands, Queries, samples: "Samples");
+
+    // Each run draws other crashes, partitions, snapshots and undone commands. A failure lists the few steps that cause it.
+    [Fact]
+    public Task Stock_must_survive_random_faults() => StateMachineCheck.RunWithFaultsAsync(() => new Stock(), Commands, Queries);
 
     [Fact]
     public void Stock_must_survive_the_crash_of_the_leader()
