@@ -1,6 +1,5 @@
 using System.Runtime.CompilerServices;
 using Microsoft.Win32.SafeHandles;
-using RaftActors.Determinism.Substitutes;
 
 namespace RaftActors.Determinism;
 
@@ -23,7 +22,7 @@ public sealed class Drive
     public string Folder { get; }
 
     /// <summary>Runs within each sync of a file, before anything is durable. It blocks for as long as the sync takes.</summary>
-    public Action WhileSyncing { get; set; } = () => Threads.Sleep(1);
+    public Action WhileSyncing { get; set; } = () => Substitutes.Threads.Sleep(1);
 
     /// <summary>Returns what the next process finds if this one ends now. The files of the copy count as synced.</summary>
     /// <param name="losesPower">
@@ -62,7 +61,7 @@ public sealed class Drive
     internal void SyncFolder(string folder)
     {
         folder = Path.TrimEndingDirectorySeparator(folder);
-        Threads.Sleep(1);
+        Substitutes.Threads.Sleep(1);
         In(folder, _syncedNames).ForEach(name => _syncedNames.Remove(name.Key));
         In(folder, _names).ForEach(name => _syncedNames.Add(name.Key, name.Value));
     }

@@ -1,3 +1,5 @@
+using RaftActors.Threads;
+
 namespace RaftActors.Determinism.Scheduling;
 
 /// <summary>
@@ -118,11 +120,11 @@ internal sealed class ThreadTurns(EventLoop loop)
 
     private sealed class Turn(ThreadTurns owner)
     {
-        private readonly SemaphoreSlim _given = new(0);
+        private readonly ThreadSignal _given = new();
 
         public ThreadTurns Owner => owner;
 
-        public void Give() => _given.Release();
+        public void Give() => _given.Set();
 
         public void Await() => _given.Wait();
     }

@@ -1,11 +1,12 @@
 using System.Reflection;
+using System.Runtime.InteropServices;
 using System.Runtime.Loader;
 
 namespace RaftActors.Determinism.Substitutes;
 
 /// <summary>What a process can learn about its machine is the same in every run.</summary>
-[Replaces(typeof(Environment), typeof(GC), typeof(DriveInfo), typeof(AppDomain), typeof(MethodBase), "RaftActors.Threads.ThreadSignal",
-    "RaftActors.Internal.NodeServices.FailoverWarmup")]
+[Replaces(typeof(Environment), typeof(GC), typeof(DriveInfo), typeof(AppDomain), typeof(MethodBase), typeof(PosixSignalRegistration),
+    "RaftActors.Threads.ThreadSignal", "RaftActors.Internal.NodeServices.FailoverWarmup")]
 public static class Surroundings
 {
     public static int ProcessorCount() => 2;
@@ -23,6 +24,10 @@ public static class Surroundings
     public static long TotalSize(DriveInfo drive) => 100L << 30;
 
     public static long AvailableFreeSpace(DriveInfo drive) => 50L << 30;
+
+    /// <summary>A real signal is meant for the simulation, not for a program in it.</summary>
+    public static PosixSignalRegistration Create(PosixSignal signal, Action<PosixSignalContext> handler) =>
+        PosixSignalRegistration.Create(signal, static _ => { });
 
     /// <summary>Hides the copy of the program outside of the sandbox.</summary>
     public static Assembly[] GetAssemblies(AppDomain domain) =>

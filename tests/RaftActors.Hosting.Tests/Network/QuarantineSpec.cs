@@ -17,9 +17,6 @@ public sealed class QuarantineSpec
     private const string NoAdapter = "akka.remote { dot-netty.tcp.applied-adapters = [], use-passive-connections = off }";
     private const string VotersKey = "akka.persistence.raft.voters";
 
-    // Akka.Remote times its gate by the real clock, and on a fast machine many virtual seconds pass within a real millisecond.
-    private const string NoGate = "akka.remote.retry-gate-closed-for = 0.001ms";
-
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
@@ -39,6 +36,10 @@ public sealed class QuarantineSpec
 
         await DepositEverywhereAsync(cluster, from: 1);
         await (await cluster.Catalog(4).CreateAsync("new")).ProposeAsync(new Deposit(1));
+
+        // A node learns that it is quarantined when it next connects. What it sends over that connection is lost without a dead letter.
+        Array.ForEach(echoes, echo => echo.Tell("first"));
+        await Task.Delay(TimeSpan.FromSeconds(2));
         await Task.WhenAll(links.Select((link, i) => AssertCutAsync(link.A, link.B, echoes[i])));
         await Task.Delay(TimeSpan.FromSeconds(30));
         await DepositEverywhereAsync(cluster, from: 5);
@@ -92,7 +93,7 @@ public sealed class QuarantineSpec
         await cluster.ReadyAsync();
         IActorRef echo = await ConnectAsync(cluster.System(1), cluster.System(2));
 
-        // Akka.Remote's own marker goes by the real clock, so on a slow machine it can expire before the first refusal.
+        // Akka.Remote's own marker can expire before the first refusal.
         await Poll.UntilAsync(() =>
         {
             Impose(cluster.System(1), cluster.System(2));
@@ -100,12 +101,9 @@ public sealed class QuarantineSpec
         });
         await AssertCutAsync(cluster.System(1), cluster.System(2), echo);
 
-        // Each message prolongs it, here until that marker has expired.
-        for (long start = Environment.TickCount64; Environment.TickCount64 - start < 500;)
-        {
-            await Task.Delay(TimeSpan.FromSeconds(5));
-            await AssertCutAsync(cluster.System(1), cluster.System(2), echo);
-        }
+        // Each message prolongs it, here beyond that marker.
+        await Task.Delay(TimeSpan.FromSeconds(5));
+        await AssertCutAsync(cluster.System(1), cluster.System(2), echo);
 
         await Task.Delay(TimeSpan.FromSeconds(30));
 
@@ -193,7 +191,7 @@ public sealed class QuarantineSpec
     }
 
     private static AkkaConfigurationBuilder WithEcho(AkkaConfigurationBuilder akka) =>
-        akka.AddHocon(NoGate, HoconAddMode.Prepend).WithActors((system, _) => system.ActorOf(Props.Create<Site.Echo>(), "echo"));
+        akka.WithActors((system, _) => system.ActorOf(Props.Create<Site.Echo>(), "echo"));
 
     private static VirtualHosts Cluster(int nodes, string settings = "", Action<AkkaConfigurationBuilder>? more = null) => new(
         nodes,

@@ -197,6 +197,8 @@ internal sealed class Cluster(Plan plan, Trace trace) : IAsyncDisposable
 
     public async ValueTask DisposeAsync()
     {
+        // No later process needs a copy of the disks.
+        _machines.ForEach(machine => (machine.Disk.States, machine.Disk.Drive) = (null, null));
         _machines.ForEach(machine => machine.Kill());
         Task stopped = Task.WhenAll(_all.Select(n => n.StopAsync(kill: true)));
         await Task.WhenAny(stopped, EventLoop.DelayAsync(200));

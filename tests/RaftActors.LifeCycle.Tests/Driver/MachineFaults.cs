@@ -53,6 +53,7 @@ internal sealed class MachineFaults(Cluster cluster)
             Disturbance.ClockJump => isOn => machine.ClockOffset = TimeSpan.FromSeconds(isOn ? cluster.Random.Next(-90, 90) : 0),
             _ => throw new ArgumentOutOfRangeException(nameof(fault)),
         };
+        cluster.Resource.HasSeenWrongClock |= fault == Disturbance.ClockJump;
         set(true);
         string size = fault == Disturbance.ClockJump ? $" by {machine.ClockOffset.TotalSeconds} s" : "";
         cluster.Trace.Note($"  {fault} of {node}{size} for {seconds:0.0} s");

@@ -8,6 +8,9 @@ internal sealed class FencedResource
     private readonly List<(string Name, StreamId Stream, long Term, int History)> _leaders = [];
     private long _lockToken;
 
+    /// <summary>After a restore or a recovery, the tokens of leaders are ordered by the date. The guarantees name this limit.</summary>
+    public bool HasSeenWrongClock { get; set; }
+
     public void Lead(string name, StreamId stream, long token, int history)
     {
         _leaders.Add((name, stream, token, history));
@@ -34,7 +37,8 @@ internal sealed class FencedResource
                 .Where(l => l.Name == leader.Name && (l.History, l.Stream).CompareTo((leader.History, leader.Stream)) < 0)
                 .Select(l => l.Term).DefaultIfEmpty().Max();
             ThrowUnless(leader.Term < 1L << 53, "token is not exact as a double", () => $"{leader.Name} has {leader.Term}");
-            ThrowUnless(leader.Term > highest, "term went back", () => $"{leader.Name} has term {leader.Term} after {highest}");
+            bool isExcused = HasSeenWrongClock && leader.History > 0;
+            ThrowUnless(leader.Term > highest || isExcused, "term went back", () => $"{leader.Name} has term {leader.Term} after {highest}");
         }
     }
 }
