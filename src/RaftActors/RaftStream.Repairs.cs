@@ -33,7 +33,7 @@ public sealed partial class RaftStream
         try
         {
             return await RepairAsync(new RebuildRequest(), LongestRebuild, CancellationToken.None)
-                .WaitAsync(wait, _clock.Timers, cancellationToken).ConfigureAwait(false);
+                .WaitAsync(wait, cancellationToken).ConfigureAwait(false);
         }
         catch (TimeoutException)
         {

@@ -118,7 +118,7 @@ internal sealed class CatalogHost : IHostedLifecycleService, IHealthCheck, IDisp
         }
 
         TimeSpan timeout = Link.Options.Timeout;
-        using CancellationTokenSource late = new(used < timeout ? timeout - used : TimeSpan.Zero, Link.Time);
+        using CancellationTokenSource late = new(used < timeout ? timeout - used : TimeSpan.Zero);
         using CancellationTokenSource limit = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, _ended.Token, late.Token);
         try
         {
@@ -187,14 +187,14 @@ internal sealed class CatalogHost : IHostedLifecycleService, IHealthCheck, IDisp
             RaftStream stream = await Link.Started.ConfigureAwait(false);
             while (!IsSurveyed(state, await stream.ProbeAsync(limit).ConfigureAwait(false)))
             {
-                await Task.Delay(TimeSpan.FromMilliseconds(50), Link.Time, limit).ConfigureAwait(false);
+                await Task.Delay(TimeSpan.FromMilliseconds(50), limit).ConfigureAwait(false);
                 state = Link.View.State;
             }
 
             if (state.Nodes.GetValueOrDefault(node.Value) is not { MayHold: false })
             {
                 // Replicas go only to nodes that are up. Without this wait, a successor's share would be copied twice.
-                using CancellationTokenSource late = new(Link.Options.Timeout / 3, Link.Time);
+                using CancellationTokenSource late = new(Link.Options.Timeout / 3);
                 using CancellationTokenSource grace = CancellationTokenSource.CreateLinkedTokenSource(limit, late.Token);
                 Task newcomers = Link.View.UntilAsync(s => !AwaitsNewcomer(s, node.Value), grace.Token);
                 await newcomers.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);

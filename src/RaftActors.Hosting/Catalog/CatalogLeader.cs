@@ -32,8 +32,8 @@ internal sealed class CatalogLeader(CatalogLink catalog, RaftStream stream, Term
             {
                 Task changed = catalog.View.Changed;
                 await leader.StepAsync(stopping).ConfigureAwait(false);
-                await changed.WaitAsync(Interval, catalog.Time, stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-                await Task.Delay(catalog.PassInterval, catalog.Time, stopping).ConfigureAwait(false);
+                await changed.WaitAsync(Interval, stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                await Task.Delay(catalog.PassInterval, stopping).ConfigureAwait(false);
             }
         }
     }

@@ -14,7 +14,6 @@ using RaftActors.Internal.NodeServices;
 using RaftActors.Internal.Readers;
 using RaftActors.Internal.Retries;
 using RaftActors.Internal.Sessions;
-using RaftActors.Internal.Timing;
 using RaftActors.Internal.Stores;
 using RaftActors.Internal.TypedMachines;
 using RaftActors.Logs;
@@ -51,8 +50,6 @@ internal sealed class CatalogLink(ActorSystem system, string name, RaftCatalogOp
     public bool IsShuttingDown => Streams.IsShuttingDown;
 
     public uint Self => Streams.Settings.NodeId.Value;
-
-    public TimeProvider Time { get; } = ITimerSource.Of(system.Scheduler);
 
     public TimeSpan Now => system.Scheduler.MonotonicClock;
 
@@ -145,7 +142,7 @@ internal sealed class CatalogLink(ActorSystem system, string name, RaftCatalogOp
                 throw new RaftActorsException($"it is still starting: {call}");
             }
 
-            Task waited = start.WaitAsync(TimeSpan.FromSeconds(1), Time, CancellationToken.None);
+            Task waited = start.WaitAsync(TimeSpan.FromSeconds(1), CancellationToken.None);
             await waited.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
 
@@ -233,7 +230,7 @@ internal sealed class CatalogLink(ActorSystem system, string name, RaftCatalogOp
             return node.Id == Self ? await AdminVerbs.RunAsync(Streams, verb).ConfigureAwait(false)
                 : !PeerAddress.IsValid(address) ? new AdminReply(false, [])
                 : await system.ActorSelection($"{PeerAddress.Resolve(address, Streams.ActorSystem.Provider.DefaultAddress)}/user/raft")
-                    .AskWithin<AdminReply>(new AdminRequest(verb), timeout, system).ConfigureAwait(false);
+                    .Ask<AdminReply>(new AdminRequest(verb), timeout).ConfigureAwait(false);
         }
         catch (AskTimeoutException)
         {

@@ -101,7 +101,7 @@ internal sealed class LocalReplicas(CatalogLink catalog, Func<IStateMachine> sta
                 && await UnlessMovedAsync(new MembershipChange.Add(member with { Address = node.Address })).ConfigureAwait(false)
                     is not MembershipCommitted)
             {
-                await Task.Delay(RetryAfter, catalog.Time, stopping).ConfigureAwait(false);
+                await Task.Delay(RetryAfter, stopping).ConfigureAwait(false);
                 return;
             }
         }
@@ -196,7 +196,7 @@ internal sealed class LocalReplicas(CatalogLink catalog, Func<IStateMachine> sta
         }
         else
         {
-            await Task.Delay(RetryAfter, catalog.Time, stopping).ConfigureAwait(false);
+            await Task.Delay(RetryAfter, stopping).ConfigureAwait(false);
         }
     }
 

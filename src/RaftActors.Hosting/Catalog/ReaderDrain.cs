@@ -58,7 +58,7 @@ internal sealed class ReaderDrain
             }
 
             TimeSpan pause = MinInterval * poll < MaxInterval ? MinInterval * poll : MaxInterval;
-            await Task.Delay(pause, _catalog.Time, cancellationToken).ConfigureAwait(false);
+            await Task.Delay(pause, cancellationToken).ConfigureAwait(false);
         }
 
         return null;

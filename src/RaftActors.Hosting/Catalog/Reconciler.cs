@@ -42,8 +42,8 @@ internal sealed class Reconciler(CatalogLink catalog, LocalReplicas replicas, St
             {
                 Task changed = catalog.View.Changed;
                 TimeSpan wait = Look(stopping) ? Interval : Timeout.InfiniteTimeSpan;
-                await changed.WaitAsync(wait, catalog.Time, stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-                await Task.Delay(catalog.PassInterval, catalog.Time, stopping).ConfigureAwait(false);
+                await changed.WaitAsync(wait, stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                await Task.Delay(catalog.PassInterval, stopping).ConfigureAwait(false);
             }
         }
         finally
@@ -59,7 +59,7 @@ internal sealed class Reconciler(CatalogLink catalog, LocalReplicas replicas, St
         ulong incarnation;
         while ((incarnation = (await stream.ProbeAsync(stopping).ConfigureAwait(false)).Incarnation) == 0)
         {
-            await Task.Delay(Interval, catalog.Time, stopping).ConfigureAwait(false);
+            await Task.Delay(Interval, stopping).ConfigureAwait(false);
         }
 
         if (catalog.View.State.Nodes[catalog.Self].Incarnation != incarnation)

@@ -130,7 +130,7 @@ internal sealed class DurableReader<TCommand>([ServiceKey] LeaderServiceKey key,
             }
 
             await SaveIfDueAsync(cancellation).ConfigureAwait(false);
-            await Task.Delay(backoff, Stream.Clock.Timers, cancellation).ConfigureAwait(false);
+            await Task.Delay(backoff, cancellation).ConfigureAwait(false);
         }
     }
 
@@ -159,7 +159,7 @@ internal sealed class DurableReader<TCommand>([ServiceKey] LeaderServiceKey key,
         while (_needsSave && !next.IsCompleted)
         {
             TimeSpan wait = TimeSpan.FromMilliseconds(Math.Max(1, Math.Ceiling((_nextSave - Stream.Clock.Now).TotalMilliseconds)));
-            await next.WaitAsync(wait, Stream.Clock.Timers, cancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await next.WaitAsync(wait, cancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             cancellation.ThrowIfCancellationRequested();
             await SaveIfDueAsync(cancellation).ConfigureAwait(false);
         }

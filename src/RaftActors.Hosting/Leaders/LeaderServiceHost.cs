@@ -159,7 +159,7 @@ internal sealed class LeaderServiceHost(ActorSystem system, IServiceScopeFactory
                 LeaderLogLines.Failed(_log, e, key.Service.Name, leader, backoff);
             }
 
-            await Task.Delay(backoff, leader.Stream.Clock.Timers, lost).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await Task.Delay(backoff, lost).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
 

@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.Text.Json.Nodes;
 using RaftActors.Internal.NodeServices;
 using RaftActors.Protocol;
@@ -42,7 +43,7 @@ internal static class AllStreams
         await Parallel.ForEachAsync(streams, options, async (stream, token) =>
         {
             IStreamOperator target = node.Admin.OperatorAt(node.Address, node.System, new StreamId(stream.StreamId), node.Timeout);
-            string answer = await ChangeAsync(target, node.Admin.Channel.Time, node.Timeout, request(stream), token).ConfigureAwait(false);
+            string answer = await ChangeAsync(target, node.Timeout, request(stream), token).ConfigureAwait(false);
             if (await PrintAsync(stream, answer).ConfigureAwait(false) == ExitCode.Ok)
             {
                 Interlocked.Increment(ref done);
@@ -62,9 +63,9 @@ internal static class AllStreams
 
     // Among many streams some are always electing or transferring leadership.
     private static async Task<string> ChangeAsync(
-        IStreamOperator stream, TimeProvider time, TimeSpan timeout, OperatorOptions.Request request, CancellationToken cancellationToken)
+        IStreamOperator stream, TimeSpan timeout, OperatorOptions.Request request, CancellationToken cancellationToken)
     {
-        long began = time.GetTimestamp();
+        long began = Stopwatch.GetTimestamp();
         while (true)
         {
             string answer;
@@ -79,12 +80,12 @@ internal static class AllStreams
 
             bool isFinal = OperatorAnswer.Read(answer).AsMembership() is MembershipCommitted
                 or MembershipNotChanged { Refusal: ChangeRefusal.Invalid or ChangeRefusal.DidNotCatchUp or ChangeRefusal.Withdrawn };
-            if (isFinal || time.GetElapsedTime(began) >= timeout)
+            if (isFinal || Stopwatch.GetElapsedTime(began) >= timeout)
             {
                 return answer;
             }
 
-            await Task.Delay(RetryAfter, time, cancellationToken).ConfigureAwait(false);
+            await Task.Delay(RetryAfter, cancellationToken).ConfigureAwait(false);
         }
     }
 }

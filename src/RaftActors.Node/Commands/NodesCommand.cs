@@ -1,4 +1,5 @@
 using System.CommandLine;
+using System.Diagnostics;
 using RaftActors.Internal.NodeServices;
 using RaftActors.Protocol;
 
@@ -103,15 +104,14 @@ internal sealed class NodesCommand(TargetNode node, uint old)
 
     private async Task<int> DrainAsync(CatalogKey catalog, CancellationToken token)
     {
-        TimeProvider time = node.Admin.Channel.Time;
-        long surveyedAt = time.GetTimestamp();
-        (uint Remaining, long At) progress = (uint.MaxValue, time.GetTimestamp());
+        long surveyedAt = Stopwatch.GetTimestamp();
+        (uint Remaining, long At) progress = (uint.MaxValue, Stopwatch.GetTimestamp());
         while (true)
         {
             uint remaining = await node.DrainAsync(catalog, old, token).ConfigureAwait(false);
             if (remaining != progress.Remaining)
             {
-                progress = (remaining, time.GetTimestamp());
+                progress = (remaining, Stopwatch.GetTimestamp());
                 string line = OperatorJson.Write(new { Catalog = catalog.Name, Outcome = remaining == 0 ? "done" : "moving", remaining });
                 await Console.Out.WriteLineAsync(line).ConfigureAwait(false);
             }
@@ -121,11 +121,11 @@ internal sealed class NodesCommand(TargetNode node, uint old)
                 return ExitCode.Ok;
             }
 
-            bool isLate = time.GetElapsedTime(progress.At) > node.Timeout;
-            if (isLate || time.GetElapsedTime(Math.Max(progress.At, surveyedAt)) > SurveyInterval)
+            bool isLate = Stopwatch.GetElapsedTime(progress.At) > node.Timeout;
+            if (isLate || Stopwatch.GetElapsedTime(Math.Max(progress.At, surveyedAt)) > SurveyInterval)
             {
                 (Outage outage, _) = await node.SurveyAsync(TimeSpan.Zero, token).ConfigureAwait(false);
-                surveyedAt = time.GetTimestamp();
+                surveyedAt = Stopwatch.GetTimestamp();
                 if ((outage.WhyNotDrained(old, (catalog.First, catalog.Last), node.Options)
                     ?? (isLate ? WhyLate(outage) : null)) is { } why)
                 {
@@ -138,7 +138,7 @@ internal sealed class NodesCommand(TargetNode node, uint old)
                 }
             }
 
-            await Task.Delay(PollInterval, time, token).ConfigureAwait(false);
+            await Task.Delay(PollInterval, token).ConfigureAwait(false);
         }
     }
 

@@ -1,7 +1,6 @@
 using Akka.Actor;
 using RaftActors.Configuration;
 using RaftActors.Internal.Network;
-using RaftActors.Internal.Timing;
 
 namespace RaftActors.Administration;
 
@@ -19,9 +18,6 @@ internal sealed class AdminChannel(ActorSystem system)
 
     /// <summary><see cref="SendAsync"/> waits at least this long for a silent node. Set it before the first request.</summary>
     public TimeSpan MinWait { get; set; }
-
-    /// <summary>For the delays of a procedure that asks repeatedly.</summary>
-    public TimeProvider Time => ITimerSource.Of(system.Scheduler);
 
     /// <summary>The longer of a built-in wait and <see cref="MinWait"/>.</summary>
     public TimeSpan Extend(TimeSpan wait) => wait > MinWait ? wait : MinWait;
@@ -184,7 +180,7 @@ internal sealed class AdminChannel(ActorSystem system)
         try
         {
             AdminReply reply = await SupervisorAt(address)
-                .AskWithin<AdminReply>(new AdminRequest(verb), timeout, system, cancellationToken).ConfigureAwait(false);
+                .Ask<AdminReply>(new AdminRequest(verb), timeout, cancellationToken).ConfigureAwait(false);
             return LinesOf(address, reply);
         }
         catch (AskTimeoutException e)

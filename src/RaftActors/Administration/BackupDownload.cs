@@ -2,7 +2,6 @@ using System.Globalization;
 using System.IO.Pipelines;
 using Akka.Actor;
 using RaftActors.Internal.Backup;
-using RaftActors.Internal.Timing;
 
 namespace RaftActors.Administration;
 
@@ -66,8 +65,8 @@ internal sealed class BackupDownload(ActorSystem system, Address node, TimeSpan 
             await reading.CancelAsync().ConfigureAwait(false);
 
             // Awaited, so that it leaves before a tool exits. If it is lost, the node drops the backup after its idle timeout.
-            Task ended = _supervisor.AskWithin<AdminReply>(
-                new AdminRequest(BackupRequests.End(id)), BackupRequests.MaxWait, system, CancellationToken.None);
+            Task ended = _supervisor.Ask<AdminReply>(
+                new AdminRequest(BackupRequests.End(id)), BackupRequests.MaxWait, CancellationToken.None);
             await ended.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
@@ -116,7 +115,7 @@ internal sealed class BackupDownload(ActorSystem system, Address node, TimeSpan 
         try
         {
             TimeSpan wait = timeout + BackupRequests.MaxWait;
-            return await _supervisor.AskWithin<AdminReply>(new AdminRequest(verb), wait, system, cancellationToken).ConfigureAwait(false);
+            return await _supervisor.Ask<AdminReply>(new AdminRequest(verb), wait, cancellationToken).ConfigureAwait(false);
         }
         catch (AskTimeoutException e)
         {

@@ -4,7 +4,6 @@ using RaftActors.Configuration;
 using RaftActors.Internal.Diagnostics;
 using RaftActors.Internal.Network;
 using RaftActors.Internal.Purging;
-using RaftActors.Internal.Timing;
 using RaftActors.Logs;
 
 namespace RaftActors.Administration;
@@ -109,7 +108,7 @@ internal sealed class PurgeRequests(RaftStreams node)
             latest = _latest.Value;
         }
 
-        await latest.Running.WaitAsync(MaxWait, ITimerSource.Of(node.ActorSystem.Scheduler))
+        await latest.Running.WaitAsync(MaxWait)
             .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         bool hasEnded = latest.Name == name && latest.Running.IsCompleted;
         if (hasEnded)

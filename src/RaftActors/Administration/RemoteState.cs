@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.Globalization;
 using System.Text.Json;
 using RaftActors.Logs;
@@ -56,7 +57,7 @@ internal sealed class RemoteState(AdminChannel channel, string node, string syst
             }
 
             isRepeated = true;
-            await Task.Delay(StateCalls.MaxWait, channel.Time, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await Task.Delay(StateCalls.MaxWait, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
 
         return outcome.Kind is StateOutcomeKind.Done ? new(new LogIndex(outcome.Index), outcome.Text)
@@ -110,9 +111,9 @@ internal sealed class RemoteState(AdminChannel channel, string node, string syst
     {
         while (true)
         {
-            (int stalls, long began) = (_stalls, channel.Time.GetTimestamp());
+            (int stalls, long began) = (_stalls, Stopwatch.GetTimestamp());
             StateOutcome outcome = await SendAsync(request, bytes, cancellationToken).ConfigureAwait(false);
-            request = request with { Milliseconds = request.Milliseconds - (long)channel.Time.GetElapsedTime(began).TotalMilliseconds };
+            request = request with { Milliseconds = request.Milliseconds - (long)Stopwatch.GetElapsedTime(began).TotalMilliseconds };
             bool isInDoubt = request.Action == StateAction.Change && outcome.Kind == StateOutcomeKind.Unknown;
             bool isFinal = outcome.Kind is StateOutcomeKind.Done or StateOutcomeKind.Rejected;
             if (isFinal || isInDoubt || stalls == _stalls || request.Milliseconds <= 0)
@@ -155,19 +156,19 @@ internal sealed class RemoteState(AdminChannel channel, string node, string syst
         {
             // Without this, the node would notice a few seconds later.
             Task ended = AskAsync($"end {call}", CancellationToken.None);
-            await ended.WaitAsync(Margin, channel.Time, CancellationToken.None).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await ended.WaitAsync(Margin, CancellationToken.None).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             throw;
         }
     }
 
     private async Task<AdminReply> AskAsync(string words, CancellationToken cancellationToken)
     {
-        long began = channel.Time.GetTimestamp();
+        long began = Stopwatch.GetTimestamp();
         AdminReply reply = await channel
             .SendAsync(node, system, $"{StateCalls.Verb} {words}", StateCalls.MaxWait + Margin, cancellationToken).ConfigureAwait(false);
 
         // The node's idle time spans the end of one step and the start of the next.
-        if (channel.Time.GetElapsedTime(began) >= StateCalls.IdleTimeout / 2)
+        if (Stopwatch.GetElapsedTime(began) >= StateCalls.IdleTimeout / 2)
         {
             Interlocked.Increment(ref _stalls);
         }

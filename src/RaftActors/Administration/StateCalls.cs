@@ -34,8 +34,6 @@ internal sealed class StateCalls(RaftStreams streams)
 
     private readonly ConcurrentDictionary<string, Call> _open = new(StringComparer.Ordinal);
 
-    private TimeProvider Time => streams.Environment.Clock.Timers;
-
     /// <summary>A refusal in words. That of an earlier release repeats the request, and so the data.</summary>
     public static string Explain(string node, AdminReply refusal) => AdminVerbs.IsNotKnown(refusal)
         ? $"{node} runs RaftActors 0.4.0 or earlier. Upgrade all nodes."
@@ -65,7 +63,7 @@ internal sealed class StateCalls(RaftStreams streams)
                 return new(false, [$"{MaxOpen} requests of operators are running on it already. Try again later"]);
             }
 
-            _open[id] = new Call(Time.CreateTimer(_ => End(id), null, IdleTimeout, Timeout.InfiniteTimeSpan));
+            _open[id] = new Call(TimeProvider.System.CreateTimer(_ => End(id), null, IdleTimeout, Timeout.InfiniteTimeSpan));
         }
 
         if (!_open.TryGetValue(id, out Call? call) || call.Outcome is not null || offset != $"{call.Bytes.Length}")
@@ -102,7 +100,7 @@ internal sealed class StateCalls(RaftStreams streams)
     private async Task<AdminReply> GetAsync(string id, Call call, int at)
     {
         call.Idle.Change(IdleTimeout, Timeout.InfiniteTimeSpan);
-        Task waited = call.Outcome!.WaitAsync(MaxWait, Time, CancellationToken.None);
+        Task waited = call.Outcome!.WaitAsync(MaxWait, CancellationToken.None);
         await waited.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         if (!call.Outcome.IsCompleted)
         {

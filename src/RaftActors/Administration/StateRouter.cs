@@ -3,7 +3,6 @@ using Akka.Actor;
 using Akka.Event;
 using RaftActors.Configuration;
 using RaftActors.Internal.Diagnostics;
-using RaftActors.Internal.Timing;
 using RaftActors.Logs;
 
 namespace RaftActors.Administration;
@@ -99,7 +98,7 @@ internal sealed class StateRouter(RaftStreams node, StateRequest request)
             if (place is null)
             {
                 tried.Clear();
-                await Task.Delay(Pause, node.Environment.Clock.Timers, ending).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                await Task.Delay(Pause, ending).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             }
         }
 
@@ -177,7 +176,7 @@ internal sealed class StateRouter(RaftStreams node, StateRequest request)
         {
             AdminRequest question = new($"{StateCalls.Verb} where {_request.Stream}");
             ActorSelection other = system.ActorSelection($"{PeerAddress.Resolve(address, system.Provider.DefaultAddress)}/user/raft");
-            Place place = new(address, await other.AskWithin<AdminReply>(question, AskTimeout, system).ConfigureAwait(false));
+            Place place = new(address, await other.Ask<AdminReply>(question, AskTimeout).ConfigureAwait(false));
             return place.HasStream && IsForeign(place) ? new(address, null) : place;
         }
         catch (AskTimeoutException)

@@ -1,5 +1,4 @@
 using Akka.Actor;
-using RaftActors.Internal.Timing;
 
 namespace RaftActors.Configuration;
 
@@ -8,9 +7,6 @@ namespace RaftActors.Configuration;
 /// <param name="calendar">True to go by the scheduler's calendar, which virtual time moves; false for its monotonic clock.</param>
 internal sealed class RaftClock(ITimeProvider scheduler, bool calendar)
 {
-    /// <summary>For the delays of tasks.</summary>
-    public TimeProvider Timers { get; } = ITimerSource.Of(scheduler);
-
     private readonly DateTimeOffset _origin = scheduler.Now;
 
     /// <summary>Time since an arbitrary origin.</summary>

@@ -244,7 +244,7 @@ internal sealed class BackupSource(ActorSystem system, NodeEnvironment environme
                 throw new BackupException($"it cannot confirm that it has every acknowledged write ({failed.Reason})");
             }
 
-            await Task.Delay(RetryInterval, environment.Clock.Timers, cancellation).ConfigureAwait(false);
+            await Task.Delay(RetryInterval, cancellation).ConfigureAwait(false);
         }
     }
 
@@ -284,7 +284,7 @@ internal sealed class BackupSource(ActorSystem system, NodeEnvironment environme
                 throw new BackupException(status.HealthReason ?? "its journal does not keep up");
             }
 
-            await Task.Delay(RetryInterval, environment.Clock.Timers, cancellation).ConfigureAwait(false);
+            await Task.Delay(RetryInterval, cancellation).ConfigureAwait(false);
         }
     }
 

@@ -148,7 +148,7 @@ internal sealed class ClusterBackup
             }
 
             deadline ??= _clock.Now + _retryTimeout;
-            await Task.Delay(pause, _clock.Timers, cancellation).ConfigureAwait(false);
+            await Task.Delay(pause, cancellation).ConfigureAwait(false);
             await _survey.RefreshAsync(cancellation).ConfigureAwait(false);
         }
     }

@@ -1,7 +1,6 @@
 using System.Buffers;
 using System.IO.Pipelines;
 using Akka.Actor;
-using RaftActors.Internal.Timing;
 
 namespace RaftActors.Internal.Backup;
 
@@ -11,7 +10,6 @@ internal sealed class OutgoingBackup : IDisposable
     private readonly Lock _lock = new();
     private readonly CancellationTokenSource _stop = new();
     private readonly PipeReader _bytes;
-    private readonly TimeProvider _time;
     private readonly ICancelable _idleCheck;
     private Task _lastRead = Task.CompletedTask;
     private long _offset;
@@ -23,7 +21,6 @@ internal sealed class OutgoingBackup : IDisposable
         Func<Action<string?>, Func<PipeWriter, CancellationToken, Task>> create, IScheduler scheduler, TimeSpan idleTimeout, Action onIdle)
     {
         const int ChecksPerTimeout = 4;
-        _time = ITimerSource.Of(scheduler);
         _bytes = BackupPipe.Start(create(text => _copying = text), _stop.Token).Bytes;
         _idleCheck = scheduler.Advanced.ScheduleRepeatedlyCancelable(idleTimeout / ChecksPerTimeout, idleTimeout / ChecksPerTimeout, () =>
         {
@@ -78,7 +75,7 @@ internal sealed class OutgoingBackup : IDisposable
 
     private async Task<(long, byte[], bool)> ReadAfterAsync(Task previous, int maxBytes, TimeSpan wait)
     {
-        using CancellationTokenSource late = new(wait, _time);
+        using CancellationTokenSource late = new(wait);
 
         // Yields, so that the bytes are not copied on the caller's consensus thread.
         await previous.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ForceYielding);

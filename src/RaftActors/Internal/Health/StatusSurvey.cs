@@ -36,7 +36,7 @@ internal static class StatusSurvey
         {
             // Judged before the wait, so that a member has had time to answer after a pause of the whole process.
             bool[] wasSilent = Array.ConvertAll(streams, IsSilent);
-            await all.WaitAsync(Step, streams[0].Clock.Timers).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await all.WaitAsync(Step).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             for (int i = 0; i < streams.Length; i++)
             {
                 if (!requests[i].IsAnswered)

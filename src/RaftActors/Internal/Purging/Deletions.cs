@@ -22,7 +22,7 @@ internal static class Deletions
                 return store;
             }
 
-            await Task.Delay(Interval, stream.Clock.Timers, cancellation).ConfigureAwait(false);
+            await Task.Delay(Interval, cancellation).ConfigureAwait(false);
             LogIndex now = (await stream.ProbeAsync(cancellation).ConfigureAwait(false)).AppliedIndex;
             (applied, movedAt) = (now, now > applied ? stream.Clock.Now : movedAt);
         }

@@ -235,7 +235,7 @@ internal sealed class MemberPurge(RaftStream stream, Lazy<SnapshotStorage> snaps
                 return why;
             }
 
-            await Task.Delay(pause, stream.Clock.Timers, CancellationToken.None).ConfigureAwait(false);
+            await Task.Delay(pause, CancellationToken.None).ConfigureAwait(false);
         }
     }
 

@@ -129,7 +129,7 @@ internal sealed class CommandPages(
             return;
         }
 
-        CancellationTokenSource expiry = new(PageQuery.Wait, clock.Timers);
+        CancellationTokenSource expiry = new(PageQuery.Wait);
         PendingCommandPage request = new(query.After, waits: true, query.Content)
         {
             IsOfClient = true,

@@ -45,7 +45,7 @@ internal sealed class HeldLogExport(
             catch (HeldLogException) when (attempt < MaxAttempts)
             {
                 // The node may be restarting, or loading a snapshot.
-                await Task.Delay(link.Settings.HeartbeatInterval, clock.Timers, cancellation).ConfigureAwait(false);
+                await Task.Delay(link.Settings.HeartbeatInterval, cancellation).ConfigureAwait(false);
             }
         }
     }
@@ -143,7 +143,7 @@ internal sealed class HeldLogExport(
                     throw new HeldLogException($"the member does not deliver the entries after {after}");
             }
 
-            await Task.Delay(RetryAfter, clock.Timers, cancellation).ConfigureAwait(false);
+            await Task.Delay(RetryAfter, cancellation).ConfigureAwait(false);
         }
     }
 
@@ -157,7 +157,7 @@ internal sealed class HeldLogExport(
         TaskCompletionSource<T> answer = new();
         PendingRequest<T> request = create(answer.SetResult);
         request.Deadline = clock.Now + link.Settings.ClientTimeout;
-        using CancellationTokenSource limit = new(link.Settings.ClientTimeout, clock.Timers);
+        using CancellationTokenSource limit = new(link.Settings.ClientTimeout);
         _ = limit.Token.Register(request.TimeOut);
         link.Gate.Hand(request);
         T result = await answer.Task.ConfigureAwait(false);

@@ -54,5 +54,5 @@ internal abstract class StreamWatch(ObjectCodec codec, RaftClock clock)
     protected abstract Task ChangeAsync(LogIndex after, CancellationToken cancellation);
 
     protected Task PauseAsync(TimeSpan time, CancellationToken cancellation) =>
-        time > TimeSpan.Zero && !IsOver ? Task.Delay(time, clock.Timers, cancellation) : Task.CompletedTask;
+        time > TimeSpan.Zero && !IsOver ? Task.Delay(time, cancellation) : Task.CompletedTask;
 }

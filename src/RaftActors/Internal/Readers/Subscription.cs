@@ -42,7 +42,7 @@ internal sealed class Subscription(RaftStream stream, LogIndex after, PageConten
         if (entry is CommittedEntryUnavailable { GapEnd: null, IsBeforeLog: true } && _position > LogIndex.Zero)
         {
             // A member that delivers nothing at the moment cannot tell, which is no reason to refuse.
-            using CancellationTokenSource limit = new(stream.Link.Settings.ElectionTimeoutMin, stream.Clock.Timers);
+            using CancellationTokenSource limit = new(stream.Link.Settings.ElectionTimeoutMin);
             PendingCommandPage.Outcome held = await AskAsync(limit.Token).WaitAsync(cancellationToken).ConfigureAwait(false);
             gapEnd = (held as PendingCommandPage.Found)?.Page.GapEnd;
         }
@@ -88,7 +88,7 @@ internal sealed class Subscription(RaftStream stream, LogIndex after, PageConten
                 case PendingCommandPage.NotReached when await CheckPositionAsync(cancellationToken).ConfigureAwait(false):
                     break;
                 default:
-                    await Task.Delay(RetryAfter, stream.Clock.Timers, cancellationToken).ConfigureAwait(false);
+                    await Task.Delay(RetryAfter, cancellationToken).ConfigureAwait(false);
                     break;
             }
         }

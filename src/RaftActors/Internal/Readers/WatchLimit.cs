@@ -1,5 +1,4 @@
 using Akka.Actor;
-using RaftActors.Configuration;
 
 namespace RaftActors.Internal.Readers;
 
@@ -42,7 +41,7 @@ internal sealed class WatchLimit(ActorSystem system) : IExtension
     private async Task AfterLimitAsync()
     {
         TimeSpan limit = await _limit.Task.ConfigureAwait(false);
-        await system.WhenTerminated.WaitAsync(limit, new RaftClock(system.Scheduler, calendar: false).Timers, CancellationToken.None)
+        await system.WhenTerminated.WaitAsync(limit, CancellationToken.None)
             .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 

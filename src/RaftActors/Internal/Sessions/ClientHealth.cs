@@ -89,7 +89,7 @@ internal sealed class ClientHealth(RaftClock clock)
             AwaitedCall<ReadAnswer> probe = new(CallKind.Query, ObjectCodec.SchemaQuery) { Deadline = clock.Now + ProbeTimeout };
             runner.Submit(_probe = probe);
             await probe.WaitAsync(CancellationToken.None).ConfigureAwait(false);
-            await Task.Delay(ProbePause, clock.Timers).ConfigureAwait(false);
+            await Task.Delay(ProbePause).ConfigureAwait(false);
         }
 
         Volatile.Write(ref _isProbing, false);

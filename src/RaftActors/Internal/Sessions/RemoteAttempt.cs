@@ -3,7 +3,6 @@ using RaftActors.Internal.Clients;
 using RaftActors.Internal.Diagnostics;
 using RaftActors.Internal.Dispatch;
 using RaftActors.Internal.Retries;
-using RaftActors.Internal.Timing;
 using RaftActors.Remoting;
 
 namespace RaftActors.Internal.Sessions;
@@ -179,5 +178,5 @@ internal sealed class RemoteAttempt(StreamCaller caller, Gathered<RemoteAttempt>
         }).ConfigureAwait(false);
     }
 
-    private Task<object> AskWithAsync(object message) => caller.SelectionOf(Node).AskWithin<object>(message, Limit, caller.Codec.System);
+    private Task<object> AskWithAsync(object message) => caller.SelectionOf(Node).Ask<object>(message, Limit);
 }

@@ -68,7 +68,7 @@ internal sealed class StoreQueries(CallerContext context, GuardedMachine machine
 
         if (_waiting.Count > 0)
         {
-            _retry ??= context.Clock.Timers.CreateTimer(
+            _retry ??= TimeProvider.System.CreateTimer(
                 static self => ((MachineMailbox)self!).Tell(new RetryQueries()), context.Self, RetryInterval, Timeout.InfiniteTimeSpan);
         }
 

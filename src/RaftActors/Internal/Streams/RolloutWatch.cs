@@ -85,7 +85,7 @@ internal sealed class RolloutWatch(RaftStreams node)
                     .Select(peer => AskAsync(peer, timeout))).ConfigureAwait(false);
                 int undecided = leaderless.Count(member => !TryDecide(member.Stream, member.Status, local, timeout));
                 pause = undecided > 0 || pause < timeout ? timeout : Backoff.Doubled(pause, MaxPause);
-                await Task.Delay(pause, Clock.Timers).ConfigureAwait(false);
+                await Task.Delay(pause).ConfigureAwait(false);
             }
         }
         catch (Exception e) when (e is InvalidOperationException or SchedulerException)
@@ -143,7 +143,7 @@ internal sealed class RolloutWatch(RaftStreams node)
     private async Task AskAsync(string peer, TimeSpan timeout)
     {
         ExtendedActorSystem system = node.ActorSystem;
-        PeerProbe probe = new(system, over => Task.Delay(timeout, Clock.Timers, over));
+        PeerProbe probe = new(system, over => Task.Delay(timeout, over));
         IReadOnlyList<string>? lines;
         try
         {

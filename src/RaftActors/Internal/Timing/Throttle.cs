@@ -26,5 +26,5 @@ internal sealed class Throttle(long bytesPerSecond)
 
     /// <summary>Waits for the turn of a block.</summary>
     public Task WaitAsync(RaftClock clock, int bytes, CancellationToken cancellation) =>
-        Reserve(clock.Now, bytes) is { Ticks: > 0 } wait ? Task.Delay(wait, clock.Timers, cancellation) : Task.CompletedTask;
+        Reserve(clock.Now, bytes) is { Ticks: > 0 } wait ? Task.Delay(wait, cancellation) : Task.CompletedTask;
 }
