@@ -45,6 +45,20 @@ public sealed class SlowMigrationSpec
         await cluster.Hosts.ReadyAsync();
     }
 
+    [Fact]
+    public async Task Migration_must_end_although_the_entries_of_new_leaders_have_filled_the_apply_window()
+    {
+        await using UserCluster cluster = await UserCluster.StartAsync(3, "Automatic", null, akka =>
+            akka.WithRaftStream<MemoryUsers>(MemoryUsers.Name, options => options.Settings = "apply-window-entries = 1"));
+        await cluster.WriteAsync(MemoryUsers.Name, new AddUser("a"));
+        await cluster.DeployAsync(new Release(2) { Slow = MemoryUsers.Name, Duration = TimeSpan.FromSeconds(10) });
+        await cluster.DegradedAsync("has been running for");
+
+        await TransferAsync(cluster, MemoryUsers.Name);
+
+        await cluster.MustHaveAsync(MemoryUsers.Name, 2, "A");
+    }
+
     [Theory]
     [InlineData("Automatic")]
     [InlineData("Manual")]

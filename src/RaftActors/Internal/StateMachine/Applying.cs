@@ -59,6 +59,9 @@ internal sealed class Applying(int window, OpenProposals proposals)
     /// <summary>The state machine's actor has entries that it has not reported yet. Their callers may already have the results.</summary>
     public bool IsApplying => _given.Count > 0;
 
+    // An open migration reports no entry until it has one that keeps or undoes it, so the window must not hold that one back.
+    private bool HasRoom => _givenEntries < window || (Migration?.Attempt is { } attempt && IsUndecided(attempt));
+
     /// <summary>These are committed.</summary>
     public void Add(Effect.Commit commit)
     {
@@ -82,13 +85,13 @@ internal sealed class Applying(int window, OpenProposals proposals)
     /// <summary>What the state machine's actor may have now; null when nothing waits, or it has enough.</summary>
     public ApplyRuns? TakeNext(IApplyFilter? filter = null)
     {
-        if (_waiting.Count == 0 || _givenEntries >= window)
+        if (_waiting.Count == 0 || !HasRoom)
         {
             return null;
         }
 
         List<ApplyRun> runs = [];
-        while (_givenEntries < window && _waiting.TryPeek(out ApplyRun? next) && (filter is null ? next : filter.Admit(next)) is { } run)
+        while (HasRoom && _waiting.TryPeek(out ApplyRun? next) && (filter is null ? next : filter.Admit(next)) is { } run)
         {
             _waiting.Dequeue();
             _givenEntries += run.Entries;
@@ -144,4 +147,6 @@ internal sealed class Applying(int window, OpenProposals proposals)
         _waiting.Clear();
         _givenEntries = 0;
     }
+
+    private bool IsUndecided(MigrationAttempt attempt) => _given.All(run => attempt.IsKeptBy(run.Batch) is null);
 }
