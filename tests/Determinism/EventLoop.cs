@@ -47,7 +47,14 @@ public sealed class EventLoop
     public TraceHash Hash { get; } = new();
 
     /// <summary>The source of all random numbers and GUIDs of the simulated code.</summary>
-    internal Random Random { get; }
+    internal Random Random
+    {
+        get
+        {
+            Hash.AddDraw();
+            return field;
+        }
+    }
 
     /// <summary>Where the monotonic clock starts. It never goes back, because static fields keep timestamps of earlier runs.</summary>
     internal TimeSpan Uptime { get; }

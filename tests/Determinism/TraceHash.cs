@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.Numerics;
 using System.Runtime.InteropServices;
 
@@ -36,6 +37,13 @@ public sealed class TraceHash
     {
         Mix((ulong)milliseconds << 16 ^ (uint)choices);
         Log?.WriteLine($"step {step} at {milliseconds} ms, one of {choices}: {Describe(work)}");
+    }
+
+    internal void AddDraw()
+    {
+        Mix(0);
+        Log?.WriteLine("a random number for " + new StackTrace().GetFrames().Select(frame => frame.GetMethod()?.DeclaringType)
+            .FirstOrDefault(type => type?.Assembly != typeof(TraceHash).Assembly && type?.Assembly != typeof(object).Assembly));
     }
 
     private void Mix(ReadOnlySpan<byte> bytes)

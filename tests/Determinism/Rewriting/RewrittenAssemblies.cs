@@ -48,12 +48,13 @@ internal sealed partial class RewrittenAssemblies
         }
     }
 
-    // Libraries that only compute keep their precompiled code.
+    // Libraries that only compute keep their precompiled code. Dapper names each method in its static cache by a new GUID, which must
+    // not come from the seed: a later run would draw fewer numbers.
     [GeneratedRegex("""
         ^( System(?!\.(Collections\.(Concurrent|Immutable) | Threading\.(Channels|Tasks\.Parallel) | IO\.Pipelines
                       | CommandLine | Linq\.Async))
          | netstandard | mscorlib | Microsoft\.Win32 | Mono\.Cecil | RaftActors\.Determinism$
-         | Newtonsoft | Google\.Protobuf | ZstdSharp | K4os | SQLitePCLRaw | LanguageExt | linq2db )
+         | Newtonsoft | Google\.Protobuf | ZstdSharp | K4os | SQLitePCLRaw | LanguageExt | linq2db | Dapper )
         """, RegexOptions.IgnorePatternWhitespace | RegexOptions.ExplicitCapture)]
     private static partial Regex Unchanged();
 

@@ -6,7 +6,7 @@ namespace RaftActors.Determinism.Substitutes;
 
 /// <summary>What a process can learn about its machine is the same in every run.</summary>
 [Replaces(typeof(Environment), typeof(GC), typeof(DriveInfo), typeof(AppDomain), typeof(MethodBase), typeof(PosixSignalRegistration),
-    "RaftActors.Threads.ThreadSignal", "RaftActors.Internal.NodeServices.FailoverWarmup")]
+    "RaftActors.Threads.ThreadSignal", "RaftActors.Internal.NodeServices.FailoverWarmup", "RaftActors.Internal.Wire.SharedPort")]
 public static class Surroundings
 {
     public static int ProcessorCount() => 2;
@@ -36,6 +36,9 @@ public static class Surroundings
     /// <summary>The runtime reads the code of state machines. It must not follow their calls into the substitutes.</summary>
     public static MethodBody? GetMethodBody(MethodBase method) =>
         method.Module == typeof(Surroundings).Module ? null : method.GetMethodBody();
+
+    /// <summary>The sockets of the real machine do not compete for a simulated port.</summary>
+    public static bool IsShared(int port) => false;
 
     /// <summary>The machine has no futex call, so <c>ThreadSignal</c> uses a monitor, as on Windows.</summary>
     public static nint CallNumber() => 0;

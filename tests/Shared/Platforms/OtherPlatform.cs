@@ -3,6 +3,8 @@ using System.Reflection;
 using System.Reflection.Emit;
 using System.Runtime.CompilerServices;
 using System.Runtime.Loader;
+using System.Security.Cryptography;
+using System.Text;
 
 [assembly: InternalsVisibleTo(RaftActors.Tests.Shared.OtherPlatform.AssemblyName)]
 
@@ -16,9 +18,10 @@ internal static class OtherPlatform
     private static readonly ConcurrentDictionary<(Type, string), Lazy<Type>> Published = new();
 
     /// <summary>An empty subclass with the same name and constructor, in an assembly of that platform's own.</summary>
-    public static Type Publish(Type source, string platform) => Published.GetOrAdd((source, platform), _ => new(() => Emit(source))).Value;
+    public static Type Publish(Type source, string platform) =>
+        Published.GetOrAdd((source, platform), _ => new(() => Emit(source, platform))).Value;
 
-    private static Type Emit(Type source)
+    private static Type Emit(Type source, string platform)
     {
         PersistedAssemblyBuilder assembly = new(new AssemblyName(AssemblyName), typeof(object).Assembly);
         TypeBuilder type = assembly.DefineDynamicModule(AssemblyName).DefineType(source.Name, TypeAttributes.Sealed, source);
@@ -35,6 +38,11 @@ internal static class OtherPlatform
         type.CreateType();
         using MemoryStream image = new();
         assembly.Save(image);
+
+        // The module ID is random, and members send it to each other. A seed must repeat that too.
+        byte[] bytes = image.GetBuffer();
+        int at = bytes.AsSpan().IndexOf(type.Module.ModuleVersionId.ToByteArray());
+        SHA256.HashData(Encoding.UTF8.GetBytes($"{source} {platform}"))[..16].CopyTo(bytes, at);
         image.Position = 0;
         return new Beside(source.Assembly).LoadFromStream(image).GetType(source.Name, throwOnError: true)!;
     }
