@@ -113,6 +113,7 @@ internal sealed class FaultCheck<TCommand, TResult>(CheckSubject<TCommand, TResu
             }
 
             MachineCodec codec = new(subject.Objects, one.GetType(), typeof(TCommand), typeof(TResult));
+            Array.ForEach(subject.Queries, query => subject.Objects.EncodeQuery(query));
             int required = subject.Commands.Max(command => CommandVersion.Of(codec.EncodeCommand(command)));
             return required <= version
                 ? codec

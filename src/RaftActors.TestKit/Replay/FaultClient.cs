@@ -30,6 +30,9 @@ internal sealed class FaultClient(LocalCluster cluster, ActorSchedule schedule, 
 
     public bool IsDone => _number > Count && _proposals.Count == 0;
 
+    /// <summary>Set once the cluster has refused a command that it can never accept.</summary>
+    public Finding? Refusal { get; private set; }
+
     private int Count => RequestsWithin(schedule.HostileTime, commands.Length);
 
     public static int RequestsWithin(TimeSpan time, int commands) =>
@@ -108,7 +111,7 @@ internal sealed class FaultClient(LocalCluster cluster, ActorSchedule schedule, 
     {
         if (call.Answer is ProposalRefused { Code: RefusalCode.EntryTooLarge } refused)
         {
-            throw new StateMachineCheckException($"A command is refused: {refused.Reason}");
+            Refusal ??= new($"A command is refused: {refused.Reason}", Finding.TooLarge);
         }
 
         // The record takes failures from the log.

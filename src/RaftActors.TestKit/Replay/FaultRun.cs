@@ -100,7 +100,7 @@ internal sealed class FaultRun<TCommand, TResult>(
         Recover();
         while (_cluster.Now < schedule.HostileTime)
         {
-            client.Poll();
+            Poll(client);
             Advance(TimeSpan.FromTicks(Math.Clamp((faults.Next - _cluster.Now).Ticks, 0, Tick.Ticks)));
             faults.Poll();
             Faults = faults.Count;
@@ -110,7 +110,7 @@ internal sealed class FaultRun<TCommand, TResult>(
         while (!client.IsDone)
         {
             Recover();
-            client.Poll();
+            Poll(client);
             Advance(Tick);
         }
 
@@ -123,6 +123,12 @@ internal sealed class FaultRun<TCommand, TResult>(
         Record.Tell("all members restart");
         _cluster.Members.ToList().ForEach(_cluster.Restart);
         Inspect(client);
+    }
+
+    private void Poll(FaultClient client)
+    {
+        client.Poll();
+        _stop ??= client.Refusal;
     }
 
     private void Advance(TimeSpan time)
@@ -258,18 +264,21 @@ internal sealed class FaultRun<TCommand, TResult>(
         return null;
     }
 
-    /// <summary>Returns a finding if the entry is a timer's command, and throws.</summary>
+    /// <summary>Returns a finding if the entry is a timer's command that throws, or a client's whose result cannot be returned.</summary>
     private Finding? Apply(SingleInstance<TCommand, TResult> single, LogEntry entry)
     {
         Reply reply = Record.Injected.Contains(entry.Id) ? single.Skip(entry, new(null, InjectedFailure)) : single.Apply(entry);
         Record.Replies[entry.Id.Index] = reply;
+        bool isTimer = CommandEnvelope.Read(entry.Data).Kind == EnvelopeKind.Timer;
         if (reply.Cause is null)
         {
-            return null;
+            return !isTimer && reply.EncodingFailure is { } why
+                ? new($"{RunRecord.Describe(entry)}: {why}", Finding.CannotBeReturned)
+                : null;
         }
 
         string what = $"{RunRecord.Describe(entry)} throws {reply.Failure}";
         Thrown.Add(what);
-        return CommandEnvelope.Read(entry.Data).Kind == EnvelopeKind.Timer ? new(what, Finding.TimerThrows, reply.Cause) : null;
+        return isTimer ? new(what, Finding.TimerThrows, reply.Cause) : null;
     }
 }

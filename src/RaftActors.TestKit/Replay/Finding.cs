@@ -7,7 +7,13 @@ namespace RaftActors.TestKit.Replay;
 internal sealed record Finding(string What, string Advice, Exception? Cause = null)
 {
     public const string Differs =
-        "Only Apply may change the state, and Save and Load must cover all of it. A state on disk must keep nothing in fields.";
+        "Only Apply may change the state, and Save and Load must cover all of it. A state on disk must keep nothing in fields. "
+        + "Nothing may depend on the order of a Dictionary or HashSet.";
+
+    public const string CannotBeReturned =
+        "The caller gets an exception. A result or an answer must be serializable, and a lazy one must not throw when it is enumerated.";
+
+    public const string TooLarge = "Split the command, or raise raft-actors.stream-defaults.max-entry-size in the settings.";
 
     public const string TimerThrows =
         "No caller learns of that, and the timer is lost. Cancel a timer when its subject is gone, or reject its command.";

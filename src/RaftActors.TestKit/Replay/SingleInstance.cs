@@ -76,8 +76,7 @@ internal sealed class SingleInstance<TCommand, TResult>(CheckSubject<TCommand, T
     {
         Observation.Result result when !result.Reply.Matches(_reply) =>
             Differs($"The result of entry {seen.Index}", seen, result.Reply, _reply),
-        Observation.Answer answer when Answer(answer.Query) is var own && !answer.Reply.Matches(own) =>
-            Differs($"The answer to {ObjectCodec.Describe(answer.Query)}", seen, answer.Reply, own),
+        Observation.Answer answer => CompareAnswer(answer),
         Observation.Events events when !AreEqual(events.Joined, _events) =>
             Differs($"What entry {seen.Index} emits", seen, Show(events.Joined), Show(_events)),
         Observation.State state when state.Image.DifferenceFrom(StateImage.Of(Replica.Machine, codec, Replica.Disk?.Store, _tables))
@@ -144,13 +143,20 @@ internal sealed class SingleInstance<TCommand, TResult>(CheckSubject<TCommand, T
         (_reply, _events) = (new(reply), context.Events?.Events ?? []);
     }
 
+    private Finding? CompareAnswer(Observation.Answer seen) => Answer(seen.Query) switch
+    {
+        { Cause: RaftSerializationException e } => new($"{ObjectCodec.Describe(seen.Query)}: {e.Message}", Finding.CannotBeReturned, e),
+        var own when !seen.Reply.Matches(own) => Differs($"The answer to {ObjectCodec.Describe(seen.Query)}", seen, seen.Reply, own),
+        _ => null,
+    };
+
     private Reply Answer(byte[] query)
     {
         try
         {
             return new(Replica.Answer(query));
         }
-        catch (Exception e) when (e is not RaftSerializationException)
+        catch (Exception e)
         {
             return Reply.Of(e);
         }

@@ -84,6 +84,34 @@ public sealed class FaultCheckSpec(ITestOutputHelper output)
         Assert.Matches("No such service", await FailureAsync(StateMachineCheck.RunWithFaultsAsync(broken, Commands)));
     }
 
+    [Fact]
+    public async Task A_result_that_cannot_be_returned_must_name_its_command() => AssertShortStory(
+        await FailureAsync(StateMachineCheck.RunWithFaultsAsync(() => new Divider(), [1, 0], seed: Seed)),
+        "Int32 0: The command was applied, but its result cannot be returned.",
+        "Int32 0 -> a value that cannot be returned");
+
+    [Fact]
+    public async Task An_answer_that_cannot_be_returned_must_name_its_query() => Assert.Matches(
+        "(?s)^Int32 0: The answer to the query cannot be returned.*a lazy one must not throw",
+        await FailureAsync(StateMachineCheck.RunWithFaultsAsync(() => new Divider(), [1], [1, 0], Seed)));
+
+    [Fact]
+    public async Task A_query_that_cannot_be_sent_must_be_reported_at_the_start() => Assert.Matches(
+        "^At the start: .* cannot be stored",
+        await FailureAsync(StateMachineCheck.RunWithFaultsAsync(() => new Divider(), [1], [new Func<int>(() => 1)], Seed)));
+
+    [Fact]
+    public async Task A_command_that_is_too_large_must_name_the_setting_that_allows_it()
+    {
+        const string Setting = "raft-actors.stream-defaults.max-entry-size";
+
+        Assert.Contains(Setting, await FailureAsync(RunAsync("4KiB")), StringComparison.Ordinal);
+        await RunAsync("16KiB");
+
+        static Task RunAsync(string limit) =>
+            StateMachineCheck.RunWithFaultsAsync(() => new Ruler(), [new string('x', 5000)], null, Seed, $"{Setting} = {limit}");
+    }
+
     private static Task CheckAsync(HotelFlaw flaw, ulong seed) =>
         StateMachineCheck.RunWithFaultsAsync(() => new Hotel(flaw), Commands, Queries, seed);
 
@@ -101,6 +129,18 @@ public sealed class FaultCheckSpec(ITestOutputHelper output)
         string report = (await Assert.ThrowsAsync<StateMachineCheckException>(() => check)).Message;
         output.WriteLine(report);
         return report;
+    }
+
+    private sealed class Divider : IStateMachine<int, IEnumerable<int>>
+    {
+        public IEnumerable<int> Apply(int command) => Enumerable.Range(1, 2).Select(number => number / command);
+
+        public object Query(object query) => Apply((int)query);
+    }
+
+    private sealed class Ruler : IStateMachine<string, int>
+    {
+        public int Apply(string command) => command.Length;
     }
 
     private sealed class Dice : IStateMachine<int, Guid>
