@@ -153,14 +153,10 @@ Task("Simulate").Does(() =>
         const string Lives = "tests/RaftActors.LifeCycle.Tests";
         Dotnet($"build {Lives} -c {configuration} -v quiet -nologo -clp:NoSummary");
         var (start, count) = (Argument("seed", Random.Shared.Next(1, 1_000_000_000)), Argument("seeds", 1000));
-
-        // A process keeps about 40 MB of each life.
-        const int PerProcess = 20;
-        var runs = Argument("plan", "") is { Length: > 0 } plan
-            ? [$"--plan \"{plan}\""]
-            : Enumerable.Range(start, count).Chunk(PerProcess).Select(seeds => $"--seed {seeds[0]} --seeds {seeds.Length}").ToArray();
-        if (runs.Any(which => Dotnet($"run --project {Lives} -c {configuration} --no-build -- {which}", mayFail: true) != 0))
-            throw new Exception("A life has failed; its plan and its trace stand above.");
+        var which = Argument("plan", "") is { Length: > 0 } plan ? $"--plan \"{plan}\"" : $"--seed {start} --seeds {count}";
+        var switches = string.Concat(new[] { "keep-going", "steps" }.Where(name => HasArgument(name)).Select(name => $" --{name}"));
+        if (Dotnet($"run --project {Lives} -c {configuration} --no-build -- {which}{switches}", mayFail: true) != 0)
+            throw new Exception("The simulation has not passed; the reason stands above.");
         return;
     }
 

@@ -122,9 +122,49 @@ public sealed class LifeCycleSpec(LifeProcess lives) : IClassFixture<LifeProcess
     public Task Every_variant_of_a_failed_node_is_hidden_in_memory_and_on_disk(string steps) =>
         lives.RunAsync($"26 5 automatic 100000 {steps}", $"27 4 automatic 25 disk {steps}");
 
+    // The two processes have other string hashes, other earlier lives, and each other as load.
+    [Fact]
+    public async Task Drawn_lives_pass_and_repeat_exactly_in_another_process()
+    {
+        string[] plans = [.. TestSeed.Range(2, 7).Select(seed => $"{RandomPlans.Draw(seed)}")];
+        using LifeProcess other = new();
+
+        List<string>[] reports = await Task.WhenAll(ReportOnAsync(lives, plans), ReportOnAsync(other, plans.Reverse()));
+
+        Assert.All(reports[0], report => Assert.True(report.StartsWith("passed", StringComparison.Ordinal), report));
+        Assert.Empty(reports[0].Except(reports[1]));
+
+        static async Task<List<string>> ReportOnAsync(LifeProcess process, IEnumerable<string> plans)
+        {
+            List<string> reports = [];
+            foreach (string plan in plans)
+            {
+                reports.Add(await process.ReportOnAsync(plan));
+            }
+
+            return reports;
+        }
+    }
+
+    [Fact]
+    public async Task A_loss_of_power_is_survived_only_by_a_log_that_syncs()
+    {
+        await lives.RunAsync("1 3 automatic 25 wal brief Storm+PowerLoss");
+        Assert.StartsWith("FAILED", await lives.ReportOnAsync("1 3 automatic 25 wal brief unsynced Storm+PowerLoss"));
+    }
+
+    [Fact]
+    public void Seeds_draw_every_procedure_and_every_pair_of_disturbances()
+    {
+        Step[] steps = [.. Enumerable.Range(1, 1000).SelectMany(seed => Plan.Parse($"{RandomPlans.Draw(seed)}").Steps)];
+        Disturbance[] all = Enum.GetValues<Disturbance>();
+
+        Assert.Equal(Enum.GetValues<Procedure>(), steps.Select(step => step.Procedure).Distinct().Order());
+        Assert.All(from a in all from b in all select a | b, pair => Assert.Contains(steps, step => step.Disturbance.HasFlag(pair)));
+    }
+
     [Fact]
     [Trait("Tier", "Extended")]
-    public Task A_service_keeps_its_promises_through_random_lives() => RunSeedsAsync(first: 1, count: 10);
-
-    private Task RunSeedsAsync(int first, int count) => lives.RunAsync(TestSeed.Range(first, count).Select(seed => $"{RandomPlans.Draw(seed)}"));
+    public Task A_service_keeps_its_promises_through_fresh_lives() =>
+        lives.RunAsync(TestSeed.Range(TestSeed.Fresh(), 60).Select(seed => $"{RandomPlans.Draw(seed)}"));
 }

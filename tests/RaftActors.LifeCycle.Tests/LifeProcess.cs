@@ -6,48 +6,43 @@ namespace RaftActors.LifeCycle.Tests;
 /// <summary>The process in which tests run their lives. They share it, because the first life also pays for compiling the code.</summary>
 public sealed class LifeProcess : IDisposable
 {
-    // A process keeps about 40 MB of each life.
-    private const int MaxLives = 20;
-
     private TestProcess? _process;
-    private int _lives;
 
     public async Task RunAsync(params IEnumerable<string> plans)
     {
         foreach (string plan in plans)
         {
-            bool isReusable = false;
-            try
-            {
-                TestProcess process = _process ??= Start();
-                string answer = await process.AskAsync(plan);
-                while (answer.Split(' ')[0] is not ("passed" or "FAILED"))
-                {
-                    answer = await process.ReadLineAsync();
-                }
+            string report = await ReportOnAsync(plan);
+            Assert.True(report.StartsWith("passed", StringComparison.Ordinal), report);
+        }
+    }
 
-                if (answer.StartsWith("FAILED", StringComparison.Ordinal))
-                {
-                    await process.TypeAsync("\n");
-                    Assert.Fail($"{answer}\n{await process.WaitAsync()}");
-                }
-
-                isReusable = ++_lives < MaxLives;
-            }
-            finally
+    /// <summary>Returns the verdict, the hash of the trace, and what has failed. That is the same in every run of the plan.</summary>
+    public async Task<string> ReportOnAsync(string plan)
+    {
+        try
+        {
+            TestProcess process = _process ??= Start();
+            string line = await process.AskAsync(plan);
+            string report = line[..line.LastIndexOf(" in ", StringComparison.Ordinal)];
+            while (report.StartsWith("FAILED", StringComparison.Ordinal) && !line.StartsWith("  The trace is in", StringComparison.Ordinal))
             {
-                if (!isReusable)
-                {
-                    Dispose();
-                }
+                report += $"\n{line = await process.ReadLineAsync()}";
             }
+
+            return report;
+        }
+        catch
+        {
+            Dispose();
+            throw;
         }
     }
 
     public void Dispose()
     {
         _process?.Dispose();
-        (_process, _lives) = (null, 0);
+        _process = null;
     }
 
     private static TestProcess Start()

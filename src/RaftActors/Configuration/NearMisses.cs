@@ -70,18 +70,13 @@ internal static class NearMisses
     // Other sections, such as an application's mail settings or a second transport, have such switches of their own.
     private static bool IsMisplacedSwitch(Config config, string path, HoconValue value)
     {
-        // This runs for each of Akka's keys at every start, so the cheap test comes first.
-        if (!value.IsString() || !ScalarText.TryReadSwitch(value.GetString() ?? "", out bool isOn) || !isOn)
-        {
-            return false;
-        }
-
         string[] parts = path.Split('.');
         bool isRemoting = parts is [_] or ["akka", _] || parts.Any(p => Normalize(p) == "dotnetty")
             || (parts.Length > 2 && IsNear($"{parts[0]}.{parts[1]}", "akka.remote"))
             || path.StartsWith("raft-actors.transport.", StringComparison.Ordinal);
         return isRemoting
             && (IsTlsSwitch(parts[^1]) || IsTlsSwitch(string.Concat(parts.TakeLast(2))))
+            && value.IsString() && ScalarText.TryReadSwitch(value.GetString() ?? "", out bool isOn) && isOn
             && !config.GetStringList("akka.remote.enabled-transports", []).Contains(string.Join('.', parts[..^1]), StringComparer.Ordinal);
     }
 

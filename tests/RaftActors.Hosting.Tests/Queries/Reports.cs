@@ -10,7 +10,7 @@ public sealed record Sold : IQuery<int>;
 public sealed record Report(string Name, bool Throws = false) : IQuery<int>;
 
 /// <summary>The reports of one cluster.</summary>
-public sealed class Reports(Action<Task> block) : IDisposable
+public sealed class Reports : IDisposable
 {
     private TaskCompletionSource _end = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
@@ -22,7 +22,7 @@ public sealed class Reports(Action<Task> block) : IDisposable
     {
         Task end = Volatile.Read(ref _end).Task;
         Started.Enqueue(report.Name);
-        block(end);
+        end.Wait();
     }
 
     public void EndRunning() => Interlocked.Exchange(ref _end, new(TaskCreationOptions.RunContinuationsAsynchronously)).SetResult();

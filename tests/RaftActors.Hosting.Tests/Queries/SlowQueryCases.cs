@@ -7,11 +7,11 @@ using RaftActors.Tests.Shared;
 namespace RaftActors.Hosting.Tests.Queries;
 
 /// <summary>Slow and endless queries of a state in memory, with the default timeouts.</summary>
-public abstract class SlowQueryCases(Action<Task> block) : IAsyncLifetime
+public abstract class SlowQueryCases : IAsyncLifetime
 {
     private protected static readonly TimeSpan Minute = TimeSpan.FromMinutes(1);
 
-    private protected Reports Reports { get; } = new(block);
+    private protected Reports Reports { get; } = new();
 
     private protected HostCluster Cluster { get; private set; } = null!;
 

@@ -8,7 +8,7 @@ namespace RaftActors.Hosting.Tests.Queries;
 /// <summary>With the product's own threads, sockets and HTTP.</summary>
 [Trait("Tier", "Extended")]
 [Collection(Alone.Name)]
-public sealed class SlowQueryInRealTimeSpec() : SlowQueryCases(end => end.Wait())
+public sealed class SlowQueryInRealTimeSpec : SlowQueryCases
 {
     private volatile Task<int>? _requested;
 

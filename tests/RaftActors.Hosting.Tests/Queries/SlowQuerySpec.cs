@@ -7,7 +7,7 @@ using RaftActors.Tests.Shared.Virtual;
 namespace RaftActors.Hosting.Tests.Queries;
 
 [Collection(VirtualTime.Name)]
-public sealed class SlowQuerySpec() : SlowQueryCases(end => end.Wait())
+public sealed class SlowQuerySpec : SlowQueryCases
 {
     [Fact]
     public async Task Member_that_falls_silent_during_a_query_must_be_left_after_a_second()

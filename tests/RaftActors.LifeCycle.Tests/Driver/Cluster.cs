@@ -156,6 +156,7 @@ internal sealed class Cluster(Plan plan, Trace trace) : IAsyncDisposable
                 {{machine.Hocon}}
                 raft-actors.stream-defaults { snapshot-every-entries = {{plan.SnapshotEvery}}, snapshot-reserved-entries = 5 }
                 raft-actors.journal.wal { segment-size = 64k, spare-segments = 1 }
+                {{(plan.Setup.HasFlag(Setup.Unsynced) ? "raft-actors.journal.wal.fsync = off" : "")}}
                 {{_tinySettings}}
                 """,
         };

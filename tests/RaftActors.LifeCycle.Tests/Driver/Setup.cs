@@ -17,4 +17,7 @@ internal enum Setup
 
     /// <summary>The final check stops one node, and not each in turn.</summary>
     Brief = 8,
+
+    /// <summary>The write-ahead log does not sync. This is never drawn: it shows that a loss of power is noticed.</summary>
+    Unsynced = 16,
 }

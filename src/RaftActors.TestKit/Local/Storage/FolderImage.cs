@@ -41,8 +41,8 @@ internal sealed record FolderImage(ImmutableDictionary<string, byte[]> Files)
         }
 
         using FileStream file = new(path, FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete);
-        using MemoryStream bytes = new();
-        file.CopyTo(bytes);
-        return bytes.ToArray();
+        byte[] bytes = new byte[file.Length];
+        Array.Resize(ref bytes, file.ReadAtLeast(bytes, bytes.Length, throwOnEndOfStream: false));
+        return bytes;
     }
 }
