@@ -6,7 +6,7 @@ using static RaftActors.LifeCycle.Tests.Model.ViolationException;
 namespace RaftActors.LifeCycle.Tests.Driver;
 
 /// <summary>What a team does that knows only one rule: replace a node, and wait for its readiness.</summary>
-internal sealed class Additions(Cluster cluster, Deployments deployments, NodeChanges nodes, Clients clients)
+internal sealed class Additions(Cluster cluster, Tool tool, Deployments deployments, NodeChanges nodes, Clients clients)
 {
     /// <summary>The stream stays for the rest of the life.</summary>
     public async Task AddStreamAsync()
@@ -52,6 +52,7 @@ internal sealed class Additions(Cluster cluster, Deployments deployments, NodeCh
         await deployments.RollBackAsync(1);
         await clients.WriteAsync(IAppClient.Orders);
         ServiceNode first = cluster.Nodes[0];
+        StreamStatus[] before = await first.StatusAsync();
         await first.RestartAsync(isKilled, next: deployments.Finalized with { Surcharge = 1 });
         for (int probe = 0; probe < 20; probe++)
         {
@@ -61,6 +62,16 @@ internal sealed class Additions(Cluster cluster, Deployments deployments, NodeCh
         }
 
         await deployments.RollBackAsync(1);
+
+        // A member that had no command to replay goes on with new ones. If it saves their results before the next comparison, the
+        // guarantees ask for a rebuild.
+        foreach (StreamStatus now in (await first.StatusAsync()).Where(status => status.Health == StreamHealth.Diverged))
+        {
+            if (before.Any(earlier => earlier.Stream == now.Stream && earlier.AppliedIndex < now.SnapshotIndex))
+            {
+                await tool.DoAsync($"rebuild --node {first.Address} --stream {now.Name}");
+            }
+        }
     }
 
     /// <summary>The last node is forgotten, and then down for a while.</summary>

@@ -40,7 +40,7 @@ internal sealed class Life
         _faults = new MachineFaults(cluster);
         _storm = new Storm(cluster, _tool, _faults, _badCommands, _repairs);
         _failures = new Failures(cluster, _nodes, _clients, callers, _faults);
-        _additions = new Additions(cluster, _deployments, _nodes, _clients);
+        _additions = new Additions(cluster, _tool, _deployments, _nodes, _clients);
         _migrations = new Migrations(cluster, _deployments, _clients);
         _purges = new Purges(cluster, _tool, _clients);
     }

@@ -43,12 +43,15 @@ internal sealed class MachineFaults(Cluster cluster)
     public Task ImpairAsync(Disturbance fault, ServiceNode[] nodes, double seconds) => Task.WhenAll(nodes.Select(async node =>
     {
         Machine machine = node.Machine!;
+
+        // A write that begins a segment takes several syncs, and after 3 s a disk counts as hung. With all disks slow, it must not.
+        TimeSpan sync = nodes.Length > 1 && machine.Disk.Drive is not null ? SlowSync / 2 : SlowSync;
         Action<bool> set = fault switch
         {
             Disturbance.Partition => isOn => machine.IsPartitioned = isOn || node.IsIsolated,
             Disturbance.Freeze => isOn => machine.IsFrozen = isOn,
             Disturbance.HungDisk => isOn => machine.DiskDelay = isOn ? TimeSpan.MaxValue : default,
-            Disturbance.SlowDisk => isOn => machine.DiskDelay = isOn ? SlowSync : default,
+            Disturbance.SlowDisk => isOn => machine.DiskDelay = isOn ? sync : default,
             Disturbance.SlowLink => isOn => machine.LinkDelay = isOn ? SlowHop : default,
             Disturbance.ClockJump => isOn => machine.ClockOffset = TimeSpan.FromSeconds(isOn ? cluster.Random.Next(-90, 90) : 0),
             _ => throw new ArgumentOutOfRangeException(nameof(fault)),

@@ -129,6 +129,12 @@ internal sealed partial class Repairs(
         await clients.WriteAsync(name, CommandKind.PlantBugs);
         await EventLoop.DelayAsync(10);
         await SkipFailedAsync(stream, " --all");
+
+        // The leader tries only the entries that it has in memory, and says so.
+        if (cluster.Plan.Setup.HasFlag(Setup.Tiny) && tool.Preview.Contains("could not be tried", StringComparison.Ordinal))
+        {
+            await SkipUndecidedAsync();
+        }
     }
 
     /// <summary>The leader dies while a bad command is decided. If the members stop, the operator must be able to skip it.</summary>

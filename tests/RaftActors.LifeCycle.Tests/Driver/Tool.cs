@@ -15,6 +15,9 @@ internal sealed partial class Tool(Cluster cluster)
     /// <summary>The next command is killed while it runs.</summary>
     public bool KillsNext { get; set; }
 
+    /// <summary>The output of the latest command that asked for a confirmation.</summary>
+    public string Preview { get; private set; } = "";
+
     /// <summary>Runs a command once. For <c>restore</c>, <paramref name="offline"/> is the node whose disk and settings it gets.</summary>
     public async Task<Result> RunAsync(string[] words, ServiceNode? offline = null)
     {
@@ -57,6 +60,7 @@ internal sealed partial class Tool(Cluster cluster)
             Result result = await RunAsync(words.Split(' '), offline);
             if (confirms && Confirmation().Match(result.Output) is { Success: true } asked)
             {
+                Preview = result.Output;
                 result = await RunAsync([.. words.Split(' '), "--confirm", asked.Groups[1].Value], offline);
             }
 
