@@ -45,7 +45,8 @@ public static class PoolWork
         factory.StartNew(work, token, Adjust(options, on), Replace(on));
 
     public static Task<T> StartNew<T>(
-        TaskFactory factory, Func<object?, T> work, object? state, CancellationToken token, TaskCreationOptions options, TaskScheduler on) =>
+        TaskFactory factory, Func<object?, T> work, object? state, CancellationToken token, TaskCreationOptions options,
+        TaskScheduler on) =>
         factory.StartNew(work, state, token, Adjust(options, on), Replace(on));
 
     public static void Start(Task task) => Start(task, TaskScheduler.Current);

@@ -38,7 +38,8 @@ internal sealed class FencedResource
                 .Select(l => l.Term).DefaultIfEmpty().Max();
             ThrowUnless(leader.Term < 1L << 53, "token is not exact as a double", () => $"{leader.Name} has {leader.Term}");
             bool isExcused = HasSeenWrongClock && leader.History > 0;
-            ThrowUnless(leader.Term > highest || isExcused, "term went back", () => $"{leader.Name} has term {leader.Term} after {highest}");
+            ThrowUnless(
+                leader.Term > highest || isExcused, "term went back", () => $"{leader.Name} has term {leader.Term} after {highest}");
         }
     }
 }
