@@ -43,7 +43,9 @@ public sealed class VirtualTime : ITestCollectionHost
 
     private static bool TryRunInside(string serialized, int seed, Func<IMessageSinkMessage, bool> send)
     {
-        IXunitTestCase test = (IXunitTestCase)Framework().GetExecutor(typeof(VirtualTime).Assembly.GetName()).Deserialize(serialized);
+        // xUnit draws GUIDs here, so this needs a run too.
+        IXunitTestCase test = (IXunitTestCase)EventLoop.Run(
+            seed, () => Task.FromResult(Framework().GetExecutor(typeof(VirtualTime).Assembly.GetName()).Deserialize(serialized)));
         TestLog log = TestLog.Begin();
         log.Seed = seed;
         using TestLogFramework.Bus bus = new(send, log);
