@@ -15,7 +15,7 @@ internal static class Program
         Option<string> traces = new("--out") { Description = "Where traces go.", DefaultValueFactory = _ => "artifacts/simulation" };
         Option<bool> keepGoing = new("--keep-going") { Description = "Go on after a failure, and do not shrink it." };
         Option<bool> steps = new("--steps") { Description = "Write every step and packet to a file, to find where two runs part." };
-        Option<bool> fromInput = new("--plans-from-input") { Description = "Read a plan from each line, up to an empty one." };
+        Option<bool> fromInput = new("--plans-from-input") { Description = "Read a plan or a seed from each line, up to an empty one." };
         RootCommand command = new("Takes a service through its whole life, in virtual time.")
         {
             seed, seeds, plans, fromInput, traces, keepGoing, steps, SoakCommand.Create(),
@@ -38,11 +38,15 @@ internal static class Program
         return command.Parse(args).Invoke(new InvocationConfiguration { ProcessTerminationTimeout = null, Error = Console.Error });
     }
 
+    // Each " with NAME" at the end of a line switches on a mutant for that life. Only the copy of RaftActors.Mutants.Tests has any.
     private static IEnumerable<Plan> ReadPlans()
     {
         while (Console.ReadLine() is { Length: > 0 } line)
         {
-            yield return Plan.Parse(line);
+            string[] parts = line.Split(" with ");
+            Array.ForEach(parts[1..], mutant => AppContext.SetData($"Mutant.{mutant}", true));
+            yield return int.TryParse(parts[0], out int seed) ? RandomPlans.Draw(seed) : Plan.Parse(parts[0]);
+            Array.ForEach(parts[1..], mutant => AppContext.SetData($"Mutant.{mutant}", false));
         }
     }
 }
