@@ -1,6 +1,5 @@
 using RaftActors.Protocol;
 using RaftActors.TestKit.Simulation;
-using Xunit;
 using Xunit.Abstractions;
 
 namespace RaftActors.Mutants.Tests;
