@@ -149,7 +149,7 @@ public sealed class LifeCycleSpec(LifeProcess lives) : IClassFixture<LifeProcess
     [Fact]
     public async Task A_loss_of_power_is_survived_only_by_a_log_that_syncs()
     {
-        await lives.RunAsync("1 3 automatic 25 wal brief Storm+PowerLoss");
+        await lives.RunAsync("1 3 automatic 25 wal brief Storm+PowerLoss", "6 1 automatic 25 wal brief Storm:60+PowerLoss");
         Assert.StartsWith("FAILED", await lives.ReportOnAsync("1 3 automatic 25 wal brief unsynced Storm+PowerLoss"));
     }
 

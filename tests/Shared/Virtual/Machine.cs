@@ -158,5 +158,11 @@ internal sealed class Machine
         }
 
         OnWrite?.Invoke();
+
+        // Otherwise a single voter would go on acknowledging writes that its successor's disk does not have.
+        if (IsKilled)
+        {
+            throw new IOException("the process was killed");
+        }
     }
 }
