@@ -55,7 +55,7 @@ Task("Precompile").IsDependentOn("Build").WithCriteria(all || rest || extended).
 {
     // Not every library: the compiler does not finish LanguageExt.Core, and what few processes load costs less in the JIT.
     var wanted = new Regex(@"^(RaftActors|KvServer|Akka|DotNetty|Google\.Protobuf|Newtonsoft|linq2db|Microsoft\.Data\.Sqlite|Spectre"
-        + @"|SQLitePCLRaw|System\.(CommandLine|Configuration))(?!.*(Tests|Bench|Analyzers|Dcf|DistributedData|Sharding|TCK))");
+        + @"|SQLitePCLRaw|System\.(CommandLine|Configuration))(?!.*(Tests|Bench|Analyzers|Dcf|Determinism|DistributedData|Sharding|TCK))");
     var folder = System.IO.Path.GetFullPath("artifacts/precompiled");
     CleanDirectory(folder);
     var sdk = Capture("dotnet", "msbuild", "src/RaftActors.Protocol", "-restore", "-t:ResolveFrameworkReferences;ResolveReadyToRunCompilers",
