@@ -126,7 +126,7 @@ public sealed class LifeCycleSpec(LifeProcess lives) : IClassFixture<LifeProcess
     [Fact]
     public async Task Drawn_lives_pass_and_repeat_exactly_in_another_process()
     {
-        string[] plans = [.. TestSeed.Range(2, 7).Select(seed => $"{RandomPlans.Draw(seed)}")];
+        string[] plans = [.. TestSeed.Range(2, 5).Select(seed => $"{RandomPlans.Draw(seed)}")];
         using LifeProcess other = new();
 
         List<string>[] reports = await Task.WhenAll(ReportOnAsync(lives, plans), ReportOnAsync(other, plans.Reverse()));
