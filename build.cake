@@ -55,7 +55,7 @@ Task("Precompile").IsDependentOn("Build").WithCriteria(all || rest || extended).
 {
     // Not every library: the compiler does not finish LanguageExt.Core, and what few processes load costs less in the JIT.
     var wanted = new Regex(@"^(RaftActors|KvServer|Akka|DotNetty|Google\.Protobuf|Newtonsoft|linq2db|Microsoft\.Data\.Sqlite|Spectre"
-        + @"|SQLitePCLRaw|System\.(CommandLine|Configuration))(?!.*(Tests|Bench|Analyzers|Dcf|Determinism|DistributedData|Sharding|TCK))");
+        + @"|SQLitePCLRaw|System\.(CommandLine|Configuration))(?!.*(Tests|Bench|Analyzers|Dcf|DistributedData|Sharding|TCK))");
     var folder = System.IO.Path.GetFullPath("artifacts/precompiled");
     CleanDirectory(folder);
     var sdk = Capture("dotnet", "msbuild", "src/RaftActors.Protocol", "-restore", "-t:ResolveFrameworkReferences;ResolveReadyToRunCompilers",
@@ -68,6 +68,9 @@ Task("Precompile").IsDependentOn("Build").WithCriteria(all || rest || extended).
     var compiler = (string)JsonNode.Parse(sdk.Output)!["Items"]!["Crossgen2Tool"]![0]!["FullPath"]!;
     var libraries = GetFiles($"{{src,tests,examples}}/**/bin/{configuration}/net10.0/*.runtimeconfig.json")
         .Select(program => program.GetDirectory().FullPath).Distinct()
+
+        // The simulation loads a second copy of each library, for which .NET would use the precompiled generics of the first.
+        .Where(bin => !System.IO.File.Exists($"{bin}/RaftActors.Determinism.dll"))
         .SelectMany(bin => System.IO.Directory.GetFiles(bin, "*.dll"))
         .Where(file => wanted.IsMatch(System.IO.Path.GetFileName(file)))
         .GroupBy(file => Convert.ToHexString(SHA256.HashData(System.IO.File.ReadAllBytes(file))))

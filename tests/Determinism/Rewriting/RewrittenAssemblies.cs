@@ -15,10 +15,7 @@ internal sealed partial class RewrittenAssemblies
     {
         foreach (string path in ((string)AppContext.GetData("TRUSTED_PLATFORM_ASSEMBLIES")!).Split(Path.PathSeparator))
         {
-            // The full tier precompiles libraries across modules, and keeps the originals. Such code must not be loaded twice.
-            _originals[Path.GetFileNameWithoutExtension(path)] = File.Exists($"{path}.il") && IsSame(path, $"{path}.il")
-                ? $"{path}.il"
-                : path;
+            _originals[Path.GetFileNameWithoutExtension(path)] = path;
         }
 
         _originals.Values.Select(Path.GetDirectoryName).OfType<string>().Distinct().ToList().ForEach(_resolver.AddSearchDirectory);
@@ -41,7 +38,7 @@ internal sealed partial class RewrittenAssemblies
                 ThrowIfSymbolsAreNotMatching = false,
             });
             string version = $"{module.Mvid:N}"[..12] + $"{typeof(Sandbox).Module.ModuleVersionId:N}"[..12];
-            string path = Path.Combine(_cache, name, version, $"{name}.dll");
+            string path = Path.Combine(_cache, Path.GetFileNameWithoutExtension(original), version, Path.GetFileName(original));
             if (!Directory.Exists(Path.GetDirectoryName(path)))
             {
                 Write(module, new FileInfo(path));
@@ -60,13 +57,6 @@ internal sealed partial class RewrittenAssemblies
          | Newtonsoft | Google\.Protobuf | ZstdSharp | K4os | SQLitePCLRaw | LanguageExt | linq2db | Dapper )
         """, RegexOptions.IgnorePatternWhitespace | RegexOptions.ExplicitCapture)]
     private static partial Regex Unchanged();
-
-    // A later build replaces the library, and leaves the outdated original.
-    private static bool IsSame(string library, string original)
-    {
-        using ModuleDefinition one = ModuleDefinition.ReadModule(library), other = ModuleDefinition.ReadModule(original);
-        return one.Mvid == other.Mvid;
-    }
 
     // The folder appears whole, since other processes may do the same. It is empty if there is nothing to change.
     private static void Write(ModuleDefinition module, FileInfo file)
