@@ -46,6 +46,9 @@ public sealed class VirtualTime : ITestCollectionHost
         // xUnit draws GUIDs here, so this needs a run too.
         IXunitTestCase test = (IXunitTestCase)EventLoop.Run(
             seed, () => Task.FromResult(Framework().GetExecutor(typeof(VirtualTime).Assembly.GetName()).Deserialize(serialized)));
+
+        // xUnit derives the ID from the arguments at its first use, and the run converts them in place.
+        _ = test.UniqueID;
         TestLog log = TestLog.Begin();
         log.Seed = seed;
         using TestLogFramework.Bus bus = new(send, log);
