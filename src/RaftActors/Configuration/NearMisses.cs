@@ -70,13 +70,17 @@ internal static class NearMisses
     // Other sections, such as an application's mail settings or a second transport, have such switches of their own.
     private static bool IsMisplacedSwitch(Config config, string path, HoconValue value)
     {
+        if (!value.IsString() || !ScalarText.TryReadSwitch(value.GetString() ?? "", out bool isOn) || !isOn)
+        {
+            return false;
+        }
+
         string[] parts = path.Split('.');
         bool isRemoting = parts is [_] or ["akka", _] || parts.Any(p => Normalize(p) == "dotnetty")
             || (parts.Length > 2 && IsNear($"{parts[0]}.{parts[1]}", "akka.remote"))
             || path.StartsWith("raft-actors.transport.", StringComparison.Ordinal);
         return isRemoting
             && (IsTlsSwitch(parts[^1]) || IsTlsSwitch(string.Concat(parts.TakeLast(2))))
-            && value.IsString() && ScalarText.TryReadSwitch(value.GetString() ?? "", out bool isOn) && isOn
             && !config.GetStringList("akka.remote.enabled-transports", []).Contains(string.Join('.', parts[..^1]), StringComparer.Ordinal);
     }
 
@@ -84,11 +88,15 @@ internal static class NearMisses
         Normalize(key) is "ssl" or "usessl" or "sslenable" or "sslenabled" or "sslenablessl"
         || (Normalize(key).Length >= 8 && IsNear(key, "enable-ssl"));
 
-    private static bool IsNear(string written, string known) =>
-        SettingsKeys.Distance(Normalize(written), Normalize(known)) <= (known.Length < 8 ? 1 : 2);
+    private static bool IsNear(string written, string known)
+    {
+        (string a, string b, int maxEdits) = (Normalize(written), Normalize(known), known.Length < 8 ? 1 : 2);
+        return Math.Abs(a.Length - b.Length) <= maxEdits && SettingsKeys.Distance(a, b) <= maxEdits;
+    }
 
     private static string Normalize(string key) =>
-        string.Concat(key.Where(char.IsLetterOrDigit)).ToLowerInvariant().Replace("tls", "ssl", StringComparison.Ordinal);
+        new string(Array.FindAll(key.ToCharArray(), char.IsLetterOrDigit)).ToLowerInvariant()
+            .Replace("tls", "ssl", StringComparison.Ordinal);
 
     private static IEnumerable<(string Path, HoconValue Value)> Leaves(string path, HoconValue value) =>
         value.GetObject() is { } section ? section.Items.SelectMany(item => Leaves($"{path}.{item.Key}", item.Value)) : [(path, value)];

@@ -18,6 +18,9 @@ internal static class ApplicationTypes
     private static readonly ConcurrentDictionary<Assembly, bool> Roots = new();
     private static readonly ConcurrentDictionary<Assembly, bool> InUse = new();
 
+    // Each tenant of a catalog asks for these when it starts.
+    private static readonly ConcurrentDictionary<(Assembly In, Type Of), Type[]> Subtypes = new();
+
     public static bool IsFramework(Assembly assembly) => Framework.GetOrAdd(assembly, static a => IsFramework(a.GetName()));
 
     public static void AddRoot(Type contract)
@@ -40,9 +43,7 @@ internal static class ApplicationTypes
     public static IEnumerable<Type> SubtypesOf(Type type) =>
         type.IsSealed || IsFramework(type.Assembly) || IsRuntime(type.Assembly.GetName())
             ? []
-            : Assemblies(type).SelectMany(TypesOf).SelectMany(named => named)
-                .Where(t => t != type && t is { IsAbstract: false, ContainsGenericParameters: false } && t.IsAssignableTo(type)).Distinct()
-                .WithoutCopies(type);
+            : AllSubtypesOf(type).Where(t => t != type && t is { IsAbstract: false, ContainsGenericParameters: false }).WithoutCopies(type);
 
     /// <summary>
     /// An assembly can be loaded into several contexts, as by a test runner that inspects it, or as a plugin. Of the copies of a type,
@@ -54,9 +55,7 @@ internal static class ApplicationTypes
             ? copies.AsEnumerable()
             : copies.GroupBy(copy => Closeness(copy.Assembly, declared)).MaxBy(equal => equal.Key)!);
 
-    public static bool HasGenericSubtypes(Type type) => !type.IsSealed
-        && Assemblies(type).SelectMany(TypesOf).SelectMany(named => named)
-            .Any(t => t.IsGenericTypeDefinition && TypeNames.Derives(t, type));
+    public static bool HasGenericSubtypes(Type type) => !type.IsSealed && AllSubtypesOf(type).Any(t => t.IsGenericTypeDefinition);
 
     /// <summary>The static classes in the assembly of one of the application's types.</summary>
     public static IEnumerable<Type> StaticClassesBeside(Type type) => IsFramework(type.Assembly)
@@ -72,6 +71,10 @@ internal static class ApplicationTypes
     public static IEnumerable<Assembly> ReachedFrom(Assembly root) => Closures.GetOrAdd(root, Closure);
 
     public static IEnumerable<Type> TypesIn(Assembly assembly) => TypesOf(assembly).SelectMany(named => named).Distinct();
+
+    private static IEnumerable<Type> AllSubtypesOf(Type type) => Assemblies(type).SelectMany(assembly => Subtypes.GetOrAdd(
+        (assembly, type),
+        static k => [.. TypesIn(k.In).Where(t => t.IsGenericTypeDefinition ? TypeNames.Derives(t, k.Of) : t.IsAssignableTo(k.Of))]));
 
     private static IEnumerable<Assembly> Assemblies(Type declared) => AppDomain.CurrentDomain.GetAssemblies()
         .Where(a => Roots.GetOrAdd(a, IsRoot))

@@ -8,8 +8,8 @@ internal sealed class HandlerCode
 {
     private const int MaxDepth = 4;
 
-    // Without delegates, the class alone decides.
-    private static readonly ConcurrentDictionary<Type, ConcurrentDictionary<string, ReachableCode>> OfClasses = new();
+    // The objects of a class usually hold the same delegates, so their code is read only once.
+    private static readonly ConcurrentDictionary<Type, HandlerCode> Latest = new();
 
     private readonly Type _machine;
     private readonly List<(FieldInfo Field, MethodBase Target)> _delegates = [];
@@ -19,7 +19,8 @@ internal sealed class HandlerCode
     {
         _machine = machine.GetType();
         FindDelegates(machine, MaxDepth);
-        _codes = _delegates.Count == 0 ? OfClasses.GetOrAdd(_machine, static _ => new()) : new();
+        _codes = Latest.TryGetValue(_machine, out HandlerCode? last) && last._delegates.SequenceEqual(_delegates) ? last._codes : new();
+        Latest[_machine] = this;
     }
 
     public ReachableCode Commands => Of("Apply OnVersionRaised");
