@@ -100,7 +100,11 @@ internal sealed class OpenProposals
     }
 
     /// <summary>The core gets these now, and answers at once with <see cref="Accept"/> or <see cref="Refuse"/>.</summary>
-    public void Propose(PendingProposal[] batch) => _proposing = batch;
+    public void Propose(PendingProposal[] batch)
+    {
+        Invariant.That(_proposing is null, "The core has neither accepted nor refused the previous proposals.");
+        _proposing = batch;
+    }
 
     /// <summary>They are in the log, from this entry on.</summary>
     public void Accept(EntryId first, TimeSpan now)
@@ -205,6 +209,7 @@ internal sealed class OpenProposals
         {
             if (entry.Id.Index >= from && entry.Id.Index <= to && Find(entry) is { } sent)
             {
+                Invariant.That((sent.Entry ?? entry.Id) == entry.Id, $"One proposal is committed as {sent.Entry} and as {entry.Id}.");
                 sent.Entry = entry.Id;
                 CommittedOrder = Math.Max(CommittedOrder, sent.Proposal.Order);
                 (found ??= new IProposalResult?[batch.Count])[entry.Id.Index - batch.FirstIndex] = sent;

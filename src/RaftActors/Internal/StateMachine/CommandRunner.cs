@@ -356,6 +356,9 @@ internal sealed class CommandRunner(
 
     private void Complete(ApplyRun run, CommittedEntries? entries, SessionPass? pass)
     {
+        // The first batch of an epoch also covers the indexes that the epoch skips.
+        LogIndex first = run.From == run.Batch.FirstEntryIndex ? run.Batch.FirstIndex : run.From;
+        Invariant.That(machine.Applied < run.From && first <= machine.Applied.Next, $"Entry {run.From} has followed {machine.Applied}.");
         machine.Applied = run.To;
         stored.OnApplied(run.Batch);
         Crashes?.OnApplied(new EntryId(run.Batch.Term, run.To));

@@ -51,6 +51,9 @@ internal sealed class MachineCaller
         context.Self.Crashes?.Attach(context, () => _features.State.Machine.Code);
     }
 
+    /// <summary>The state holds exactly the effects of the applied entries.</summary>
+    private bool IsSettled => !_machine.HasFailed && !_commands.IsPaused && !_migrations.IsOpen;
+
     /// <summary>What a message counts as, until a part says more. A task is a step of loading a snapshot.</summary>
     public static MachineCallKind KindOf(object message) => message switch
     {
@@ -131,6 +134,9 @@ internal sealed class MachineCaller
 
     private void Handle(object message)
     {
+        Invariant.That(
+            message is not (ApplyRuns or RunReads or CaptureSnapshot) || IsSettled || _machine.HasFailed,
+            $"{message.GetType().Name} has reached a state that a failed command or a migration has half changed.");
         switch (message)
         {
             case ApplyRuns apply:
@@ -219,11 +225,10 @@ internal sealed class MachineCaller
     {
         if (request.SoFar is { } status)
         {
-            bool isSettled = !_machine.HasFailed && !_commands.IsPaused && !_migrations.IsOpen;
             request.Answer(status with
             {
                 AppliedIndex = _machine.Applied,
-                StateHash = request.ComputesHash && isSettled ? _queries.HashFor(request) : 0,
+                StateHash = request.ComputesHash && IsSettled ? _queries.HashFor(request) : 0,
                 Sessions = _sessions.Table.Count,
                 Timers = _features.State.TimerUsage(),
                 Keys = _features.State.KeyUsage(_context.Clock.Date.UtcTicks),

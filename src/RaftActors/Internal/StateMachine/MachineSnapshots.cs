@@ -54,6 +54,7 @@ internal sealed class MachineSnapshots(
             return;
         }
 
+        Invariant.That(restore.Index >= machine.Applied, $"The state would go back from {machine.Applied} to {restore.Index}.");
         long bytes = 0;
         try
         {

@@ -132,6 +132,7 @@ internal sealed class StateRewind(CallerContext context, GuardedMachine machine)
         }
         else
         {
+            Invariant.That(_at == machine.Applied, $"An undo has replayed up to {_at}, and not to {machine.Applied}.");
             machine.Replays.OnSaving();
             TakeCopy();
             if (!machine.Replays.TryEndRewind())

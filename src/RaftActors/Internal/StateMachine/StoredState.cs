@@ -204,6 +204,7 @@ internal sealed class StoredState(
                 return;
             }
 
+            Invariant.That(_position.Applied.Index == machine.Applied, $"The state at {machine.Applied} would be stored as {_position}.");
             _commitTimer?.Cancel();
             _sessionRecords!.Flush(sessions.Table);
             store.CommitBatch(_position);
