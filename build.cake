@@ -158,8 +158,13 @@ Task("Simulate").Does(() =>
         var (start, count) = (Argument("seed", Random.Shared.Next(1, 1_000_000_000)), Argument("seeds", 1000));
         var which = Argument("plan", "") is { Length: > 0 } plan ? $"--plan \"{plan}\"" : $"--seed {start} --seeds {count}";
         var switches = string.Concat(new[] { "keep-going", "steps" }.Where(name => HasArgument(name)).Select(name => $" --{name}"));
-        if (Dotnet($"run --project {Lives} -c {configuration} --no-build -- {which}{switches}", mayFail: true) != 0)
-            throw new Exception("The simulation has not passed; the reason stands above.");
+        const string Report = "artifacts/simulation/coverage.xml";
+        var collector = !HasArgument("coverage") ? ""
+            : $"tool exec dotnet-coverage@18.12.0 --yes -- collect -s {Lives}/Coverage/settings.xml -f cobertura -o {Report} -- dotnet ";
+        var program = $"{Lives}/bin/{configuration}/net10.0/RaftActors.LifeCycle.Tests.dll";
+        var verdict = Dotnet($"{collector}{program} {which}{switches}", mayFail: true);
+        if (collector != "") Dotnet($"{program} coverage {Report}");
+        if (verdict != 0) throw new Exception("The simulation has not passed; the reason stands above.");
         return;
     }
 

@@ -21,40 +21,56 @@ public sealed class Drive
 
     public string Folder { get; }
 
-    /// <summary>Runs within each sync of a file, before anything is durable. It blocks for as long as the sync takes.</summary>
-    public Action WhileSyncing { get; set; } = () => Substitutes.Threads.Sleep(1);
+    /// <summary>Runs within each sync of a file. It blocks for as long as the sync takes, and returns whether that succeeds.</summary>
+    public Func<bool> WhileSyncing { get; set; } = () => true;
 
-    /// <summary>Returns what the next process finds if this one ends now. The files of the copy count as synced.</summary>
+    /// <summary>Returns what the next process finds if this one ends now. With power, what is not synced stays so in the copy.</summary>
     /// <param name="losesPower">
     /// Each sector that was written since its file's last sync is then old or new. Each folder has its synced names or its present ones.
     /// </param>
     public Drive CopyTo(string folder, bool losesPower)
     {
         Drive copy = new(folder);
+        if (!losesPower)
+        {
+            Dictionary<Inode, Inode> copies = _names.ToDictionary(n => n.Value, n => copy.Add(InCopy(n.Key), Read(n.Key), n.Value.Synced));
+            foreach ((string path, Inode file) in _syncedNames)
+            {
+                copy._syncedNames[InCopy(path)] = copies.GetValueOrDefault(file) ?? new Inode(copy) { Synced = file.Synced };
+            }
+
+            return copy;
+        }
+
         foreach (string parent in _names.Keys.Concat(_syncedNames.Keys).Select(Path.GetDirectoryName).OfType<string>().Distinct())
         {
-            foreach ((string path, Inode file) in In(parent, losesPower && EventLoop.Current.Random.Next(2) == 0 ? _syncedNames : _names))
+            foreach ((string path, Inode file) in In(parent, EventLoop.Current.Random.Next(2) == 0 ? _syncedNames : _names))
             {
-                byte[] written = file.Path is null ? file.Synced : Read(file.Path);
-                copy.Add(Path.GetRelativePath(Folder, path), losesPower ? Tear(file.Synced, written) : written);
+                byte[] torn = Tear(file.Synced, file.Path is null ? file.Synced : Read(file.Path));
+                copy._syncedNames[InCopy(path)] = copy.Add(InCopy(path), torn, torn);
             }
         }
 
         return copy;
+
+        string InCopy(string path) => copy.Folder + path[Folder.Length..];
     }
 
     internal static Drive? At(string path) => EventLoop.Current.Drives.FindLast(drive =>
         path.StartsWith(drive.Folder, StringComparison.Ordinal) && path.AsSpan(drive.Folder.Length) is [] or ['/' or '\\', ..]);
 
-    internal static void Sync(SafeFileHandle handle)
+    internal static bool TrySync(SafeFileHandle handle)
     {
-        if (Open.TryGetValue(handle, out Inode? file))
+        if (!Open.TryGetValue(handle, out Inode? file))
         {
-            // A sync need not cover what is written while it runs.
-            byte[] content = Read(handle);
-            file.Drive.WhileSyncing();
-            file.Synced = content;
+            return true;
         }
+
+        // A sync need not cover what is written while it runs.
+        byte[] content = Read(handle);
+        bool hasSucceeded = file.Drive.WhileSyncing();
+        file.Synced = hasSucceeded ? content : file.Synced;
+        return hasSucceeded;
     }
 
     // It never hangs: the runtime creates folders under a lock of the process, which all simulated machines share.
@@ -120,12 +136,11 @@ public sealed class Drive
         return RandomAccess.Read(handle, content, 0) == content.Length ? content : throw new IOException("A read was incomplete.");
     }
 
-    private void Add(string name, byte[] content)
+    private Inode Add(string path, byte[] content, byte[] synced)
     {
-        string path = Path.Combine(Folder, name);
         Directory.CreateDirectory(Path.GetDirectoryName(path)!);
         File.WriteAllBytes(path, content);
-        _names[path] = _syncedNames[path] = new Inode(this) { Path = path, Synced = content };
+        return _names[path] = new Inode(this) { Path = path, Synced = synced };
     }
 
     private sealed class Inode(Drive drive)

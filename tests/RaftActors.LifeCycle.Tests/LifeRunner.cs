@@ -1,7 +1,7 @@
 using System.Diagnostics;
 using RaftActors.LifeCycle.Tests.Driver;
 using RaftActors.Tests.Shared.Virtual;
-using Report = (string Summary, string? Rule, string? Message, string[] Trace);
+using Report = (string Summary, int Events, string? Rule, string? Message, string[] Trace);
 
 namespace RaftActors.LifeCycle.Tests;
 
@@ -11,7 +11,7 @@ internal sealed class LifeRunner(string folder, bool writesSteps)
     /// <summary>Returns whether all have passed.</summary>
     public bool Run(IEnumerable<Plan> plans, bool keepGoing)
     {
-        (int passed, int failed) = (0, 0);
+        (int passed, int failed, int events, long start) = (0, 0, 0, Stopwatch.GetTimestamp());
         foreach (Plan plan in plans)
         {
             long began = Stopwatch.GetTimestamp();
@@ -19,6 +19,7 @@ internal sealed class LifeRunner(string folder, bool writesSteps)
             Report report = Live(plan, steps);
             double seconds = Stopwatch.GetElapsedTime(began).TotalSeconds;
             Console.WriteLine($"{(report.Rule is null ? "passed" : "FAILED")} {plan} ({report.Summary}) in {seconds:0.0} s");
+            events += report.Events;
             if (report.Rule is null)
             {
                 passed++;
@@ -29,12 +30,14 @@ internal sealed class LifeRunner(string folder, bool writesSteps)
             Explain(plan, report);
             if (!keepGoing)
             {
-                Shrink(plan, report);
+                Plan simplest = Shrink(plan, report.Rule);
+                Console.WriteLine($"Repeat it with: ./build.sh simulate --life --plan=\"{simplest}\"");
                 break;
             }
         }
 
-        Console.WriteLine($"{passed} of {passed + failed} lives passed.");
+        double rate = events / Stopwatch.GetElapsedTime(start).TotalMinutes;
+        Console.WriteLine($"{passed} of {passed + failed} lives passed, with {rate:0} procedures and faults a minute.");
         return failed == 0;
     }
 
@@ -54,23 +57,22 @@ internal sealed class LifeRunner(string folder, bool writesSteps)
     {
         ConsoleCapture.DiscardOtherOutput();
         Outcome outcome = Life.Run(Plan.Parse(plan), steps);
-        return (outcome.Summary, outcome.Violation?.Rule, outcome.Violation?.Message, outcome.Trace);
+        return (outcome.Summary, outcome.Events, outcome.Violation?.Rule, outcome.Violation?.Message, outcome.Trace);
     }
 
-    private void Shrink(Plan plan, Report report)
+    private Plan Shrink(Plan plan, string rule)
     {
         foreach (Plan simpler in plan.Simpler())
         {
-            if (Live(simpler, null) is var again && again.Rule == report.Rule)
+            if (Live(simpler, null) is var again && again.Rule == rule)
             {
                 Console.WriteLine($"  also fails: {simpler}");
-                Shrink(simpler, again);
-                return;
+                Explain(simpler, again);
+                return Shrink(simpler, rule);
             }
         }
 
-        Explain(plan, report);
-        Console.WriteLine($"Repeat it with: ./build.sh simulate --life --plan=\"{plan}\"");
+        return plan;
     }
 
     private void Explain(Plan plan, Report report)

@@ -1,4 +1,5 @@
 using System.CommandLine;
+using RaftActors.LifeCycle.Tests.Coverage;
 using RaftActors.LifeCycle.Tests.Driver;
 using RaftActors.LifeCycle.Tests.Soak;
 
@@ -18,7 +19,7 @@ internal static class Program
         Option<bool> fromInput = new("--plans-from-input") { Description = "Read a plan or a seed from each line, up to an empty one." };
         RootCommand command = new("Takes a service through its whole life, in virtual time.")
         {
-            seed, seeds, plans, fromInput, traces, keepGoing, steps, SoakCommand.Create(),
+            seed, seeds, plans, fromInput, traces, keepGoing, steps, SoakCommand.Create(), CoverageCommand.Create(),
         };
         command.SetAction(parsed =>
         {

@@ -6,6 +6,8 @@ namespace RaftActors.Determinism.Substitutes;
 [Replaces(typeof(File), typeof(FileStream), typeof(Path), "RaftActors.Disk.DiskSync")]
 public static class Files
 {
+    private const int InputOutputError = 5;
+
     private static readonly Lazy<string> Temporary = new(CreateTemporaryFolder);
 
     /// <summary>One of this process, since another with the same seed draws the same file names.</summary>
@@ -41,11 +43,7 @@ public static class Files
     }
 
     /// <summary>Outside of a <see cref="Drive"/>, every write is durable at once.</summary>
-    public static int TrySync(SafeFileHandle file, bool metadata)
-    {
-        Drive.Sync(file);
-        return 0;
-    }
+    public static int TrySync(SafeFileHandle file, bool metadata) => Drive.TrySync(file) ? 0 : InputOutputError;
 
     public static int TrySyncFolder(string path)
     {

@@ -6,7 +6,8 @@ namespace RaftActors.Determinism.Substitutes;
 
 /// <summary>What a process can learn about its machine is the same in every run.</summary>
 [Replaces(typeof(Environment), typeof(GC), typeof(DriveInfo), typeof(AppDomain), typeof(MethodBase), typeof(PosixSignalRegistration),
-    "RaftActors.Threads.ThreadSignal", "RaftActors.Internal.NodeServices.FailoverWarmup", "RaftActors.Internal.Wire.SharedPort")]
+    "RaftActors.Threads.ThreadSignal", "RaftActors.Internal.NodeServices.FailoverWarmup", "RaftActors.Internal.Wire.SharedPort",
+    "RaftActors.Internal.NodeServices.FileUsage")]
 public static class Surroundings
 {
     public static int ProcessorCount() => 2;
@@ -24,6 +25,9 @@ public static class Surroundings
     public static long TotalSize(DriveInfo drive) => 100L << 30;
 
     public static long AvailableFreeSpace(DriveInfo drive) => 50L << 30;
+
+    /// <summary>There is no limit on open files.</summary>
+    public static object? OfProcess() => null;
 
     /// <summary>A real signal is meant for the simulation, not for a program in it.</summary>
     public static PosixSignalRegistration Create(PosixSignal signal, Action<PosixSignalContext> handler) =>

@@ -4,20 +4,22 @@ using Akka.Persistence.Journal;
 
 namespace RaftActors.LifeCycle.Tests.Application;
 
-/// <summary>An ordinary persistent actor with a list of numbers. Every incarnation has the same persistence ID.</summary>
+/// <summary>An ordinary persistent actor with a list of numbers.</summary>
 internal sealed class Account : ReceivePersistentActor
 {
-    public const string Tag = "deposits";
+    /// <summary>The persistence IDs. Each is also the tag of its events.</summary>
+    public const string Main = "account", Wallet = "wallet";
 
     private List<long> _numbers = [];
     private IActorRef _trimmer = ActorRefs.Nobody;
     private long _trimTo;
 
-    public Account()
+    public Account(string id)
     {
+        PersistenceId = id;
         Recover<Deposit>(deposit => _numbers.Add(deposit.Number));
         Recover<SnapshotOffer>(offer => _numbers = [.. ((State)offer.Snapshot).Numbers]);
-        Command<Deposit>(deposit => Persist(new Tagged(deposit, [Tag]), _ =>
+        Command<Deposit>(deposit => Persist(new Tagged(deposit, [id]), _ =>
         {
             _numbers.Add(deposit.Number);
             Sender.Tell(_numbers.Count);
@@ -34,12 +36,12 @@ internal sealed class Account : ReceivePersistentActor
         CommandAny(_ => Context.Stop(Self));
     }
 
-    public override string PersistenceId => "account";
+    public override string PersistenceId { get; }
 
     protected override void OnPersistFailure(Exception cause, object @event, long sequenceNr) => Sender.Tell(new Status.Failure(cause));
 
     /// <summary>Command and event. Answered with its place in the list.</summary>
-    internal sealed record Deposit(long Number);
+    internal sealed record Deposit(long Number, string Note = "");
 
     /// <summary>Saves a snapshot, and deletes the older ones and the events up to this number.</summary>
     internal sealed record Trim(long To);

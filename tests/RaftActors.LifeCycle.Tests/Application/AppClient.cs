@@ -22,7 +22,8 @@ internal abstract class AppClient<TCommand>(IServiceProvider services) : IAppCli
 
     public async Task<StreamId> CreateAsync(string tenant) => (await Catalog.CreateAsync(tenant)).Id;
 
-    public Task DeleteAsync(string tenant, bool isForced) => isForced ? Catalog.ForceDeleteAsync(tenant) : Catalog.DeleteAsync(tenant);
+    public Task<bool> DeleteAsync(string tenant, bool isForced) =>
+        isForced ? Catalog.ForceDeleteAsync(tenant) : Catalog.DeleteAsync(tenant);
 
     public async Task<Tenant[]> ListAsync() => [.. (await Catalog.ListAsync()).Select(s => new Tenant(s.Id, s.Name, s.Nodes, s.IsMoving))];
 
@@ -47,7 +48,8 @@ internal abstract class AppClient<TCommand>(IServiceProvider services) : IAppCli
 
     public Task<(long[] Answer, LogIndex Index)> ReloadAsync() => Orders.QueryWithIndexAsync(new Entries());
 
-    public Task<T> QueryAsync<T>(IQuery<T> query) => Orders.QueryAsync(query);
+    public Task<T> QueryAsync<T>(IQuery<T> query, ReadConsistency consistency, CancellationToken token) =>
+        Orders.QueryAsync(query, consistency, token);
 
     public async Task<(int Before, Booked Next)> WatchAsync(CancellationToken cancellationToken)
     {
@@ -59,39 +61,39 @@ internal abstract class AppClient<TCommand>(IServiceProvider services) : IAppCli
     public async Task<IReadOnlyList<IRaftEvent>> EventsOfAsync(long number, LogIndex after) =>
         (await Orders.SubscribeAsync(after).FirstAsync(applied => NumberOf(applied.Command) == number)).Events;
 
-    public Task<int> ProposeAsync(CommandKind kind, long number, string? key, bool inSession) =>
-        PlaceAsync(kind, number, command => ProposeAsync(command, key, inSession), command => ProposeAsync(command, key, inSession));
+    public Task<int> ProposeAsync(CommandKind kind, long number, string? key, bool inSession, CancellationToken token) =>
+        PlaceAsync(kind, number, post => ProposeAsync(post, key, inSession, token), buy => ProposeAsync(buy, key, inSession, token));
 
     protected abstract ICommand<int> Make(CommandKind kind, long number);
 
-    protected abstract ICommand<Receipt> MakeBuy(long number, int bytes);
+    protected abstract ICommand<Receipt> MakeBuy(long number, int bytes, byte[] attachment);
 
     protected abstract long NumberOf(TCommand command);
 
     private async Task<int> PlaceAsync(
         CommandKind kind, long number, Func<ICommand<int>, Task<int>> propose, Func<ICommand<Receipt>, Task<Receipt>> buy)
     {
-        if (kind is not (CommandKind.MediumResult or CommandKind.LargeResult))
+        if (kind is not (CommandKind.MediumResult or CommandKind.LargeResult or CommandKind.LargeCommand or CommandKind.Rejected))
         {
             return await propose(Make(kind, number));
         }
 
-        int bytes = kind == CommandKind.MediumResult ? 2000 : 154_000;
-        Receipt receipt = await buy(MakeBuy(number, bytes));
+        int bytes = kind switch { CommandKind.LargeResult => 154_000, CommandKind.Rejected => -1, _ => 2000 };
+        Receipt receipt = await buy(MakeBuy(number, bytes, Receipt.TextOf(number, kind == CommandKind.LargeCommand ? 140_000 : 0)));
         ViolationException.ThrowUnless(receipt.Text.SequenceEqual(Receipt.TextOf(number, bytes)), "false answer", () => $"to {number}");
         return receipt.Place;
     }
 
-    private async Task<T> ProposeAsync<T>(ICommand<T> command, string? key, bool inSession)
+    private async Task<T> ProposeAsync<T>(ICommand<T> command, string? key, bool inSession, CancellationToken token)
     {
         if (key is not null || !inSession)
         {
-            return await (key is null ? Orders.ProposeAsync(command) : Orders.ProposeOnceAsync(key, command));
+            return await (key is null ? Orders.ProposeAsync(command, null, token) : Orders.ProposeOnceAsync(key, command, null, token));
         }
 
         try
         {
-            return await (await (_session ??= Orders.OpenSessionAsync())).ProposeAsync(command);
+            return await (await (_session ??= Orders.OpenSessionAsync(null, CancellationToken.None))).ProposeAsync(command, null, token);
         }
         catch (Exception e) when (e is SessionNotOpenedException
             or ProposalFailedException { Answer: ProposalRefused { Code: RefusalCode.SessionExpired } })
@@ -105,10 +107,11 @@ internal abstract class AppClient<TCommand>(IServiceProvider services) : IAppCli
     {
         public StreamId Id => stream.Id;
 
-        public Task<int> ProposeAsync(CommandKind kind, long number, string? key, bool inSession) =>
-            client.PlaceAsync(kind, number, command => ProposeAsync(command, key), command => ProposeAsync(command, key));
+        public Task<int> ProposeAsync(CommandKind kind, long number, string? key, bool inSession, CancellationToken token) =>
+            client.PlaceAsync(kind, number, command => ProposeAsync(command, key, token), command => ProposeAsync(command, key, token));
 
-        public Task<T> QueryAsync<T>(IQuery<T> query) => stream.QueryAsync(query);
+        public Task<T> QueryAsync<T>(IQuery<T> query, ReadConsistency consistency, CancellationToken token) =>
+            stream.QueryAsync(query, consistency, token);
 
         public async Task<(int Before, Booked Next)> WatchAsync(CancellationToken cancellationToken)
         {
@@ -120,7 +123,7 @@ internal abstract class AppClient<TCommand>(IServiceProvider services) : IAppCli
         public async Task<IReadOnlyList<IRaftEvent>> EventsOfAsync(long number, LogIndex after) =>
             (await stream.SubscribeAsync(after).FirstAsync(applied => client.NumberOf(applied.Command) == number)).Events;
 
-        private Task<T> ProposeAsync<T>(ICommand<T> command, string? key) =>
-            key is null ? stream.ProposeAsync(command) : stream.ProposeOnceAsync(key, command);
+        private Task<T> ProposeAsync<T>(ICommand<T> command, string? key, CancellationToken token) =>
+            key is null ? stream.ProposeAsync(command, token) : stream.ProposeOnceAsync(key, command, token);
     }
 }

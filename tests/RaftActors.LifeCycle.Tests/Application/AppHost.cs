@@ -7,7 +7,6 @@ using RaftActors.Coordination;
 using RaftActors.Hosting;
 using RaftActors.Persistence;
 using RaftActors.Tests.Shared;
-using RaftActors.Tests.Shared.Virtual;
 
 namespace RaftActors.LifeCycle.Tests.Application;
 
@@ -57,7 +56,6 @@ internal static class AppHost
         builder.Services.AddAkka(SystemName, akka =>
         {
             akka.WithRaft(builder.Configuration.GetSection("Raft"))
-                .WithActors((system, _) => Machine.RecordCrashes(system))
                 .WithRaftStream<TMachine>(IAppClient.Orders)
                 .WithRaftLease()
                 .ConfigureLoggers(loggers => loggers.ClearLoggers().AddLoggerFactory());

@@ -10,7 +10,7 @@ internal sealed record EntryCount : IQuery<int>;
 /// <summary>Counts the entries on disk. Its handler uses only the connection, so it needs no second instance during a migration.</summary>
 internal sealed record RowCount : IQuery<int>;
 
-/// <summary>Counts the entries, and takes this long for it.</summary>
+/// <summary>Counts the entries, and takes this long for it. Its handler throws if that is negative.</summary>
 internal sealed record Report(int Seconds) : IQuery<int>;
 
 /// <summary>A result of any size.</summary>
@@ -62,6 +62,7 @@ internal abstract class Book(Build build, MemoryFault fault, Stalls stalls, Data
 
     public int Answer(Report query)
     {
+        ArgumentOutOfRangeException.ThrowIfNegative(query.Seconds);
         stalls.Reports++;
         stalls.Running++;
         try
@@ -127,14 +128,24 @@ internal abstract class Book(Build build, MemoryFault fault, Stalls stalls, Data
         return place;
     }
 
+    protected Receipt Sell(long number, int bytes, byte[] attachment, IApplyContext context)
+    {
+        bool isIntact = attachment.SequenceEqual(Receipt.TextOf(number, attachment.Length));
+        return bytes < 0
+            ? throw new CommandRejectedException("It is sold out.")
+            : new(Add(isIntact ? number : Poison, context), Receipt.TextOf(number, bytes));
+    }
+
     /// <summary>A timer's command carries the negative number of the command that set it.</summary>
     protected int SetTimers(long number, int count, object command, IApplyContext context)
     {
-        for (int i = 0; i < count; i++)
+        for (int i = 0; i <= count; i++)
         {
             context.Schedule($"{number}/{i}", command, TimeSpan.FromMilliseconds((number % 7 * 500) + (i * 300)));
         }
 
+        // The last one must never fire.
+        context.Cancel($"{number}/{count}");
         return Add(number, context);
     }
 

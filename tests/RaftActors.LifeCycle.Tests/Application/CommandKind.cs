@@ -14,6 +14,12 @@ internal enum CommandKind
     /// <summary>Its result is larger than a frame.</summary>
     LargeResult,
 
+    /// <summary>It is itself larger than a frame.</summary>
+    LargeCommand,
+
+    /// <summary>Its handler rejects it.</summary>
+    Rejected,
+
     /// <summary>Sets timers whose exception counts as the member's own trouble, so all members stop.</summary>
     PlantBugs,
 

@@ -7,7 +7,7 @@ internal static class First
 
     internal sealed record Append(long Id) : ILedgerCommand, ICommand<int>;
 
-    internal sealed record Buy(long Id, int Bytes) : ILedgerCommand, ICommand<Receipt>;
+    internal sealed record Buy(long Id, int Bytes, byte[] Attachment) : ILedgerCommand, ICommand<Receipt>;
 
     internal sealed record Remind(long Id) : ILedgerCommand, ICommand<int>;
 
@@ -27,8 +27,7 @@ internal static class First
     {
         public int Apply(Append command, IApplyContext context) => Add(command.Id, context);
 
-        public Receipt Apply(Buy command, IApplyContext context) =>
-            new(Add(command.Id, context), Receipt.TextOf(command.Id, command.Bytes));
+        public Receipt Apply(Buy command, IApplyContext context) => Sell(command.Id, command.Bytes, command.Attachment, context);
 
         public int Apply(Remind command, IApplyContext context) => SetTimers(command.Id, 1, new Append(-command.Id), context);
 
@@ -68,7 +67,7 @@ internal static class First
             _ => new Append(number),
         };
 
-        protected override ICommand<Receipt> MakeBuy(long number, int bytes) => new Buy(number, bytes);
+        protected override ICommand<Receipt> MakeBuy(long number, int bytes, byte[] attachment) => new Buy(number, bytes, attachment);
 
         protected override long NumberOf(ILedgerCommand command) =>
             command switch { Append c => c.Id, Remind c => c.Id, PlantBugs c => c.Id, Buy c => c.Id, _ => 0 };

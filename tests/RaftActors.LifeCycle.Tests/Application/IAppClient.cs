@@ -8,9 +8,9 @@ internal interface IAppStream
     StreamId Id { get; }
 
     /// <summary>With a key the command may be repeated. Without one, a tenant always uses a session, and the declared stream may.</summary>
-    Task<int> ProposeAsync(CommandKind kind, long number, string? key, bool inSession);
+    Task<int> ProposeAsync(CommandKind kind, long number, string? key, bool inSession, CancellationToken token = default);
 
-    Task<T> QueryAsync<T>(IQuery<T> query);
+    Task<T> QueryAsync<T>(IQuery<T> query, ReadConsistency consistency = default, CancellationToken token = default);
 
     /// <summary>Waits until the list is longer than it is now, and returns that length and the first event after it.</summary>
     Task<(int Before, Booked Next)> WatchAsync(CancellationToken cancellationToken);
@@ -34,7 +34,7 @@ internal interface IAppClient
 
     Task<StreamId> CreateAsync(string tenant);
 
-    Task DeleteAsync(string tenant, bool isForced = false);
+    Task<bool> DeleteAsync(string tenant, bool isForced = false);
 
     Task<Tenant[]> ListAsync();
 

@@ -11,7 +11,7 @@ internal static class Second
 
     internal sealed record Clerk(string Name);
 
-    internal sealed record Buy(long Id, int Bytes) : ILedgerCommand, ICommand<Receipt>;
+    internal sealed record Buy(long Id, int Bytes, byte[] Attachment) : ILedgerCommand, ICommand<Receipt>;
 
     internal sealed record Remind(long Id) : ILedgerCommand, ICommand<int>;
 
@@ -43,8 +43,7 @@ internal static class Second
             return place;
         }
 
-        public Receipt Apply(Buy command, IApplyContext context) =>
-            new(Add(command.Id, context), Receipt.TextOf(command.Id, command.Bytes));
+        public Receipt Apply(Buy command, IApplyContext context) => Sell(command.Id, command.Bytes, command.Attachment, context);
 
         public int Apply(Remind command, IApplyContext context) => SetTimers(command.Id, 1, new Post(-command.Id), context);
 
@@ -105,7 +104,7 @@ internal static class Second
             _ => new Post(number, By: new("ann")),
         };
 
-        protected override ICommand<Receipt> MakeBuy(long number, int bytes) => new Buy(number, bytes);
+        protected override ICommand<Receipt> MakeBuy(long number, int bytes, byte[] attachment) => new Buy(number, bytes, attachment);
 
         protected override long NumberOf(ILedgerCommand command) =>
             command switch { Post c => c.Number, Remind c => c.Id, PlantBugs c => c.Id, Bonus c => c.Number, Buy c => c.Id, _ => 0 };

@@ -13,6 +13,7 @@ internal sealed class BadCommands(Cluster cluster, Clients clients)
     public async Task SendAsync(ServiceNode node, string name, long? number = null, CommandKind kind = CommandKind.Fail)
     {
         cluster.Trace.Note($"  a bad command goes to {name} through {node}");
+        cluster.Incidents.HasBadCommand = true;
         try
         {
             await clients.CallOnceAsync(node, name, kind, number);
@@ -29,6 +30,7 @@ internal sealed class BadCommands(Cluster cluster, Clients clients)
     public async Task SetTimersAsync(ServiceNode node, string name)
     {
         cluster.Trace.Note($"  bad timers go to {name} through {node}");
+        cluster.Incidents.HasBadCommand = true;
         await clients.CallOnceAsync(node, name, CommandKind.FailingTimers);
 
         // A write waits for the decision on the timer before it, and the second timer may have waited for that too.
@@ -42,7 +44,7 @@ internal sealed class BadCommands(Cluster cluster, Clients clients)
     /// <summary>Begins before the procedure, so that even a short one finds failed commands in the logs.</summary>
     public async Task SendDuringAsync(Func<Task> procedure)
     {
-        await (cluster.BadCommand = Task.WhenAll(cluster.Model.Streams.Select(s => TryAsync(s.Name, cluster.Random.Next(4) == 0))));
+        await Task.WhenAll(cluster.Model.Streams.Select(s => TryAsync(s.Name, cluster.Random.Next(4) == 0)));
         Task running = BeginAsync();
         for (int round = 0; !running.IsCompleted; round++)
         {
@@ -50,7 +52,7 @@ internal sealed class BadCommands(Cluster cluster, Clients clients)
             bool isBurst = round < 15;
             StreamModel[] streams = [.. cluster.Model.Streams];
             string[] names = [IAppClient.Orders, streams[cluster.Random.Next(streams.Length)].Name];
-            await (cluster.BadCommand = Task.WhenAll(names.Select(name => TryAsync(name, !isBurst && cluster.Random.Next(8) == 0))));
+            await Task.WhenAll(names.Select(name => TryAsync(name, !isBurst && cluster.Random.Next(8) == 0)));
             await EventLoop.DelayAsync(0.001 + (isBurst ? 0 : cluster.Random.NextDouble() * 0.5));
         }
 
@@ -61,6 +63,15 @@ internal sealed class BadCommands(Cluster cluster, Clients clients)
             await EventLoop.DelayAsync(cluster.Random.NextDouble() * 0.03);
             await procedure();
         }
+    }
+
+    public async Task SendFatalAsync()
+    {
+        await EventLoop.DelayAsync(cluster.UpTo(5));
+        (string name, CommandKind kind) = (cluster.AnyStream(), cluster.OneOf(CommandKind.Hang, CommandKind.Crash));
+        cluster.Trace.Note($"  a command goes to {name}, and will {kind}");
+        cluster.Incidents.HasFatalCommand = true;
+        await Cluster.TryAsync(() => clients.CallOnceAsync(cluster.AnyNode(), name, kind));
     }
 
     /// <summary>During a fault, any failure will do as the answer.</summary>

@@ -1,4 +1,3 @@
-using Akka.Actor;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using RaftActors.LifeCycle.Tests.Application;
 using RaftActors.LifeCycle.Tests.Model;
@@ -22,7 +21,7 @@ internal sealed class Callers(Cluster cluster, Clients clients)
     {
         HealthReportEntry[] checks = [.. (await node.CallAsync(_ => node.Get<HealthCheckService>().CheckHealthAsync())).Entries.Values];
         string reason = string.Join("; ", checks.Select(check => check.Description));
-        IEnumerable<StreamStatus?> probed = node.IsRunning ? RaftStreams.Get(node.Get<ActorSystem>()).Links.Select(l => l.Status.Last) : [];
+        IEnumerable<StreamStatus?> probed = node.IsRunning ? node.Streams.Links.Select(l => l.Status.Last) : [];
         StreamStatus?[] unwell = [.. probed.Where(status => status?.Health != StreamHealth.Healthy)];
 
         // A deployment that a plan has left unfinished says nothing about the mistake or failure at hand.

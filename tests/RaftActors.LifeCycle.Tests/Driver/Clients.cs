@@ -9,9 +9,11 @@ internal sealed class Clients(Cluster cluster)
     private static readonly CommandKind[] Kinds =
         [CommandKind.Plain, CommandKind.Plain, CommandKind.Plain, CommandKind.Remind, CommandKind.NewType, CommandKind.NewProperty];
 
-    private readonly PersistentActors _actors = new(cluster);
+    private readonly List<(StreamId Stream, long Number)> _keyed = [];
     private Task _running = Task.CompletedTask;
     private bool _isPaused = true;
+
+    public PersistentActors Actors { get; } = new(cluster);
 
     /// <summary>The number of the latest command.</summary>
     public long Last { get; private set; }
@@ -20,6 +22,8 @@ internal sealed class Clients(Cluster cluster)
 
     /// <summary>What all reads ask.</summary>
     public IQuery<int> Query { get; set; } = new EntryCount();
+
+    private bool IsResting => cluster.Plan.Setup.HasFlag(Setup.Idle) && cluster.Random.Next(30) > 0;
 
     public void Resume()
     {
@@ -49,17 +53,30 @@ internal sealed class Clients(Cluster cluster)
             StreamModel model = cluster.Model.Of(stream.Id, name);
             model.Begin(number, setsTimer: false);
             model.Acknowledge(number, await node.CallAsync(_ => stream.ProposeAsync(kind, number, $"key {number}", inSession: false)));
+            _keyed.AddRange(kind == CommandKind.Plain ? [(stream.Id, number)] : []);
         });
     }
+
+    /// <summary>The first key of each stream must outlast all that has happened since.</summary>
+    public Task RepeatOldKeysAsync() => Task.WhenAll(cluster.Model.Streams.Select(model => Cluster.RetryAsync("a key fails", async () =>
+    {
+        IAppStream stream = (await cluster.AnyNode().Client.FindAsync(model.Name))!;
+        if (_keyed.Find(sent => sent.Stream == stream.Id && model.Verified.Contains(sent.Number)).Number is > 0 and var number)
+        {
+            int place = await stream.ProposeAsync(CommandKind.Plain, number, $"key {number}", inSession: false);
+            ViolationException.ThrowUnless(place == model.Verified.IndexOf(number) + 1, "applied twice", () => $"key {number}");
+        }
+    })));
 
     public long NextNumber() => ++Last;
 
     /// <summary>One read, or one command in any of the three ways. It is not repeated, and a failure is thrown.</summary>
-    public Task CallOnceAsync(ServiceNode node, string name, CommandKind? kind, long? number = null) =>
-        CallOnceAsync(node, name, kind, number, ways: 3);
+    public Task CallOnceAsync(ServiceNode node, string name, CommandKind? kind, long? number = null, CancellationToken token = default) =>
+        node.CallAsync(client => CallOnceAsync(client, name, kind, number, cluster.Random.Next(3), token));
 
     /// <summary>One command with neither a key nor a session of the caller's.</summary>
-    public Task ProposeAsync(ServiceNode node, string name, CommandKind kind) => CallOnceAsync(node, name, kind, null, ways: 1);
+    public Task ProposeAsync(ServiceNode node, string name, CommandKind kind) =>
+        node.CallAsync(client => CallOnceAsync(client, name, kind, null, way: 0, default));
 
     /// <summary>Lives with a state on disk also have persistent actors.</summary>
     public async Task CheckPersistentActorsAsync()
@@ -67,7 +84,7 @@ internal sealed class Clients(Cluster cluster)
         if (cluster.Plan.IsOnDisk)
         {
             await PauseAsync();
-            await _actors.CheckAsync(NextNumber);
+            await Actors.CheckAsync(NextNumber);
         }
     }
 
@@ -77,7 +94,8 @@ internal sealed class Clients(Cluster cluster)
         model.Read(await stream.QueryAsync(Query), least);
     }
 
-    private Task CallOnceAsync(ServiceNode node, string name, CommandKind? kind, long? number, int ways) => node.CallAsync(async client =>
+    private async Task<IAppStream> CallOnceAsync(
+        IAppClient client, string name, CommandKind? kind, long? number, int way, CancellationToken token)
     {
         ServiceModel service = cluster.Model;
         IAppStream stream = await client.FindAsync(name) ?? throw new RaftActorsException($"There is no tenant {name}.");
@@ -88,19 +106,20 @@ internal sealed class Clients(Cluster cluster)
             return stream;
         }
 
-        (long id, int way) = (number ?? ++Last, cluster.Random.Next(ways));
-        model.Begin(id, setsTimer: false);
+        long id = number ?? ++Last;
+        model.Begin(id, setsTimer: kind == CommandKind.Remind);
         try
         {
-            model.Acknowledge(id, await stream.ProposeAsync(kind.Value, id, way == 1 ? $"key {id}" : null, inSession: way == 2));
+            model.Acknowledge(id, await stream.ProposeAsync(kind.Value, id, way == 1 ? $"key {id}" : null, inSession: way == 2, token));
             return stream;
         }
-        catch (ProposalFailedException e) when (e.IsCertainlyNotApplied)
+        catch (Exception e) when (e is ProposalFailedException { IsCertainlyNotApplied: true }
+            or ProposalCanceledException { IsCertainlyNotProposed: true } or CommandRejectedException)
         {
             model.Refuse(id);
             throw;
         }
-    });
+    }
 
     private async Task PersistAsync()
     {
@@ -108,7 +127,7 @@ internal sealed class Clients(Cluster cluster)
         {
             try
             {
-                await _actors.WriteAsync(++Last);
+                await (IsResting ? Task.CompletedTask : Actors.WriteAsync(++Last));
             }
             catch (Exception e) when (Cluster.IsOrdinary(e))
             {
@@ -131,7 +150,7 @@ internal sealed class Clients(Cluster cluster)
                 ServiceNode node = cluster.AnyNode();
                 await node.CallAsync(async client =>
                 {
-                    IAppStream? stream = await client.FindAsync(name);
+                    IAppStream? stream = IsResting ? null : await client.FindAsync(name);
                     await (stream is null ? Task.CompletedTask : CallAsync(node, stream, model.Of(stream.Id, name)));
                     return stream;
                 });

@@ -1,6 +1,8 @@
 using System.Text.Json.Nodes;
+using Akka.Coordination;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
+using RaftActors.Determinism.Substitutes;
 using RaftActors.LifeCycle.Tests.Application;
 using RaftActors.LifeCycle.Tests.Model;
 using RaftActors.Tests.Shared;
@@ -18,7 +20,7 @@ internal sealed class Cluster(Plan plan, Trace trace) : IAsyncDisposable
     private readonly List<ServiceNode> _all = [];
     private readonly List<Machine> _machines = [];
     private readonly List<Task> _burials = [];
-    private readonly string _tinySettings = plan.Setup.HasFlag(Setup.Tiny) ? TinySettings.Draw(plan.Seed, trace) : "";
+    private readonly string _tinySettings = plan.Setup.HasFlag(Setup.Tiny) ? TinySettings.Draw(plan, trace) : "";
     private int _files;
     private int _hosts;
 
@@ -45,11 +47,17 @@ internal sealed class Cluster(Plan plan, Trace trace) : IAsyncDisposable
     /// <summary>The nodes that the operator counts as members.</summary>
     public List<ServiceNode> Nodes { get; } = [];
 
+    /// <summary>Also those that are being drained.</summary>
+    public ServiceNode[] Running => [.. _all.Where(node => node.IsRunning)];
+
     /// <summary>Addresses of earlier clusters that no node of this one has.</summary>
     public HashSet<string> Forbidden { get; } = [];
 
-    /// <summary>A kill waits for this. If a leader dies before a failed command is decided, only the operator can skip it.</summary>
-    public Task BadCommand { get; set; } = Task.CompletedTask;
+    /// <summary>The faults of the current step, or null if it has none. Any call may fail until the step is over.</summary>
+    public Task? Turmoil { get; set; }
+
+    /// <summary>What has happened for which the guarantees ask for the operator.</summary>
+    public Incidents Incidents { get; } = new();
 
     /// <summary>These good commands and timers may have been skipped, unless they were acknowledged.</summary>
     public HashSet<long> ThrownByBrokenBuild { get; } = [];
@@ -57,7 +65,7 @@ internal sealed class Cluster(Plan plan, Trace trace) : IAsyncDisposable
     public uint NextId => _all.Select(n => n.Id).DefaultIfEmpty().Max() + 1;
 
     public static bool IsOrdinary(Exception e) =>
-        e is RaftActorsException or TimeoutException or OperationCanceledException or ObjectDisposedException;
+        e is RaftActorsException or TimeoutException or OperationCanceledException or ObjectDisposedException or LeaseException;
 
     public static async Task InTimeAsync(Task task, string what)
     {
@@ -99,6 +107,26 @@ internal sealed class Cluster(Plan plan, Trace trace) : IAsyncDisposable
         await call();
         return null;
     });
+
+    /// <summary>For a call during faults. Only a false answer, or none at all, is a violation.</summary>
+    public static async Task TryAsync(Func<Task> call)
+    {
+        try
+        {
+            await InTimeAsync(call(), call.Method.Name);
+        }
+        catch (Exception e) when (IsOrdinary(e))
+        {
+            // Whether the service is available is checked after the faults.
+        }
+    }
+
+    public T OneOf<T>(params T[] choices) => choices[Random.Next(choices.Length)];
+
+    /// <summary>A time that is often only milliseconds.</summary>
+    public double UpTo(double seconds) => seconds * Math.Pow(Random.NextDouble(), 3);
+
+    public string AnyStream() => VictimOf(Random.Next());
 
     /// <exception cref="RaftActorsException">All are down.</exception>
     public ServiceNode AnyNode() => Nodes.Where(n => n is { IsRunning: true, Joins: false }).ToArray() is { Length: > 0 } running
@@ -154,6 +182,7 @@ internal sealed class Cluster(Plan plan, Trace trace) : IAsyncDisposable
             ["Nodes"] = new JsonObject(Nodes.Select(n => new KeyValuePair<string, JsonNode?>($"{n.Id}", n.Address))),
             ["Hocon"] = $$"""
                 {{machine.Hocon}}
+                {{AkkaSettings.ThreadsKey}} = on
                 raft-actors.stream-defaults { snapshot-every-entries = {{plan.SnapshotEvery}}, snapshot-reserved-entries = 5 }
                 raft-actors.journal.wal { segment-size = 64k, spare-segments = 1 }
                 {{(plan.Setup.HasFlag(Setup.Unsynced) ? "raft-actors.journal.wal.fsync = off" : "")}}

@@ -7,16 +7,17 @@ namespace RaftActors.LifeCycle.Tests.Driver;
 internal sealed class Deployments(Cluster cluster, Tool tool, Clients clients, Inspector inspector)
 {
     private Build? _candidate;
+    private bool _isRolling;
 
     public Build Finalized
     {
         get;
         private set => (field, cluster.IsOnDisk) = (value, cluster.Plan.IsOnDisk || value.MovesAfter is not null);
-    } = new(HasNewTypes: false, Version: cluster.Plan.IsOnDisk ? 1 : 0);
+    } = new(HasNewTypes: false, Version: cluster.Plan.IsOnDisk ? 1 : cluster.Plan.Setup.HasFlag(Setup.Brief) ? cluster.OneOf(0, 1) : 0);
 
     /// <summary>A node that joins must not be the only one with the previous build: the others may have finalized without it.</summary>
     public Build ForNodeBeside(IEnumerable<ServiceNode> others) =>
-        _candidate is { } next && others.All(n => n.Build == next) ? next : Finalized;
+        _candidate is { } next && (_isRolling || others.All(n => n.Build == next)) ? next : Finalized;
 
     public void OnRestored(Build build) => (Finalized, _candidate) = (build, null);
 
@@ -32,7 +33,9 @@ internal sealed class Deployments(Cluster cluster, Tool tool, Clients clients, I
             _ => Finalized with { HasNewTypes = true, Version = Finalized.Version + 1 },
         };
         ServiceNode[] old = [.. cluster.Nodes.Where(n => n.Build != _candidate)];
+        _isRolling = true;
         await RollAsync(old.Take(1 + (pick % cluster.Nodes.Count)), _candidate);
+        _isRolling = false;
     }
 
     public async Task FinishAsync()

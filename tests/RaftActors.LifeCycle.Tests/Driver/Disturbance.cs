@@ -21,4 +21,24 @@ internal enum Disturbance
 
     /// <summary>One node or all of them lose power during a write.</summary>
     PowerLoss = 2048,
+
+    /// <summary>A node's connections break, and the packets on their way to it are lost.</summary>
+    Reset = 1 << 12,
+
+    /// <summary>A node restarts in order.</summary>
+    Stop = 1 << 13,
+
+    /// <summary>A node is killed, and dies again while it starts.</summary>
+    CrashTwice = 1 << 14,
+    DiskError = 1 << 15,
+    NoSpace = 1 << 16,
+
+    /// <summary>One command hangs, or kills every process that applies it.</summary>
+    FatalCommand = 1 << 17,
+
+    /// <summary>Somebody else deploys a new build.</summary>
+    Rollout = 1 << 18,
+
+    /// <summary>The faults strike again and again, in a <see cref="Driver.Storm"/>.</summary>
+    Storm = 1 << 19,
 }

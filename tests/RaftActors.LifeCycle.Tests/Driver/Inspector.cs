@@ -43,6 +43,11 @@ internal sealed class Inspector(Cluster cluster, Clients clients, Outbox outbox)
 
     public async Task CheckEndAsync()
     {
+        if (cluster.Random.Next(4) == 0)
+        {
+            await Task.WhenAll(cluster.Nodes.Select(node => node.RestartAsync(kill: true)));
+        }
+
         foreach (ServiceNode node in cluster.Plan.Setup.HasFlag(Setup.Brief) ? [cluster.AnyNode()] : cluster.Nodes)
         {
             await node.StopAsync(kill: true);
@@ -53,6 +58,7 @@ internal sealed class Inspector(Cluster cluster, Clients clients, Outbox outbox)
 
         outbox.IsAway = false;
         await CheckAsync();
+        await clients.RepeatOldKeysAsync();
         await clients.PauseAsync();
         await Cluster.UntilAsync("a timer does not fire", async () =>
         {
@@ -66,12 +72,12 @@ internal sealed class Inspector(Cluster cluster, Clients clients, Outbox outbox)
     /// <summary>Null when every stream has the members that it should have, all of them serve, and no node has other data.</summary>
     public async Task<string?> WhyUnsettledAsync()
     {
-        if (cluster.Nodes.Find(n => !n.IsRunning) is { } down)
+        if (cluster.Nodes.Find(n => !n.IsRunning || n.Machine!.IsKilled) is { } down)
         {
             return $"{down} is down";
         }
 
-        Tenant[] tenants = await cluster.AnyNode().Client.ListAsync();
+        Tenant[] tenants = await cluster.AnyNode().CallAsync(client => client.ListAsync());
         NodeId[] all = [.. cluster.Nodes.Select(n => new NodeId(n.Id)).Order()];
         if (tenants.FirstOrDefault(t => t.IsMoving || t.Nodes.Count != Math.Min(Replicas, all.Length) || t.Nodes.Except(all).Any())
             is { } misplaced)
@@ -79,7 +85,7 @@ internal sealed class Inspector(Cluster cluster, Clients clients, Outbox outbox)
             return $"{misplaced.Name} is placed on {string.Join(", ", misplaced.Nodes)}{(misplaced.IsMoving ? " and moving" : "")}";
         }
 
-        foreach (ServiceNode node in cluster.Nodes)
+        foreach (ServiceNode node in cluster.Nodes.ToList())
         {
             StreamStatus[] streams = await node.StatusAsync();
             int expected = DeclaredStreams + (cluster.Plan.IsOnDisk ? 1 : 0) + (node.Build.HasReturns ? 1 : 0)
@@ -97,7 +103,7 @@ internal sealed class Inspector(Cluster cluster, Clients clients, Outbox outbox)
                 }
             }
 
-            HealthReport health = await node.Get<HealthCheckService>().CheckHealthAsync();
+            HealthReport health = await node.CallAsync(_ => node.Get<HealthCheckService>().CheckHealthAsync());
             StreamId[] stray =
             [
                 .. node.Disk.Events.Where(e => e.Value.Count > 0).Select(e => e.Key)

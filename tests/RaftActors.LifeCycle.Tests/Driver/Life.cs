@@ -8,8 +8,6 @@ internal sealed class Life
 {
     public const string Abandoned = "the run cannot go on";
 
-    private const int Tenants = 5;
-
     private readonly Cluster _cluster;
     private readonly Tool _tool;
     private readonly Clients _clients;
@@ -26,6 +24,7 @@ internal sealed class Life
     private readonly Purges _purges;
     private readonly MachineFaults _faults;
     private readonly Storm _storm;
+    private int _procedures;
 
     private Life(Cluster cluster)
     {
@@ -38,7 +37,11 @@ internal sealed class Life
         Callers callers = new(cluster, _clients);
         _mistakes = new Mistakes(cluster, _tool, _nodes, _clients, _badCommands, callers);
         _faults = new MachineFaults(cluster);
-        _storm = new Storm(cluster, _tool, _faults, _badCommands, _repairs);
+        _storm = new Storm(
+            cluster,
+            _faults,
+            _badCommands,
+            [.. new Requests(cluster, _clients).All, .. new Chores(cluster, _repairs).All, new Rivals(cluster).ContendAsync]);
         _failures = new Failures(cluster, _nodes, _clients, callers, _faults);
         _additions = new Additions(cluster, _tool, _deployments, _nodes, _clients);
         _migrations = new Migrations(cluster, _deployments, _clients);
@@ -67,16 +70,17 @@ internal sealed class Life
     private async Task<Outcome> RunAsync()
     {
         ViolationException? violation = null;
+        using DefectWatch defects = new();
         try
         {
-            await LiveAsync();
+            await await Task.WhenAny(new OnCall(_cluster).WatchAsync(LiveAsync()), defects.First);
         }
         catch (Exception e)
         {
             violation = e as ViolationException ?? new ViolationException($"unexpected {e.GetType().Name}", e.ToString());
         }
 
-        Outcome outcome = new(violation, _cluster.Trace, _clients.Acknowledged, _faults.Count);
+        Outcome outcome = new(violation, _cluster.Trace, _clients.Acknowledged, _procedures, _faults.Count);
         _ = _clients.PauseAsync();
         await _cluster.DisposeAsync();
         return outcome;
@@ -95,12 +99,7 @@ internal sealed class Life
         await _inspector.CheckAsync();
         foreach (Step step in _cluster.Plan.Steps)
         {
-            _cluster.Trace.Note($"{step}");
             await TakeAsync(step);
-            _repairs.OnStepEnded();
-            await _inspector.CheckAsync();
-            await _deployments.CheckAsync();
-            await EventLoop.DelayAsync(2);
         }
 
         _cluster.Trace.Note("End");
@@ -110,35 +109,43 @@ internal sealed class Life
 
     private async Task TakeAsync(Step step)
     {
-        if (step.Procedure == Procedure.Rebuild)
+        await (step.Procedure switch
         {
-            await _repairs.DamageAsync(step.Pick);
-        }
-
-        bool hasBadCommands = step.Disturbance.HasFlag(Disturbance.BadCommands);
-        if (hasBadCommands)
-        {
-            await _nodes.GrowAndSettleAsync(3);
-        }
-
-        // These reason about a fixed set of tenants.
-        bool churns = step.Disturbance.HasFlag(Disturbance.Churn)
-            && step.Procedure is not (Procedure.Restore or Procedure.Recover or Procedure.LoseTwoNodes or Procedure.Skip
-                or Procedure.FinishDeployment or Procedure.DeployBrokenBuild);
-        _tool.MayFail = (step.Disturbance & ~(Disturbance.Churn | Disturbance.BadCommands)) != 0;
-        _tool.KillsNext = step.Disturbance.HasFlag(Disturbance.KillTool);
-        Task disturbances = Task.WhenAll(churns ? ChurnAsync() : Task.CompletedTask, _faults.InjectSoonAsync(step.Faults));
-        await (step.Procedure == Procedure.Storm ? _storm.RunAsync(step)
-            : hasBadCommands ? _badCommands.SendDuringAsync(() => Do(step.Procedure, step.Pick))
+            Procedure.Rebuild => _repairs.DamageAsync(step.Pick),
+            Procedure.Restore when !_repairs.HasBackup => TakeAsync(new Step(Procedure.Backup, step.Pick, Disturbance.None)),
+            _ => Task.CompletedTask,
+        });
+        await (step.Has(Disturbance.BadCommands | Disturbance.Rollout) ? _nodes.GrowAndSettleAsync(3) : Task.CompletedTask);
+        _cluster.Trace.Note($"{step}");
+        _procedures += (step.Procedure == Procedure.Storm ? 0 : 1) + (step.Has(Disturbance.Rollout) ? 1 : 0);
+        Task disturbances = DisturbAsync(step);
+        _cluster.Turmoil = step.HasStorm || step.Has(~(Disturbance.Churn | Disturbance.BadCommands)) ? disturbances : null;
+        _tool.KillsNext = step.Has(Disturbance.KillTool);
+        await (step.Has(Disturbance.BadCommands) && !step.HasStorm
+            ? _badCommands.SendDuringAsync(() => Do(step.Procedure, step.Pick))
             : Do(step.Procedure, step.Pick));
         await disturbances;
-        (_tool.MayFail, _tool.KillsNext) = (false, false);
 
-        // A leader that stops together with its followers cannot finish a decision.
-        if (hasBadCommands && (step.Procedure == Procedure.Restart || (step.Procedure == Procedure.RollBack && step.Pick % 2 == 0)))
-        {
-            await _repairs.SkipUndecidedAsync();
-        }
+        // A write gets through only when the operator has dealt with all that is before it in the log.
+        await Task.WhenAll(_cluster.Model.Streams.Select(stream => _clients.WriteAsync(stream.Name)));
+        await _inspector.CheckAsync();
+        (_cluster.Turmoil, _tool.KillsNext, _cluster.Incidents.HasFatalCommand) = (null, false, false);
+        await _deployments.CheckAsync();
+        _repairs.OnStepEnded();
+        await EventLoop.DelayAsync(_cluster.Plan.Setup.HasFlag(Setup.Brief) ? _cluster.UpTo(2) : 2);
+    }
+
+    private Task DisturbAsync(Step step)
+    {
+        // These reason about a fixed set of tenants.
+        bool churns = step.Has(Disturbance.Churn)
+            && step.Procedure is not (Procedure.Restore or Procedure.Recover or Procedure.LoseTwoNodes or Procedure.Skip
+                or Procedure.FinishDeployment or Procedure.DeployBrokenBuild or Procedure.CorrectSql or Procedure.FailMigration);
+        return Task.WhenAll(
+            step.HasStorm ? _storm.RunAsync(step) : _faults.InjectSoonAsync(step.Faults),
+            churns ? ChurnAsync(step.HasStorm ? 5 : 0.15) : Task.CompletedTask,
+            step.Has(Disturbance.FatalCommand) ? _badCommands.SendFatalAsync() : Task.CompletedTask,
+            step.Has(Disturbance.Rollout) ? _deployments.DeployAsync(Procedure.Deploy, step.Pick / 3) : Task.CompletedTask);
     }
 
     private Task Do(Procedure procedure, int pick)
@@ -160,6 +167,9 @@ internal sealed class Life
             Procedure.Replace => _nodes.ReplaceAsync(pick),
             Procedure.MoveNode => _nodes.MoveAsync(pick),
             Procedure.HealDisk => _nodes.HealDiskAsync(pick),
+            Procedure.DamageSnapshots => _nodes.DamageSnapshotsAsync(pick),
+            Procedure.Demote => _nodes.DemoteAsync(pick),
+            Procedure.Storm => Task.CompletedTask,
             Procedure.LoseDisk => _nodes.LoseDiskAsync(pick),
             Procedure.LoseStores => _nodes.LoseStoresAsync(pick),
             Procedure.LoseTwoNodes => _nodes.LoseTwoAsync(pick),
@@ -184,14 +194,14 @@ internal sealed class Life
         };
     }
 
-    private async Task ChurnAsync()
+    private async Task ChurnAsync(double withinSeconds)
     {
-        await EventLoop.DelayAsync(_cluster.Random.NextDouble() * 0.15);
+        await EventLoop.DelayAsync(_cluster.Random.NextDouble() * withinSeconds);
         if (_cluster.Model.Tenants.ToArray() is { Length: > 0 } tenants && tenants[_cluster.Random.Next(tenants.Length)].Name is var name)
         {
             _cluster.Trace.Note($"  {name} is deleted and created again");
             await Cluster.RetryAsync(
-                "a tenant cannot be deleted", () => _cluster.AnyNode().Client.DeleteAsync(name, isForced: _outbox.IsAway));
+                "a tenant cannot be deleted", () => _cluster.AnyNode().CallAsync(client => client.DeleteAsync(name, _outbox.IsAway)));
             _cluster.Model.Deleted(name);
         }
 
@@ -200,11 +210,13 @@ internal sealed class Life
 
     private async Task CreateTenantsAsync()
     {
-        string[] missing = [.. Enumerable.Range(1, Tenants).Select(n => $"t{n}").Except(_cluster.Model.Tenants.Select(t => t.Name))];
+        int count = _cluster.Plan.Setup.HasFlag(Setup.Brief) ? 2 : 5;
+        string[] missing = [.. Enumerable.Range(1, count).Select(n => $"t{n}").Except(_cluster.Model.Tenants.Select(t => t.Name))];
         foreach (string name in missing)
         {
             await Cluster.RetryAsync(
-                "a tenant cannot be created", async () => _cluster.Model.Created(await _cluster.AnyNode().Client.CreateAsync(name), name));
+                "a tenant cannot be created",
+                async () => _cluster.Model.Created(await _cluster.AnyNode().CallAsync(client => client.CreateAsync(name)), name));
         }
     }
 }

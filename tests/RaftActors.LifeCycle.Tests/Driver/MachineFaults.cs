@@ -8,6 +8,9 @@ internal sealed class MachineFaults(Cluster cluster)
     private static readonly TimeSpan SlowSync = TimeSpan.FromSeconds(0.8);
     private static readonly TimeSpan SlowHop = TimeSpan.FromSeconds(0.15);
 
+    // How many faults of each kind a machine has. The kind ends with the last of them.
+    private readonly Dictionary<(Machine, Disturbance), int> _lasting = [];
+
     public int Count { get; private set; }
 
     public Task InjectSoonAsync(IEnumerable<Disturbance> faults) => Task.WhenAll(faults.Select(async fault =>
@@ -20,7 +23,7 @@ internal sealed class MachineFaults(Cluster cluster)
     /// <summary>Strikes any running node, whatever else is wrong with the cluster.</summary>
     public async Task InjectAsync(Disturbance fault, double seconds)
     {
-        ServiceNode[] nodes = [.. cluster.Nodes.Where(node => node.IsRunning)];
+        ServiceNode[] nodes = cluster.Running;
         cluster.Random.Shuffle(nodes);
         if (nodes.Length == 0)
         {
@@ -31,6 +34,8 @@ internal sealed class MachineFaults(Cluster cluster)
         await (fault switch
         {
             Disturbance.Crash => nodes[0].RestartAsync(kill: true, seconds),
+            Disturbance.Stop => nodes[0].RestartAsync(kill: false, seconds),
+            Disturbance.CrashTwice => CrashTwiceAsync(nodes[0], seconds),
             Disturbance.PowerLoss => LosePowerAsync(cluster.Random.Next(2) == 0 ? nodes : nodes[..1], seconds),
             Disturbance.Cut => Task.WhenAll(
                 CutAsync(nodes[0], nodes[^1], seconds),
@@ -54,15 +59,43 @@ internal sealed class MachineFaults(Cluster cluster)
             Disturbance.SlowDisk => isOn => machine.DiskDelay = isOn ? sync : default,
             Disturbance.SlowLink => isOn => machine.LinkDelay = isOn ? SlowHop : default,
             Disturbance.ClockJump => isOn => machine.ClockOffset = TimeSpan.FromSeconds(isOn ? cluster.Random.Next(-90, 90) : 0),
+            Disturbance.Reset => _ => cluster.Network.Reset(machine),
+            Disturbance.DiskError => isOn => machine.IsDiskBroken = isOn,
+            Disturbance.NoSpace => isOn => node.FreeBytes = isOn ? cluster.OneOf(0, 100 << 20) : ServiceNode.DiskSize,
             _ => throw new ArgumentOutOfRangeException(nameof(fault)),
         };
         cluster.Resource.HasSeenWrongClock |= fault == Disturbance.ClockJump;
+        node.HasHadDiskError |= fault == Disturbance.DiskError;
+        _lasting[(machine, fault)] = _lasting.GetValueOrDefault((machine, fault)) + 1;
         set(true);
         string size = fault == Disturbance.ClockJump ? $" by {machine.ClockOffset.TotalSeconds} s" : "";
         cluster.Trace.Note($"  {fault} of {node}{size} for {seconds:0.0} s");
         await EventLoop.DelayAsync(seconds);
-        set(false);
+        if (--_lasting[(machine, fault)] == 0)
+        {
+            set(false);
+        }
     }));
+
+    private async Task CrashTwiceAsync(ServiceNode node, double seconds)
+    {
+        Task second = Task.CompletedTask;
+        await node.RestartAsync(kill: true, seconds, whileDown: () => second = StrikeAsync());
+        await second;
+
+        async Task StrikeAsync()
+        {
+            await EventLoop.DelayAsync(0.001 + cluster.UpTo(0.3));
+            await CutPowerAsync(node, 0.2);
+        }
+    }
+
+    private Task CutPowerAsync(ServiceNode node, double seconds)
+    {
+        cluster.Trace.Note($"  {node} loses power");
+        node.Machine!.Kill(losesPower: true);
+        return node.RestartAsync(kill: true, seconds);
+    }
 
     private async Task CutAsync(ServiceNode from, ServiceNode to, double seconds)
     {
@@ -77,16 +110,12 @@ internal sealed class MachineFaults(Cluster cluster)
     private async Task LosePowerAsync(ServiceNode[] nodes, double seconds)
     {
         Task? restarts = null;
-        nodes[0].Machine!.OnWrite = Strike;
+        nodes[0].Machine!.OnWrite += Strike;
         await EventLoop.DelayAsync(0.5);
         Strike();
         await restarts!;
 
-        void Strike() => restarts ??= Task.WhenAll(nodes.Where(node => node.IsRunning).Select(node =>
-        {
-            cluster.Trace.Note($"  {node} loses power");
-            node.Machine!.Kill(losesPower: true);
-            return node.RestartAsync(kill: true, seconds * cluster.Random.NextDouble());
-        }));
+        void Strike() => restarts ??=
+            Task.WhenAll(nodes.Where(node => node.IsRunning).Select(node => CutPowerAsync(node, seconds * cluster.Random.NextDouble())));
     }
 }

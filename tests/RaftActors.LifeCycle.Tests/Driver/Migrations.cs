@@ -24,13 +24,8 @@ internal sealed class Migrations(Cluster cluster, Deployments deployments, Clien
         IQuery<int> usual = clients.Query;
         clients.Query = cluster.IsOnDisk ? new RowCount() : usual;
         bool isSlow = true;
-        Build next = await DeployAsync(stalls => stalls.Block(TimeSpan.FromSeconds(isSlow ? 20 : 0)));
-        await AwaitReasonAsync("has been running for");
-        for (int second = 0; second < 12; second++)
-        {
-            await Task.WhenAll(cluster.Nodes.Select(ReadAsync).Append(EventLoop.DelayAsync(1)));
-        }
-
+        Build next = await DeployAsync(stalls => stalls.Block(TimeSpan.FromSeconds(!isSlow ? 0 : cluster.Turmoil is null ? 20 : 3)));
+        await (cluster.Turmoil is { } turmoil ? Task.WhenAll(turmoil, EventLoop.DelayAsync(5)) : WitnessAsync());
         (isSlow, clients.Query) = (false, usual);
         await Cluster.UntilAsync("the migration does not end", async () =>
             await OrdersAsync(cluster.Nodes[0]) is var orders && orders.EffectiveVersion < next.Version ? orders.HealthReason ?? "" : null);
@@ -39,6 +34,15 @@ internal sealed class Migrations(Cluster cluster, Deployments deployments, Clien
 
     private static async Task<StreamStatus> OrdersAsync(ServiceNode node) =>
         (await node.StatusAsync()).Single(status => status.Name == IAppClient.Orders);
+
+    private async Task WitnessAsync()
+    {
+        await AwaitReasonAsync("has been running for");
+        for (int second = 0; second < 12; second++)
+        {
+            await Task.WhenAll(cluster.Nodes.Select(ReadAsync).Append(EventLoop.DelayAsync(1)));
+        }
+    }
 
     private async Task ReadAsync(ServiceNode node)
     {

@@ -71,9 +71,7 @@ internal sealed partial class Mistakes(Cluster cluster, Tool tool, NodeChanges n
         await (down?.StartAsync() ?? Task.CompletedTask);
     }
 
-    /// <summary>
-    /// It must run once, and cost only that member. SQLite has no read connections in virtual time, but interrupts it when its caller goes.
-    /// </summary>
+    /// <summary>It must run once, and cost only that member. SQLite interrupts it when its caller goes.</summary>
     private async Task QueryAsync(int pick, bool isEndless)
     {
         string name = cluster.VictimOf(pick);
@@ -163,6 +161,9 @@ internal sealed partial class Mistakes(Cluster cluster, Tool tool, NodeChanges n
         };
         await callers.WitnessAsync(damage, async () =>
         {
+            full.ForEach(node => node.FreeBytes = 300 << 20);
+            await EventLoop.DelayAsync(2);
+            await MustSayAsync(full, "disk space is low");
             full.ForEach(node => node.FreeBytes = isExhausted ? 0 : 100 << 20);
             await EventLoop.DelayAsync(Outage);
             await MustSayAsync(full, "disk");

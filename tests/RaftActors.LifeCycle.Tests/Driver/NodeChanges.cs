@@ -1,3 +1,5 @@
+using RaftActors.Hosting;
+using RaftActors.LifeCycle.Tests.Application;
 using RaftActors.LifeCycle.Tests.Model;
 using RaftActors.TestKit.Local;
 using RaftActors.Tests.Shared.Virtual;
@@ -108,6 +110,47 @@ internal sealed class NodeChanges(Cluster cluster, Tool tool, Deployments deploy
         static FolderImage ImageOf(string folder) => FolderImage.Of(Path.Combine(folder, "store"));
 
         byte[] Noise() => cluster.Random.GetItems<byte>([0, 1, 13, 255], 8192);
+    }
+
+    /// <summary>A node finds a wrong bit in some of its snapshot files, or none of them. The operator does nothing about it.</summary>
+    public async Task DamageSnapshotsAsync(int pick)
+    {
+        await GrowAndSettleAsync(3);
+        ServiceNode node = cluster.Nodes[pick % cluster.Nodes.Count];
+        await Cluster.TryAsync(
+            () => node.CallAsync(_ => Task.WhenAll(node.Streams.Streams.Select(id => node.Streams.GetStream(id).TakeSnapshotAsync()))));
+        await node.RestartAsync(kill: true, whileDown: () =>
+        {
+            node.Disk.Snapshots.Clear();
+            string? folder = node.Disk.Drive is { } drive ? Path.Combine(drive.Folder, "snapshots") : null;
+            foreach (string file in Directory.Exists(folder) ? Directory.GetFiles(folder, "*", SearchOption.AllDirectories) : [])
+            {
+                if (File.ReadAllBytes(file) is [_, ..] bytes && cluster.Random.Next(2) == 0)
+                {
+                    cluster.Trace.Note($"  {file} is damaged");
+                    bytes[cluster.Random.Next(bytes.Length)] ^= 4;
+                    File.WriteAllBytes(file, bytes);
+                }
+            }
+        });
+    }
+
+    /// <summary>A voter of the declared stream is a learner for a while.</summary>
+    public async Task DemoteAsync(int pick)
+    {
+        await GrowAndSettleAsync(3);
+        NodeId member = new(cluster.Nodes[pick % cluster.Nodes.Count].Id);
+        foreach (MemberKind kind in (MemberKind[])[MemberKind.Learner, MemberKind.Voter])
+        {
+            await Cluster.UntilAsync("a member cannot be changed", async () =>
+            {
+                ServiceNode node = cluster.AnyNode();
+                RaftStream orders = node.Streams.GetStream(RaftStreamOptions.IdOf(IAppClient.Orders));
+                MembershipAnswer answer = await node.CallAsync(_ => orders.ChangeMemberAsync(member, kind));
+                return answer is MembershipCommitted ? null : $"{answer}";
+            });
+            await EventLoop.DelayAsync(cluster.UpTo(5));
+        }
     }
 
     public async Task LoseTwoAsync(int pick)

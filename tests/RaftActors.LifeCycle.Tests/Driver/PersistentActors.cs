@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Akka;
 using Akka.Actor;
 using Akka.Persistence.Query;
 using Akka.Streams;
@@ -24,20 +25,50 @@ internal sealed class PersistentActors(Cluster cluster)
     private int _history;
 
     /// <summary>Through one of two incarnations, which may be on different nodes. The one that fails is replaced.</summary>
-    public async Task WriteAsync(long number)
+    public Task WriteAsync(long number)
     {
         int which = cluster.Random.Next(8) == 0 ? 1 : 0;
-        StreamModel model = cluster.Model.Account;
-        Incarnation writer = _writers[which] is { IsAlive: true } alive ? alive : _writers[which] = new Incarnation(cluster.AnyNode());
-        model.Begin(number, setsTimer: false);
-        try
+        Incarnation writer = _writers[which] is { IsAlive: true } alive ? alive : new Incarnation(cluster.AnyNode(), Account.Main);
+        return DepositAsync(_writers[which] = writer, cluster.Model.Account, new(number));
+    }
+
+    /// <summary>A new incarnation recovers, writes, and deletes all its events, while others do the same.</summary>
+    public async Task UseWalletAsync(Func<long> nextNumber)
+    {
+        StreamModel model = cluster.Model.Wallet;
+        (int least, Incarnation wallet) = (model.MinCount, new Incarnation(cluster.AnyNode(), Account.Wallet));
+        model.VerifyPrefix(await wallet.AskAsync<long[]>(new Entries()), least);
+        await DepositAsync(wallet, model, new(nextNumber(), new string('n', cluster.OneOf(0, 0, 70_000))));
+        long[] numbers = await wallet.AskAsync<long[]>(new Entries());
+        model.VerifyPrefix(numbers, least);
+        await (cluster.Random.Next(3) == 0 ? Task.CompletedTask : wallet.AskAsync<long>(new Account.Trim(numbers.Length)));
+        wallet.Stop();
+    }
+
+    /// <summary>A query of the current events has those that were acknowledged before it, without a gap.</summary>
+    public async Task QueryAsync()
+    {
+        (ServiceNode node, StreamModel model) = (cluster.AnyNode(), cluster.Model.Account);
+        (ActorSystem system, long[] known, int least) = (node.Get<ActorSystem>(), model.Verified, model.MinCount);
+        RaftReadJournal journal = system.ReadJournalFor<RaftReadJournal>(RaftReadJournal.Identifier);
+        IEnumerable<EventEnvelope> events = await RunAsync(cluster.OneOf(
+            journal.CurrentEventsByPersistenceId(Account.Main, 0, long.MaxValue),
+            journal.EventsByPersistenceId(Account.Main, 0, least),
+            journal.CurrentEventsByTag(Account.Main),
+            journal.CurrentAllEvents().Where(envelope => envelope.PersistenceId == Account.Main)));
+        model.VerifyPrefix([.. known, .. events.Where(e => e.SequenceNr > known.Length).Select(NumberOf)], least);
+        ThrowUnless((await RunAsync(journal.CurrentPersistenceIds())).Contains(Account.Main), "lost write", () => "an ID is not listed");
+
+        async Task<IImmutableList<T>> RunAsync<T>(Source<T, NotUsed> query)
         {
-            model.Acknowledge(number, await writer.AskAsync<int>(new Account.Deposit(number)));
-        }
-        catch (RaftActorsException e) when (e.Message.Contains("was refused", StringComparison.Ordinal))
-        {
-            model.Refuse(number);
-            throw;
+            try
+            {
+                return await node.CallAsync(_ => query.RunWith(Sink.Seq<T>(), system.Materializer()));
+            }
+            catch (Exception e) when (!node.IsRunning || node.Get<ActorSystem>() != system)
+            {
+                throw new RaftActorsException($"{node} has stopped: {e.Message}");
+            }
         }
     }
 
@@ -46,13 +77,29 @@ internal sealed class PersistentActors(Cluster cluster)
     {
         await WriteAsync(nextNumber());
         StreamModel model = cluster.Model.Account;
-        Incarnation fresh = new(cluster.AnyNode());
+        Incarnation fresh = new(cluster.AnyNode(), Account.Main);
         int least = model.MinCount;
         model.Verify(await fresh.AskAsync<long[]>(new Entries()), least);
         await ProjectAsync(model.Verified);
         await fresh.AskAsync<long>(new Account.Trim(Math.Max(0, model.Verified.Length - 3)));
         fresh.Stop();
     });
+
+    private static long NumberOf(EventEnvelope envelope) => ((Account.Deposit)envelope.Event).Number;
+
+    private static async Task DepositAsync(Incarnation writer, StreamModel model, Account.Deposit deposit)
+    {
+        model.Begin(deposit.Number, setsTimer: false);
+        try
+        {
+            model.Acknowledge(deposit.Number, await writer.AskAsync<int>(deposit));
+        }
+        catch (RaftActorsException e) when (e.Message.Contains("was refused", StringComparison.Ordinal))
+        {
+            model.Refuse(deposit.Number);
+            throw;
+        }
+    }
 
     private async Task ProjectAsync(long[] expected)
     {
@@ -79,7 +126,7 @@ internal sealed class PersistentActors(Cluster cluster)
         ActorSystem system = cluster.AnyNode().Get<ActorSystem>();
         Task<IImmutableList<EventEnvelope>> reading = system
             .ReadJournalFor<RaftReadJournal>(RaftReadJournal.Identifier)
-            .EventsByTag(Account.Tag, Offset.Sequence(_offset))
+            .EventsByTag(Account.Main, Offset.Sequence(_offset))
             .TakeWhile(envelope => envelope.SequenceNr < expected.Length, inclusive: true)
             .RunWith(Sink.Seq<EventEnvelope>(), system.Materializer());
         await Cluster.InTimeAsync(reading, "the projection");
@@ -87,7 +134,7 @@ internal sealed class PersistentActors(Cluster cluster)
 
         // The deleted events come from the actor's state.
         _projected = isRebuild ? [.. expected.Take((int)events[0].SequenceNr - 1)] : _projected;
-        _projected.AddRange(events.Select(envelope => ((Account.Deposit)envelope.Event).Number));
+        _projected.AddRange(events.Select(NumberOf));
         _offset = ((Sequence)events[^1].Offset).Value;
     }
 
@@ -100,10 +147,10 @@ internal sealed class PersistentActors(Cluster cluster)
         private readonly Task _stopped;
         private bool _hasRecovered;
 
-        public Incarnation(ServiceNode node)
+        public Incarnation(ServiceNode node, string id)
         {
             (_node, _machine, _system) = (node, node.Machine!, node.Get<ActorSystem>());
-            _actor = _system.ActorOf(Props.Create<Account>());
+            _actor = _system.ActorOf(Props.Create<Account>(id));
             _stopped = _actor.WatchAsync();
         }
 

@@ -27,7 +27,7 @@ internal sealed record Plan(int Seed, int Nodes, bool IsManual, int SnapshotEver
         {
             throw new FormatException($"""
                 '{text}' is not a plan. {e.Message}
-                Write: SEED 1..5 automatic|manual SNAPSHOT-EVERY [disk] [wal] [tiny] [brief] PROCEDURE[:PICK][+DISTURBANCE]...
+                Write: SEED 1..5 automatic|manual SNAPSHOT-EVERY [disk] [wal] [tiny] [brief] [idle] PROCEDURE[:PICK][+DISTURBANCE]...
                 Procedures: {string.Join(' ', Enum.GetNames<Procedure>())}
                 Disturbances: {string.Join(' ', Enum.GetNames<Disturbance>()[1..])}
                 """);

@@ -31,6 +31,8 @@ internal enum Procedure
     CorrectSql,
     RepairJournal,
     HealDisk,
+    DamageSnapshots,
+    Demote,
     Storm,
 
     // From here on, the mistakes of an application.

@@ -9,9 +9,9 @@ internal sealed class Purges(Cluster cluster, Tool tool, Clients clients)
     public async Task PurgeAsync()
     {
         await clients.WriteAsync(IAppClient.Orders);
-        string[] words = ["purge", "--node", cluster.AnyNode().Address, "--confirm", "purge deleted data"];
+        string[] words = ["purge", "--node", cluster.OneOf([.. cluster.Nodes]).Address, "--confirm", "purge deleted data"];
         Tool.Result result = await tool.RunAsync(words);
-        for (int attempt = 1; tool.MayFail && attempt < 8 && Problems(result) is [_, ..]; attempt++)
+        for (int attempt = 1; tool.MayFail && attempt < 8 && Problems(result) is [_, ..]; attempt += cluster.Turmoil!.IsCompleted ? 1 : 0)
         {
             await EventLoop.DelayAsync(3);
             result = await tool.RunAsync(words);

@@ -5,18 +5,13 @@ namespace RaftActors.LifeCycle.Tests.Driver;
 /// <summary>Draws the plan of a seed. Each has its own subset of the disturbances, so that some meet often and others never.</summary>
 internal static class RandomPlans
 {
-    // Those that others depend on come more often.
+    private const Disturbance Mistakes = Disturbance.BadCommands | Disturbance.FatalCommand;
+
+    // Storms and the operator's procedures come more often than the long scripts of mistakes and failures.
     private static readonly Procedure[] Procedures =
     [
-        .. Enum.GetValues<Procedure>(), Procedure.Deploy, Procedure.RollBack, Procedure.Backup, Procedure.Restore, Procedure.Replace,
-        .. Enumerable.Repeat(Procedure.Storm, 20),
-    ];
-
-    private static readonly Procedure[] WithBadCommands =
-    [
-        Procedure.Deploy, Procedure.DeployTypesOnly, Procedure.DeployLogicOnly, Procedure.FinishDeployment, Procedure.RollBack,
-        Procedure.Restart, Procedure.Snapshot, Procedure.Backup, Procedure.Restore, Procedure.Add, Procedure.Drain, Procedure.Replace,
-        Procedure.MoveNode, Procedure.LoseDisk, Procedure.LoseStores, Procedure.DeployMove, Procedure.HealDisk,
+        .. Enum.GetValues<Procedure>(), .. Enum.GetValues<Procedure>().Where(procedure => procedure < Procedure.Storm),
+        Procedure.Restore, Procedure.Restore, Procedure.FailMigration, Procedure.SlowMigration, .. Enumerable.Repeat(Procedure.Storm, 50),
     ];
 
     /// <summary>The first numbers of <see cref="Random"/> would be alike for neighbouring seeds.</summary>
@@ -25,37 +20,55 @@ internal static class RandomPlans
     public static Plan Draw(int seed)
     {
         Random random = RandomOf(seed);
-        bool isLong = random.Next(20) == 0;
-        Setup setup = OneOf(Setup.None, Setup.Disk) | OneOf(Setup.None, Setup.Wal) | OneOf(Setup.None, Setup.Tiny);
-        Plan plan = new(seed, OneOf(3, 3, 4, 4, 5), random.Next(3) == 0, OneOf(7, 25, 25, 100_000), setup | (isLong ? 0 : Setup.Brief), []);
-        Disturbance[] disturbances = [Disturbance.None, .. Enum.GetValues<Disturbance>().Where(_ => random.Next(2) == 0)];
+        bool isLong = random.Next(50) == 0;
+        Setup setup = OneIn(2, Setup.Disk) | OneIn(2, Setup.Wal) | OneIn(2, Setup.Tiny) | OneIn(3, Setup.Idle) | (isLong ? 0 : Setup.Brief);
+        Plan plan = new(seed, OneOf(3, 3, 3, 4, 4, 5), random.Next(3) == 0, OneOf(7, 25, 60, 100_000), setup, []);
+        Disturbance[] own = [Disturbance.None, .. Enum.GetValues<Disturbance>().Where(one => random.Next(RarityOf(one)) == 0)];
         Procedure[] possible = [.. Procedures.Where(procedure => Fits(procedure, plan))];
-        return plan with { Steps = [.. random.GetItems(possible, isLong ? 10 : OneOf(1, 2, 3)).Select(DrawStep)] };
+        return plan with { Steps = [.. random.GetItems(possible, isLong ? 8 : OneOf(1, 1, 1, 2)).Select(DrawStep)] };
 
         T OneOf<T>(params T[] choices) => choices[random.Next(choices.Length)];
 
+        Setup OneIn(int lives, Setup word) => random.Next(lives) == 0 ? word : Setup.None;
+
         Step DrawStep(Procedure procedure)
         {
-            // Mistakes, failures and changes to the application check that innocent callers succeed, which a second fault would excuse.
-            Step step = new(procedure, random.Next(120), procedure switch
-            {
-                Procedure.Storm => disturbances.Aggregate((all, one) => all | one),
-                < Procedure.Storm => OneOf(disturbances) | OneOf(disturbances),
-                _ => Disturbance.None,
-            });
-
-            // With a fault, a bad command may need the operator, who is free for that only in a storm.
-            return procedure == Procedure.Storm || (WithBadCommands.Contains(procedure) && !step.Faults.Any())
-                ? step
-                : step with { Disturbance = step.Disturbance & ~Disturbance.BadCommands };
+            Disturbance all = own.Aggregate((a, b) => a | b) & AllowedIn(procedure);
+            bool hasStorm = procedure == Procedure.Storm || all.HasFlag(Disturbance.Storm);
+            return new(procedure, random.Next(120), hasStorm ? all : procedure > Procedure.Storm ? 0 : all & (OneOf(own) | OneOf(own)));
         }
     }
+
+    private static int RarityOf(Disturbance disturbance) => disturbance switch
+    {
+        Disturbance.Storm => 2,
+        Disturbance.FatalCommand or Disturbance.CrashTwice or Disturbance.Rollout => 6,
+        _ => 3,
+    };
+
+    private static Disturbance AllowedIn(Procedure procedure) => procedure switch
+    {
+        Procedure.Storm => ~Disturbance.Storm,
+
+        // These scripts must know which writes the survivors have, or why the members have stopped.
+        Procedure.Recover or Procedure.LoseTwoNodes or Procedure.Skip or Procedure.DeployBrokenBuild =>
+            ~(Disturbance.Storm | Disturbance.Rollout | Mistakes),
+
+        // These choose the build themselves.
+        (>= Procedure.Deploy and <= Procedure.RollBack) or Procedure.DeployMove or Procedure.Restore or Procedure.AddStream
+            or Procedure.FailMigration or Procedure.SlowMigration => ~Disturbance.Rollout,
+
+        // These check that innocent callers succeed, which a second fault would excuse. Storms have their mistakes and faults together.
+        > Procedure.Storm => Disturbance.None,
+        _ => ~Disturbance.None,
+    };
 
     private static bool Fits(Procedure procedure, Plan plan) => procedure switch
     {
         Procedure.LoseStores or Procedure.CorrectSql or Procedure.RepairJournal => plan.IsOnDisk,
         Procedure.DeployMove or Procedure.DeployOtherResults => !plan.IsOnDisk,
         Procedure.BlockFinalization or Procedure.FailMigration or Procedure.SlowMigration => !plan.IsManual,
+        Procedure.DeployBrokenBuild => !plan.Setup.HasFlag(Setup.Idle),
 
         // These demand a rate of writes that tiny windows do not allow.
         Procedure.SlowDisk or Procedure.SlowLink => !plan.Setup.HasFlag(Setup.Tiny),

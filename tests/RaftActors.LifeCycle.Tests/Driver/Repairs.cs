@@ -13,17 +13,23 @@ internal sealed partial class Repairs(
     private static readonly int[] Sizes = [3, 4, 5, 1];
 
     private readonly List<Backup> _backups = [];
-    private Func<Backup>? _latest;
+    private readonly List<Backup> _ofStep = [];
 
-    public async Task BackUpAsync(int pick)
+    public bool HasBackup => _backups.Count > 0;
+
+    public Task BackUpAsync(int pick) => BackUpAsync(cluster.Nodes[pick % cluster.Nodes.Count], words => tool.DoAsync(words));
+
+    /// <summary>If the tool reports a success, a later step may restore the file.</summary>
+    public async Task BackUpAsync(ServiceNode node, Func<string, Task<Tool.Result>> run)
     {
-        (ServiceModel before, string file) = (cluster.Model.Copy(), cluster.NewFile("backup"));
-        ServiceNode node = cluster.Nodes[pick % cluster.Nodes.Count];
-        Tool.Result result = await tool.DoAsync($"backup --node {node.Address} --all-streams --out {file}");
-        await tool.DoAsync($"backup --verify {file}");
-        long last = result.Output.Split('\n').Where(line => line.StartsWith('{')).Select(line => JsonNode.Parse(line)!)
-            .Single(line => (string?)line["stream"] == IAppClient.Orders)["last_index"]!.GetValue<long>();
-        _latest = () => new Backup(file, before.Permitting(cluster.Model), deployments.Finalized, cluster.History, new LogIndex(last));
+        Backup backup = new(cluster.NewFile("backup"), cluster.Model.Copy(), deployments.Finalized, cluster.History, default);
+        if (await run($"backup --node {node.Address} --all-streams --out {backup.File}") is { ExitCode: 0 } result)
+        {
+            await tool.DoAsync($"backup --verify {backup.File}");
+            long last = result.Output.Split('\n').Where(line => line.StartsWith('{')).Select(line => JsonNode.Parse(line)!)
+                .Single(line => (string?)line["stream"] == IAppClient.Orders)["last_index"]!.GetValue<long>();
+            _ofStep.Add(backup with { LastOrder = new LogIndex(last) });
+        }
     }
 
     /// <summary>Replaces the last checked event of the persistent actor, in a field that no adapter reads.</summary>
@@ -36,27 +42,17 @@ internal sealed partial class Repairs(
         ViolationException.ThrowUnless(found.Contains($"repair-{pick}", StringComparison.Ordinal), "a repair is lost", () => found);
     }
 
-    /// <summary>Only when the step's creations and deletions have ended is it known which tenants the backup may hold.</summary>
+    /// <summary>Only now is it known which tenants a backup may hold. Its build is uncertain if the step has finalized one.</summary>
     public void OnStepEnded()
     {
-        if (_latest is not null)
-        {
-            _backups.Add(_latest());
-            _latest = null;
-        }
+        _backups.AddRange(_ofStep.Where(backup => backup.Build == deployments.Finalized && backup.History == cluster.History)
+            .Select(backup => backup with { Model = backup.Model.Permitting(cluster.Model) }));
+        _ofStep.Clear();
     }
 
     /// <summary>Restores any backup, with the build that was finalized then, on the same or other ids and addresses.</summary>
     public async Task RestoreAsync(int pick)
     {
-        if (_backups.Count == 0)
-        {
-            await BackUpAsync(pick);
-            OnStepEnded();
-            await EventLoop.DelayAsync(3);
-            await inspector.CheckAsync();
-        }
-
         Backup backup = _backups[^(1 + (pick / 8 % _backups.Count))];
         ServiceNode[] old = [.. cluster.Nodes];
         await Task.WhenAll(old.Select(n => n.StopAsync(kill: true)));
@@ -133,7 +129,12 @@ internal sealed partial class Repairs(
         // The leader tries only the entries that it has in memory, and says so.
         if (cluster.Plan.Setup.HasFlag(Setup.Tiny) && tool.Preview.Contains("could not be tried", StringComparison.Ordinal))
         {
-            await SkipUndecidedAsync();
+            await EventLoop.DelayAsync(10);
+            while ((await cluster.MembersAsync(stream)).Any(m => m.Status.Health == StreamHealth.Failed))
+            {
+                await SkipFailedAsync(stream, options: "");
+                await EventLoop.DelayAsync(10);
+            }
         }
     }
 
@@ -148,21 +149,6 @@ internal sealed partial class Repairs(
         await EventLoop.DelayAsync(0.001 * (pick / 2 % 15));
         await leader.RestartAsync(kill: true, downSeconds: pick >= 60 ? 5 : 0.2);
         await sending;
-        await SkipUndecidedAsync();
-    }
-
-    /// <summary>Skips the bad commands at which members have stopped because the leader that wrote them has restarted.</summary>
-    public async Task SkipUndecidedAsync()
-    {
-        await EventLoop.DelayAsync(10);
-        foreach (string stream in cluster.Model.Streams.Select(s => IAppClient.FullNameOf(s.Name)).ToList())
-        {
-            while ((await cluster.MembersAsync(stream)).Any(m => m.Status.Health == StreamHealth.Failed))
-            {
-                await SkipFailedAsync(stream, options: "");
-                await EventLoop.DelayAsync(10);
-            }
-        }
     }
 
     /// <summary>

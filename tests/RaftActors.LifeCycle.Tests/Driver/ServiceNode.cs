@@ -40,15 +40,10 @@ internal sealed class ServiceNode(Cluster cluster, uint id, string address, Buil
     }
 
     /// <summary>What the node measures on its disk.</summary>
-    public long FreeBytes
-    {
-        get;
-        set
-        {
-            field = value;
-            Resources.MeasureDisks();
-        }
-    } = DiskSize;
+    public long FreeBytes { get; set; } = DiskSize;
+
+    /// <summary>Since its latest start.</summary>
+    public bool HasHadDiskError { get; set; }
 
     public Machine? Machine { get; private set; }
 
@@ -56,7 +51,7 @@ internal sealed class ServiceNode(Cluster cluster, uint id, string address, Buil
 
     public IAppClient Client => Get<IAppClient>();
 
-    private NodeResources Resources => RaftStreams.Get(Get<ActorSystem>()).Environment.Resources;
+    public RaftStreams Streams => RaftStreams.Get(Get<ActorSystem>());
 
     public T Get<T>()
         where T : notnull => (_host ?? throw new RaftActorsException($"Node {id} is down.")).Services.GetRequiredService<T>();
@@ -68,11 +63,8 @@ internal sealed class ServiceNode(Cluster cluster, uint id, string address, Buil
         return await Task.WhenAny(answer, ended) == answer ? await answer : throw new RaftActorsException($"Node {id} has ended.");
     }
 
-    public async Task<StreamStatus[]> StatusAsync()
-    {
-        RaftStreams streams = RaftStreams.Get(Get<ActorSystem>());
-        return await Task.WhenAll(streams.Streams.Select(s => streams.GetStream(s).GetStatusAsync()));
-    }
+    public Task<StreamStatus[]> StatusAsync() =>
+        CallAsync(_ => Task.WhenAll(Streams.Streams.Select(id => Streams.GetStream(id).GetStatusAsync())));
 
     public Task StartAsync() => InTurnAsync(StartNowAsync);
 
@@ -108,7 +100,7 @@ internal sealed class ServiceNode(Cluster cluster, uint id, string address, Buil
     {
         cluster.Trace.Note($"  {this} starts: {Build}");
         Machine machine = Machine = cluster.NewMachine(Disk);
-        machine.IsPartitioned = IsIsolated;
+        (machine.IsPartitioned, HasHadDiskError) = (IsIsolated, false);
         string settings = cluster.WriteSettings(machine, this);
         IHost host = AppHost.Create(
             settings, Build, Platform, cluster.Plan.IsOnDisk, cluster.Trace.LogOf(id, machine), OnLeading, Publish);
@@ -123,7 +115,7 @@ internal sealed class ServiceNode(Cluster cluster, uint id, string address, Buil
         {
             await Task.Run(() => host.StartAsync()).WaitAsync(Cluster.Patience);
             _host = host;
-            Resources.Watch(new Volume("journal", "disk", null, _ => new(FreeBytes, DiskSize)));
+            Streams.Environment.Resources.Watch(new Volume("journal", "disk", null, _ => new(FreeBytes, DiskSize)));
         }
         catch (Exception) when (machine.IsKilled)
         {
@@ -150,13 +142,19 @@ internal sealed class ServiceNode(Cluster cluster, uint id, string address, Buil
 
     private async Task StopNowAsync(bool kill)
     {
-        await (kill ? Task.WhenAny(cluster.BadCommand) : Task.CompletedTask);
         if (_host is not { } host)
         {
             return;
         }
 
         cluster.Trace.Note($"  {this} {(kill ? "is killed" : "stops")}");
+
+        // A leader that stops in order finishes its decisions first, if it still has a quorum.
+        if (kill || cluster.Turmoil is not null || cluster.Nodes.Exists(node => !node.IsRunning))
+        {
+            cluster.Incidents.OnMemberLost();
+        }
+
         _host = null;
         if (!kill)
         {

@@ -15,9 +15,12 @@ internal enum Setup
     /// <summary>See <see cref="TinySettings"/>.</summary>
     Tiny = 4,
 
-    /// <summary>The final check stops one node, and not each in turn.</summary>
+    /// <summary>There are two tenants instead of five. The final check stops one node, and not each in turn.</summary>
     Brief = 8,
 
     /// <summary>The write-ahead log does not sync. This is never drawn: it shows that a loss of power is noticed.</summary>
     Unsynced = 16,
+
+    /// <summary>The load is so light that streams fall idle.</summary>
+    Idle = 32,
 }

@@ -9,14 +9,23 @@ internal static class TinySettings
         "in-memory-tail-spare = 0", "apply-window-entries = 1", "max-journal-reads = 1", "snapshot-block-bytes = 4KiB",
         "max-snapshot-transfers = 1", "snapshot-reserved-entries = 0", "snapshot-reserved-for-peers = 0", "catch-up-margin = 2",
         "state-check-interval = 1s", "quiesce-after = 2s", "compression = lz4, compression-threshold = 64", "lease-reads.enabled = on",
-        "apply-before-own-disk = on",
+        "apply-before-own-disk = on", "spare-appends-from-rate = 1", "snapshot-by-time = on, snapshot-interval = 7s",
+        "snapshot-bytes-per-second = 512KiB", "snapshot-every-bytes = 100KiB",
+    ];
+
+    // These refuse or delay innocent requests, so they are only for lives without the callers of a mistake or a failed node.
+    private static readonly string[] Limits =
+    [
+        "max-uncommitted-entries = 16", "max-waiting-for-leader = 8", "max-session-results = 8", "session-timeout = 6s",
+        "max-unapplied-entries = 16", "pace-lag-entries = 20",
     ];
 
     /// <summary>Returns HOCON with about half of them.</summary>
-    public static string Draw(int seed, Trace trace)
+    public static string Draw(Plan plan, Trace trace)
     {
-        Random random = RandomPlans.RandomOf(~seed);
-        string hocon = $"raft-actors.stream-defaults {{ {string.Join(", ", All.Where(_ => random.Next(2) == 0))} }}";
+        Random random = RandomPlans.RandomOf(~plan.Seed);
+        IEnumerable<string> possible = All.Concat(plan.Steps.All(step => step.Procedure <= Procedure.Storm) ? Limits : []);
+        string hocon = $"raft-actors.stream-defaults {{ {string.Join(", ", possible.Where(_ => random.Next(2) == 0))} }}";
         trace.Note(hocon);
         return hocon;
     }

@@ -10,7 +10,7 @@ namespace RaftActors.LifeCycle.Tests.Driver;
 internal sealed partial class Tool(Cluster cluster)
 {
     /// <summary>A fault is under way or has just ended, so a command may fail. It must succeed when it is repeated.</summary>
-    public bool MayFail { get; set; }
+    public bool MayFail => cluster.Turmoil is not null;
 
     /// <summary>The next command is killed while it runs.</summary>
     public bool KillsNext { get; set; }
@@ -55,7 +55,7 @@ internal sealed partial class Tool(Cluster cluster)
     public async Task<Result> DoAsync(
         string words, bool confirms = false, ServiceNode? offline = null, Func<Result, Task<bool>>? isDone = null)
     {
-        for (int attempt = 1; ; attempt++)
+        for (int attempt = 1; ; attempt += cluster.Turmoil!.IsCompleted ? 1 : 0)
         {
             Result result = await RunAsync(words.Split(' '), offline);
             if (confirms && Confirmation().Match(result.Output) is { Success: true } asked)

@@ -2,7 +2,7 @@ using RaftActors.LifeCycle.Tests.Application;
 
 namespace RaftActors.LifeCycle.Tests.Model;
 
-/// <summary>Takes the events that the durable readers publish. Each must come at least once, and in order. Thread-safe.</summary>
+/// <summary>Takes the events that the durable readers publish. Each must come at least once, and in order.</summary>
 internal sealed class Broker
 {
     private readonly HashSet<long> _numbers = [];
@@ -18,33 +18,21 @@ internal sealed class Broker
             throw new IOException("The broker is away.");
         }
 
-        lock (_numbers)
-        {
-            int highest = _highest.GetValueOrDefault(stream);
-            _outOfOrder ??= booked.Place > highest + 1 ? $"{booked} of stream {stream} follows place {highest}" : null;
-            _highest[stream] = Math.Max(highest, booked.Place);
-            _numbers.Add(booked.Number);
-        }
+        int highest = _highest.GetValueOrDefault(stream);
+        _outOfOrder ??= booked.Place > highest + 1 ? $"{booked} of stream {stream} follows place {highest}" : null;
+        _highest[stream] = Math.Max(highest, booked.Place);
+        _numbers.Add(booked.Number);
     }
 
-    public int HighestOf(StreamId stream)
-    {
-        lock (_numbers)
-        {
-            return _highest.GetValueOrDefault(stream);
-        }
-    }
+    public int HighestOf(StreamId stream) => _highest.GetValueOrDefault(stream);
 
     /// <summary>Null if it has every event of the checked lists, or is away.</summary>
     public string? WhatIsMissing(IEnumerable<StreamModel> streams)
     {
-        lock (_numbers)
-        {
-            ViolationException.ThrowUnless(_outOfOrder is null, "events are out of order", () => _outOfOrder!);
-            ViolationException.ThrowUnless(!_numbers.Contains(Book.Poison), "wrong events", () => "that of a failed command is published");
-            return !IsAway && streams.FirstOrDefault(s => !_numbers.IsSupersetOf(s.Verified)) is { } stream
-                ? $"{string.Join(", ", stream.Verified.Except(_numbers))} in {stream.Name}; highest places: {string.Join(' ', _highest)}"
-                : null;
-        }
+        ViolationException.ThrowUnless(_outOfOrder is null, "events are out of order", () => _outOfOrder!);
+        ViolationException.ThrowUnless(!_numbers.Contains(Book.Poison), "wrong events", () => "that of a failed command is published");
+        return !IsAway && streams.FirstOrDefault(s => !_numbers.IsSupersetOf(s.Verified)) is { } stream
+            ? $"{string.Join(", ", stream.Verified.Except(_numbers))} in {stream.Name}; highest places: {string.Join(' ', _highest)}"
+            : null;
     }
 }

@@ -19,6 +19,9 @@ internal sealed class ServiceModel
     /// <summary>The events of the persistent actor.</summary>
     public StreamModel Account { get; private init; } = new("account");
 
+    /// <summary>Those of a second one, which deletes them at any time.</summary>
+    public StreamModel Wallet { get; private init; } = new("wallet");
+
     public IEnumerable<StreamModel> Tenants => _existing.Order().Select(id => _streams[id]);
 
     public IEnumerable<StreamModel> Streams => Tenants.Prepend(Orders);
@@ -35,7 +38,7 @@ internal sealed class ServiceModel
 
     public ServiceModel Copy()
     {
-        ServiceModel copy = new() { _existing = [.. _existing], _optional = [.. _optional], Account = Account.Copy() };
+        ServiceModel copy = new() { _existing = [.. _existing], _optional = [.. _optional], Account = Account.Copy(), Wallet = Wallet.Copy() };
         _streams.ToList().ForEach(s => copy._streams[s.Key] = s.Value.Copy());
         return copy;
     }
@@ -43,7 +46,8 @@ internal sealed class ServiceModel
     /// <summary>A history that has all of this one, and any part of what <paramref name="later"/> has added to it.</summary>
     public ServiceModel Permitting(ServiceModel later)
     {
-        ServiceModel model = new() { _existing = [.. _existing.Intersect(later._existing)], Account = Account.Permitting(later.Account) };
+        ServiceModel model = new() { Account = Account.Permitting(later.Account), Wallet = Wallet.Permitting(later.Wallet) };
+        model._existing = [.. _existing.Intersect(later._existing)];
         model._optional = [.. _existing.Union(later._streams.Keys.Except(_streams.Keys)).Except(model._existing)];
         foreach ((StreamId id, StreamModel stream) in later._streams.Where(s => s.Key == OrdersId || model.MayExist(s.Key)))
         {

@@ -63,8 +63,16 @@ internal sealed class StreamModel(string name)
     /// <param name="minCountAtStart"><see cref="MinCount"/> before that read began.</param>
     public void Verify(long[] list, int minCountAtStart)
     {
-        ThrowUnless(list.Length >= minCountAtStart, "lost write", () => $"{name} has {list.Length} entries, not {minCountAtStart}");
-        ThrowUnless(list.AsSpan().StartsWith(Verified), "history changed", () => $"{name} no longer begins with what it answered before");
+        VerifyPrefix(list, minCountAtStart);
+        ThrowUnless(list.Length >= Verified.Length, "history changed", () => $"{name} has had more entries");
+        (Verified, MinCount) = (list, Math.Max(MinCount, list.Length));
+    }
+
+    /// <summary>For an answer that may be stale, or that later answers have overtaken.</summary>
+    public void VerifyPrefix(long[] list, int minCount)
+    {
+        ThrowUnless(list.Length >= minCount, "lost write", () => $"{name} has {list.Length} entries, not {minCount}");
+        ThrowUnless(list.StartsWith(Verified) || Verified.StartsWith(list), "history changed", () => $"{name} had other entries");
         HashSet<long> seen = [];
         foreach (long number in list)
         {
@@ -79,7 +87,5 @@ internal sealed class StreamModel(string name)
         {
             ThrowUnless(list[place - 1] == number, "false answer", () => $"{number} was told place {place} in {name}: {list[place - 1]}");
         }
-
-        (Verified, MinCount) = (list, Math.Max(MinCount, list.Length));
     }
 }

@@ -8,7 +8,7 @@ namespace RaftActors.LifeCycle.Tests.Scheduler;
 public sealed class DriveSpec : IDisposable
 {
     private readonly TemporaryFolder _folder = new();
-    private readonly Drive _drive;
+    private Drive _drive;
 
     public DriveSpec() => _drive = new Drive(_folder.File("drive"));
 
@@ -21,6 +21,9 @@ public sealed class DriveSpec : IDisposable
 
         Assert.Equal(["log=aaa", "log=aab", "log=aba", "log=abb"], Outcomes(losesPower: true));
         Assert.Equal(["log=abb"], Outcomes(losesPower: false));
+
+        _drive = _drive.CopyTo(_folder.File("after a kill"), losesPower: false);
+        Assert.Equal(["log=aaa", "log=aab", "log=aba", "log=abb"], Outcomes(losesPower: true));
     }
 
     [Fact]

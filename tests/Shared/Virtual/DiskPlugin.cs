@@ -51,24 +51,25 @@ internal sealed class DiskPlugin : UntypedActor
                 _machine.OnWrite?.Invoke();
             }
 
-            Serve(next.Message, next.Sender, _machine.IsKilled ? null : _machine.Disk);
+            bool fails = _machine.IsDiskBroken && next.Message is WriteMessages or SaveSnapshot or ReplayMessages or LoadSnapshot;
+            Serve(next.Message, next.Sender, _machine.IsKilled || fails ? null : _machine.Disk);
         }
     }
 
     // A killed process gets errors, so that it winds down without waiting for real timeouts.
     private void Serve(object message, IActorRef sender, MemoryDisk? disk)
     {
-        IOException killed = new("the process was killed");
+        IOException error = new("Input/output error");
         switch (message)
         {
             case WriteMessages write:
-                Write(write, disk, killed);
+                Write(write, disk, error);
                 break;
             case ReplayMessages replay when disk is not null:
                 Replay(replay, ShelfOf(disk.Events, replay.PersistenceId));
                 break;
             case ReplayMessages replay:
-                replay.PersistentActor.Tell(new ReplayMessagesFailure(killed));
+                replay.PersistentActor.Tell(new ReplayMessagesFailure(error));
                 break;
             case DeleteMessagesTo delete:
                 Delete(ShelfOf(disk?.Events ?? [], delete.PersistenceId), 0, delete.ToSequenceNr);
@@ -79,10 +80,10 @@ internal sealed class DiskPlugin : UntypedActor
                 sender.Tell(new SaveSnapshotSuccess(save.Metadata));
                 break;
             case SaveSnapshot save:
-                sender.Tell(new SaveSnapshotFailure(save.Metadata, killed));
+                sender.Tell(new SaveSnapshotFailure(save.Metadata, error));
                 break;
             case LoadSnapshot load:
-                sender.Tell(disk is null ? new LoadSnapshotFailed(killed) : Load(load, ShelfOf(disk.Snapshots, load.PersistenceId)));
+                sender.Tell(disk is null ? new LoadSnapshotFailed(error) : Load(load, ShelfOf(disk.Snapshots, load.PersistenceId)));
                 break;
             case DeleteSnapshot delete:
                 ShelfOf(disk?.Snapshots ?? [], delete.Metadata.PersistenceId).Remove(delete.Metadata.SequenceNr);
@@ -97,11 +98,11 @@ internal sealed class DiskPlugin : UntypedActor
         }
     }
 
-    private void Write(WriteMessages request, MemoryDisk? disk, Exception killed)
+    private void Write(WriteMessages request, MemoryDisk? disk, Exception error)
     {
         IActorRef writer = request.PersistentActor;
         writer.Tell(disk is null
-            ? new WriteMessagesFailed(killed, request.Messages.OfType<AtomicWrite>().Count())
+            ? new WriteMessagesFailed(error, request.Messages.OfType<AtomicWrite>().Count())
             : WriteMessagesSuccessful.Instance);
         foreach (IPersistentEnvelope envelope in request.Messages)
         {
@@ -116,7 +117,7 @@ internal sealed class DiskPlugin : UntypedActor
                 MemoryDisk.Shelf shelf = ShelfOf(disk?.Events ?? [], e.PersistenceId);
                 (shelf[e.SequenceNr], shelf.Highest) = (Encode(e.Payload, e.WriterGuid), e.SequenceNr);
                 int instance = request.ActorInstanceId;
-                writer.Tell(disk is null ? new WriteMessageFailure(e, killed, instance) : new WriteMessageSuccess(e, instance), e.Sender);
+                writer.Tell(disk is null ? new WriteMessageFailure(e, error, instance) : new WriteMessageSuccess(e, instance), e.Sender);
             }
         }
     }

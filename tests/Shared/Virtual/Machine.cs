@@ -65,6 +65,9 @@ internal sealed class Machine
     /// <summary>What each request to its disk takes longer. A change also applies to the requests that wait.</summary>
     public TimeSpan DiskDelay { get; set; }
 
+    /// <summary>Syncs fail, and so do the reads and writes of a <see cref="DiskPlugin"/>.</summary>
+    public bool IsDiskBroken { get; set; }
+
     /// <summary>As after SIGSTOP: its actors do not run and its connections are silent, but stay open; new ones are accepted.</summary>
     public bool IsFrozen
     {
@@ -148,7 +151,7 @@ internal sealed class Machine
 
     private static string NameOf<T>() => $"{typeof(T).FullName}, {typeof(T).Assembly.GetName().Name}";
 
-    private void AwaitDisk()
+    private bool AwaitDisk()
     {
         TimeSpan began = EventLoop.Current.Now;
         Thread.Sleep(Random.Shared.Next(1, 4));
@@ -160,9 +163,6 @@ internal sealed class Machine
         OnWrite?.Invoke();
 
         // Otherwise a single voter would go on acknowledging writes that its successor's disk does not have.
-        if (IsKilled)
-        {
-            throw new IOException("the process was killed");
-        }
+        return !IsKilled && !IsDiskBroken;
     }
 }

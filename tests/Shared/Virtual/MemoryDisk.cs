@@ -24,7 +24,7 @@ internal sealed class MemoryDisk
     /// <summary>A killed process goes on for a while, and holds its files. So it keeps the folder, and the disk gets a copy.</summary>
     public void DetachStates()
     {
-        if (StateFolders.Length == 0)
+        if (!Directory.Exists(States))
         {
             States = null;
             return;

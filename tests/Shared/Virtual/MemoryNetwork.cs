@@ -14,6 +14,10 @@ internal sealed class MemoryNetwork
 
     public int NextPort() => Interlocked.Increment(ref _lastPort);
 
+    /// <summary>Closes a machine's connections. What is on its way to it is lost.</summary>
+    public void Reset(Machine machine) =>
+        Listeners.Values.Where(t => t.Machine == machine).SelectMany(t => t.Connections.Keys).ToList().ForEach(c => c.Close());
+
     public void Unplug(Machine machine)
     {
         foreach (MemoryTransport transport in Listeners.Values.Where(t => t.Machine == machine))

@@ -1,0 +1,9 @@
+<Configuration>
+  <CodeCoverage>
+    <ModulePaths>
+      <Include>
+        <ModulePath>.*simulated.*[/\\]RaftActors(\.(Coordination|Persistence|Journal))?\.dll$</ModulePath>
+      </Include>
+    </ModulePaths>
+  </CodeCoverage>
+</Configuration>

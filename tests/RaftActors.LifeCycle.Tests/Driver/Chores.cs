@@ -1,0 +1,67 @@
+using RaftActors.LifeCycle.Tests.Application;
+
+namespace RaftActors.LifeCycle.Tests.Driver;
+
+/// <summary>What a second operator does in a <see cref="Storm"/>, whatever procedure the first one is in the middle of.</summary>
+internal sealed class Chores(Cluster cluster, Repairs repairs)
+{
+    private readonly Tool _tool = new(cluster);
+
+    public IEnumerable<Func<Task>> All => [MoveLeaderAsync, CompactAsync, RestrainAsync, UseToolAsync, ProbeAsync];
+
+    private Task MoveLeaderAsync() => OnMembersAsync("moves the leader", member => cluster.Random.Next(3) switch
+    {
+        0 => member.TransferLeadershipAsync(new NodeId(cluster.OneOf(0u, cluster.AnyNode().Id))),
+        1 => member.StepDownAsync(),
+        _ => member.TriggerElectionAsync(),
+    });
+
+    private Task CompactAsync() => OnMembersAsync("compacts the log", async member =>
+    {
+        await member.TakeSnapshotAsync();
+        LogIndex covered = (await member.GetStatusAsync()).SnapshotIndex;
+        await member.ReadCommittedAsync(covered.Next);
+        await member.TruncateLogAsync(covered.Next);
+    });
+
+    private Task RestrainAsync() => OnMembersAsync("pauses a peer or the writes", async member =>
+    {
+        double seconds = 0.01 + cluster.UpTo(4);
+        await Cluster.TryAsync(() => cluster.Random.Next(2) == 0
+            ? member.PauseReplicationAsync(new NodeId(cluster.AnyNode().Id), TimeSpan.FromSeconds(seconds))
+            : member.EnterReadOnlyModeAsync());
+        await EventLoop.DelayAsync(seconds);
+        await member.LeaveReadOnlyModeAsync();
+    });
+
+    private Task ProbeAsync() => Task.WhenAll(cluster.Running.Select(Callers.HealthOfAsync));
+
+    private Task UseToolAsync()
+    {
+        ServiceNode node = cluster.AnyNode();
+        string[] at = ["--node", node.Address], ofStream = [.. at, "--stream", IAppClient.FullNameOf(cluster.AnyStream())];
+        return cluster.Random.Next(3) == 0 ? repairs.BackUpAsync(node, words => _tool.RunAsync(words.Split(' '))) : _tool.RunAsync(
+            cluster.Random.Next(cluster.Plan.IsOnDisk ? 6 : 4) switch
+            {
+                0 => ["purge", .. at, "--confirm", "purge deleted data"],
+                1 => ["backup", .. ofStream, "--out", cluster.NewFile("backup")],
+                2 => ["transfer", .. ofStream, "--to", $"{cluster.AnyNode().Id}"],
+                3 => ["status", "--nodes", node.Address],
+                4 => ["sql", .. ofStream, "SELECT * FROM entries"],
+                _ => ["persistence", "ids", .. at, "--top", "bytes", "--table"],
+            });
+    }
+
+    /// <summary>On about half of one node's members, also those of the catalog, the locks and the journal.</summary>
+    private Task OnMembersAsync(string what, Func<RaftStream, Task> act)
+    {
+        ServiceNode node = cluster.AnyNode();
+        StreamId[] streams = [.. node.Streams.Streams.Where(_ => cluster.Random.Next(2) == 0)];
+        cluster.Trace.Note($"  on {node}, the operator {what} of the streams {string.Join(", ", streams)}");
+        return node.CallAsync(async _ =>
+        {
+            await Task.WhenAll(streams.Select(id => Cluster.TryAsync(() => act(node.Streams.GetStream(id)))));
+            return streams;
+        });
+    }
+}

@@ -1,0 +1,72 @@
+using System.Globalization;
+using System.Text.RegularExpressions;
+using RaftActors.Tests.Shared.Virtual;
+
+namespace RaftActors.LifeCycle.Tests.Driver;
+
+/// <summary>
+/// A process supervisor and an operator who do what the page on guarantees says, and only for its <see cref="Incidents"/>. They act at any
+/// moment, also during faults and other procedures.
+/// </summary>
+internal sealed partial class OnCall(Cluster cluster)
+{
+    private readonly Dictionary<ServiceNode, Task> _visits = [];
+
+    private Incidents Incidents => cluster.Incidents;
+
+    /// <summary>Ends with the life, or throws if a visit has found a violation.</summary>
+    public async Task WatchAsync(Task life)
+    {
+        while (await Task.WhenAny(life, EventLoop.DelayAsync(1.5)) != life)
+        {
+            foreach (ServiceNode node in cluster.Running)
+            {
+                if (_visits.GetValueOrDefault(node, Task.CompletedTask) is { IsCompleted: true } last)
+                {
+                    await last;
+                    _visits[node] = Cluster.TryAsync(() => VisitAsync(node));
+                }
+            }
+        }
+
+        await life;
+    }
+
+    [GeneratedRegex(@"^applying the entries (\d+) to .*because it may have been acknowledged", RegexOptions.Singleline)]
+    private static partial Regex UndecidedEntry();
+
+    [GeneratedRegex(@"entry (?<1>\d+) \(Hang\)|died repeatedly while applying entry (?<1>\d+)")]
+    private static partial Regex FatalEntry();
+
+    private async Task VisitAsync(ServiceNode node)
+    {
+        Machine machine = node.Machine!;
+        if (machine.IsKilled ? Incidents.HasFatalCommand : node.HasHadDiskError && !(await Callers.HealthOfAsync(node)).IsLive)
+        {
+            await (node.Machine == machine ? node.RestartAsync(kill: true) : Task.CompletedTask);
+        }
+        else if (Incidents.HasLostDecision || Incidents.HasFatalCommand)
+        {
+            foreach (StreamStatus leader in (await node.CallAsync(_ => node.Streams.GetStatusAsync())).Where(s => s.Role == Role.Leader))
+            {
+                await SkipIfStoppedAsync(node, leader);
+            }
+        }
+    }
+
+    private async Task SkipIfStoppedAsync(ServiceNode node, StreamStatus leader)
+    {
+        string reason = $"{leader.FailureReason} {leader.HealthReason}";
+        if ((Find(Incidents.HasLostDecision, UndecidedEntry()) ?? Find(Incidents.HasFatalCommand, FatalEntry())) is { } entry)
+        {
+            // A skip restarts the members.
+            Incidents.OnMemberLost();
+            RepairAnswer answer = await node.CallAsync(_ => node.Streams.GetStream(leader.Stream).SkipEntryAsync(entry, confirm: true));
+            cluster.Trace.Note($"  the operator skips entry {entry} of {leader.Name} on {node}: {answer}");
+        }
+
+        LogIndex? Find(bool hasCause, Regex pattern) => hasCause && pattern.Match(reason) is { Success: true } found
+            ? new LogIndex(long.Parse(found.Groups[1].Value, CultureInfo.InvariantCulture))
+            : null;
+    }
+}

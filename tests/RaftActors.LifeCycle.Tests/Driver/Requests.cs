@@ -1,0 +1,70 @@
+using RaftActors.LifeCycle.Tests.Application;
+using RaftActors.LifeCycle.Tests.Model;
+
+namespace RaftActors.LifeCycle.Tests.Driver;
+
+/// <summary>What callers do in a <see cref="Storm"/>, beyond the steady load of the <see cref="Clients"/>.</summary>
+internal sealed class Requests(Cluster cluster, Clients clients)
+{
+    private static readonly CommandKind[] SmallKinds =
+        [CommandKind.Plain, CommandKind.Remind, CommandKind.MediumResult, CommandKind.Rejected];
+
+    public IEnumerable<Func<Task>> All =>
+        [BurstAsync, BurstAsync, ReadAsync, ReportAsync, WatchAsync, .. cluster.Plan.IsOnDisk ? OfJournal : []];
+
+    private Func<Task>[] OfJournal =>
+        [clients.Actors.QueryAsync, () => ManyAsync(3, () => clients.Actors.UseWalletAsync(clients.NextNumber))];
+
+    /// <summary>Some calls begin together, and the others within milliseconds.</summary>
+    private Task ManyAsync(int count, Func<Task> call) => Task.WhenAll(Enumerable.Range(0, count).Select(async _ =>
+    {
+        await EventLoop.DelayAsync(cluster.UpTo(0.05));
+        await Cluster.TryAsync(call);
+    }));
+
+    /// <summary>One caller of four gives up early.</summary>
+    private CancellationTokenSource NewLimit() => cluster.Random.Next(4) == 0 ? new(TimeSpan.FromSeconds(cluster.UpTo(0.5))) : new();
+
+    private Task BurstAsync()
+    {
+        (ServiceNode node, string name) = (cluster.AnyNode(), cluster.AnyStream());
+        return ManyAsync(20, async () =>
+        {
+            using CancellationTokenSource limit = NewLimit();
+            CommandKind[] kinds = cluster.Random.Next(30) == 0 ? [CommandKind.LargeResult, CommandKind.LargeCommand] : SmallKinds;
+            await clients.CallOnceAsync(node, name, cluster.OneOf(kinds), token: limit.Token);
+        });
+    }
+
+    private Task ReadAsync() => ManyAsync(8, () => CallAsync(async (stream, model, token) =>
+    {
+        ReadConsistency consistency = cluster.OneOf(Enum.GetValues<ReadConsistency>());
+        int least = consistency == ReadConsistency.Stale ? 0 : model.MinCount;
+        model.VerifyPrefix(await stream.QueryAsync(new Entries(), consistency, token), least);
+    }));
+
+    /// <summary>A query that is slow, or throws.</summary>
+    private Task ReportAsync() => CallAsync(async (stream, model, token) =>
+    {
+        int least = model.MinCount;
+        model.Read(await stream.QueryAsync(new Report(cluster.OneOf(-1, 1, 2)), token: token), least);
+    });
+
+    private Task WatchAsync() => ManyAsync(3, () => CallAsync(async (stream, model, token) =>
+    {
+        using CancellationTokenSource limit = CancellationTokenSource.CreateLinkedTokenSource(token);
+        limit.CancelAfter(TimeSpan.FromSeconds(5));
+        (int before, Booked next) = await stream.WatchAsync(limit.Token);
+        ViolationException.ThrowUnless(
+            next.Place == before + 1 && next.Number != Book.Poison, "subscription has a gap", () => $"{model.Name}: {next} after {before}");
+    }));
+
+    private Task CallAsync(Func<IAppStream, StreamModel, CancellationToken, Task> call) => cluster.AnyNode().CallAsync(async client =>
+    {
+        (ServiceModel service, string name) = (cluster.Model, cluster.AnyStream());
+        IAppStream? stream = await client.FindAsync(name);
+        using CancellationTokenSource limit = NewLimit();
+        await (stream is null ? Task.CompletedTask : call(stream, service.Of(stream.Id, name), limit.Token));
+        return stream;
+    });
+}
