@@ -96,7 +96,7 @@ internal sealed class FaultRun<TCommand, TResult>(
     {
         byte[][] commands = [.. subject.Commands.Select(command => codec.EncodeCommand(command))];
         FaultClient client = new(_cluster, schedule, Record, commands, [.. subject.Queries.Select(subject.Objects.EncodeQuery)]);
-        ActorFaults faults = new(_cluster, schedule) { Narrator = Record.Tell };
+        ActorFaults faults = new(_cluster, schedule) { TargetsStateMachine = true, Narrator = Record.Tell };
         Recover();
         while (_cluster.Now < schedule.HostileTime)
         {

@@ -36,9 +36,12 @@ internal sealed class ActorFaults
     }
 
     /// <summary>
-    /// Set when an application's state machine is under test, and told of each fault in words. Only faults that reach a state machine are
-    /// then drawn. Each of them ends by itself, so that shrinking removes a fault together with its end.
+    /// Set when an application's state machine is under test. Only faults that reach a state machine are then drawn, whatever kinds the
+    /// profile allows. Each of them ends by itself, so that shrinking removes a fault together with its end.
     /// </summary>
+    public bool TargetsStateMachine { get; init; }
+
+    /// <summary>Told in words of the faults that <see cref="TargetsStateMachine"/> selects. It has no effect on the run.</summary>
     public Action<string>? Narrator { get; init; }
 
     /// <summary>How many faults came up so far, those that the schedule leaves out included.</summary>
@@ -123,9 +126,9 @@ internal sealed class ActorFaults
     {
         IReadOnlyList<NodeId> all = _cluster.Members;
         NodeId victim = random.Chance(0.5) && _cluster.Leader is { } leader ? leader : random.Pick(all);
-        if (Narrator is not null)
+        if (TargetsStateMachine)
         {
-            StrikeApplication(victim, random, Narrator);
+            StrikeApplication(victim, random);
             return;
         }
 
@@ -160,7 +163,7 @@ internal sealed class ActorFaults
         }
     }
 
-    private void StrikeApplication(NodeId victim, SimulationRandom random, Action<string> tell)
+    private void StrikeApplication(NodeId victim, SimulationRandom random)
     {
         TimeSpan duration = random.Between(TimeSpan.FromMilliseconds(50), TimeSpan.FromMilliseconds(700));
         switch (random.Below(12))
@@ -172,7 +175,7 @@ internal sealed class ActorFaults
                 CrashAndRestart(_cluster.Running);
                 break;
             case 3 or 4 or 5:
-                tell($"member {victim} is cut off");
+                Narrator?.Invoke($"member {victim} is cut off");
                 _cluster.Isolate(victim);
                 if (random.Chance(0.7))
                 {
@@ -182,7 +185,7 @@ internal sealed class ActorFaults
 
                 Later(duration, () =>
                 {
-                    tell("the network heals");
+                    Narrator?.Invoke("the network heals");
                     _cluster.HealNetwork();
                 });
                 break;
@@ -205,11 +208,11 @@ internal sealed class ActorFaults
         void CrashAndRestart(IReadOnlyList<NodeId> members)
         {
             (string who, bool isOne) = (string.Join(", ", members), members.Count == 1);
-            tell(isOne ? $"member {who} crashes" : $"members {who} crash");
+            Narrator?.Invoke(isOne ? $"member {who} crashes" : $"members {who} crash");
             members.ToList().ForEach(member => Crash(member, random.Chance(0.5)));
             Later(duration / members.Count, () =>
             {
-                tell(isOne ? $"member {who} restarts" : $"members {who} restart");
+                Narrator?.Invoke(isOne ? $"member {who} restarts" : $"members {who} restart");
                 members.ToList().ForEach(_cluster.Restart);
             });
         }
