@@ -64,6 +64,7 @@ public static class StateMachineCheck
     /// <param name="seed">The seed of all random choices; null for <c>RAFT_SEED</c> or a fresh one.</param>
     /// <param name="settings">Akka configuration, if the application binds serializers of its own.</param>
     /// <exception cref="StateMachineCheckException">A member differs or stops, a timer's command throws, or a call hangs.</exception>
+    /// <exception cref="FormatException">No seed is given, and <c>RAFT_SEED</c> is set but is not an unsigned integer.</exception>
     public static Task RunWithFaultsAsync<TCommand, TResult>(
         Func<IStateMachine<TCommand, TResult>> stateMachine,
         IEnumerable<TCommand> commands,

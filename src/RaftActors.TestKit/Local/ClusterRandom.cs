@@ -8,9 +8,18 @@ internal sealed class ClusterRandom(ulong seed)
     /// <summary>A stream of its own for each purpose.</summary>
     public static ClusterRandom For(ulong seed, ulong purpose) => new(new SeededRandom(seed ^ (purpose * 0xD1342543DE82EF95)).Next());
 
-    /// <summary>The number in the environment variable RAFT_SEED, or else a random one.</summary>
-    public static ulong FreshSeed() =>
-        ulong.TryParse(Environment.GetEnvironmentVariable("RAFT_SEED"), out ulong given) ? given : (ulong)Random.Shared.Next();
+    /// <summary>The number in the environment variable RAFT_SEED, or a random one if that is unset or blank.</summary>
+    public static ulong FreshSeed()
+    {
+        string? text = Environment.GetEnvironmentVariable("RAFT_SEED");
+        if (string.IsNullOrWhiteSpace(text))
+        {
+            return (ulong)Random.Shared.Next();
+        }
+
+        return ulong.TryParse(text, out ulong given) ? given : throw new FormatException(
+            $"The environment variable RAFT_SEED is '{text}'. Set it to an integer from 0 to {ulong.MaxValue}, or unset it.");
+    }
 
     public ulong Next() => _random.Next();
 
