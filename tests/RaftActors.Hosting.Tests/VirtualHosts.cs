@@ -1,9 +1,13 @@
 extern alias Node;
 
 using System.Collections.Concurrent;
+using System.Net;
 using System.Text;
 using Akka.Hosting;
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.TestHost;
 using Microsoft.Extensions.Configuration;
+using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using RaftActors.Tests.Shared;
 using RaftActors.Tests.Shared.Virtual;
@@ -58,6 +62,23 @@ internal sealed class VirtualHosts(
     }
 
     protected override int NextPort() => _network.NextPort();
+
+    // The default builder would watch files and open a socket.
+    protected override WebApplicationBuilder NewWebBuilder()
+    {
+        WebApplicationBuilder builder = WebApplication.CreateEmptyBuilder(new());
+        builder.WebHost.UseTestServer(server => server.PreserveExecutionContext = true);
+        builder.Services.AddRouting();
+        return builder;
+    }
+
+    // Requests come from the loopback address, as those of a HostCluster do. HttpClient's timeout would run on the real clock.
+    protected override HttpClient ClientOf(WebApplication app) =>
+        new(app.GetTestServer().CreateHandler(request => request.Connection.RemoteIpAddress = IPAddress.Loopback))
+        {
+            BaseAddress = new Uri("http://localhost"),
+            Timeout = Timeout.InfiniteTimeSpan,
+        };
 
     private Machine NewMachine(int node)
     {

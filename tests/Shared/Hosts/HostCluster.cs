@@ -77,7 +77,7 @@ internal class HostCluster(int founders, Action<IHostApplicationBuilder>? servic
             throw;
         }
 
-        HttpClient http = new() { BaseAddress = host is WebApplication web ? new Uri(web.Urls.First()) : null };
+        HttpClient http = host is WebApplication web ? ClientOf(web) : new();
         _hosts[node] = (host, http);
         Add(node, host.Services.GetRequiredService<ActorSystem>, async () =>
         {
@@ -89,6 +89,15 @@ internal class HostCluster(int founders, Action<IHostApplicationBuilder>? servic
         return host.Services;
     }
 
+    protected virtual WebApplicationBuilder NewWebBuilder()
+    {
+        WebApplicationBuilder builder = WebApplication.CreateBuilder();
+        builder.WebHost.UseUrls("http://127.0.0.1:0");
+        return builder;
+    }
+
+    protected virtual HttpClient ClientOf(WebApplication app) => new() { BaseAddress = new Uri(app.Urls.First()) };
+
     private IHost Build(Action<IHostApplicationBuilder> configure)
     {
         if (Endpoints is null)
@@ -98,8 +107,7 @@ internal class HostCluster(int founders, Action<IHostApplicationBuilder>? servic
             return plain.Build();
         }
 
-        WebApplicationBuilder builder = WebApplication.CreateBuilder();
-        builder.WebHost.UseUrls("http://127.0.0.1:0");
+        WebApplicationBuilder builder = NewWebBuilder();
         configure(builder);
         WebApplication app = builder.Build();
         Endpoints(app);
