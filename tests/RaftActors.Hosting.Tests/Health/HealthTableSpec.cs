@@ -1,5 +1,6 @@
 using System.Data.Common;
 using Akka.Actor;
+using Akka.Hosting;
 using Microsoft.Extensions.DependencyInjection;
 using RaftActors.Journal;
 using RaftActors.Tests.Shared;
@@ -8,6 +9,7 @@ namespace RaftActors.Hosting.Tests.Health;
 
 /// <summary>The tables of docs/reference/health.md, as a supervisor sees them.</summary>
 [Trait("Tier", "Quick")]
+[Collection(VirtualTime.Name)]
 public sealed class HealthTableSpec
 {
     private const string Serves = "live 200 Healthy, ready 200 Healthy";
@@ -46,7 +48,7 @@ public sealed class HealthTableSpec
     [InlineData("too_many_connections")]
     public async Task Shortage_must_leave_the_node_live_and_heal_by_itself(string error)
     {
-        await using HostCluster cluster = SupervisedNode.Cluster(1, FaultyJournal.Hocon);
+        await using VirtualHosts cluster = Cluster(1, FaultyJournal.Hocon);
         SupervisedNode node = await SupervisedNode.StartAsync(cluster, 1);
         Assert.Equal(100, await node.AddAsync(100));
         Assert.Equal(Serves, await node.ProbesAtAsync(StreamHealth.Healthy));
@@ -69,7 +71,7 @@ public sealed class HealthTableSpec
     [InlineData("SQLITE_CORRUPT", DoesNotServe)]
     public async Task Failed_journal_must_fail_liveness_unless_it_is_damaged(string error, string expected)
     {
-        await using HostCluster cluster = SupervisedNode.Cluster(1, FaultyJournal.Hocon);
+        await using VirtualHosts cluster = Cluster(1, FaultyJournal.Hocon);
         SupervisedNode node = await SupervisedNode.StartAsync(cluster, 1);
         await node.AddAsync(100);
         node.Faults.JournalWrite = Errors[error];
@@ -86,7 +88,7 @@ public sealed class HealthTableSpec
     [Fact]
     public async Task Entry_that_stops_the_state_machine_must_leave_the_node_live()
     {
-        await using HostCluster cluster = SupervisedNode.Cluster(1, "raft-actors.stream-defaults.stop-on-exception = on");
+        await using VirtualHosts cluster = Cluster(1, "raft-actors.stream-defaults.stop-on-exception = on");
         SupervisedNode node = await SupervisedNode.StartAsync(cluster, 1);
         await node.AddAsync(100);
         node.Faults.Apply = new DivideByZeroException();
@@ -97,7 +99,7 @@ public sealed class HealthTableSpec
     [Fact]
     public async Task Shortage_in_the_state_machine_must_heal_by_itself()
     {
-        await using HostCluster cluster = SupervisedNode.Cluster(1);
+        await using VirtualHosts cluster = Cluster(1);
         SupervisedNode node = await SupervisedNode.StartAsync(cluster, 1);
         await node.AddAsync(100);
         node.Faults.Apply = new IOException("Too many open files", 24);
@@ -110,7 +112,7 @@ public sealed class HealthTableSpec
     [Fact]
     public async Task Stream_that_cannot_start_or_is_stopped_must_leave_the_node_live()
     {
-        await using HostCluster cluster = SupervisedNode.Cluster(1);
+        await using VirtualHosts cluster = Cluster(1);
         SupervisedNode node = await SupervisedNode.StartAsync(cluster, 1);
         RaftStreams streams = RaftStreams.Get(node.System);
         StreamDefinition broken = node.Stream.Definition with { StateMachine = () => throw new InvalidOperationException("no licence") };
@@ -125,7 +127,7 @@ public sealed class HealthTableSpec
     [InlineData(false)]
     public async Task Actors_that_are_gone_must_fail_liveness(bool ofAllStreams)
     {
-        await using HostCluster cluster = SupervisedNode.Cluster(1);
+        await using VirtualHosts cluster = Cluster(1);
         SupervisedNode node = await SupervisedNode.StartAsync(cluster, 1);
         node.System.Stop(ofAllStreams ? RaftStreams.Get(node.System).Supervisor : node.Stream.Ref);
         await Poll.UntilAsync(async () => await node.ProbeAsync("live") == "503 Unhealthy");
@@ -135,7 +137,7 @@ public sealed class HealthTableSpec
     [Fact]
     public async Task State_that_cannot_be_saved_must_degrade_readiness()
     {
-        await using HostCluster cluster = SupervisedNode.Cluster(1);
+        await using VirtualHosts cluster = Cluster(1);
         SupervisedNode node = await SupervisedNode.StartAsync(cluster, 1);
         await node.AddAsync(100);
         node.Faults.SavesNull = true;
@@ -147,7 +149,7 @@ public sealed class HealthTableSpec
     public async Task Disk_that_does_not_answer_must_leave_the_node_live()
     {
         const string Timeouts = "raft-actors.stream-defaults { election-timeout-min = 300ms, election-timeout-max = 400ms }";
-        await using HostCluster cluster = SupervisedNode.Cluster(1, FaultyJournal.Hocon + Timeouts);
+        await using VirtualHosts cluster = Cluster(1, FaultyJournal.Hocon + Timeouts);
         SupervisedNode node = await SupervisedNode.StartAsync(cluster, 1);
         await node.AddAsync(100);
         TaskCompletionSource disk = new();
@@ -164,7 +166,7 @@ public sealed class HealthTableSpec
     [Trait("Tier", "Full")]
     public async Task Member_without_a_leader_its_journal_or_the_right_state_must_stay_live()
     {
-        await using HostCluster cluster = SupervisedNode.Cluster(3, "raft-actors.stream-defaults.state-check-interval = 200ms");
+        await using VirtualHosts cluster = Cluster(3, "raft-actors.stream-defaults.state-check-interval = 200ms");
         Assert.Equal(DoesNotServe, await (await SupervisedNode.StartAsync(cluster, 1)).ProbesAtAsync(StreamHealth.NoLeader));
         await Task.WhenAll(cluster.StartAsync(2), cluster.StartAsync(3));
         await new SupervisedNode(cluster, 1).AddAsync(100);
@@ -176,7 +178,7 @@ public sealed class HealthTableSpec
         Assert.Equal(DoesNotServe, await new SupervisedNode(cluster, id).ProbesAtAsync(StreamHealth.Diverged));
 
         await cluster.StopAsync(id);
-        Directory.Delete(cluster.DataOf(id), recursive: true);
+        cluster.LoseDisk(id);
         SupervisedNode empty = await SupervisedNode.StartAsync(cluster, id);
         Assert.Equal(DoesNotServe, await empty.ProbesAtAsync(StreamHealth.Failed, "lost its journal"));
 
@@ -186,6 +188,16 @@ public sealed class HealthTableSpec
         await stays.AddAsync(1);
         Assert.Equal(NeedsOperator, await stays.ProbesAtAsync(StreamHealth.Disputed));
     }
+
+    // The settings are prepended, so that a FaultyJournal replaces the journal of the virtual machine.
+    private static VirtualHosts Cluster(int size, string settings = "") => new(
+        size,
+        host => host.Services.AddSingleton<Faults>().AddHealthChecks(),
+        akka => akka.AddHocon(settings, HoconAddMode.Prepend).WithRaftStream<FaultyCounter>("counter"))
+    {
+        Endpoints = app => app.MapRaftHealthChecks(),
+        Timeouts = size == 1 ? HostCluster.Steady : HostCluster.ProductDefaults,
+    };
 
     private static JournalFullException Refused(int errno) => new("The journal cannot get a new segment.", new IOException("Open", errno));
 

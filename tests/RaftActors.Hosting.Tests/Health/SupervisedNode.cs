@@ -13,13 +13,12 @@ internal sealed class SupervisedNode(HostCluster cluster, int id)
 
     public RaftStream Stream => cluster.Stream(id);
 
-    /// <summary>Such nodes, none of them started. A sole voter needs no election, so it gets steady timeouts.</summary>
-    public static HostCluster Cluster(int size, string settings = "") =>
+    /// <summary>Such nodes on real files, none of them started. A sole voter needs no election, so it gets steady timeouts.</summary>
+    public static HostCluster Cluster(int size) =>
         new(size, host => host.Services.AddSingleton<Faults>().AddHealthChecks(), akka => akka.WithRaftStream<FaultyCounter>("counter"))
         {
             Endpoints = app => app.MapRaftHealthChecks(),
             Timeouts = size == 1 ? HostCluster.Steady : HostCluster.ProductDefaults,
-            Settings = settings,
         };
 
     public static async Task<SupervisedNode> StartAsync(HostCluster cluster, int id)

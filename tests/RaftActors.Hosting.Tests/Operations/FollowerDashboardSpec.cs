@@ -4,12 +4,13 @@ using RaftActors.Tests.Shared;
 
 namespace RaftActors.Hosting.Tests.Operations;
 
+[Collection(VirtualTime.Name)]
 public sealed class FollowerDashboardSpec
 {
     [Fact]
     public async Task Page_of_a_follower_must_show_every_member_with_its_lag_and_the_failures_left()
     {
-        await using HostCluster cluster = new(3, streams: akka => akka.WithRaftStream<Counter>("counter"))
+        await using VirtualHosts cluster = new(3, streams: akka => akka.WithRaftStream<Counter>("counter"))
         {
             Endpoints = app => app.MapRaftDashboard(),
             Timeouts = HostCluster.ProductDefaults,

@@ -1,15 +1,14 @@
 using RaftActors.Tests.Shared;
-using RaftActors.Tests.Shared.Processes;
 
 namespace RaftActors.Hosting.Tests.Operations;
 
+[Collection(VirtualTime.Name)]
 public sealed class StreamNamesSpec
 {
     [Fact]
     public async Task Tool_must_find_streams_by_name_whatever_their_ids_are()
     {
-        using TemporaryFolder folder = new();
-        await using HostCluster cluster = new(
+        await using VirtualHosts cluster = new(
             1, streams: akka => akka.WithRaftStream<Counter>("stock", s => s.Id = 7).WithRaftStream<Counter>("2024"));
         await cluster.StartAllAsync();
         await cluster.ElectAsync();
@@ -19,13 +18,19 @@ public sealed class StreamNamesSpec
         {
             RaftStream stream = cluster.Stream(1, name);
             Assert.False((await stream.GetStatusAsync()).IsReadOnly);
-            (await Tool.RunAsync($"readonly on --stream {name} --node {at}".Split(' '))).MustBe(0);
+            await RunAsync($"readonly on --stream {name} --node {at}", 0);
             Assert.True((await stream.GetStatusAsync()).IsReadOnly);
         }
 
-        ProcessResult status = await Tool.RunAsync($"status --stream stock --nodes {at}".Split(' '));
-        Assert.Single(status.MustBe(0, "\"stream_id\":7,").Lines);
-        (await Tool.RunAsync($"snapshot --stream stok --node {at}".Split(' ')))
-            .MustBe(1, "no stream 'stok'; it has stock, 2024");
+        string status = await RunAsync($"status --stream stock --nodes {at}", 0);
+        Assert.Contains("\"stream_id\":7,", Assert.Single(status.Split('\n', StringSplitOptions.RemoveEmptyEntries)));
+        Assert.Contains("no stream 'stok'; it has stock, 2024", await RunAsync($"snapshot --stream stok --node {at}", 1));
+
+        async Task<string> RunAsync(string arguments, int expectedCode)
+        {
+            (int code, string output) = await cluster.RunToolAsync(arguments.Split(' '));
+            Assert.True(code == expectedCode, $"'{arguments}' exited with {code}: {output}");
+            return output;
+        }
     }
 }

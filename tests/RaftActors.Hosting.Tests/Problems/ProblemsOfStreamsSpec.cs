@@ -8,12 +8,13 @@ namespace RaftActors.Hosting.Tests.Problems;
 
 /// <summary>What the clients of a web application see when its streams and catalogs fail.</summary>
 [Trait("Tier", "Quick")]
+[Collection(VirtualTime.Name)]
 public sealed class ProblemsOfStreamsSpec
 {
     [Fact]
     public async Task Mistakes_of_the_caller_must_be_told_apart()
     {
-        await using HostCluster cluster = Cluster(1, catalog => catalog.MaxStreams = 1);
+        await using VirtualHosts cluster = Cluster(1, catalog => catalog.MaxStreams = 1);
         await cluster.StartAsync(1);
         HttpClient http = cluster.Http(1);
         Assert.Equal("200 a", (await Reply.OfAsync(http, "PUT /accounts/a")).Summary);
@@ -46,7 +47,7 @@ public sealed class ProblemsOfStreamsSpec
     [Fact]
     public async Task An_outage_must_be_503_with_the_reason_only_in_the_log()
     {
-        await using HostCluster cluster = Cluster(3, catalog => catalog.Timeout = TimeSpan.FromMilliseconds(100));
+        await using VirtualHosts cluster = Cluster(3, catalog => catalog.Timeout = TimeSpan.FromMilliseconds(100));
         await cluster.StartAsync(1);
 
         Reply[] replies = await Task.WhenAll(
@@ -60,7 +61,7 @@ public sealed class ProblemsOfStreamsSpec
     [Fact]
     public async Task A_stopped_member_must_be_503_for_reads_as_for_writes()
     {
-        await using HostCluster cluster = Cluster(1, _ => { }, "raft-actors.stream-defaults.stop-on-exception = on");
+        await using VirtualHosts cluster = Cluster(1, _ => { }, "raft-actors.stream-defaults.stop-on-exception = on");
         await cluster.StartAsync(1);
         HttpClient http = cluster.Http(1);
         Assert.Equal("200 5", (await Reply.OfAsync(http, "POST /deposit/5", "first")).Summary);
@@ -74,7 +75,7 @@ public sealed class ProblemsOfStreamsSpec
     [Fact]
     public async Task A_failure_after_another_command_must_not_say_that_nothing_was_applied()
     {
-        await using HostCluster cluster = Cluster(1, _ => { });
+        await using VirtualHosts cluster = Cluster(1, _ => { });
         await cluster.StartAsync(1);
         HttpClient http = cluster.Http(1);
         Assert.Equal("200 a", (await Reply.OfAsync(http, "PUT /accounts/a")).Summary);
@@ -95,7 +96,7 @@ public sealed class ProblemsOfStreamsSpec
         }
     }
 
-    private static HostCluster Cluster(int nodes, Action<RaftCatalogOptions> catalog, string settings = "") => new(
+    private static VirtualHosts Cluster(int nodes, Action<RaftCatalogOptions> catalog, string settings = "") => new(
         nodes,
         host => host.Services.AddRaftCatalog<Account, Deposit>("accounts", catalog).AddRaftStream<Deposit>("account")
             .AddRaftStream<Add, long>("undeclared"),
