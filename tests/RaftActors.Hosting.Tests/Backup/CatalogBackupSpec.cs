@@ -21,7 +21,8 @@ public sealed class CatalogBackupSpec : IDisposable
     [Fact]
     public async Task One_backup_must_restore_every_stream_to_other_nodes_with_full_fault_tolerance()
     {
-        await using HostCluster old = await Accounts.StartAsync(4);
+        await using HostCluster old = Accounts.Cluster(4);
+        await old.StartAllAsync();
         await old.ReadyAsync();
         await old.FillAsync(7);
         await old.StopAsync(4);

@@ -16,19 +16,12 @@ internal static class Accounts
             Settings = settings,
         };
 
-    public static async Task<HostCluster> StartAsync(int nodes, Action<RaftCatalogOptions>? configure = null)
-    {
-        HostCluster cluster = Cluster(nodes, configure);
-        await cluster.StartAllAsync();
-        return cluster;
-    }
+    public static VirtualHosts VirtualCluster(int nodes, Action<RaftCatalogOptions>? configure) =>
+        new(nodes, host => host.Services.AddRaftCatalog<Account, Deposit>("accounts", configure)) { Timeouts = HostCluster.QuickElections };
 
     public static async Task<VirtualHosts> StartVirtualAsync(int nodes, Action<RaftCatalogOptions>? configure = null)
     {
-        VirtualHosts cluster = new(nodes, builder => builder.Services.AddRaftCatalog<Account, Deposit>("accounts", configure))
-        {
-            Timeouts = HostCluster.QuickElections,
-        };
+        VirtualHosts cluster = VirtualCluster(nodes, configure);
         await cluster.StartAllAsync();
         return cluster;
     }

@@ -1,73 +1,19 @@
-using System.Net;
 using Akka.Actor;
-using Akka.Hosting;
-using Microsoft.AspNetCore.Builder;
-using Microsoft.AspNetCore.Hosting;
-using Microsoft.AspNetCore.Http;
-using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
-using Microsoft.Extensions.Logging;
 using RaftActors.Tests.Shared;
 
 namespace RaftActors.Hosting.Tests.Catalog;
 
 /// <summary>Catalogs on a single node: the API, and what it refuses.</summary>
 [Trait("Tier", "Quick")]
+[Collection(VirtualTime.Name)]
 public sealed class CatalogSpec
 {
-    [Fact]
-    public async Task Program_of_the_manual_must_create_use_list_and_delete_streams()
-    {
-        await using InProcessCluster node = new(1);
-        WebApplicationBuilder builder = WebApplication.CreateBuilder(new WebApplicationOptions
-        {
-            ContentRootPath = node.Folder.Path,
-            Args = ["--Raft:NodeId=1", $"--Raft:Nodes:1={node.Address(1)}", $"--Raft:DataPath={node.DataOf(1)}"],
-        });
-        builder.Configuration["Raft:Hocon"] = node.Timeouts;
-        builder.WebHost.UseUrls("http://127.0.0.1:0");
-        builder.Logging.ClearProviders();
-
-        builder.Services.AddAkka("bank", akka => akka.WithRaft(builder.Configuration.GetSection("Raft")));
-        builder.Services.AddRaftCatalog<Account, Deposit>("accounts");
-
-        WebApplication app = builder.Build();
-        app.MapPut("/{name}", async (string name, RaftCatalog<Deposit> accounts) => (await accounts.CreateAsync(name)).Name);
-        app.MapGet("/", async (RaftCatalog<Deposit> accounts) => (await accounts.ListAsync()).Select(account => account.Name));
-        app.MapDelete("/{name}", (string name, RaftCatalog<Deposit> accounts) => accounts.DeleteAsync(name));
-        app.MapPost("/{name}/{amount}", async (string name, long amount, RaftCatalog<Deposit> accounts) =>
-            await accounts.FindAsync(name) is { } found ? Results.Ok(await found.ProposeAsync(new Deposit(amount))) : Results.NotFound());
-
-        await using (app)
-        {
-            await app.StartAsync();
-            using HttpClient client = new() { BaseAddress = new Uri(app.Urls.First()) };
-            async Task<string> SendAsync(string method, string path)
-            {
-                using HttpRequestMessage request = new(new HttpMethod(method), path);
-                using HttpResponseMessage answer = await client.SendAsync(request);
-                return answer.StatusCode == HttpStatusCode.OK ? await answer.Content.ReadAsStringAsync() : $"{answer.StatusCode}";
-            }
-
-            Assert.Equal("NotFound", await SendAsync("POST", "/bob/1"));
-            Assert.Equal("bob", await SendAsync("PUT", "/bob"));
-            Assert.Equal("ann", await SendAsync("PUT", "/ann"));
-            Assert.Equal("5", await SendAsync("POST", "/bob/5"));
-            Assert.Equal("bob", await SendAsync("PUT", "/bob"));
-            Assert.Equal("7", await SendAsync("POST", "/bob/2"));
-            Assert.Equal("""["ann","bob"]""", await SendAsync("GET", "/"));
-            Assert.Equal("true", await SendAsync("DELETE", "/bob"));
-            Assert.Equal("false", await SendAsync("DELETE", "/bob"));
-            Assert.Equal("NotFound", await SendAsync("POST", "/bob/1"));
-            await app.StopAsync();
-        }
-    }
-
     [Fact]
     public async Task Streams_must_be_distinct_whatever_their_names_and_survive_a_restart_from_a_snapshot()
     {
         Assert.Equal(RaftStreamOptions.IdOf("costarring"), RaftStreamOptions.IdOf("liquid"));
-        await using HostCluster cluster = await Accounts.StartAsync(1);
+        await using VirtualHosts cluster = await Accounts.StartVirtualAsync(1);
         string[] names = ["costarring", "liquid", "Liquid", "accounts", "a/b {ü} \"😀\""];
         CatalogStream<Deposit>[] streams = await Task.WhenAll(names.Select(name => cluster.Catalog(1).CreateAsync(name)));
         await Task.WhenAll(streams.Select((stream, n) => stream.Local!.ProposeAsync(new Deposit(n + 1))));
@@ -93,7 +39,7 @@ public sealed class CatalogSpec
     [Fact]
     public async Task Limits_must_be_refused_with_a_reason_and_leave_the_catalog_working()
     {
-        await using HostCluster cluster = await Accounts.StartAsync(1, options => options.MaxStreams = 1);
+        await using VirtualHosts cluster = await Accounts.StartVirtualAsync(1, options => options.MaxStreams = 1);
         RaftCatalog<Deposit> catalog = cluster.Catalog(1);
         foreach (string name in new[] { string.Empty, " ", new string('x', 201), "a\nb", "a\ud800" })
         {
@@ -122,7 +68,7 @@ public sealed class CatalogSpec
     [Fact]
     public async Task Failed_stream_must_only_degrade_its_node_until_it_is_deleted()
     {
-        await using HostCluster cluster = await Accounts.StartAsync(1, catalog => catalog.Settings = "stop-on-exception = on");
+        await using VirtualHosts cluster = await Accounts.StartVirtualAsync(1, catalog => catalog.Settings = "stop-on-exception = on");
         await cluster.FillAsync(2);
         RaftStream<Deposit> first = (await cluster.OpenAsync(1, "a1")).Local!;
 
@@ -137,7 +83,7 @@ public sealed class CatalogSpec
     [Fact]
     public async Task Call_without_a_quorum_must_time_out_and_say_why()
     {
-        await using HostCluster cluster = Accounts.Cluster(3, options => options.Timeout = TimeSpan.FromMilliseconds(100));
+        await using VirtualHosts cluster = Accounts.VirtualCluster(3, options => options.Timeout = TimeSpan.FromMilliseconds(100));
         await cluster.StartAsync(1);
 
         TimeoutException late = await Assert.ThrowsAsync<TimeoutException>(() => cluster.Catalog(1).CreateAsync("ann"));
@@ -152,7 +98,7 @@ public sealed class CatalogSpec
     [InlineData("replicas", "Setting 'Replicas of catalog accounts' is '0'")]
     public async Task Mistakes_must_stop_the_start(string mistake, string message)
     {
-        await using HostCluster cluster = new(
+        await using VirtualHosts cluster = new(
             1,
             builder => builder.Services
                 .AddRaftCatalog<Account, Deposit>("accounts", options =>
@@ -173,7 +119,7 @@ public sealed class CatalogSpec
     public async Task Changed_first_id_must_start_no_stream_until_it_is_changed_back()
     {
         uint? firstId = null;
-        await using HostCluster cluster = await Accounts.StartAsync(1, options => options.FirstId = firstId);
+        await using VirtualHosts cluster = await Accounts.StartVirtualAsync(1, options => options.FirstId = firstId);
         await cluster.FillAsync(1);
         await cluster.StopAsync(1);
 

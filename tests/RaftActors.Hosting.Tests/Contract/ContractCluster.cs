@@ -1,5 +1,7 @@
 using Akka.Actor;
+using Akka.Hosting;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
 using RaftActors.Hosting.Tests.Catalog;
 using RaftActors.Tests.Shared;
 
@@ -10,13 +12,12 @@ public sealed class ContractCluster : IAsyncLifetime
 {
     public const string Declared = "journal";
 
-    internal HostCluster Hosts { get; } = new(
-        4,
-        builder => builder.Services.AddSingleton<Skew>().AddRaftStream<Write>(Declared).AddRaftCatalog<Logbook, Write>("journals"),
-        akka => akka.WithRaftStream<Logbook>(Declared).WithRaftClient<Write>(Declared))
-    {
-        Settings = "raft-actors.stream-defaults { stop-timeout = 500ms, state-check-interval = 1s }",
-    };
+    private const string Settings = "raft-actors.stream-defaults { stop-timeout = 500ms, state-check-interval = 1s }";
+
+    /// <summary>Virtual for a test of the collection <see cref="VirtualTime"/>. Other tests get real threads and TCP.</summary>
+    internal HostCluster Hosts { get; } = Sandbox.IsInside
+        ? new VirtualHosts(4, AddServices, AddStreams) { Settings = Settings }
+        : new HostCluster(4, AddServices, AddStreams) { Settings = Settings };
 
     internal Dictionary<string, Caller> Callers { get; } = [];
 
@@ -34,7 +35,7 @@ public sealed class ContractCluster : IAsyncLifetime
 
         ActorSystem system = Hosts.System(1);
         StreamClientOptions others = new() { Stream = stream.Stream.Id, Members = [Hosts.Address(2), Hosts.Address(3), Hosts.Address(4)] };
-        Callers["client of a member"] = Of(Akka.Hosting.ActorRegistry.For(system).Get<Write>());
+        Callers["client of a member"] = Of(ActorRegistry.For(system).Get<Write>());
         Callers["remote client"] = Of(system.ActorOf(StreamClient.Props<Write>(system, others)));
 
         CatalogStream<Write> near = await Catalog(1).CreateAsync("near", [new NodeId(2), new NodeId(1), new NodeId(3)]);
@@ -49,6 +50,11 @@ public sealed class ContractCluster : IAsyncLifetime
     /// <summary>The replica on that node, if it holds one.</summary>
     internal async Task<RaftStream<Write>?> ReplicaAsync(int node, string stream) =>
         stream == Declared ? Hosts[node].GetRequiredService<RaftStream<Write>>() : (await Catalog(node).FindAsync(stream))!.Local;
+
+    private static void AddServices(IHostApplicationBuilder host) =>
+        host.Services.AddSingleton<Skew>().AddRaftStream<Write>(Declared).AddRaftCatalog<Logbook, Write>("journals");
+
+    private static void AddStreams(AkkaConfigurationBuilder akka) => akka.WithRaftStream<Logbook>(Declared).WithRaftClient<Write>(Declared);
 
     private static string NewKey() => Guid.NewGuid().ToString();
 

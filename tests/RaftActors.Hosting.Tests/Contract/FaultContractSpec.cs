@@ -5,10 +5,10 @@ using RaftActors.Tests.Shared;
 namespace RaftActors.Hosting.Tests.Contract;
 
 /// <summary>What holds for every way to propose and query, when a node stops or a replica has diverged.</summary>
-[Collection(Alone.Name)]
+[Collection(VirtualTime.Name)]
 public sealed class FaultContractSpec : IAsyncLifetime
 {
-    // Well below the time for which calls are retried, and above a pause of the test process.
+    // Well below the time for which calls are retried.
     private static readonly TimeSpan Promptly = TimeSpan.FromSeconds(5);
 
     private readonly ContractCluster _cluster = new();

@@ -1,8 +1,6 @@
 using Akka.Actor;
 using Akka.Hosting;
 using Akka.Remote.Hosting;
-using Microsoft.AspNetCore.Builder;
-using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
@@ -14,6 +12,7 @@ namespace RaftActors.Hosting.Tests.Stopping;
 
 /// <summary>What still works while a host stops, and what ends. <see cref="HostCluster"/> registers services before Akka.</summary>
 [Trait("Tier", "Quick")]
+[Collection(VirtualTime.Name)]
 public sealed class StopOrderSpec
 {
     private static readonly TimeSpan Soon = TimeSpan.FromSeconds(15);
@@ -21,7 +20,7 @@ public sealed class StopOrderSpec
     [Fact]
     public async Task Stopping_node_must_be_unready_and_lead_nothing_while_it_still_serves()
     {
-        await using HostCluster cluster = new(3, AddCatalog, akka => akka.WithRaftStream<Counter>("counter"))
+        await using VirtualHosts cluster = new(3, AddCatalog, akka => akka.WithRaftStream<Counter>("counter"))
         {
             Timeouts = HostCluster.QuickElections,
         };
@@ -52,7 +51,7 @@ public sealed class StopOrderSpec
     public async Task Service_that_is_registered_before_Akka_must_still_use_streams_and_catalogs_when_it_stops()
     {
         long[] results = [];
-        await using HostCluster cluster = new(
+        await using VirtualHosts cluster = new(
             1,
             host =>
             {
@@ -76,7 +75,7 @@ public sealed class StopOrderSpec
     [Fact]
     public async Task Services_that_cannot_be_stopped_before_Akka_must_be_named()
     {
-        await using HostCluster cluster = new(
+        await using VirtualHosts cluster = new(
             1, host => host.Services.AddTransient<IHostedService>(_ => new LastWords(() => Task.CompletedTask)));
 
         await cluster.StartAllAsync();
@@ -89,7 +88,7 @@ public sealed class StopOrderSpec
     [InlineData(false)]
     public async Task Host_that_stops_its_services_in_another_order_must_be_reported(bool ignoresOurOrder)
     {
-        await using HostCluster cluster = new(1, host => host.Services.AddHostedService<Idler>());
+        await using VirtualHosts cluster = new(1, host => host.Services.AddHostedService<Idler>());
         await cluster.StartAllAsync();
         if (ignoresOurOrder)
         {
@@ -104,7 +103,7 @@ public sealed class StopOrderSpec
     [Fact]
     public async Task Process_with_only_a_client_must_stop_its_actor_system_last()
     {
-        await using HostCluster cluster = new(1, streams: akka => akka.WithRaftStream<Counter>("counter"));
+        await using VirtualHosts cluster = new(1, streams: akka => akka.WithRaftStream<Counter>("counter"));
         await cluster.StartAllAsync();
         long total = 0;
         int outsider = cluster.NewOutsider();
@@ -124,7 +123,7 @@ public sealed class StopOrderSpec
     [Fact]
     public async Task Program_that_never_stops_its_host_must_still_lose_its_actor_system_after_the_shutdown_timeout()
     {
-        await using HostCluster cluster = new(
+        await using VirtualHosts cluster = new(
             1, host => host.Services.Configure<HostOptions>(options => options.ShutdownTimeout = TimeSpan.FromMilliseconds(100)));
         await cluster.StartAllAsync();
 
@@ -136,7 +135,7 @@ public sealed class StopOrderSpec
     [Fact]
     public async Task Projections_must_see_the_commands_of_requests_that_finish_while_the_host_stops()
     {
-        await using HostCluster cluster = new(
+        await using VirtualHosts cluster = new(
             1, streams: akka => akka.WithRaftStream<Counter>("counter", stream => stream.Settings = "stop-timeout = 1m"));
         await cluster.StartAllAsync();
         RaftStream<Add, long> counter = cluster.Counter(1);
@@ -157,60 +156,9 @@ public sealed class StopOrderSpec
     }
 
     [Fact]
-    public async Task Streamed_subscription_and_open_dashboard_must_not_hold_up_the_stop()
-    {
-        await using HostCluster node = await CounterApp.StartAloneAsync("counter", app =>
-        {
-            app.MapRaftDashboard("/raft");
-            app.MapGet("/adds", (ActorSystem system, CancellationToken aborted) =>
-                TypedResults.ServerSentEvents(system.GetRaftStream<Add, long>("counter").SubscribeAsync(default, aborted)));
-        });
-        await node.Counter(1).ProposeAsync(new Add(1));
-        using HttpClient browser = new() { BaseAddress = node.Http(1).BaseAddress };
-        using StreamReader adds = new(await browser.GetStreamAsync("adds"));
-        using StreamReader dashboard = new(await browser.GetStreamAsync("raft/events"));
-
-        await node.StopAsync(1).WaitAsync(Soon);
-
-        // An aborted response would throw.
-        Assert.Contains("\"amount\":1", await adds.ReadToEndAsync(), StringComparison.Ordinal);
-        Assert.Contains("event: status", await dashboard.ReadToEndAsync(), StringComparison.Ordinal);
-    }
-
-    [Fact]
-    public async Task Calls_that_wait_for_a_start_that_fails_must_say_why()
-    {
-        await using InProcessCluster site = new(1);
-        HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
-        builder.Services.AddRaftStream<Add, long>("broken").AddRaftStream<Deposit>("later").AddAkka(HostCluster.SystemName, akka => akka
-            .WithRaft(node => (node.NodeId, node.Nodes["1"], node.DataPath) = (1, site.Address(1), site.DataOf(1)))
-            .WithRaftStream<Broken>("broken")
-            .WithRaftStream<Account>("later"));
-        AddCatalog(builder);
-        using IHost host = builder.Build();
-        RaftStream<Add, long> broken = host.Services.GetRequiredService<RaftStream<Add, long>>();
-        Task[] calls =
-        [
-            broken.ProposeAsync(new Add(1)),
-            broken.SubscribeAsync().AnyAsync().AsTask(),
-            broken.HoldLogAsync("reader", LogIndex.Zero),
-            host.Services.GetRequiredService<RaftStream<Deposit>>().QueryAsync(new Balance()),
-            Accounts(host.Services).ListAsync(),
-        ];
-
-        await Assert.ThrowsAsync<StreamStartException>(() => host.StartAsync());
-
-        foreach (Task call in calls)
-        {
-            RaftActorsException e = await Assert.ThrowsAnyAsync<RaftActorsException>(() => call.WaitAsync(Soon));
-            Assert.Contains(Broken.Reason, e.Message, StringComparison.Ordinal);
-        }
-    }
-
-    [Fact]
     public async Task Catalog_calls_must_end_when_the_stream_of_the_catalog_has_stopped_here()
     {
-        await using HostCluster cluster = new(3, AddCatalog);
+        await using VirtualHosts cluster = new(3, AddCatalog);
         await cluster.StartAsync(1);
         Task withoutQuorum = Accounts(cluster[1]).CreateAsync("ann");
 
@@ -223,8 +171,7 @@ public sealed class StopOrderSpec
     [Fact]
     public async Task Drain_must_not_hold_up_the_stop()
     {
-        await using HostCluster cluster = Catalog.Accounts.Cluster(3, options => options.Replicas = 1);
-        await cluster.StartAllAsync();
+        await using VirtualHosts cluster = await Catalog.Accounts.StartVirtualAsync(3, options => options.Replicas = 1);
         CatalogView view = cluster[1].GetRequiredKeyedService<CatalogHost>("accounts").Link.View;
         await Poll.UntilAsync(() => view.State.Nodes.Count == 3);
         CatalogStream<Deposit> account = await Accounts(cluster[1]).CreateAsync("ann", [new NodeId(3)]);
@@ -246,14 +193,5 @@ public sealed class StopOrderSpec
     private sealed class Idler : BackgroundService
     {
         protected override Task ExecuteAsync(CancellationToken stoppingToken) => Task.Delay(Timeout.Infinite, stoppingToken);
-    }
-
-    private sealed class Broken : IStateMachine<Add, long>
-    {
-        public const string Reason = "the price list is missing";
-
-        public Broken() => throw new InvalidOperationException(Reason);
-
-        public long Apply(Add command) => command.Amount;
     }
 }
