@@ -3,6 +3,7 @@ using Akka.Actor;
 using Akka.Actor.Setup;
 using Akka.Hosting;
 using RaftActors.Hosting.Problems;
+using RaftActors.Internal.NodeServices;
 
 namespace RaftActors.Hosting;
 
@@ -13,6 +14,7 @@ namespace RaftActors.Hosting;
 internal sealed class DeclaredStreams : Setup
 {
     private readonly ConcurrentDictionary<string, TaskCompletionSource<RaftStream>> _starts = new(StringComparer.Ordinal);
+    private readonly AbsentStreams _absent = new();
 
     /// <summary>The caller completes the result when the stream has started.</summary>
     public static TaskCompletionSource<RaftStream> Declare(AkkaConfigurationBuilder builder, string name)
@@ -20,9 +22,10 @@ internal sealed class DeclaredStreams : Setup
         if (builder.Setups.OfType<DeclaredStreams>().FirstOrDefault() is not { } declared)
         {
             declared = new DeclaredStreams();
-            builder.AddSetup(declared);
+            builder.AddSetup(declared).AddSetup(declared._absent);
         }
 
+        declared._absent.Add(name);
         return declared._starts.GetOrAdd(name, static _ => new(TaskCreationOptions.RunContinuationsAsynchronously));
     }
 

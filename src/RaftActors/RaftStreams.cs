@@ -79,6 +79,7 @@ public sealed partial class RaftStreams : IExtension
                 _databases.SnapshotPlugin)
             {
                 StateDirectory = StoreFolder.RootOf(system, Settings, _databases.SnapshotPlugin),
+                Absent = system.Settings.Setup.Get<AbsentStreams>().GetOrElse(new()),
                 Journal = new(() => JournalAccesses.Of(system, Settings, _databases.JournalPlugin)),
             };
             new ResourceWatch(system, Environment, _log).Start();
@@ -265,11 +266,17 @@ public sealed partial class RaftStreams : IExtension
         RaftStream stream = new(link, _clock);
         _members[(link.Id, link.Self)] = stream;
         _streams.TryAdd(link.Id, stream);
+        Environment.Absent.Remove(link.Definition.Name ?? $"{link.Id}");
     }
 
     /// <summary>Called by the supervisor alone.</summary>
     internal void Unregistered(StreamLink link)
     {
+        if (_stopping && link.Definition.IsDeclared)
+        {
+            Environment.Absent.Add(link.Definition.Name ?? $"{link.Id}");
+        }
+
         _members.TryRemove((link.Id, link.Self), out _);
         Builds.Forget(link);
         if (!_streams.TryGetValue(link.Id, out RaftStream? first) || !ReferenceEquals(first.Link, link))

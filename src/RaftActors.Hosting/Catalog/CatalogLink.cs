@@ -87,6 +87,7 @@ internal sealed class CatalogLink(ActorSystem system, string name, RaftCatalogOp
         bool lacksImport = sample is ITypedMachine { Store: not null, Movable: null };
         sample.OnShutdown();
         CatalogKey key = CatalogKey.Of(name, FirstId);
+        Streams.Environment.Absent.Add(name);
         LocalCatalogs catalogs = Streams.Environment.Catalogs;
         catalogs.Add(new LocalCatalog(key, build, whyNotReady, IsDrained, beginDrain)
         {

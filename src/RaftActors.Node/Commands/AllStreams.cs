@@ -16,13 +16,37 @@ internal static class AllStreams
     private static readonly TimeSpan RetryAfter = TimeSpan.FromMilliseconds(200);
     private static readonly TimeSpan StatusTimeout = TimeSpan.FromSeconds(15);
 
-    /// <summary>The streams of a node, except those whose members a catalog chooses.</summary>
+    /// <summary>The streams of a node, except those whose members a catalog chooses. It waits for a node that is starting.</summary>
+    /// <exception cref="NodeUnreachableException">The node does not answer, or does not run all its streams in time.</exception>
     public static async Task<MemberReport[]> ReadAsync(TargetNode node, CancellationToken token)
     {
         TimeSpan wait = node.Admin.Channel.Extend(node.Timeout < StatusTimeout ? node.Timeout : StatusTimeout);
-        IReadOnlyList<string> status = await node.Admin.GetStatusAsync(node.Address, node.System, wait, token).ConfigureAwait(false);
-        CatalogKey[] catalogs = await (node with { Timeout = wait }).ListCatalogsAsync(token).ConfigureAwait(false);
-        return [.. MemberReport.ReadAll(status).DistinctBy(r => r.StreamId).Where(r => !catalogs.Any(c => c.Contains(new(r.StreamId))))];
+        (TargetNode asked, long began) = (node with { Timeout = wait }, Stopwatch.GetTimestamp());
+        while (true)
+        {
+            // A stream that the status lacks is absent before it on a node that starts, and after it on one that stops.
+            HashSet<string> absent = [.. await asked.ListAbsentStreamsAsync(token).ConfigureAwait(false)];
+            IReadOnlyList<string> status = await node.Admin.GetStatusAsync(node.Address, node.System, wait, token).ConfigureAwait(false);
+            CatalogKey[] catalogs = await asked.ListCatalogsAsync(token).ConfigureAwait(false);
+            absent.UnionWith(await asked.ListAbsentStreamsAsync(token).ConfigureAwait(false));
+            MemberReport[] streams =
+                [.. MemberReport.ReadAll(status).DistinctBy(r => r.StreamId).Where(r => !catalogs.Any(c => c.Contains(new(r.StreamId))))];
+
+            // A member knows the membership only when it has read its log.
+            absent.UnionWith(streams.Where(r => r.KnownHealth == StreamHealth.Starting).Select(r => r.Stream ?? $"{r.StreamId}"));
+            if (absent.Count == 0)
+            {
+                return streams;
+            }
+
+            if (Stopwatch.GetElapsedTime(began) >= node.Timeout)
+            {
+                string problem = $"{node} does not run {string.Join(", ", absent.Order())} now, because {AbsentStreams.Cause}.";
+                throw new NodeUnreachableException($"{problem} Nothing was changed. Wait, or give --node another.") { HasAnswered = true };
+            }
+
+            await Task.Delay(RetryAfter, token).ConfigureAwait(false);
+        }
     }
 
     /// <summary>Prints one stream's answer as a line. Exit code 0 when it was done.</summary>

@@ -9,6 +9,8 @@ internal sealed class NodesRecovery(TargetNode node)
 
     public async Task<int> RunAsync(uint[] gone, string? confirmation, CancellationToken token)
     {
+        // This waits for a node that is starting, whose other streams the survey would miss.
+        await AllStreams.ReadAsync(node, token).ConfigureAwait(false);
         (Outage outage, IReadOnlyDictionary<uint, string> addresses) =
             await node.SurveyAsync(node.Admin.Channel.MinWait, token).ConfigureAwait(false);
         if (gone.Except(outage.Down).ToArray() is [_, ..] wrong)

@@ -24,6 +24,10 @@ internal sealed record TargetNode(RaftAdmin Admin, string Address, string System
             ? [.. reply.Lines.Select(l => l.Split(' ', 3)).Select(w => new CatalogKey(w[2], Number(w[0]), Number(w[1])))]
             : [];
 
+    /// <inheritdoc cref="AdminVerbs.Absent"/>
+    public async Task<IReadOnlyList<string>> ListAbsentStreamsAsync(CancellationToken cancellationToken) =>
+        await SendAsync(AdminVerbs.Absent, cancellationToken).ConfigureAwait(false) is { Accepted: true } reply ? reply.Lines : [];
+
     /// <summary>Starts draining a node unless that has been done, and returns how many replicas remain on it.</summary>
     /// <exception cref="NodeUnreachableException">The node refused, or did not answer.</exception>
     public async Task<uint> DrainAsync(CatalogKey catalog, uint drained, CancellationToken cancellationToken)

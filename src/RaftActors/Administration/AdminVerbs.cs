@@ -35,6 +35,9 @@ internal static class AdminVerbs
     /// <summary>Answered with a line <c>FIRST_ID LAST_ID NAME</c> for each catalog. A node without one refuses.</summary>
     public const string Catalogs = "catalogs";
 
+    /// <summary>Answered with a line for each of the <see cref="AbsentStreams"/>. Releases up to 0.5.0 refuse.</summary>
+    public const string Absent = "absent";
+
     /// <summary>Answered with the number of the catalog's replicas that remain on the node.</summary>
     public const string Drain = "drain";
 
@@ -61,6 +64,7 @@ internal static class AdminVerbs
         new NodeVerb(AdminRequest.Probe, "[STREAM]", (node, words) => StatusPages.Read(node, words, withHashes: false)) { IsOpen = true },
         new NodeVerb(Addresses, "", (node, words) => words is [] ? AddressesAsync(node) : Malformed),
         new NodeVerb(Catalogs, "", OnCatalogs),
+        new NodeVerb(Absent, "", OnAbsent),
         new NodeVerb(Capacity, "FIRST_ID", OnCapacity) { IsOpen = true },
         new NodeVerb(Readers, "STREAM_ID", OnReaders) { IsOpen = true },
         new NodeVerb(Drain, "FIRST_ID ID", OnDrain),
@@ -160,6 +164,9 @@ internal static class AdminVerbs
         words is [] && node.Environment.Catalogs.Keys is [_, ..] catalogs
             ? Task.FromResult(new AdminReply(true, [.. catalogs.Select(key => $"{key.First} {key.Last} {key.Name}")]))
             : Malformed;
+
+    private static Task<AdminReply> OnAbsent(RaftStreams node, string[] words) =>
+        words is [] ? Task.FromResult(new AdminReply(true, node.Environment.Absent.Names)) : Malformed;
 
     private static Task<AdminReply> OnCapacity(RaftStreams node, string[] words) =>
         words is [var first] && node.Environment.Catalogs.All.FirstOrDefault(c => $"{c.Key.First}" == first) is { } catalog

@@ -25,6 +25,7 @@ internal sealed class ClusterBackup
     private readonly RaftClock _clock;
     private readonly TimeSpan _retryTimeout;
     private readonly IReadOnlyList<CatalogKey> _localCatalogs;
+    private readonly AbsentStreams? _absent;
     private readonly SortedDictionary<StreamId, Wanted> _wanted = [];
     private readonly Dictionary<CatalogKey, Wanted> _copiedCatalogs = [];
 
@@ -38,6 +39,7 @@ internal sealed class ClusterBackup
         _clock = streams.Environment.Clock;
         _retryTimeout = 2 * streams.Settings.StreamDefaults.ClientTimeout;
         _localCatalogs = streams.Environment.Catalogs.Keys;
+        _absent = streams.Environment.Absent;
     }
 
     /// <summary>In a tool, in place of a node of release 0.3.0.</summary>
@@ -72,7 +74,7 @@ internal sealed class ClusterBackup
         BackupWriter writer = new(to, cancellation);
         try
         {
-            await _survey.RefreshAsync(cancellation).ConfigureAwait(false);
+            await SurveyFirstAsync(cancellation).ConfigureAwait(false);
             while (NextGroup() is [_, ..] group)
             {
                 await CopyAllAsync(group, writer, cancellation).ConfigureAwait(false);
@@ -93,6 +95,18 @@ internal sealed class ClusterBackup
         }
 
         await writer.EndAsync(new BackupGaps(missing, [.. With(Outcome.Deleted).Select(s => s.Id)])).ConfigureAwait(false);
+    }
+
+    /// <summary>While all nodes start or stop, a stream may run on none. The file would lack it, and look complete.</summary>
+    private async Task SurveyFirstAsync(CancellationToken cancellation)
+    {
+        string[] absent = _absent?.Names ?? [];
+        await _survey.RefreshAsync(cancellation).ConfigureAwait(false);
+        IEnumerable<string> found = _survey.Streams.Select(s => s.Name ?? $"{s.Stream}");
+        if (Only is null && absent.Union(_absent?.Names ?? []).Except(found).FirstOrDefault() is { } name)
+        {
+            throw new BackupException($"Stream {name} cannot be backed up now: {AbsentStreams.Cause}, and no other that answers runs it.");
+        }
     }
 
     private IEnumerable<Wanted> With(Outcome outcome) => _wanted.Values.Where(s => s.Outcome == outcome);

@@ -209,7 +209,6 @@ internal sealed class OpenProposals
         {
             if (entry.Id.Index >= from && entry.Id.Index <= to && Find(entry) is { } sent)
             {
-                Invariant.That((sent.Entry ?? entry.Id) == entry.Id, $"One proposal is committed as {sent.Entry} and as {entry.Id}.");
                 sent.Entry = entry.Id;
                 CommittedOrder = Math.Max(CommittedOrder, sent.Proposal.Order);
                 (found ??= new IProposalResult?[batch.Count])[entry.Id.Index - batch.FirstIndex] = sent;

@@ -26,6 +26,8 @@ internal sealed record NodeEnvironment(
     /// <summary>Null without a <see cref="StateDirectory"/>, and in virtual time unless a test sets it before the first stream.</summary>
     public NodeCrashes? Crashes { get; set; }
 
+    public AbsentStreams Absent { get; init; } = new();
+
     /// <summary>Who may read a page of its journal at the start.</summary>
     public ReplayTurns ReplayTurns { get; } = new();
 

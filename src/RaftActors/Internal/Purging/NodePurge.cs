@@ -3,6 +3,7 @@ using Akka.Event;
 using RaftActors.Internal.Databases;
 using RaftActors.Internal.Diagnostics;
 using RaftActors.Internal.MemberState;
+using RaftActors.Internal.NodeServices;
 using RaftActors.Internal.Snapshots;
 using RaftActors.Internal.Stores;
 using Finding = RaftActors.Internal.Purging.PurgeReport.Finding;
@@ -39,7 +40,7 @@ internal sealed class NodePurge(RaftStreams node, NodePurge.Step step, string on
     /// <summary>When it is run again, it only takes up the replicas that have come or gone since.</summary>
     public async Task RunAsync()
     {
-        RaftStream[] all = node.Ordered;
+        (string[] absent, RaftStream[] all) = (node.Environment.Absent.Names, node.Ordered);
         if (_ofNode is not null && all.SequenceEqual(_all))
         {
             return;
@@ -56,7 +57,7 @@ internal sealed class NodePurge(RaftStreams node, NodePurge.Step step, string on
 
         Queue<RaftStream> queue = new(open);
         await Task.WhenAll(Enumerable.Range(0, MaxParallel).Select(_ => WorkAsync(queue))).ConfigureAwait(false);
-        Finding[] ofNode = step == Step.Prepare ? [] : await PurgeSharedAsync().ConfigureAwait(false);
+        Finding[] ofNode = step == Step.Prepare ? [] : await PurgeSharedAsync(absent).ConfigureAwait(false);
         lock (_gate)
         {
             // The catalog removes the data of a replica that it has moved or deleted, and the next run sees what is left of it.
@@ -113,12 +114,16 @@ internal sealed class NodePurge(RaftStreams node, NodePurge.Step step, string on
         }
     }
 
-    private async Task<Finding[]> PurgeSharedAsync()
+    private async Task<Finding[]> PurgeSharedAsync(string[] absentBefore)
     {
         ActorSystem system = node.ActorSystem;
         string plugin = JournalInventory.PluginOf(system.Settings.Config, node.Settings);
         JournalInventory? journal = JournalInventory.Of(system, node.Settings);
-        List<Finding> found = [];
+        List<Finding> found =
+        [
+            .. absentBefore.Union(node.Environment.Absent.Names).Where(name => only is "" || only.Split('/')[0] == name || only == name)
+                .Select(name => new Finding($"stream {name}", $"{AbsentStreams.Cause}. Purge again when it runs")),
+        ];
         if (!JournalInventory.IsWal(system.Settings.Config, plugin))
         {
             found.Add(new($"journal {plugin}", "rows get deleted, and their bytes are up to its database") { IsOutOfReach = true });
