@@ -6,6 +6,8 @@ namespace RaftActors.Determinism;
 /// <summary>A real folder whose syncs take virtual time. It knows what has been synced, and so what a loss of power may leave.</summary>
 public sealed class Drive
 {
+    public const long UsualFreeBytes = 50L << 30;
+
     private const int SectorBytes = 512;
 
     private static readonly ConditionalWeakTable<SafeFileHandle, Inode> Open = [];
@@ -20,6 +22,9 @@ public sealed class Drive
     }
 
     public string Folder { get; }
+
+    /// <summary>What the system reports. At zero, reserving space fails.</summary>
+    public long FreeBytes { get; set; } = UsualFreeBytes;
 
     /// <summary>Runs within each sync of a file. It blocks for as long as the sync takes, and returns whether that succeeds.</summary>
     public Func<bool> WhileSyncing { get; set; } = () => true;
@@ -58,6 +63,8 @@ public sealed class Drive
 
     internal static Drive? At(string path) => EventLoop.Current.Drives.FindLast(drive =>
         path.StartsWith(drive.Folder, StringComparison.Ordinal) && path.AsSpan(drive.Folder.Length) is [] or ['/' or '\\', ..]);
+
+    internal static bool IsFull(SafeFileHandle handle) => Open.TryGetValue(handle, out Inode? file) && file.Drive.FreeBytes == 0;
 
     internal static bool TrySync(SafeFileHandle handle)
     {

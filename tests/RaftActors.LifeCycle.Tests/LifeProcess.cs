@@ -8,6 +8,9 @@ public sealed class LifeProcess : IDisposable
 {
     private TestProcess? _process;
 
+    /// <summary>The assembly of the life-cycle program, or of a copy.</summary>
+    public string Program { get; init; } = Path.Combine(AppContext.BaseDirectory, "RaftActors.LifeCycle.Tests.dll");
+
     public async Task RunAsync(params IEnumerable<string> plans)
     {
         foreach (string plan in plans)
@@ -45,10 +48,10 @@ public sealed class LifeProcess : IDisposable
         _process = null;
     }
 
-    private static TestProcess Start()
+    private TestProcess Start()
     {
         string traces = Path.Combine(Repository.Root, "artifacts", "simulation");
-        return TestProgram.Dotnet(typeof(Program).Assembly.Location, "--plans-from-input", "--keep-going", "--out", traces)
+        return TestProgram.Dotnet(Program, "--plans-from-input", "--keep-going", "--out", traces)
             .LongRunning(TimeSpan.FromMinutes(8)).Start();
     }
 }

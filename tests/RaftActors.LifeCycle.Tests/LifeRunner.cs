@@ -82,6 +82,10 @@ internal sealed class LifeRunner(string folder, bool writesSteps)
         Console.WriteLine($"  {report.Message}\n  The trace is in {path}");
     }
 
-    private string PathOf(Plan plan, string kind) =>
-        Path.Combine(Directory.CreateDirectory(folder).FullName, $"{kind}-{plan.Seed}-{plan.Steps.Length}.txt");
+    private string PathOf(Plan plan, string kind)
+    {
+        TraceHash hash = new();
+        hash.Add($"{plan}");
+        return Path.Combine(Directory.CreateDirectory(folder).FullName, $"{kind}-{plan.Seed}-{hash.ToString()[..4]}.txt");
+    }
 }

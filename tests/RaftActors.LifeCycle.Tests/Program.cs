@@ -27,7 +27,7 @@ internal static class Program
             {
                 IEnumerable<Plan> all = parsed.GetValue(fromInput) ? ReadPlans()
                     : parsed.GetValue(plans) is { Length: > 0 } texts ? [.. texts.Select(Plan.Parse)]
-                    : Enumerable.Range(parsed.GetValue(seed), parsed.GetValue(seeds)).Select(RandomPlans.Draw);
+                    : Draw(parsed.GetValue(seed), parsed.GetValue(seeds));
                 return new LifeRunner(parsed.GetValue(traces)!, parsed.GetValue(steps)).Run(all, parsed.GetValue(keepGoing)) ? 0 : 1;
             }
             catch (FormatException e)
@@ -38,6 +38,10 @@ internal static class Program
         });
         return command.Parse(args).Invoke(new InvocationConfiguration { ProcessTerminationTimeout = null, Error = Console.Error });
     }
+
+    private static IEnumerable<Plan> Draw(int first, int count) => count >= 1 && first <= int.MaxValue - count
+        ? Enumerable.Range(first, count).Select(RandomPlans.Draw)
+        : throw new FormatException($"--seeds must be at least 1, and the last seed below {int.MaxValue}.");
 
     // Each " with NAME" at the end of a line switches on a mutant for that life. Only the copy of RaftActors.Mutants.Tests has any.
     private static IEnumerable<Plan> ReadPlans()

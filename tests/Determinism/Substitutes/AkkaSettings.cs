@@ -1,4 +1,3 @@
-using System.Reflection;
 using Akka.Actor;
 using Akka.Configuration;
 
@@ -11,7 +10,10 @@ public static class AkkaSettings
     /// <summary>Set this to <c>on</c>, and the runtime uses threads and watches its files as it does with Akka's own scheduler.</summary>
     public const string ThreadsKey = "virtual.threads";
 
-    private static readonly Dictionary<(string Name, Assembly Assembly), Config> Resources = [];
+    // Only the defaults of libraries are this long, so their number is bounded.
+    private const int MinCachedLength = 8000;
+
+    private static readonly Dictionary<string, Config> Parsed = [];
 
     public static bool IsAllowed(ActorSystem system) =>
         system.Scheduler is HashedWheelTimerScheduler || system.Settings.Config.GetBoolean(ThreadsKey);
@@ -19,13 +21,7 @@ public static class AkkaSettings
     /// <summary>An actor with a stash asks for the empty path, for which Akka would merge all fallbacks again.</summary>
     public static Config GetConfig(Config config, string path) => path.Length == 0 ? config : config.GetConfig(path);
 
-    public static Config FromResource(string name, Assembly assembly)
-    {
-        if (!Resources.TryGetValue((name, assembly), out Config? config))
-        {
-            Resources[(name, assembly)] = config = ConfigurationFactory.FromResource(name, assembly);
-        }
-
-        return config;
-    }
+    public static Config ParseString(string hocon) => hocon.Length < MinCachedLength
+        ? ConfigurationFactory.ParseString(hocon, null)
+        : Parsed.GetValueOrDefault(hocon) ?? (Parsed[hocon] = ConfigurationFactory.ParseString(hocon, null));
 }

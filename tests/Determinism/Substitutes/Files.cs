@@ -3,10 +3,11 @@ using Microsoft.Win32.SafeHandles;
 namespace RaftActors.Determinism.Substitutes;
 
 /// <summary>Files are real. Their asynchronous calls complete at once, and folders are listed in the order of the names.</summary>
-[Replaces(typeof(File), typeof(FileStream), typeof(Path), "RaftActors.Disk.DiskSync")]
+[Replaces(typeof(File), typeof(FileStream), typeof(Path), "RaftActors.Disk.DiskSync", "RaftActors.Journal.Storage.NativeMethods")]
 public static class Files
 {
     private const int InputOutputError = 5;
+    private const int NoSpaceError = 28;
 
     private static readonly Lazy<string> Temporary = new(CreateTemporaryFolder);
 
@@ -44,6 +45,8 @@ public static class Files
 
     /// <summary>Outside of a <see cref="Drive"/>, every write is durable at once.</summary>
     public static int TrySync(SafeFileHandle file, bool metadata) => Drive.TrySync(file) ? 0 : InputOutputError;
+
+    public static int PosixFallocate(SafeFileHandle file, long offset, long length) => Drive.IsFull(file) ? NoSpaceError : 0;
 
     public static int TrySyncFolder(string path)
     {

@@ -24,7 +24,7 @@ public static class Surroundings
 
     public static long TotalSize(DriveInfo drive) => 100L << 30;
 
-    public static long AvailableFreeSpace(DriveInfo drive) => 50L << 30;
+    public static long AvailableFreeSpace(DriveInfo drive) => Drive.At(drive.Name)?.FreeBytes ?? Drive.UsualFreeBytes;
 
     /// <summary>There is no limit on open files.</summary>
     public static object? OfProcess() => null;

@@ -55,7 +55,7 @@ internal abstract class AppClient<TCommand>(IServiceProvider services) : IAppCli
     {
         (int count, LogIndex index) = await Orders.QueryWithIndexAsync(new EntryCount(), cancellationToken);
         await Orders.WaitForAsync(new EntryCount(), now => now > count, cancellationToken);
-        return (count, (Booked)(await Orders.SubscribeAsync(index, cancellationToken).FirstAsync(cancellationToken)).Events[0]);
+        return (count, await FirstEventAsync(Orders.SubscribeAsync(index, cancellationToken)));
     }
 
     public async Task<IReadOnlyList<IRaftEvent>> EventsOfAsync(long number, LogIndex after) =>
@@ -69,6 +69,10 @@ internal abstract class AppClient<TCommand>(IServiceProvider services) : IAppCli
     protected abstract ICommand<Receipt> MakeBuy(long number, int bytes, byte[] attachment);
 
     protected abstract long NumberOf(TCommand command);
+
+    private static async Task<Booked> FirstEventAsync(IAsyncEnumerable<AppliedCommand<TCommand>> subscription) =>
+        await subscription.Select(applied => (Booked)applied.Events[0]).FirstOrDefaultAsync()
+        ?? throw new RaftActorsException("The subscription has ended with its stream.");
 
     private async Task<int> PlaceAsync(
         CommandKind kind, long number, Func<ICommand<int>, Task<int>> propose, Func<ICommand<Receipt>, Task<Receipt>> buy)
@@ -117,7 +121,7 @@ internal abstract class AppClient<TCommand>(IServiceProvider services) : IAppCli
         {
             (int count, LogIndex index) = await stream.QueryWithIndexAsync(new EntryCount(), cancellationToken);
             await stream.WaitForAsync(new EntryCount(), now => now > count, cancellationToken);
-            return (count, (Booked)(await stream.SubscribeAsync(index, cancellationToken).FirstAsync(cancellationToken)).Events[0]);
+            return (count, await FirstEventAsync(stream.SubscribeAsync(index, cancellationToken)));
         }
 
         public async Task<IReadOnlyList<IRaftEvent>> EventsOfAsync(long number, LogIndex after) =>

@@ -13,7 +13,7 @@ internal sealed class BadCommands(Cluster cluster, Clients clients)
     public async Task SendAsync(ServiceNode node, string name, long? number = null, CommandKind kind = CommandKind.Fail)
     {
         cluster.Trace.Note($"  a bad command goes to {name} through {node}");
-        cluster.Incidents.HasBadCommand = true;
+        cluster.Incidents.OnBadCommand(name, isTimer: false);
         try
         {
             await clients.CallOnceAsync(node, name, kind, number);
@@ -30,7 +30,7 @@ internal sealed class BadCommands(Cluster cluster, Clients clients)
     public async Task SetTimersAsync(ServiceNode node, string name)
     {
         cluster.Trace.Note($"  bad timers go to {name} through {node}");
-        cluster.Incidents.HasBadCommand = true;
+        cluster.Incidents.OnBadCommand(name, isTimer: true);
         await clients.CallOnceAsync(node, name, CommandKind.FailingTimers);
 
         // A write waits for the decision on the timer before it, and the second timer may have waited for that too.

@@ -12,6 +12,7 @@ internal sealed class Clients(Cluster cluster)
     private readonly List<(StreamId Stream, long Number)> _keyed = [];
     private Task _running = Task.CompletedTask;
     private bool _isPaused = true;
+    private TimeSpan _resumedAt;
 
     public PersistentActors Actors { get; } = new(cluster);
 
@@ -23,10 +24,14 @@ internal sealed class Clients(Cluster cluster)
     /// <summary>What all reads ask.</summary>
     public IQuery<int> Query { get; set; } = new EntryCount();
 
-    private bool IsResting => cluster.Plan.Setup.HasFlag(Setup.Idle) && cluster.Random.Next(30) > 0;
+    // A brief life that waits for long is usually failing, and would spend most of its time on the load.
+    private bool IsOverdue => cluster.Plan.Setup.HasFlag(Setup.Brief) && (EventLoop.Current.Now - _resumedAt).TotalSeconds > 30;
+
+    private bool IsResting => (cluster.Plan.Setup.HasFlag(Setup.Idle) || IsOverdue) && cluster.Random.Next(30) > 0;
 
     public void Resume()
     {
+        _resumedAt = EventLoop.Current.Now;
         if (_isPaused)
         {
             _isPaused = false;
@@ -88,6 +93,18 @@ internal sealed class Clients(Cluster cluster)
         }
     }
 
+    private static bool IsNotApplied(Exception e) => e is ProposalFailedException { IsCertainlyNotApplied: true }
+        or ProposalCanceledException { IsCertainlyNotProposed: true } or CommandRejectedException;
+
+    private void Refuse(StreamModel model, long number, CommandKind kind, Exception answer)
+    {
+        bool isBad = kind is CommandKind.Rejected or CommandKind.Fail or CommandKind.EndlessSql or CommandKind.Hang or CommandKind.Crash
+            || cluster.ThrownByBrokenBuild.Contains(number);
+        bool isBlamed = BadCommands.HasThrown(answer) || answer is CommandRejectedException;
+        ViolationException.ThrowUnless(isBad || !isBlamed, CallerModel.InnocentFails, () => $"{kind} {number}: {answer.Message}");
+        model.Refuse(number);
+    }
+
     private async Task ReadAsync(IAppStream stream, StreamModel model)
     {
         int least = model.MinCount;
@@ -113,10 +130,9 @@ internal sealed class Clients(Cluster cluster)
             model.Acknowledge(id, await stream.ProposeAsync(kind.Value, id, way == 1 ? $"key {id}" : null, inSession: way == 2, token));
             return stream;
         }
-        catch (Exception e) when (e is ProposalFailedException { IsCertainlyNotApplied: true }
-            or ProposalCanceledException { IsCertainlyNotProposed: true } or CommandRejectedException)
+        catch (Exception e) when (IsNotApplied(e))
         {
-            model.Refuse(id);
+            Refuse(model, id, kind.Value, e);
             throw;
         }
     }
@@ -183,11 +199,9 @@ internal sealed class Clients(Cluster cluster)
             model.Acknowledge(number, place.Value);
             Acknowledged++;
         }
-        catch (ProposalFailedException e) when (e.IsCertainlyNotApplied)
+        catch (Exception e) when (IsNotApplied(e))
         {
-            ViolationException.ThrowUnless(
-                !BadCommands.HasThrown(e) || cluster.ThrownByBrokenBuild.Contains(number), CallerModel.InnocentFails, () => e.Message);
-            model.Refuse(number);
+            Refuse(model, number, kind, e);
             return;
         }
         catch (Exception e) when (key is not null && Cluster.IsOrdinary(e))

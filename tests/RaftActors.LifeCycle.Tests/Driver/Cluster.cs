@@ -65,7 +65,8 @@ internal sealed class Cluster(Plan plan, Trace trace) : IAsyncDisposable
     public uint NextId => _all.Select(n => n.Id).DefaultIfEmpty().Max() + 1;
 
     public static bool IsOrdinary(Exception e) =>
-        e is RaftActorsException or TimeoutException or OperationCanceledException or ObjectDisposedException or LeaseException;
+        e is (RaftActorsException and not RaftSerializationException) or TimeoutException or OperationCanceledException
+            or ObjectDisposedException or LeaseException;
 
     public static async Task InTimeAsync(Task task, string what)
     {
@@ -77,7 +78,7 @@ internal sealed class Cluster(Plan plan, Trace trace) : IAsyncDisposable
     /// <summary>Repeats a check, which returns what is still wrong, until it returns null.</summary>
     public static async Task UntilAsync(string rule, Func<Task<string?>> check)
     {
-        TimeSpan deadline = EventLoop.Current.Now + Patience;
+        TimeSpan began = EventLoop.Current.Now;
         while (true)
         {
             string? problem;
@@ -97,8 +98,9 @@ internal sealed class Cluster(Plan plan, Trace trace) : IAsyncDisposable
                 return;
             }
 
-            ViolationException.ThrowUnless(EventLoop.Current.Now < deadline, rule, () => problem);
-            await EventLoop.DelayAsync(0.5);
+            TimeSpan waited = EventLoop.Current.Now - began;
+            ViolationException.ThrowUnless(waited < Patience, rule, () => problem);
+            await EventLoop.DelayAsync(Math.Max(0.5, waited.TotalSeconds / 10));
         }
     }
 
@@ -184,6 +186,7 @@ internal sealed class Cluster(Plan plan, Trace trace) : IAsyncDisposable
                 {{machine.Hocon}}
                 {{AkkaSettings.ThreadsKey}} = on
                 raft-actors.stream-defaults { snapshot-every-entries = {{plan.SnapshotEvery}}, snapshot-reserved-entries = 5 }
+                {{(plan.Setup.HasFlag(Setup.Brief) ? "raft-actors.stream-defaults.snapshot-block-bytes = 32KiB" : "")}}
                 raft-actors.journal.wal { segment-size = 64k, spare-segments = 1 }
                 {{(plan.Setup.HasFlag(Setup.Unsynced) ? "raft-actors.journal.wal.fsync = off" : "")}}
                 {{_tinySettings}}

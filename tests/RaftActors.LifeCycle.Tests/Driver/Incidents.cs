@@ -1,15 +1,28 @@
+using RaftActors.LifeCycle.Tests.Application;
+
 namespace RaftActors.LifeCycle.Tests.Driver;
 
 /// <summary>The causes that allow the <see cref="OnCall"/> operator to act. Without one, the service has to return by itself.</summary>
 internal sealed class Incidents
 {
-    public bool HasBadCommand { get; set; }
+    // By the full names of the streams. A bad timer may fire in any later step.
+    private readonly HashSet<string> _withBadCommands = [];
+    private readonly HashSet<string> _withBadTimers = [];
 
-    /// <summary>A member has ended abruptly after a bad command, which it may have been deciding about as the leader.</summary>
-    public bool HasLostDecision { get; private set; }
+    /// <summary>After a bad command, these streams have lost a leader, which may have been deciding about it.</summary>
+    public HashSet<string> Undecided { get; } = [];
 
     /// <summary>This step has sent a command that hangs or kills the process, without a script for it.</summary>
     public bool HasFatalCommand { get; set; }
 
-    public void OnMemberLost() => HasLostDecision |= HasBadCommand;
+    public void OnBadCommand(string name, bool isTimer) => (isTimer ? _withBadTimers : _withBadCommands).Add(IAppClient.FullNameOf(name));
+
+    public void OnLeadersLost(IEnumerable<string> names) => Undecided.UnionWith(names.Intersect(_withBadCommands.Union(_withBadTimers)));
+
+    public void OnStepEnded()
+    {
+        _withBadCommands.Clear();
+        Undecided.Clear();
+        HasFatalCommand = false;
+    }
 }

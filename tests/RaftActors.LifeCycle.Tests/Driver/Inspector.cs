@@ -12,8 +12,6 @@ internal sealed class Inspector(Cluster cluster, Clients clients, Outbox outbox)
     private const int DeclaredStreams = 3;
     private const int Replicas = 3;
 
-    private int _locks;
-
     public async Task CheckAsync()
     {
         await Cluster.UntilAsync("the cluster does not settle", WhyUnsettledAsync);
@@ -154,7 +152,7 @@ internal sealed class Inspector(Cluster cluster, Clients clients, Outbox outbox)
         using CancellationTokenSource limit = new(TimeSpan.FromSeconds(30));
         try
         {
-            await using RaftLock held = await node.Get<RaftLocks>().AcquireAsync($"lock {++_locks}", limit.Token);
+            await using RaftLock held = await node.Get<RaftLocks>().AcquireAsync(Rivals.Name, limit.Token);
             cluster.Resource.Lock(held.FencingToken);
         }
         catch (OperationCanceledException)

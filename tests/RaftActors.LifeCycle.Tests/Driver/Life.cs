@@ -109,13 +109,13 @@ internal sealed class Life
 
     private async Task TakeAsync(Step step)
     {
+        await (step.Has(Disturbance.BadCommands | Disturbance.Rollout) ? _nodes.GrowAndSettleAsync(3) : Task.CompletedTask);
         await (step.Procedure switch
         {
             Procedure.Rebuild => _repairs.DamageAsync(step.Pick),
             Procedure.Restore when !_repairs.HasBackup => TakeAsync(new Step(Procedure.Backup, step.Pick, Disturbance.None)),
             _ => Task.CompletedTask,
         });
-        await (step.Has(Disturbance.BadCommands | Disturbance.Rollout) ? _nodes.GrowAndSettleAsync(3) : Task.CompletedTask);
         _cluster.Trace.Note($"{step}");
         _procedures += (step.Procedure == Procedure.Storm ? 0 : 1) + (step.Has(Disturbance.Rollout) ? 1 : 0);
         Task disturbances = DisturbAsync(step);
@@ -129,7 +129,8 @@ internal sealed class Life
         // A write gets through only when the operator has dealt with all that is before it in the log.
         await Task.WhenAll(_cluster.Model.Streams.Select(stream => _clients.WriteAsync(stream.Name)));
         await _inspector.CheckAsync();
-        (_cluster.Turmoil, _tool.KillsNext, _cluster.Incidents.HasFatalCommand) = (null, false, false);
+        (_cluster.Turmoil, _tool.KillsNext) = (null, false);
+        _cluster.Incidents.OnStepEnded();
         await _deployments.CheckAsync();
         _repairs.OnStepEnded();
         await EventLoop.DelayAsync(_cluster.Plan.Setup.HasFlag(Setup.Brief) ? _cluster.UpTo(2) : 2);

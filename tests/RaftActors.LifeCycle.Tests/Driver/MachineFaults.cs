@@ -61,6 +61,8 @@ internal sealed class MachineFaults(Cluster cluster)
             Disturbance.ClockJump => isOn => machine.ClockOffset = TimeSpan.FromSeconds(isOn ? cluster.Random.Next(-90, 90) : 0),
             Disturbance.Reset => _ => cluster.Network.Reset(machine),
             Disturbance.DiskError => isOn => machine.IsDiskBroken = isOn,
+            Disturbance.NoSpace when machine.Disk.Drive is { } drive =>
+                isOn => drive.FreeBytes = isOn ? cluster.OneOf(0, 0, 100 << 20) : Drive.UsualFreeBytes,
             Disturbance.NoSpace => isOn => node.FreeBytes = isOn ? cluster.OneOf(0, 100 << 20) : ServiceNode.DiskSize,
             _ => throw new ArgumentOutOfRangeException(nameof(fault)),
         };

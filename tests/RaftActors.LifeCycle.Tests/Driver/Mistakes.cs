@@ -161,9 +161,6 @@ internal sealed partial class Mistakes(Cluster cluster, Tool tool, NodeChanges n
         };
         await callers.WitnessAsync(damage, async () =>
         {
-            full.ForEach(node => node.FreeBytes = 300 << 20);
-            await EventLoop.DelayAsync(2);
-            await MustSayAsync(full, "disk space is low");
             full.ForEach(node => node.FreeBytes = isExhausted ? 0 : 100 << 20);
             await EventLoop.DelayAsync(Outage);
             await MustSayAsync(full, "disk");

@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text.RegularExpressions;
+using RaftActors.LifeCycle.Tests.Model;
 using RaftActors.Tests.Shared.Virtual;
 
 namespace RaftActors.LifeCycle.Tests.Driver;
@@ -38,6 +39,9 @@ internal sealed partial class OnCall(Cluster cluster)
     [GeneratedRegex(@"entry (?<1>\d+) \(Hang\)|died repeatedly while applying entry (?<1>\d+)")]
     private static partial Regex FatalEntry();
 
+    [GeneratedRegex(@"\b(Fail|Hang) \{")]
+    private static partial Regex BadCommand();
+
     private async Task VisitAsync(ServiceNode node)
     {
         Machine machine = node.Machine!;
@@ -45,7 +49,7 @@ internal sealed partial class OnCall(Cluster cluster)
         {
             await (node.Machine == machine ? node.RestartAsync(kill: true) : Task.CompletedTask);
         }
-        else if (Incidents.HasLostDecision || Incidents.HasFatalCommand)
+        else if (Incidents.Undecided.Count > 0 || Incidents.HasFatalCommand)
         {
             foreach (StreamStatus leader in (await node.CallAsync(_ => node.Streams.GetStatusAsync())).Where(s => s.Role == Role.Leader))
             {
@@ -57,13 +61,25 @@ internal sealed partial class OnCall(Cluster cluster)
     private async Task SkipIfStoppedAsync(ServiceNode node, StreamStatus leader)
     {
         string reason = $"{leader.FailureReason} {leader.HealthReason}";
-        if ((Find(Incidents.HasLostDecision, UndecidedEntry()) ?? Find(Incidents.HasFatalCommand, FatalEntry())) is { } entry)
+        bool isUndecided = Incidents.Undecided.Contains(leader.Name!);
+        if ((Find(isUndecided, UndecidedEntry()) ?? Find(Incidents.HasFatalCommand, FatalEntry())) is not { } entry)
         {
-            // A skip restarts the members.
-            Incidents.OnMemberLost();
-            RepairAnswer answer = await node.CallAsync(_ => node.Streams.GetStream(leader.Stream).SkipEntryAsync(entry, confirm: true));
-            cluster.Trace.Note($"  the operator skips entry {entry} of {leader.Name} on {node}: {answer}");
+            return;
         }
+
+        // Every member has to answer, so one that is gone for good is removed first.
+        foreach (Member gone in leader.Membership.Members.Where(m => !cluster.Nodes.Union(cluster.Running).Any(n => n.Id == m.Id.Value)))
+        {
+            MembershipAnswer removal = await node.CallAsync(_ => node.Streams.GetStream(leader.Stream).RemoveMemberAsync(gone.Id));
+            cluster.Trace.Note($"  the operator removes member {gone.Id} of {leader.Name}: {removal}");
+        }
+
+        // A skip restarts the members.
+        Incidents.OnLeadersLost([leader.Name!]);
+        RepairAnswer answer = await node.CallAsync(_ => node.Streams.GetStream(leader.Stream).SkipEntryAsync(entry, confirm: true));
+        cluster.Trace.Note($"  the operator skips entry {entry} of {leader.Name} on {node}: {answer}");
+        ViolationException.ThrowUnless(
+            answer.Entry is null || BadCommand().IsMatch(answer.Entry), "a good command is blamed", () => $"{answer.Entry}: {reason}");
 
         LogIndex? Find(bool hasCause, Regex pattern) => hasCause && pattern.Match(reason) is { Success: true } found
             ? new LogIndex(long.Parse(found.Groups[1].Value, CultureInfo.InvariantCulture))

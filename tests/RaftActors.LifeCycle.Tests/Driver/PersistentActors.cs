@@ -18,6 +18,9 @@ namespace RaftActors.LifeCycle.Tests.Driver;
 /// </summary>
 internal sealed class PersistentActors(Cluster cluster)
 {
+    // Each check deletes all events but these.
+    private const int Kept = 3;
+
     private readonly Incarnation?[] _writers = new Incarnation?[2];
     private List<long> _projected = [];
     private long _offset;
@@ -29,7 +32,7 @@ internal sealed class PersistentActors(Cluster cluster)
     {
         int which = cluster.Random.Next(8) == 0 ? 1 : 0;
         Incarnation writer = _writers[which] is { IsAlive: true } alive ? alive : new Incarnation(cluster.AnyNode(), Account.Main);
-        return DepositAsync(_writers[which] = writer, cluster.Model.Account, new(number));
+        return DepositAsync(_writers[which] = writer, cluster.Model.Account, new(number, new string('n', cluster.OneOf(0, 0, 0, 12_000))));
     }
 
     /// <summary>A new incarnation recovers, writes, and deletes all its events, while others do the same.</summary>
@@ -49,7 +52,7 @@ internal sealed class PersistentActors(Cluster cluster)
     public async Task QueryAsync()
     {
         (ServiceNode node, StreamModel model) = (cluster.AnyNode(), cluster.Model.Account);
-        (ActorSystem system, long[] known, int least) = (node.Get<ActorSystem>(), model.Verified, model.MinCount);
+        (ActorSystem system, long[] known, int least) = (node.Get<ActorSystem>(), [.. model.Verified.SkipLast(Kept)], model.MinCount);
         RaftReadJournal journal = system.ReadJournalFor<RaftReadJournal>(RaftReadJournal.Identifier);
         IEnumerable<EventEnvelope> events = await RunAsync(cluster.OneOf(
             journal.CurrentEventsByPersistenceId(Account.Main, 0, long.MaxValue),
@@ -81,8 +84,10 @@ internal sealed class PersistentActors(Cluster cluster)
         int least = model.MinCount;
         model.Verify(await fresh.AskAsync<long[]>(new Entries()), least);
         await ProjectAsync(model.Verified);
-        await fresh.AskAsync<long>(new Account.Trim(Math.Max(0, model.Verified.Length - 3)));
+        await fresh.AskAsync<long>(new Account.Trim(Math.Max(0, model.Verified.Length - Kept)));
         fresh.Stop();
+        await QueryAsync();
+        await (cluster.Model.Wallet.MinCount > 0 ? UseWalletAsync(nextNumber) : Task.CompletedTask);
     });
 
     private static long NumberOf(EventEnvelope envelope) => ((Account.Deposit)envelope.Event).Number;

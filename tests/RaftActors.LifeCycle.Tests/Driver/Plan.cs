@@ -16,12 +16,12 @@ internal sealed record Plan(int Seed, int Nodes, bool IsManual, int SnapshotEver
         try
         {
             string[] words = text.Split(' ', StringSplitOptions.RemoveEmptyEntries);
-            ILookup<bool, string> rest = words[4..].ToLookup(word => char.IsLower(word[0]));
+            ILookup<bool, string> rest = words.Skip(4).ToLookup(word => char.IsLower(word[0]));
             Setup setup = rest[true].Aggregate(Setup.None, (all, word) => all | Enum.Parse<Setup>(word, ignoreCase: true));
             ImmutableArray<Step> steps = [.. rest[false].Select(Step.Parse)];
-            return words[2] is "automatic" or "manual" && Number(words[1]) is >= 1 and <= 5
+            return words is [_, _, "automatic" or "manual", _, ..] && Number(words[1]) is >= 1 and <= 5
                 ? new(Number(words[0]), Number(words[1]), words[2] == "manual", Number(words[3]), setup, steps)
-                : throw new FormatException("The second or the third word is wrong.");
+                : throw new FormatException("One of the first four words is wrong or missing.");
         }
         catch (Exception e) when (e is ArgumentException or FormatException or OverflowException)
         {

@@ -39,14 +39,7 @@ internal static class RandomPlans
         }
     }
 
-    private static int RarityOf(Disturbance disturbance) => disturbance switch
-    {
-        Disturbance.Storm => 2,
-        Disturbance.FatalCommand or Disturbance.CrashTwice or Disturbance.Rollout => 6,
-        _ => 3,
-    };
-
-    private static Disturbance AllowedIn(Procedure procedure) => procedure switch
+    public static Disturbance AllowedIn(Procedure procedure) => procedure switch
     {
         Procedure.Storm => ~Disturbance.Storm,
 
@@ -61,6 +54,13 @@ internal static class RandomPlans
         // These check that innocent callers succeed, which a second fault would excuse. Storms have their mistakes and faults together.
         > Procedure.Storm => Disturbance.None,
         _ => ~Disturbance.None,
+    };
+
+    private static int RarityOf(Disturbance disturbance) => disturbance switch
+    {
+        Disturbance.Storm => 2,
+        Disturbance.FatalCommand or Disturbance.CrashTwice or Disturbance.Rollout => 6,
+        _ => 3,
     };
 
     private static bool Fits(Procedure procedure, Plan plan) => procedure switch

@@ -9,7 +9,7 @@ namespace RaftActors.LifeCycle.Tests.Driver;
 /// <summary>Rivals for one lock in a <see cref="Storm"/>. They wait for it, try it, or take it as an Akka lease.</summary>
 internal sealed class Rivals(Cluster cluster)
 {
-    private const string Name = "contended";
+    public const string Name = "contended";
 
     private readonly List<Func<bool>> _holders = [];
     private int _owners;

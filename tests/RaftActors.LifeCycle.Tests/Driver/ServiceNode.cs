@@ -53,6 +53,10 @@ internal sealed class ServiceNode(Cluster cluster, uint id, string address, Buil
 
     public RaftStreams Streams => RaftStreams.Get(Get<ActorSystem>());
 
+    /// <summary>The streams that it has led since its start.</summary>
+    private IEnumerable<string> Led =>
+        Streams.Links.Where(link => link.Status.FirstLedTerm is not null).Select(link => link.Definition.Name!);
+
     public T Get<T>()
         where T : notnull => (_host ?? throw new RaftActorsException($"Node {id} is down.")).Services.GetRequiredService<T>();
 
@@ -152,7 +156,7 @@ internal sealed class ServiceNode(Cluster cluster, uint id, string address, Buil
         // A leader that stops in order finishes its decisions first, if it still has a quorum.
         if (kill || cluster.Turmoil is not null || cluster.Nodes.Exists(node => !node.IsRunning))
         {
-            cluster.Incidents.OnMemberLost();
+            cluster.Incidents.OnLeadersLost(Led);
         }
 
         _host = null;

@@ -17,12 +17,21 @@ internal sealed record Step(Procedure Procedure, int Pick, Disturbance Disturban
     /// <summary>The disturbances that strike a machine.</summary>
     public IEnumerable<Disturbance> Faults => Disturbances.Where(one => !NoFaults.HasFlag(one));
 
-    public static Step Parse(string text) => text.Split('+') is [var head, .. var more] && head.Split(':') is [var name, .. var pick]
-        ? new(
-            Enum.Parse<Procedure>(name),
-            pick is [var number] ? int.Parse(number, CultureInfo.InvariantCulture) : 0,
-            more.Aggregate(Disturbance.None, (all, one) => all | Enum.Parse<Disturbance>(one)))
-        : throw new FormatException(text);
+    public static Step Parse(string text)
+    {
+        string[] parts = text.Split('+'), head = parts[0].Split(':', 2);
+        Step step = new(
+            Named<Procedure>(head[0]),
+            head is [_, var pick] ? int.Parse(pick, NumberStyles.None, CultureInfo.InvariantCulture) : 0,
+            parts[1..].Aggregate(Disturbance.None, (all, one) => all | Named<Disturbance>(one)));
+        return (step.Disturbance & ~RandomPlans.AllowedIn(step.Procedure)) is not Disturbance.None and var others
+            ? throw new FormatException($"The checks of {step.Procedure} do not allow {others}.")
+            : step;
+
+        static T Named<T>(string name)
+            where T : struct, Enum =>
+            Enum.IsDefined(typeof(T), name) ? Enum.Parse<T>(name) : throw new FormatException($"'{name}' is no {typeof(T).Name}.");
+    }
 
     public bool Has(Disturbance any) => (Disturbance & any) != 0;
 

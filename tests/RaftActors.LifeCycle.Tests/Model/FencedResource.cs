@@ -1,3 +1,4 @@
+using RaftActors.LifeCycle.Tests.Application;
 using static RaftActors.LifeCycle.Tests.Model.ViolationException;
 
 namespace RaftActors.LifeCycle.Tests.Model;
@@ -8,7 +9,7 @@ internal sealed class FencedResource
     private readonly List<(string Name, StreamId Stream, long Term, int History)> _leaders = [];
     private long _lockToken;
 
-    /// <summary>After a restore or a recovery, the tokens of leaders are ordered by the date. The guarantees name this limit.</summary>
+    /// <summary>After a restore or a recovery, the tokens of tenants are ordered by the date. The guarantees name this limit.</summary>
     public bool HasSeenWrongClock { get; set; }
 
     public void Lead(string name, StreamId stream, long token, int history)
@@ -37,7 +38,7 @@ internal sealed class FencedResource
                 .Where(l => l.Name == leader.Name && (l.History, l.Stream).CompareTo((leader.History, leader.Stream)) < 0)
                 .Select(l => l.Term).DefaultIfEmpty().Max();
             ThrowUnless(leader.Term < 1L << 53, "token is not exact as a double", () => $"{leader.Name} has {leader.Term}");
-            bool isExcused = HasSeenWrongClock && leader.History > 0;
+            bool isExcused = HasSeenWrongClock && leader.History > 0 && leader.Name != IAppClient.Orders;
             ThrowUnless(
                 leader.Term > highest || isExcused, "term went back", () => $"{leader.Name} has term {leader.Term} after {highest}");
         }

@@ -65,7 +65,7 @@ internal sealed class StreamModel(string name)
     {
         VerifyPrefix(list, minCountAtStart);
         ThrowUnless(list.Length >= Verified.Length, "history changed", () => $"{name} has had more entries");
-        (Verified, MinCount) = (list, Math.Max(MinCount, list.Length));
+        Verified = list;
     }
 
     /// <summary>For an answer that may be stale, or that later answers have overtaken.</summary>
@@ -87,5 +87,8 @@ internal sealed class StreamModel(string name)
         {
             ThrowUnless(list[place - 1] == number, "false answer", () => $"{number} was told place {place} in {name}: {list[place - 1]}");
         }
+
+        // Even a stale answer has only committed commands.
+        MinCount = Math.Max(MinCount, list.Length);
     }
 }

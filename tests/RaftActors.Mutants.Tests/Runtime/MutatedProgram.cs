@@ -1,10 +1,11 @@
+using RaftActors.LifeCycle.Tests;
 using RaftActors.Tests.Shared;
 using RaftActors.Tests.Shared.Processes;
 
 namespace RaftActors.Mutants.Tests.Runtime;
 
 /// <summary>A copy of the life-cycle program in <c>artifacts/mutants</c>. It has all mutants, each behind a switch.</summary>
-public sealed class MutatedProgram : IAsyncLifetime
+public sealed class MutatedProgram : IAsyncLifetime, IDisposable
 {
     private const string Name = "RaftActors.LifeCycle.Tests";
 
@@ -14,8 +15,8 @@ public sealed class MutatedProgram : IAsyncLifetime
     private static readonly DirectoryInfo OwnOutput = new(AppContext.BaseDirectory);
 
     // Lives repeat exactly, so the mutants that share a seed also share its life without a mutant.
-    private readonly Dictionary<string, string?> _failures = [];
-    private TestProcess? _process;
+    private readonly Dictionary<string, string> _reports = [];
+    private readonly LifeProcess _lives = new() { Program = Path.Combine(Binaries, $"{Name}.dll") };
 
     private static string Configuration => OwnOutput.Parent!.Name;
 
@@ -44,24 +45,13 @@ public sealed class MutatedProgram : IAsyncLifetime
     public async Task<string?> FailureOfAsync(int seed, params IEnumerable<string> mutants)
     {
         string request = string.Join(" with ", mutants.Prepend($"{seed}"));
-        try
-        {
-            return _failures.TryGetValue(request, out string? known) ? known : _failures[request] = await AskAsync(request);
-        }
-        catch
-        {
-            // The process has died or hangs, so the next life needs a new one.
-            await DisposeAsync();
-            throw;
-        }
+        string report = _reports.GetValueOrDefault(request) ?? (_reports[request] = await _lives.ReportOnAsync(request));
+        return report.StartsWith("passed", StringComparison.Ordinal) ? null : report;
     }
 
-    public Task DisposeAsync()
-    {
-        _process?.Dispose();
-        _process = null;
-        return Task.CompletedTask;
-    }
+    public Task DisposeAsync() => Task.CompletedTask;
+
+    public void Dispose() => _lives.Dispose();
 
     private static string CreateParent(string file)
     {
@@ -88,25 +78,5 @@ public sealed class MutatedProgram : IAsyncLifetime
         {
             File.Copy(Path.Combine(output, file), Path.Combine(Binaries, file), overwrite: true);
         }
-    }
-
-    private async Task<string?> AskAsync(string request)
-    {
-        _process ??= TestProgram
-            .Dotnet(Path.Combine(Binaries, $"{Name}.dll"), "--plans-from-input", "--keep-going", "--out", Path.Combine(Folder, "traces"))
-            .Start();
-        string report = await _process.AskAsync(request);
-        if (report.StartsWith("passed", StringComparison.Ordinal))
-        {
-            return null;
-        }
-
-        Assert.StartsWith("FAILED", report, StringComparison.Ordinal);
-        while (!report.Contains("\n  The trace is in", StringComparison.Ordinal))
-        {
-            report += $"\n{await _process.ReadLineAsync()}";
-        }
-
-        return report;
     }
 }
