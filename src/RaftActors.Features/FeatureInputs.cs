@@ -32,6 +32,9 @@ internal sealed record ApplyStopped(string Reason, EntryRun? Suspects) : IFeatur
 {
     /// <summary>An entry has killed the process, so later ones must not be tried.</summary>
     public bool HasKilled { get; init; }
+
+    /// <summary>The state has diverged or is lost, and only the leader's can replace it.</summary>
+    public bool AwaitsRebuild { get; init; }
 }
 
 /// <summary>The state machine has loaded a snapshot from the leader.</summary>

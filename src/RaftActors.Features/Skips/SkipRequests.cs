@@ -99,6 +99,12 @@ internal sealed class SkipRequests : Feature
             return new SkipReport(poll.Poll, HasStopped: true, _member.Machine.Render(entry.Data));
         }
 
+        // This member needs the leader's state, which a stopped leader cannot give. The leader's own report shows that the entry is bad.
+        if (_member is { Stopped.AwaitsRebuild: true, Leads: false } && poll.Entry > _member.Raft.AppliedIndex)
+        {
+            return new SkipReport(poll.Poll, HasStopped: true, "");
+        }
+
         string objection = poll.Entry <= _member.Raft.AppliedIndex || poll.Entry < suspects?.From ? "has applied it"
             : _member.Failure is { } failure ? $"has stopped for another reason ({failure})"
             : "has not reached it";
@@ -223,7 +229,7 @@ internal sealed class SkipRequests : Feature
     }
 
     private void End(RequestOutcome outcome, string reason) =>
-        End(new SkipAnswer(outcome, reason, _poll.Reports.Values.FirstOrDefault(r => r.HasStopped || r.Hangs)?.Text));
+        End(new SkipAnswer(outcome, reason, _poll.Reports.Values.FirstOrDefault(r => (r.HasStopped || r.Hangs) && r.Text != "")?.Text));
 
     private void End(FeatureAnswer? answer)
     {

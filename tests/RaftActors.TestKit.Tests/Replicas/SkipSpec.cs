@@ -70,6 +70,28 @@ public sealed class SkipSpec
     }
 
     [Fact]
+    public void Member_that_waits_for_a_rebuild_must_not_prevent_the_skip_that_it_needs()
+    {
+        using LocalCluster cluster = Filled(13);
+        (NodeId leader, NodeId odd) = (cluster.Serving(), cluster.Follower());
+        cluster.Ledger(odd).Balance = 0;
+        cluster.Send(new Deposit(5));
+        cluster.Until(odd, StreamHealth.Diverged);
+        cluster.Send(new Deposit(1));
+        LogIndex good = cluster.Status(leader).LastEntry.Index;
+        cluster.BeginPropose(leader, new Divide(0));
+        cluster.UntilAll(s => s.Node == odd || s.Health == StreamHealth.Failed);
+        cluster.Pass(5);
+
+        Assert.Contains("has applied it", cluster.Skip(good).Reason, StringComparison.Ordinal);
+        Assert.EndsWith("""Divide {"By":0}""", cluster.Skip(good.Next, confirm: false).Entry, StringComparison.Ordinal);
+        Assert.Equal(RepairOutcome.Done, cluster.Skip(good.Next).Outcome);
+        cluster.Pass(10);
+        cluster.Rebuild(odd);
+        cluster.AssertBalance(106);
+    }
+
+    [Fact]
     public void Command_that_its_client_has_repeated_must_be_skipped_each_time()
     {
         using LocalCluster cluster = Filled(5);

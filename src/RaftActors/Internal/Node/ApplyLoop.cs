@@ -145,7 +145,11 @@ internal sealed class ApplyLoop(
 
         applying.OnFailed(failed);
         bool hasKilled = failed.Cause is CallHeldException || children.StateMachine.Crashes is { HasDiedInTrial: true };
-        features.Step(new ApplyStopped(failed.Reason, failed.Suspects?.ToEntryRun()) { HasKilled = hasKilled });
+        features.Step(new ApplyStopped(failed.Reason, failed.Suspects?.ToEntryRun())
+        {
+            HasKilled = hasKilled,
+            AwaitsRebuild = failed.Health is StreamHealth.Diverged or StreamHealth.CatchingUp,
+        });
         requests.RetryHeld();
         snapshots.OnStateMachineFailed();
         node.Step(new RaftInput.StateMachineFailed());
