@@ -1,10 +1,22 @@
 using RaftActors.LifeCycle.Tests.Driver;
+using RaftActors.Mutants.Tests.Runtime;
 using RaftActors.Tests.Shared;
 
 namespace RaftActors.LifeCycle.Tests;
 
 public sealed class LifeCycleSpec(LifeProcess lives) : IClassFixture<LifeProcess>
 {
+    // These take about three minutes of one core.
+    private const int DrawnSeeds = 50;
+
+    /// <summary>The first seeds, and those that catch a mutant of the runtime.</summary>
+    public static TheoryData<int> Seeds =>
+        [.. Enumerable.Range(1, DrawnSeeds).Union(RuntimeMutant.All.Select(mutant => mutant.Seed).OfType<int>())];
+
+    [Theory]
+    [MemberData(nameof(Seeds))]
+    public Task A_drawn_life_passes(int seed) => lives.RunAsync($"{seed}");
+
     [Fact]
     public Task Until_a_deployment_is_finalized_the_previous_build_can_take_over() => lives.RunAsync(
         "1 3 automatic 100000 DeployTypesOnly:0 RollBack:0",
@@ -153,18 +165,26 @@ public sealed class LifeCycleSpec(LifeProcess lives) : IClassFixture<LifeProcess
         Assert.StartsWith("FAILED", await lives.ReportOnAsync("1 3 automatic 25 wal brief unsynced Storm+PowerLoss"));
     }
 
+    [Theory]
+    [InlineData("1 3", "first four words")]
+    [InlineData("1 3 manual 25 99", "'99' is no Procedure")]
+    [InlineData("1 3 manual 25 Storm:-3", "'-3'")]
+    [InlineData("1 3 manual 25 Throw+Crash", "The checks of Throw do not allow Crash")]
+    public void A_wrong_plan_is_refused(string plan, string reason) =>
+        Assert.Contains(reason, Assert.Throws<FormatException>(() => Plan.Parse(plan)).Message);
+
     [Fact]
     public void Seeds_draw_every_procedure_and_every_pair_of_disturbances()
     {
         Step[] steps = [.. Enumerable.Range(1, 1000).SelectMany(seed => Plan.Parse($"{RandomPlans.Draw(seed)}").Steps)];
         Disturbance[] all = Enum.GetValues<Disturbance>();
 
-        Assert.Equal(Enum.GetValues<Procedure>(), steps.Select(step => step.Procedure).Distinct().Order());
+        Assert.Equal(Enum.GetValues<Procedure>(), steps.Take(250).Select(step => step.Procedure).Distinct().Order());
         Assert.All(from a in all from b in all select a | b, pair => Assert.Contains(steps, step => step.Disturbance.HasFlag(pair)));
     }
 
     [Fact]
     [Trait("Tier", "Extended")]
     public Task A_service_keeps_its_promises_through_fresh_lives() =>
-        lives.RunAsync(TestSeed.Range(TestSeed.Fresh(), 60).Select(seed => $"{RandomPlans.Draw(seed)}"));
+        lives.RunAsync(TestSeed.Range(TestSeed.Fresh(), 140).Select(seed => $"{RandomPlans.Draw(seed)}"));
 }

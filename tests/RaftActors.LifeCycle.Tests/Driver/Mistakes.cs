@@ -82,6 +82,7 @@ internal sealed partial class Mistakes(Cluster cluster, Tool tool, NodeChanges n
         {
             MayFail = route => route.Stream == name && RunsIt(route.Node),
             Worst = node => isEndless && RunsIt(node) ? WorstFor(name) : HealthStatus.Healthy,
+            MovesLeader = true,
             RestartHelps = node => hangs && RunsIt(node) && name == IAppClient.Orders,
         };
         await callers.WitnessAsync(damage, async () =>

@@ -14,6 +14,9 @@ internal static class RandomPlans
         Procedure.Restore, Procedure.Restore, Procedure.FailMigration, Procedure.SlowMigration, .. Enumerable.Repeat(Procedure.Storm, 50),
     ];
 
+    // Consecutive seeds take their first procedures from here in turn, so that a run of a few minutes misses none.
+    private static readonly Procedure[] Rotation = [.. Procedures.Index().OrderBy(p => RandomOf(p.Index).Next()).Select(p => p.Item)];
+
     /// <summary>The first numbers of <see cref="Random"/> would be alike for neighbouring seeds.</summary>
     public static Random RandomOf(int seed) => new(BitConverter.ToInt32(SHA256.HashData(BitConverter.GetBytes(seed))));
 
@@ -21,15 +24,22 @@ internal static class RandomPlans
     {
         Random random = RandomOf(seed);
         bool isLong = random.Next(50) == 0;
-        Setup setup = OneIn(2, Setup.Disk) | OneIn(2, Setup.Wal) | OneIn(2, Setup.Tiny) | OneIn(3, Setup.Idle) | (isLong ? 0 : Setup.Brief);
-        Plan plan = new(seed, OneOf(3, 3, 3, 4, 4, 5), random.Next(3) == 0, OneOf(7, 25, 60, 100_000), setup, []);
+        Procedure first = Rotation[(uint)seed % Rotation.Length];
+        Plan plan = Enumerable.InfiniteSequence(0, 1).Select(_ => DrawService()).First(service => Fits(first, service));
         Disturbance[] own = [Disturbance.None, .. Enum.GetValues<Disturbance>().Where(one => random.Next(RarityOf(one)) == 0)];
         Procedure[] possible = [.. Procedures.Where(procedure => Fits(procedure, plan))];
-        return plan with { Steps = [.. random.GetItems(possible, isLong ? 8 : OneOf(1, 1, 1, 2)).Select(DrawStep)] };
+        return plan with { Steps = [.. random.GetItems(possible, isLong ? 7 : OneOf(0, 0, 0, 1)).Prepend(first).Select(DrawStep)] };
 
         T OneOf<T>(params T[] choices) => choices[random.Next(choices.Length)];
 
         Setup OneIn(int lives, Setup word) => random.Next(lives) == 0 ? word : Setup.None;
+
+        Plan DrawService()
+        {
+            Setup setup = OneIn(2, Setup.Disk) | OneIn(2, Setup.Wal) | OneIn(2, Setup.Tiny) | OneIn(3, Setup.Idle);
+            int nodes = OneOf(3, 3, 3, 4, 4, 5);
+            return new(seed, nodes, random.Next(3) == 0, OneOf(7, 25, 60, 100_000), setup | (isLong ? 0 : Setup.Brief), []);
+        }
 
         Step DrawStep(Procedure procedure)
         {

@@ -18,6 +18,9 @@ internal sealed record Damage
     /// <summary>The worst readiness that a node may report.</summary>
     public Func<uint, HealthStatus> Worst { get; init; } = _ => HealthStatus.Healthy;
 
+    /// <summary>The leadership may be transferred once. A probe that meets that moment says Degraded.</summary>
+    public bool MovesLeader { get; init; }
+
     /// <summary>Only these nodes may fail their liveness check.</summary>
     public Func<uint, bool> RestartHelps { get; init; } = _ => false;
 }
@@ -37,6 +40,7 @@ internal sealed class CallerModel(Damage damage)
 
     // By node: the first success since the last failure.
     private readonly Dictionary<uint, double> _serving = [];
+    private readonly HashSet<uint> _metTransfer = [];
 
     public void Succeeded(Route route, double now)
     {
@@ -60,7 +64,9 @@ internal sealed class CallerModel(Damage damage)
 
         bool hasServedAll = now - _serving.GetValueOrDefault(node, now) > Limit && !_failing.Keys.Any(route => route.Node == node);
         ThrowUnless(readiness != HealthStatus.Unhealthy || !hasServedAll, TooBad, () => $"node {node} serves, and is not ready: {reason}");
-        ThrowUnless(readiness >= damage.Worst(node), TooBad, () => $"node {node} is {readiness}: {reason}");
+        bool isAllowed =
+            readiness >= damage.Worst(node) || (readiness == HealthStatus.Degraded && damage.MovesLeader && _metTransfer.Add(node));
+        ThrowUnless(isAllowed, TooBad, () => $"node {node} is {readiness}: {reason}");
         ThrowUnless(isLive || damage.RestartHelps(node), TooBad, () => $"node {node} asks for a restart: {reason}");
     }
 }
