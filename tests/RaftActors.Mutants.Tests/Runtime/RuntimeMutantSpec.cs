@@ -6,11 +6,11 @@ namespace RaftActors.Mutants.Tests.Runtime;
 [Trait("Tier", "Extended")]
 public sealed class RuntimeMutantSpec(MutatedProgram program, ITestOutputHelper output) : IClassFixture<MutatedProgram>
 {
-    private const int FirstSeed = 102;
-    private const int Seeds = 100;
+    private const int FirstSeed = 1;
+    private const int Seeds = 200;
 
-    // Its life only moves a node, without a fault.
-    private const int QuietSeed = 191;
+    // Its life only deploys a build, while connections break.
+    private const int QuietSeed = 684;
 
     public static TheoryData<string> Caught => [.. RuntimeMutant.All.Where(m => m.Seed is not null).Select(m => m.Name)];
 
