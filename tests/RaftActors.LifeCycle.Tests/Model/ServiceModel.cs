@@ -38,7 +38,8 @@ internal sealed class ServiceModel
 
     public ServiceModel Copy()
     {
-        ServiceModel copy = new() { _existing = [.. _existing], _optional = [.. _optional], Account = Account.Copy(), Wallet = Wallet.Copy() };
+        ServiceModel copy =
+            new() { _existing = [.. _existing], _optional = [.. _optional], Account = Account.Copy(), Wallet = Wallet.Copy() };
         _streams.ToList().ForEach(s => copy._streams[s.Key] = s.Value.Copy());
         return copy;
     }
