@@ -8,11 +8,9 @@ namespace RaftActors.TestKit.Tests.Faults;
 [Collection(Alone.Name)]
 public sealed class SeedVariableSpec : IDisposable
 {
-    private const string Variable = "RAFT_SEED";
+    private readonly string? _original = Environment.GetEnvironmentVariable(TestSeed.Variable);
 
-    private readonly string? _original = Environment.GetEnvironmentVariable(Variable);
-
-    public void Dispose() => Environment.SetEnvironmentVariable(Variable, _original);
+    public void Dispose() => Environment.SetEnvironmentVariable(TestSeed.Variable, _original);
 
     [Theory]
     [InlineData("1234.")]
@@ -20,7 +18,7 @@ public sealed class SeedVariableSpec : IDisposable
     [InlineData("18446744073709551616")]
     public async Task A_malformed_seed_must_be_reported(string text)
     {
-        Environment.SetEnvironmentVariable(Variable, text);
+        Environment.SetEnvironmentVariable(TestSeed.Variable, text);
 
         FormatException error = await Assert.ThrowsAsync<FormatException>(
             () => StateMachineCheck.RunWithFaultsAsync(() => new Invoices(), [5]));
@@ -31,7 +29,7 @@ public sealed class SeedVariableSpec : IDisposable
     [Fact]
     public void The_largest_seed_must_be_used()
     {
-        Environment.SetEnvironmentVariable(Variable, $"{ulong.MaxValue}");
+        Environment.SetEnvironmentVariable(TestSeed.Variable, $"{ulong.MaxValue}");
         Assert.Equal(ulong.MaxValue, ClusterRandom.FreshSeed());
     }
 
@@ -40,7 +38,7 @@ public sealed class SeedVariableSpec : IDisposable
     [InlineData("")]
     public void An_unset_or_empty_variable_must_give_fresh_seeds(string? text)
     {
-        Environment.SetEnvironmentVariable(Variable, text);
+        Environment.SetEnvironmentVariable(TestSeed.Variable, text);
         Assert.True(Enumerable.Range(0, 3).Select(_ => ClusterRandom.FreshSeed()).Distinct().Count() > 1);
     }
 }

@@ -8,7 +8,7 @@ namespace RaftActors.Tests.Shared;
 /// </summary>
 internal static class TestSeed
 {
-    private const string Variable = "RAFT_SEED";
+    public const string Variable = "RAFT_SEED";
 
     private static readonly string? GivenText = Environment.GetEnvironmentVariable(Variable);
 
