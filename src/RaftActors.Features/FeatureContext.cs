@@ -85,6 +85,9 @@ internal sealed class FeatureContext : EffectQueue
     /// <summary>On the leader. The result is an <see cref="AppendEnded"/>, which is a refusal within a step of the Raft core.</summary>
     public void Append(object by, params IReadOnlyList<ProposedEntry> entries) => Emit(new FeatureEffect.Append(by, entries));
 
+    /// <summary>While set, a follower takes entries although its backlog is full, because only a later entry lets it continue.</summary>
+    public void AwaitLog(bool awaits) => Emit(new FeatureEffect.StepRaft(new RaftInput.Applied(Raft.AppliedIndex) { AwaitsLog = awaits }));
+
     /// <summary>The node restarts with a new state machine as soon as no feature delays that.</summary>
     public void Restart(string reason) => _restartReason ??= reason;
 

@@ -33,7 +33,7 @@ internal sealed class HungEntry
         if (abandons && !(_promise?.Term == _member.Raft.Term && _promise?.Report.Poll > poll.Poll))
         {
             _promise = (_member.Raft.Term, report);
-            _check.Start(_member.Options.ElectionTimeoutMax);
+            AwaitDecision();
         }
 
         return report;
@@ -63,6 +63,13 @@ internal sealed class HungEntry
             _member.Peers.Send(raft.Leader, report);
         }
 
+        AwaitDecision();
+    }
+
+    /// <summary>The entries behind the hung one may have filled the backlog, which must not keep the decision away.</summary>
+    private void AwaitDecision()
+    {
+        _member.AwaitLog(true);
         _check.Start(_member.Options.ElectionTimeoutMax);
     }
 

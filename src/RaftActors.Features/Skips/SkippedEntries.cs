@@ -114,7 +114,7 @@ internal sealed class SkippedEntries : Feature
         bool awaitsLog = _isBlocked || _failed.PausedAt is not null;
         if (awaitsLog || _awaitedLog)
         {
-            _member.Emit(new FeatureEffect.StepRaft(new RaftInput.Applied(_member.Raft.AppliedIndex) { AwaitsLog = awaitsLog }));
+            _member.AwaitLog(awaitsLog);
             _awaitedLog = awaitsLog;
         }
 

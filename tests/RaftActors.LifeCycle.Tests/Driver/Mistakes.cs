@@ -169,7 +169,8 @@ internal sealed partial class Mistakes(Cluster cluster, Tool tool, NodeChanges n
             {
                 string name = cluster.VictimOf(pick / 2);
                 Exception? e = await Record.ExceptionAsync(() => clients.CallOnceAsync(full[0], name, CommandKind.Plain));
-                bool namesCause = e is ProposalFailedException { Answer: ProposalRefused { Code: RefusalCode.DiskFull } };
+                ProposalAnswer? answer = (e as ProposalFailedException)?.Answer ?? (e as SessionNotOpenedException)?.LastAnswer;
+                bool namesCause = answer is ProposalRefused { Code: RefusalCode.DiskFull };
                 ThrowUnless(namesCause, "a write is not refused for the full disks", () => e?.Message ?? "it was acknowledged");
             }
         });

@@ -9,7 +9,9 @@ namespace RaftActors.Tests.Runtime;
 /// <summary>A command that does not return. It blocks a real thread on each member, while the cluster runs in virtual time.</summary>
 public sealed class HungCallSpec : IDisposable
 {
-    private readonly VirtualCluster _cluster = new("client-timeout = 5m");
+    private const int MaxUnapplied = 8;
+
+    private readonly VirtualCluster _cluster = new($"client-timeout = 5m, max-unapplied-entries = {MaxUnapplied}");
     private readonly Dictionary<VirtualNode, (RecordingStateMachine Machine, TaskCompletionSource Gate, Thread Thread)> _hung = [];
     private readonly VirtualNode _leader;
     private readonly VirtualNode[] _followers;
@@ -54,6 +56,19 @@ public sealed class HungCallSpec : IDisposable
         MustServeWith("before", "after");
         Assert.Equal(calls, _hung[_leader].Machine.Calls);
         Assert.IsType<OutcomeUnknown>(_cluster.Wait(_write));
+    }
+
+    [Fact]
+    public void Members_whose_backlog_is_full_must_take_the_decision_to_skip()
+    {
+        string[] backlog = [.. Enumerable.Range(1, MaxUnapplied).Select(n => $"queued {n}")];
+        Array.ForEach(backlog, command => _ = _leader.BeginPropose(command));
+        _cluster.Advance(TimeSpan.FromSeconds(12));
+        Assert.IsType<Overloaded>(_cluster.Wait(_leader.BeginPropose("one too many")));
+
+        Assert.Equal(RepairOutcome.Done, Skip(confirm: true).Outcome);
+
+        MustServeWith(["before", .. backlog]);
     }
 
     [Fact]
