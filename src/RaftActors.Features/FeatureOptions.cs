@@ -10,6 +10,9 @@ internal sealed record FeatureOptions
     private const long MaxTableBytesInMemory = 512 << 20;
     private const long DefaultTableBytesOnDisk = 16L << 30;
 
+    /// <summary>No setting: the names of the durable readers that this node's application has.</summary>
+    public IReadOnlyList<string> DeclaredReaders { get; init; } = [];
+
     public required TimeSpan HeartbeatInterval { get; init; }
 
     public required TimeSpan ElectionTimeoutMin { get; init; }

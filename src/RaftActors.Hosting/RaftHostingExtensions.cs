@@ -6,6 +6,7 @@ using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using RaftActors.Hosting.Health;
+using RaftActors.Hosting.Leaders;
 using RaftActors.Hosting.Starting;
 using RaftActors.Hosting.Testing;
 using RaftActors.Internal.Stores;
@@ -82,8 +83,11 @@ public static class RaftHostingExtensions
         {
             IServiceProvider services = ((ServiceProviderDependencyResolver)DependencyResolver.For(system).Resolver).ServiceProvider;
             Func<IStateMachine> machine = TypedStreams.StateMachineOf(system, () => ActivatorUtilities.CreateInstance<TStateMachine>(services));
+            IEnumerable<string> readers =
+                services.GetServices<LeaderServiceKey>().Where(key => key.Name == name).Select(key => key.Reader).OfType<string>();
             started.TrySetResult(await HostShutdown.Of(system).Start
-                .StartAsync(streams => options.Define(name, streams.Settings, machine)).ConfigureAwait(false));
+                .StartAsync(streams => options.Define(name, streams.Settings, machine) with { Readers = [.. readers] })
+                .ConfigureAwait(false));
         }));
     }
 

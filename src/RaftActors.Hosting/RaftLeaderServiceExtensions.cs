@@ -61,7 +61,7 @@ public static class RaftLeaderServiceExtensions
     }
 
     private static IServiceCollection AddHost(this IServiceCollection services, LeaderServiceKey key) =>
-        services.AddSingleton<IHostedService>(provider => new LeaderServiceHost(
+        services.AddSingleton(key).AddSingleton<IHostedService>(provider => new LeaderServiceHost(
             provider.GetRequiredService<ActorSystem>(),
             provider.GetRequiredService<IServiceScopeFactory>(),
             key,

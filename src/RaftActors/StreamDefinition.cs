@@ -75,6 +75,9 @@ public sealed record StreamDefinition
     /// <summary>The application starts and stops this replica itself, and chooses its name and members.</summary>
     internal bool IsDeclared => Catalog is null;
 
+    /// <summary>The durable readers that this node's application has. A new stream keeps its log until they have started.</summary>
+    internal ImmutableArray<string> Readers { get; init; } = [];
+
     /// <summary>Why proposals that arrive as messages, as those of remote clients do, are refused; null if they are accepted.</summary>
     internal string? WhyClosedToClients { get; init; }
 

@@ -17,14 +17,20 @@ internal sealed class HeldPositions(Func<LogIndex, bool?> isReadable)
     /// <summary>As the state machine's actor has last reported it.</summary>
     public ReaderState State { get; private set; } = ReaderState.Empty;
 
+    /// <summary>The names of the readers that need the whole log for as long as they have stored no position.</summary>
+    public Func<IEnumerable<string>> Expected { get; init; } = static () => [];
+
     /// <summary>Where the readers are now, lowest first, also those that have lost commands.</summary>
     public ReaderPosition[] Current => [.. Of(State).OrderBy(static r => r.Position)];
 
     /// <summary>Everything that holds the log, lowest first.</summary>
-    public ReaderPosition[] All => Readable(Of(State).Concat(Of(_ofSnapshot)).Concat(Leased));
+    public ReaderPosition[] All => Readable(Of(State).Concat(Of(_ofSnapshot)).Concat(Leased).Concat(Unstarted));
 
     /// <summary>What an operator may not truncate, lowest first. The snapshot's positions are only a precaution.</summary>
-    public ReaderPosition[] InUse => Readable(Of(State).Concat(Leased));
+    public ReaderPosition[] InUse => Readable(Of(State).Concat(Leased).Concat(Unstarted));
+
+    public IEnumerable<ReaderPosition> Unstarted =>
+        Expected().Where(name => !State.Positions.ContainsKey(name)).Select(static name => new ReaderPosition(name, LogIndex.Zero));
 
     private IEnumerable<ReaderPosition> Leased => _leases.Where(static lease => !lease.IsOver).SelectMany(static lease => lease.Positions);
 

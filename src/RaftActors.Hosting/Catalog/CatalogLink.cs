@@ -126,6 +126,7 @@ internal sealed class CatalogLink(ActorSystem system, string name, RaftCatalogOp
         replica with
         {
             Catalog = name,
+            Readers = [.. Readers],
             CatalogIndex = new LogIndex(state.Index),
             StartsAtDate = FencingTokens.StartsAtDate(state, replica.Id.Value),
         };

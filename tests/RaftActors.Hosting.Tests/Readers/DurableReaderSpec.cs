@@ -1,6 +1,8 @@
 using System.Collections.Concurrent;
 using System.Diagnostics.Metrics;
+using Akka.Actor;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
 using RaftActors.Tests.Shared;
 
 namespace RaftActors.Hosting.Tests.Readers;
@@ -61,6 +63,21 @@ public sealed class DurableReaderSpec
         await Poll.UntilAsync(() => Lag() == 0);
         Exception unknown = await Assert.ThrowsAsync<StreamNotFoundException>(() => cluster.Books(1).GetAsync("stuck"));
         Assert.Equal("Catalog 'books' has no stream 'stuck'.", unknown.Message);
+    }
+
+    [Fact]
+    public async Task Reader_must_get_the_first_commands_of_a_new_stream_even_if_a_snapshot_precedes_its_start()
+    {
+        await using VirtualHosts cluster = new(
+            1,
+            builder => builder.Services.AddSingleton(_broker).AddRaftCatalog<Notes, Note>("books").AddHostedService<Import>()
+                .AddRaftReader<Outbox>("notes", _reader).AddRaftReader<Outbox>("books", _reader),
+            akka => akka.WithRaftStream<Notes>("notes"))
+        { Settings = NoReserve };
+        await cluster.StartAllAsync();
+
+        await Poll.UntilAsync(() => _broker.Received.Count == 2);
+        Assert.Equal([("ann", 1), ("notes", 1)], _broker.Received.Order());
     }
 
     [Fact]
@@ -145,6 +162,32 @@ public sealed class DurableReaderSpec
         listener.Start();
         listener.RecordObservableInstruments();
         return sum;
+    }
+
+    /// <summary>Writes and compacts before the readers start, which are registered after it.</summary>
+    private sealed class Import(ActorSystem system, RaftCatalog<Note> books) : IHostedLifecycleService
+    {
+        public Task StartingAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+        public Task StartAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+        public async Task StartedAsync(CancellationToken cancellationToken)
+        {
+            await system.GetRaftStream<Note>("notes").WriteAsync<Note, object?>(new Note("a"));
+            await (await books.CreateAsync("ann", cancellationToken)).ProposeAsync(new Note("a"), cancellationToken);
+            foreach (RaftStream stream in RaftStreams.Get(system).All.Where(stream => !stream.Definition.IsCatalog))
+            {
+                LogIndex saved = Assert.IsType<SnapshotCompleted>(await stream.TakeSnapshotAsync(cancellationToken)).Index;
+                TruncateAnswer answer = await stream.TruncateLogAsync(saved.Next, cancellationToken);
+                Assert.Contains("It has not started yet", Assert.IsType<LogNotTruncated>(answer).Reason);
+            }
+        }
+
+        public Task StoppingAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+        public Task StopAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+        public Task StoppedAsync(CancellationToken cancellationToken) => Task.CompletedTask;
     }
 
     private sealed class Broker

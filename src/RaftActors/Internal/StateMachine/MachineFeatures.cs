@@ -48,7 +48,11 @@ internal sealed class MachineFeatures(
     LogIndex IMachine.AppliedIndex => machine.Applied;
 
     public void Start() => State = new(
-        this, MachineDescription.Of(machine.Instance), context.Link.Settings.ToFeatureOptions(), machine.Typed?.Tables, machine.Replays);
+        this,
+        MachineDescription.Of(machine.Instance),
+        context.Link.Settings.ToFeatureOptions() with { DeclaredReaders = context.Link.Definition.Readers },
+        machine.Typed?.Tables,
+        machine.Replays);
 
     /// <summary>Tells the node what has changed in the tables.</summary>
     public void Publish()
