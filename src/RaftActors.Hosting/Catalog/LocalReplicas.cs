@@ -30,7 +30,7 @@ internal sealed class LocalReplicas(CatalogLink catalog, Func<IStateMachine> sta
     /// <summary>Null if the replica needs nothing now.</summary>
     public Func<Placement, CancellationToken, Task>? NextStep(Placement placement, bool hasAnyNodeMoved) =>
         !catalog.Streams.TryGetStream(new StreamId(placement.Id), out RaftStream? stream) ? StartAsync
-        : !placement.IsSettled && stream.LeadingTerm != Term.Zero ? SettleAsync
+        : !placement.IsSettled && stream.Link.Status.Leader?.Leader == stream.NodeId ? SettleAsync
         : _unconfirmed.TryGetValue(placement.Id, out var check) && check.Due <= catalog.Now ? ConfirmAsync
         : hasAnyNodeMoved && stream.LeadingTerm != Term.Zero && HasNewAddresses(placement) ? ReaddressAsync
         : null;
@@ -157,22 +157,27 @@ internal sealed class LocalReplicas(CatalogLink catalog, Func<IStateMachine> sta
             && placement.IsSettled && placement.Id < catalog.View.State.Nodes[catalog.Self].FoundsFrom);
 
     /// <summary>On a stream's leader: makes the membership equal to the placement, and reports that.</summary>
+    /// <remarks>It also runs while the state machine has stopped or hangs, because a skip needs an answer from every member.</remarks>
     private async Task SettleAsync(Placement seen, CancellationToken stopping)
     {
         // This node's view may be older than that of the previous leader, whose change it must not undo.
         RaftStream stream = catalog.Streams.GetStream(new StreamId(seen.Id));
-        Term term = stream.LeadingTerm;
+        StreamStatus before = await stream.ProbeAsync(stopping).ConfigureAwait(false);
         CatalogState state = await catalog.ReadAsync(stopping).ConfigureAwait(false);
-        StreamMembership current = (await stream.ProbeAsync(stopping).ConfigureAwait(false)).Membership;
-        if (state.Find(seen.Id) is not { IsSettled: false } placement || stream.LeadingTerm != term)
+        StreamStatus status = await stream.ProbeAsync(stopping).ConfigureAwait(false);
+        if (state.Find(seen.Id) is not { IsSettled: false } placement || before.Role != Role.Leader || status.Term != before.Term)
         {
             return;
         }
 
         // A change for an earlier placement may still wait for a new member that has died. Removing that member withdraws the change.
-        foreach (NodeId learner in current.Learners.Where(id => !placement.Nodes.Contains(id.Value)))
+        // A dead voter would prevent the skip, without which its successor may never catch up.
+        StreamMembership current = status.Membership;
+        bool awaitsSkip = status.Health is StreamHealth.Failed or StreamHealth.Stalled;
+        IEnumerable<NodeId> dead = current.Voters.Where(id => awaitsSkip && state.Nodes.GetValueOrDefault(id.Value) is not { IsUp: true });
+        foreach (NodeId gone in current.Learners.Concat(dead).Where(id => !placement.Nodes.Contains(id.Value)))
         {
-            await stream.ChangeMembershipAsync(new MembershipChange.Remove(learner), cancellationToken: stopping).ConfigureAwait(false);
+            await stream.ChangeMembershipAsync(new MembershipChange.Remove(gone), cancellationToken: stopping).ConfigureAwait(false);
         }
 
         ImmutableArray<Member> members =

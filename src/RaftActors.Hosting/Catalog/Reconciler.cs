@@ -96,7 +96,8 @@ internal sealed class Reconciler(CatalogLink catalog, LocalReplicas replicas, St
             }
         }
 
-        return _steps.Count > 0 || replicas.HasUnconfirmed;
+        // A member whose state machine has stopped announces no leadership, so a stream that moves is looked at again.
+        return _steps.Count > 0 || replicas.HasUnconfirmed || OwnStreams(state).Any(stream => !stream.IsSettled);
     }
 
     private async Task<TimeSpan> RunStepAsync(uint stream, Func<Task> step, CancellationToken stopping)

@@ -146,5 +146,5 @@ internal sealed class NodesCommand(TargetNode node, uint old)
         + (outage.Down.Where(id => id != old).ToArray() is [_, ..] others
             ? $"They may be large, or wait for {Outage.Nodes(others)}, which does not answer: start it, or drain it too."
             : "They are large, or no node can take them. 'raftactors status' shows their members. A stream that has stopped or hangs at "
-                + $"an entry moves after a skip. For a dead node, run 'raftactors members remove --stream NAME --id {old}' first.");
+                + "an entry completes its move after 'raftactors skip'.");
 }

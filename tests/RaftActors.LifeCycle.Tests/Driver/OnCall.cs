@@ -67,13 +67,6 @@ internal sealed partial class OnCall(Cluster cluster)
             return;
         }
 
-        // Every member has to answer, so one that is gone for good is removed first.
-        foreach (Member gone in leader.Membership.Members.Where(m => !cluster.Nodes.Union(cluster.Running).Any(n => n.Id == m.Id.Value)))
-        {
-            MembershipAnswer removal = await node.CallAsync(_ => node.Streams.GetStream(leader.Stream).RemoveMemberAsync(gone.Id));
-            cluster.Trace.Note($"  the operator removes member {gone.Id} of {leader.Name}: {removal}");
-        }
-
         // A skip restarts the members.
         Incidents.OnLeadersLost([leader.Name!]);
         RepairAnswer answer = await node.CallAsync(_ => node.Streams.GetStream(leader.Stream).SkipEntryAsync(entry, confirm: true));
