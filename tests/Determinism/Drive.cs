@@ -29,6 +29,15 @@ public sealed class Drive
     /// <summary>Runs within each sync of a file. It blocks for as long as the sync takes, and returns whether that succeeds.</summary>
     public Func<bool> WhileSyncing { get; set; } = () => true;
 
+    /// <summary>Copies a folder that is on no drive, with the files that a process has open.</summary>
+    public static void CopyFiles(string from, string to)
+    {
+        foreach (string path in Directory.GetFiles(from, "*", SearchOption.AllDirectories))
+        {
+            Write(to + path[from.Length..], Read(path));
+        }
+    }
+
     /// <summary>Returns what the next process finds if this one ends now. With power, what is not synced stays so in the copy.</summary>
     /// <param name="losesPower">
     /// Each sector that was written since its file's last sync is then old or new. Each folder has its synced names or its present ones.
@@ -133,6 +142,11 @@ public sealed class Drive
             return [];
         }
 
+        if (EventLoop.Current.LockedFiles.GetValueOrDefault(path) is { IsClosed: false } locked)
+        {
+            return Read(locked);
+        }
+
         using SafeFileHandle handle = File.OpenHandle(path, FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete);
         return Read(handle);
     }
@@ -143,10 +157,15 @@ public sealed class Drive
         return RandomAccess.Read(handle, content, 0) == content.Length ? content : throw new IOException("A read was incomplete.");
     }
 
-    private Inode Add(string path, byte[] content, byte[] synced)
+    private static void Write(string path, byte[] content)
     {
         Directory.CreateDirectory(Path.GetDirectoryName(path)!);
         File.WriteAllBytes(path, content);
+    }
+
+    private Inode Add(string path, byte[] content, byte[] synced)
+    {
+        Write(path, content);
         return _names[path] = new Inode(this) { Path = path, Synced = synced };
     }
 

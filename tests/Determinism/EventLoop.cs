@@ -1,3 +1,4 @@
+using Microsoft.Win32.SafeHandles;
 using RaftActors.Determinism.Scheduling;
 
 namespace RaftActors.Determinism;
@@ -61,6 +62,9 @@ public sealed class EventLoop
 
     internal List<Drive> Drives { get; } = [];
 
+    /// <summary>The latest exclusive handle of each path. While it is open, the file can be read only through it.</summary>
+    internal Dictionary<string, SafeFileHandle> LockedFiles { get; } = [];
+
     internal ThreadTurns Threads { get; }
 
     internal LoopContext Context { get; }
@@ -83,6 +87,7 @@ public sealed class EventLoop
         loop._timers.Clear();
         loop._conditions.Clear();
         loop.Drives.Clear();
+        loop.LockedFiles.Clear();
         if (loop._failure is { } failure)
         {
             throw failure;

@@ -52,7 +52,7 @@ internal sealed partial class RewrittenAssemblies
     // not come from the seed: a later run would draw fewer numbers.
     [GeneratedRegex("""
         ^( System(?!\.(Collections\.(Concurrent|Immutable) | Threading\.(Channels|Tasks\.Parallel) | IO\.Pipelines
-                      | CommandLine | Linq\.Async))
+                      | CommandLine | Linq\.Async | Diagnostics\.DiagnosticSource))
          | netstandard | mscorlib | Microsoft\.Win32 | Mono\.Cecil | RaftActors\.Determinism$
          | Newtonsoft | Google\.Protobuf | ZstdSharp | K4os | SQLitePCLRaw | LanguageExt | linq2db | Dapper )
         """, RegexOptions.IgnorePatternWhitespace | RegexOptions.ExplicitCapture)]

@@ -18,6 +18,11 @@ public static class Files
     {
         SynchronousFile file = new(path, options);
         Drive.At(path)?.OnOpened(path, file.SafeFileHandle);
+        if (options is { Share: FileShare.None, Access: FileAccess.ReadWrite })
+        {
+            EventLoop.Current.LockedFiles[path] = file.SafeFileHandle;
+        }
+
         return file;
     }
 

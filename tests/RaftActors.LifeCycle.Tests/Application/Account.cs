@@ -1,3 +1,4 @@
+using System.Runtime.Serialization;
 using Akka.Actor;
 using Akka.Persistence;
 using Akka.Persistence.Journal;
@@ -5,10 +6,13 @@ using Akka.Persistence.Journal;
 namespace RaftActors.LifeCycle.Tests.Application;
 
 /// <summary>An ordinary persistent actor with a list of numbers.</summary>
-internal sealed class Account : ReceivePersistentActor
+internal class Account : ReceivePersistentActor
 {
     /// <summary>The persistence IDs. Each is also the tag of its events.</summary>
     public const string Main = "account", Wallet = "wallet";
+
+    /// <summary>With these notes, the serializer cannot write an event, or cannot read an event or a snapshot.</summary>
+    public const string Unwritable = "unwritable", Unreadable = "unreadable";
 
     private List<long> _numbers = [];
     private IActorRef _trimmer = ActorRefs.Nobody;
@@ -19,16 +23,13 @@ internal sealed class Account : ReceivePersistentActor
         PersistenceId = id;
         Recover<Deposit>(deposit => _numbers.Add(deposit.Number));
         Recover<SnapshotOffer>(offer => _numbers = [.. ((State)offer.Snapshot).Numbers]);
-        Command<Deposit>(deposit => Persist(new Tagged(deposit, [id]), _ =>
-        {
-            _numbers.Add(deposit.Number);
-            Sender.Tell(_numbers.Count);
-        }));
+        Command<Deposit>(deposit => Store([deposit]));
+        Command<Deposit[]>(Store);
         Command<Entries>(_ => Sender.Tell(_numbers.ToArray()));
         Command<Trim>(trim =>
         {
             (_trimmer, _trimTo) = (Sender, trim.To);
-            SaveSnapshot(new State([.. _numbers], new string('x', 40_000)));
+            SaveSnapshot(new State([.. _numbers], trim.Note.PadRight(40_000)));
         });
         Command<SaveSnapshotSuccess>(saved => DeleteSnapshots(new SnapshotSelectionCriteria(saved.Metadata.SequenceNr - 1)));
         Command<DeleteSnapshotsSuccess>(_ => DeleteMessages(_trimTo));
@@ -40,12 +41,44 @@ internal sealed class Account : ReceivePersistentActor
 
     protected override void OnPersistFailure(Exception cause, object @event, long sequenceNr) => Sender.Tell(new Status.Failure(cause));
 
-    /// <summary>Command and event. Answered with its place in the list.</summary>
-    internal sealed record Deposit(long Number, string Note = "");
+    protected override void OnPersistRejected(Exception cause, object @event, long sequenceNr) =>
+        Sender.Tell(new Status.Failure(new RaftActorsException($"The event was refused: {cause.Message}")));
+
+    private static void FailIf(string note, string word)
+    {
+        if (note.StartsWith(word, StringComparison.Ordinal))
+        {
+            throw new SerializationException($"It is {word}.");
+        }
+    }
+
+    /// <summary>Answers with the place of the last one.</summary>
+    private void Store(Deposit[] deposits) => PersistAll(deposits.Select(deposit => new Tagged(deposit, [PersistenceId])), stored =>
+    {
+        _numbers.Add(((Deposit)stored.Payload).Number);
+        if (_numbers[^1] == deposits[^1].Number)
+        {
+            Sender.Tell(_numbers.Count);
+        }
+    });
+
+    /// <summary>Command and event. An array of them is stored atomically.</summary>
+    internal sealed record Deposit(long Number, string Note = "")
+    {
+        [OnSerializing]
+        private void OnWrite(StreamingContext context) => FailIf(Note, Unwritable);
+
+        [OnDeserialized]
+        private void OnRead(StreamingContext context) => FailIf(Note, Unreadable);
+    }
 
     /// <summary>Saves a snapshot, and deletes the older ones and the events up to this number.</summary>
-    internal sealed record Trim(long To);
+    internal sealed record Trim(long To, string Note = "");
 
     /// <summary>Large enough to be stored in parts.</summary>
-    internal sealed record State(long[] Numbers, string Padding);
+    internal sealed record State(long[] Numbers, string Note)
+    {
+        [OnDeserialized]
+        private void OnRead(StreamingContext context) => FailIf(Note, Unreadable);
+    }
 }

@@ -1,8 +1,12 @@
+using Akka.Actor;
+using Akka.Cluster.Hosting;
+using Akka.Cluster.Sharding;
 using Akka.Hosting;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
+using RaftActors.Clustering;
 using RaftActors.Coordination;
 using RaftActors.Hosting;
 using RaftActors.Persistence;
@@ -15,59 +19,82 @@ internal static class AppHost
 {
     public const string SystemName = "shop";
 
+    /// <param name="builder">From <see cref="NewBuilder"/>.</param>
+    /// <param name="kind">What it consists of.</param>
+    /// <param name="build">Its release.</param>
+    /// <param name="platform">See <see cref="OtherPlatform"/>.</param>
+    /// <param name="onLeading">The leader service.</param>
+    /// <param name="send">The durable reader.</param>
     public static IHost Create(
-        string appSettings,
+        HostApplicationBuilder builder,
+        AppKind kind,
         Build build,
         string? platform,
-        bool isOnDisk,
-        ILoggerProvider log,
         Action<LeaderContext> onLeading,
         Action<StreamId, Booked> send)
     {
-        HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
-        builder.Configuration.AddJsonFile(appSettings);
-        builder.Logging.AddProvider(log);
-        builder.Services.AddSingleton<IHostLifetime, NoSignals>().AddSingleton(build).AddSingleton<MemoryFault>().AddSingleton(onLeading);
-        Action<HostApplicationBuilder, bool, Build> add = (build.HasNewTypes, isOnDisk) switch
+        builder.Services.AddSingleton(build).AddSingleton<MemoryFault>().AddSingleton(onLeading).AddSingleton(send);
+        Action<HostApplicationBuilder, AppKind, Build> add = (build.HasNewTypes, kind.State) switch
         {
             _ when build.MovesAfter is not null => Add<Second.MovedLedger, Second.ILedgerCommand, Second.Client>,
-            (false, false) => Add<First.Ledger, First.ILedgerCommand, First.Client>,
-            (false, true) => Add<First.LedgerOnDisk, First.ILedgerCommand, First.Client>,
-            (true, false) => Add<Second.Ledger, Second.ILedgerCommand, Second.Client>,
-            (true, true) => Add<Second.LedgerOnDisk, Second.ILedgerCommand, Second.Client>,
+            (false, StateKind.Saved) => Add<First.Ledger, First.ILedgerCommand, First.Client>,
+            (false, StateKind.Bare) => Add<First.BareLedger, First.ILedgerCommand, First.Client>,
+            (false, StateKind.Streamed) => Add<First.StreamedLedger, First.ILedgerCommand, First.Client>,
+            (false, _) => Add<First.LedgerOnDisk, First.ILedgerCommand, First.Client>,
+            (true, StateKind.Saved) => Add<Second.Ledger, Second.ILedgerCommand, Second.Client>,
+            (true, StateKind.Bare) => Add<Second.BareLedger, Second.ILedgerCommand, Second.Client>,
+            (true, StateKind.Streamed) => Add<Second.StreamedLedger, Second.ILedgerCommand, Second.Client>,
+            (true, _) => Add<Second.LedgerOnDisk, Second.ILedgerCommand, Second.Client>,
         };
         if (platform is not null && add.Method.GetGenericArguments() is [var machine, .. var others])
         {
             add = add.Method.GetGenericMethodDefinition().MakeGenericMethod([OtherPlatform.Publish(machine, platform), .. others])
-                .CreateDelegate<Action<HostApplicationBuilder, bool, Build>>();
+                .CreateDelegate<Action<HostApplicationBuilder, AppKind, Build>>();
         }
 
-        add(builder, isOnDisk, build);
-        builder.Services.AddSingleton(send).AddSingleton<Stalls>();
-        builder.Services.AddRaftLocks().AddRaftLeaderService<Fenced>(IAppClient.Orders).AddRaftLeaderService<Fenced>(IAppClient.Catalog);
+        add(builder, kind, build);
+        builder.Services.AddRaftLeaderService<Fenced>(IAppClient.Orders).AddRaftLeaderService<Fenced>(IAppClient.Catalog);
         return builder.Build();
     }
 
-    private static void Add<TMachine, TCommand, TClient>(HostApplicationBuilder builder, bool hasJournal, Build build)
+    /// <summary>A node of the Akka.Cluster that has no streams.</summary>
+    public static IHost CreateGuest(HostApplicationBuilder builder)
+    {
+        builder.Services.AddAkka(SystemName, (akka, services) => AddCluster(akka, builder.Configuration.GetSection("Raft"), services));
+        builder.Services.AddHealthChecks();
+        return builder.Build();
+    }
+
+    public static HostApplicationBuilder NewBuilder(string appSettings, ILoggerProvider log, OnGuardedStart onGuardedStart)
+    {
+        HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
+        builder.Configuration.AddJsonFile(appSettings);
+        builder.Logging.AddProvider(log);
+        builder.Services.AddSingleton<IHostLifetime, NoSignals>().AddSingleton(onGuardedStart).AddSingleton<Stalls>().AddRaftLocks();
+        return builder;
+    }
+
+    private static void Add<TMachine, TCommand, TClient>(HostApplicationBuilder builder, AppKind kind, Build build)
         where TMachine : class
         where TCommand : notnull
         where TClient : class, IAppClient
     {
-        builder.Services.AddAkka(SystemName, akka =>
+        builder.Services.AddAkka(SystemName, (akka, services) =>
         {
-            akka.WithRaft(builder.Configuration.GetSection("Raft"))
-                .WithRaftStream<TMachine>(IAppClient.Orders)
-                .WithRaftLease()
-                .ConfigureLoggers(loggers => loggers.ClearLoggers().AddLoggerFactory());
+            IConfiguration raft = builder.Configuration.GetSection("Raft");
+            _ = kind.IsSharded ? AddCluster(akka, raft, services)
+                : kind.HasJournal ? LogToHost(akka).WithRaft(raft).WithRaftLease().WithRaftPersistence()
+                : LogToHost(akka).WithRaft(raft).WithRaftLease();
+            akka.WithRaftStream<TMachine>(IAppClient.Orders);
             if (build.HasReturns)
             {
                 akka.WithRaftStream<TMachine>(
                     IAppClient.Returns, options => options.Settings = "max-idempotency-bytes = 64KiB, idempotency-key-retention = 15s");
             }
 
-            if (hasJournal)
+            if (kind.HasTape)
             {
-                akka.WithRaftPersistence();
+                akka.WithRaftStream<Tape>(Tape.Name);
             }
         });
         builder.Services.AddRaftStream<TCommand>(IAppClient.Orders).AddRaftCatalog<TMachine, TCommand>(IAppClient.Catalog);
@@ -75,6 +102,23 @@ internal static class AppHost
         builder.Services.AddRaftReader<Publisher<TCommand>>(IAppClient.Orders, "events");
         builder.Services.AddRaftReader<Publisher<TCommand>>(IAppClient.Catalog, "events");
     }
+
+    /// <summary>The shard region is registered as <see cref="Account"/>, and the singleton's proxy as <see cref="GuardedAccount"/>.</summary>
+    private static AkkaConfigurationBuilder AddCluster(AkkaConfigurationBuilder akka, IConfiguration raft, IServiceProvider services)
+    {
+        const string Stop = "stop";
+        OnGuardedStart onStart = services.GetRequiredService<OnGuardedStart>();
+        return LogToHost(akka).WithRaftCluster(raft, journal => journal.WithHealthCheck())
+            .WithShardRegion<Account>(
+                "tills", PropsOf, HashCodeMessageExtractor.Create(3, _ => null), new ShardOptions { HandOffStopMessage = Stop })
+            .WithSingleton<GuardedAccount>(
+                GuardedAccount.Singleton, PropsOf(GuardedAccount.Singleton), new ClusterSingletonOptions { TerminationMessage = Stop });
+
+        Props PropsOf(string id) => Props.Create<GuardedAccount>(id, onStart);
+    }
+
+    private static AkkaConfigurationBuilder LogToHost(AkkaConfigurationBuilder akka) =>
+        akka.ConfigureLoggers(loggers => loggers.ClearLoggers().AddLoggerFactory());
 
     private sealed class Publisher<TCommand>(Action<StreamId, Booked> send) : IRaftReader<TCommand>
         where TCommand : notnull

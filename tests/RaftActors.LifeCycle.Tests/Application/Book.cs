@@ -13,8 +13,8 @@ internal sealed record RowCount : IQuery<int>;
 /// <summary>Counts the entries, and takes this long for it. Its handler throws if that is negative.</summary>
 internal sealed record Report(int Seconds) : IQuery<int>;
 
-/// <summary>A result of any size.</summary>
-internal sealed record Receipt(int Place, byte[] Text)
+/// <summary>A result of any size. Members compare its numbers, its enum and its code.</summary>
+internal sealed record Receipt(int Place, byte[] Text, DayOfWeek Due = DayOfWeek.Friday, string Code = "paid", double Price = 0.5)
 {
     public static byte[] TextOf(long number, int bytes)
     {
@@ -94,6 +94,21 @@ internal abstract class Book(Build build, MemoryFault fault, Stalls stalls, Data
             Numbers.Remove(Poison);
         }
     }
+
+    protected Task SaveToAsync(Stream destination, CancellationToken token) =>
+        NumberFile.WriteAsync([Fees, Numbers.Count, .. Numbers, .. Users.Keys], destination, stalls, token);
+
+    protected async Task LoadFromAsync(Stream source, CancellationToken token)
+    {
+        long[] saved = await NumberFile.ReadAsync(source, token);
+        int end = 2 + (int)saved[1];
+        (Fees, Numbers, Users) = (saved[0], [.. saved[2..end]], saved[end..].ToDictionary(user => user, _ => 0));
+        Names = Users.Keys;
+    }
+
+    protected ulong Hash() => NumberFile.HashOf([Fees, Users.Count, .. Numbers]);
+
+    protected void BeforeSave() => stalls.BeforeSave();
 
     protected IStateStore OpenDatabase(string directory) => (Database = database).Open(directory);
 

@@ -43,9 +43,25 @@ internal static class First
 
     internal class Ledger(Build build, MemoryFault fault, Stalls stalls) : Handlers(build, fault, stalls), ISnapshotOf<State>
     {
-        public State Save() => new([.. Numbers], Fees, Users, Names);
+        public State Save()
+        {
+            BeforeSave();
+            return new([.. Numbers], Fees, Users, Names);
+        }
 
         public void Load(State state) => (Numbers, Fees, Users, Names) = (state.Ids, state.Fees, state.Users, state.Names);
+    }
+
+    internal class BareLedger(Build build, MemoryFault fault, Stalls stalls) : Handlers(build, fault, stalls);
+
+    internal class StreamedLedger(Build build, MemoryFault fault, Stalls stalls)
+        : Handlers(build, fault, stalls), IStreamedSnapshots, IStateMachine<ILedgerCommand>
+    {
+        public Task SaveSnapshotAsync(Stream destination, CancellationToken token) => SaveToAsync(destination, token);
+
+        public Task LoadSnapshotAsync(Stream source, CancellationToken token) => LoadFromAsync(source, token);
+
+        public ulong StateHash() => Hash();
     }
 
     internal class LedgerOnDisk(Build build, MemoryFault fault, Stalls stalls) : Handlers(build, fault, stalls), IStateOnDisk

@@ -65,10 +65,26 @@ internal static class Second
 
     internal class Ledger(Build build, MemoryFault fault, Stalls stalls) : Handlers(build, fault, stalls), ISnapshotOf<State>
     {
-        public State Save() => new([.. Numbers], Fees, Users, Names, Bonuses);
+        public State Save()
+        {
+            BeforeSave();
+            return new([.. Numbers], Fees, Users, Names, Bonuses);
+        }
 
         public void Load(State state) =>
             (Numbers, Fees, Users, Names, Bonuses) = (state.Numbers, state.Fees, state.Users, state.Names, state.Bonuses);
+    }
+
+    internal class BareLedger(Build build, MemoryFault fault, Stalls stalls) : Handlers(build, fault, stalls);
+
+    internal class StreamedLedger(Build build, MemoryFault fault, Stalls stalls)
+        : Handlers(build, fault, stalls), IStreamedSnapshots, IStateMachine<ILedgerCommand>
+    {
+        public Task SaveSnapshotAsync(Stream destination, CancellationToken token) => SaveToAsync(destination, token);
+
+        public Task LoadSnapshotAsync(Stream source, CancellationToken token) => LoadFromAsync(source, token);
+
+        public ulong StateHash() => Hash();
     }
 
     internal class LedgerOnDisk(Build build, MemoryFault fault, Stalls stalls) : Handlers(build, fault, stalls), IStateOnDisk
@@ -85,7 +101,8 @@ internal static class Second
 
         public Ledger CreateInMemory() => new(_old.Build, _old.Fault, _old.Stalls);
 
-        public void Import(Ledger machine) => machine.Save().Numbers.ForEach(number => Database!.Add(number, 0, _old.Build.Version + 1));
+        public void Import(Ledger machine) =>
+            Array.ForEach(machine.Answer(new Entries()), number => Database!.Add(number, 0, _old.Build.Version + 1));
     }
 
     internal sealed class Client(IServiceProvider services) : AppClient<ILedgerCommand>(services)

@@ -16,6 +16,8 @@ internal sealed class Stalls
     /// <summary>Cuts the process off from its disk and the network.</summary>
     public Action KillProcess { get; set; } = () => { };
 
+    public bool IsSaveBroken { get; set; }
+
     /// <summary>Stops the member, as every exception does with <c>stop-on-exception</c>. Other bad commands are skipped.</summary>
     public static Exception Fatal(string message) => new InvalidOperationException(message, new CallAbandonedException());
 
@@ -24,6 +26,14 @@ internal sealed class Stalls
         if (_ended.Task.Wait(duration))
         {
             throw Fatal("The process has ended.");
+        }
+    }
+
+    public void BeforeSave()
+    {
+        if (IsSaveBroken)
+        {
+            throw new InvalidOperationException("The state cannot be saved.");
         }
     }
 

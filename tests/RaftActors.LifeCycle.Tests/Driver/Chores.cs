@@ -41,14 +41,14 @@ internal sealed class Chores(Cluster cluster, Repairs repairs)
         ServiceNode node = cluster.AnyNode();
         string[] at = ["--node", node.Address], ofStream = [.. at, "--stream", IAppClient.FullNameOf(cluster.AnyStream())];
         return cluster.Random.Next(3) == 0 ? repairs.BackUpAsync(node, words => _tool.RunAsync(words.Split(' '))) : _tool.RunAsync(
-            cluster.Random.Next(cluster.Plan.IsOnDisk ? 6 : 4) switch
+            cluster.Random.Next(cluster.Plan.IsOnDisk ? 6 : cluster.Plan.HasJournal ? 5 : 4) switch
             {
                 0 => ["purge", .. at, "--confirm", "purge deleted data"],
                 1 => ["backup", .. ofStream, "--out", cluster.NewFile("backup")],
                 2 => ["transfer", .. ofStream, "--to", $"{cluster.AnyNode().Id}"],
                 3 => ["status", "--nodes", node.Address],
-                4 => ["sql", .. ofStream, "SELECT * FROM entries"],
-                _ => ["persistence", "ids", .. at, "--top", "bytes", "--table"],
+                4 => ["persistence", "ids", .. at, "--top", cluster.OneOf("bytes", "events"), "--table"],
+                _ => ["sql", .. ofStream, "SELECT * FROM entries"],
             });
     }
 

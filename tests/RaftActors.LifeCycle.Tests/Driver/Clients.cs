@@ -16,6 +16,10 @@ internal sealed class Clients(Cluster cluster)
 
     public PersistentActors Actors { get; } = new(cluster);
 
+    public Shards Shards => field ??= new(cluster, NextNumber);
+
+    public Tapes Tapes => field ??= new(cluster, NextNumber);
+
     /// <summary>The number of the latest command.</summary>
     public long Last { get; private set; }
 
@@ -35,7 +39,13 @@ internal sealed class Clients(Cluster cluster)
         if (_isPaused)
         {
             _isPaused = false;
-            _running = Task.WhenAll(Enumerable.Range(0, 3).Select(_ => RunAsync()).Append(PersistAsync()));
+            _running = Task.WhenAll(
+                RunAsync(),
+                RunAsync(),
+                RunAsync(),
+                RepeatAsync(cluster.Plan.HasJournal, () => Actors.WriteAsync(++Last)),
+                RepeatAsync(cluster.Plan.IsSharded, Shards.DepositAsync),
+                RepeatAsync(cluster.Plan.App.HasTape, Tapes.WriteAsync));
         }
     }
 
@@ -83,10 +93,12 @@ internal sealed class Clients(Cluster cluster)
     public Task ProposeAsync(ServiceNode node, string name, CommandKind kind) =>
         node.CallAsync(client => CallOnceAsync(client, name, kind, null, way: 0, default));
 
-    /// <summary>Lives with a state on disk also have persistent actors.</summary>
-    public async Task CheckPersistentActorsAsync()
+    /// <summary>Checks what only some lives have: the stream of bytes, Akka.Cluster and persistent actors.</summary>
+    public async Task CheckOptionalPartsAsync()
     {
-        if (cluster.Plan.IsOnDisk)
+        await (cluster.Plan.App.HasTape ? Tapes.CheckAsync() : Task.CompletedTask);
+        await (cluster.Plan.IsSharded ? Shards.CheckAsync() : Task.CompletedTask);
+        if (cluster.Plan.HasJournal)
         {
             await PauseAsync();
             await Actors.CheckAsync(NextNumber);
@@ -137,17 +149,17 @@ internal sealed class Clients(Cluster cluster)
         }
     }
 
-    private async Task PersistAsync()
+    private async Task RepeatAsync(bool isOn, Func<Task> write)
     {
-        while (!_isPaused && cluster.Plan.IsOnDisk)
+        while (!_isPaused && isOn)
         {
             try
             {
-                await (IsResting ? Task.CompletedTask : Actors.WriteAsync(++Last));
+                await (IsResting ? Task.CompletedTask : write());
             }
             catch (Exception e) when (Cluster.IsOrdinary(e))
             {
-                cluster.Trace.Note($"    an event is not acknowledged: {e.Message}");
+                cluster.Trace.Note($"    a write is not acknowledged: {e.Message}");
             }
 
             await EventLoop.DelayAsync(0.05 + (cluster.Random.NextDouble() * 0.5));
@@ -211,14 +223,15 @@ internal sealed class Clients(Cluster cluster)
 
         // Only these kinds are the same command in both builds.
         if (key is not null && kind is CommandKind.Plain or CommandKind.Remind && cluster.History == history
-            && await cluster.AnyNode().CallAsync(RepeatAsync) is { } second)
+            && await cluster.AnyNode().CallAsync(ProposeAgainAsync) is { } second)
         {
             ViolationException.ThrowUnless(second == (place ?? second), "false answer", () => $"{key} got {place}, then {second}");
             model.Acknowledge(number, second);
         }
 
-        async Task<int?> RepeatAsync(IAppClient client) => await client.FindAsync(model.Name) is { } again && again.Id == stream.Id
-            ? await again.ProposeAsync(kind, number, key, inSession: false)
-            : null;
+        async Task<int?> ProposeAgainAsync(IAppClient client) =>
+            await client.FindAsync(model.Name) is { } again && again.Id == stream.Id
+                ? await again.ProposeAsync(kind, number, key, inSession: false)
+                : null;
     }
 }

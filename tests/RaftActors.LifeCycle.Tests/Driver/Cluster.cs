@@ -36,6 +36,11 @@ internal sealed class Cluster(Plan plan, Trace trace) : IAsyncDisposable
 
     public Broker Broker { get; } = new();
 
+    public Residents Residents { get; } = new();
+
+    /// <summary>It runs only in a life with Akka.Cluster.</summary>
+    public Guest Guest => field ??= new(this);
+
     public ServiceModel Model { get; private set; } = new();
 
     /// <summary>The state is in SQLite, from the beginning or since a deployment has moved it.</summary>
@@ -162,7 +167,12 @@ internal sealed class Cluster(Plan plan, Trace trace) : IAsyncDisposable
 
     public string NewAddress() => $"host{++_hosts}.invalid:4251";
 
-    public void BeginHistory(ServiceModel model) => (Model, History) = (model, History + 1);
+    /// <summary>The operator has stopped all processes of the previous history that are not part of the new one.</summary>
+    public void BeginHistory(ServiceModel model)
+    {
+        Guest.Kill();
+        (Model, History) = (model, History + 1);
+    }
 
     /// <param name="disk">Null for the tool on a machine that has no data.</param>
     public Machine NewMachine(MemoryDisk? disk)
@@ -176,16 +186,23 @@ internal sealed class Cluster(Plan plan, Trace trace) : IAsyncDisposable
 
     public string NewFile(string extension) => _folder.File($"{++_files}.{extension}");
 
-    /// <summary>Writes the appsettings.json of a node, or of the tool, and returns its path.</summary>
-    public string WriteSettings(Machine machine, ServiceNode? node)
+    /// <summary>What every process of the application begins with.</summary>
+    public HostApplicationBuilder NewBuilder(string name, Machine machine, string settings) => AppHost.NewBuilder(
+        settings,
+        trace.LogOf(name, machine),
+        (id, token) => Residents.Enter(id, token, name, () => machine is { IsKilled: false, WasFrozen: false }));
+
+    /// <summary>Writes the appsettings.json of a node, of the guest at that address, or of the tool, and returns its path.</summary>
+    public string WriteSettings(Machine machine, ServiceNode? node, string? guest = null)
     {
+        string every = plan.SnapshotEvery == Plan.ByDefault ? "auto" : $"{plan.SnapshotEvery}";
         JsonObject raft = new()
         {
             ["Nodes"] = new JsonObject(Nodes.Select(n => new KeyValuePair<string, JsonNode?>($"{n.Id}", n.Address))),
             ["Hocon"] = $$"""
                 {{machine.Hocon}}
                 {{AkkaSettings.ThreadsKey}} = on
-                raft-actors.stream-defaults { snapshot-every-entries = {{plan.SnapshotEvery}}, snapshot-reserved-entries = 5 }
+                raft-actors.stream-defaults { snapshot-every-entries = {{every}}, snapshot-reserved-entries = 5 }
                 {{(plan.Setup.HasFlag(Setup.Brief) ? "raft-actors.stream-defaults.snapshot-block-bytes = 32KiB" : "")}}
                 raft-actors.journal.wal { segment-size = 64k, spare-segments = 1 }
                 {{(plan.Setup.HasFlag(Setup.Unsynced) ? "raft-actors.journal.wal.fsync = off" : "")}}
@@ -197,6 +214,11 @@ internal sealed class Cluster(Plan plan, Trace trace) : IAsyncDisposable
             raft["Nodes"]![$"{node.Id}"] = node.Address;
             (raft["NodeId"], raft["Join"], raft["WaitForAllFounders"]) = (node.Id, node.Joins, true);
             raft["HealEmptyDisks"] = plan.Steps.Any(step => step.Procedure == Procedure.HealDisk);
+        }
+
+        if (guest is not null)
+        {
+            raft["Address"] = guest;
         }
 
         if (machine.Disk.Drive is { } drive)
@@ -233,6 +255,7 @@ internal sealed class Cluster(Plan plan, Trace trace) : IAsyncDisposable
         // No later process needs a copy of the disks.
         _machines.ForEach(machine => (machine.Disk.States, machine.Disk.Drive) = (null, null));
         _machines.ForEach(machine => machine.Kill());
+        Guest.Kill();
         Task stopped = Task.WhenAll(_all.Select(n => n.StopAsync(kill: true)));
         await Task.WhenAny(stopped, EventLoop.DelayAsync(200));
         await Task.WhenAny(Task.WhenAll(_burials), EventLoop.DelayAsync(30));

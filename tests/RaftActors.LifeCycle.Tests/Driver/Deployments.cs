@@ -21,7 +21,7 @@ internal sealed class Deployments(Cluster cluster, Tool tool, Clients clients, I
 
     public void OnRestored(Build build) => (Finalized, _candidate) = (build, null);
 
-    /// <summary>Upgrades some of the nodes that have the previous build, or all of them.</summary>
+    /// <summary>Upgrades some of the nodes that have the previous build, or from 60 on all of them.</summary>
     public async Task DeployAsync(Procedure kind, int pick)
     {
         _candidate ??= kind switch
@@ -34,7 +34,7 @@ internal sealed class Deployments(Cluster cluster, Tool tool, Clients clients, I
         };
         ServiceNode[] old = [.. cluster.Nodes.Where(n => n.Build != _candidate)];
         _isRolling = true;
-        await RollAsync(old.Take(1 + (pick % cluster.Nodes.Count)), _candidate);
+        await RollAsync(old.Take(pick >= 60 ? old.Length : 1 + (pick % cluster.Nodes.Count)), _candidate);
         _isRolling = false;
     }
 

@@ -41,4 +41,10 @@ internal enum Disturbance
 
     /// <summary>The faults strike again and again, in a <see cref="Driver.Storm"/>.</summary>
     Storm = 1 << 19,
+
+    /// <summary>A crash, partition, cut or freeze lasts for longer than the timeouts of locks and of Akka.Cluster.</summary>
+    Outage = 1 << 20,
+
+    /// <summary>The state machines of one node throw when they write a snapshot.</summary>
+    SaveError = 1 << 21,
 }

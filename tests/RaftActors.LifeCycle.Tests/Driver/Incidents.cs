@@ -1,4 +1,5 @@
 using RaftActors.LifeCycle.Tests.Application;
+using RaftActors.Tests.Shared.Virtual;
 
 namespace RaftActors.LifeCycle.Tests.Driver;
 
@@ -15,6 +16,14 @@ internal sealed class Incidents
     /// <summary>This step has sent a command that hangs or kills the process, without a script for it.</summary>
     public bool HasFatalCommand { get; set; }
 
+    /// <summary>In this step, running nodes have not reached each other.</summary>
+    public bool HasLostContact { get; set; }
+
+    /// <summary>Machines that this step knows to be on the side of the majority.</summary>
+    public HashSet<Machine> Innocent { get; } = [];
+
+    public bool MayBeDowned(Machine machine) => HasLostContact && !Innocent.Contains(machine);
+
     public void OnBadCommand(string name, bool isTimer) => (isTimer ? _withBadTimers : _withBadCommands).Add(IAppClient.FullNameOf(name));
 
     public void OnLeadersLost(IEnumerable<string> names) => Undecided.UnionWith(names.Intersect(_withBadCommands.Union(_withBadTimers)));
@@ -23,6 +32,7 @@ internal sealed class Incidents
     {
         _withBadCommands.Clear();
         Undecided.Clear();
-        HasFatalCommand = false;
+        Innocent.Clear();
+        (HasFatalCommand, HasLostContact) = (false, false);
     }
 }

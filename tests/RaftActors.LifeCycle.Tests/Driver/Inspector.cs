@@ -20,7 +20,7 @@ internal sealed class Inspector(Cluster cluster, Clients clients, Outbox outbox)
         await UseAsync();
         await WatchAsync();
         await Cluster.UntilAsync("an event is not published", () => Task.FromResult(cluster.Broker.WhatIsMissing(cluster.Model.Streams)));
-        await clients.CheckPersistentActorsAsync();
+        await clients.CheckOptionalPartsAsync();
         clients.Resume();
         string[] dialled = [.. cluster.Forbidden.Where(cluster.Network.Dialled.ContainsKey)];
         ViolationException.ThrowUnless(dialled.Length == 0, "the old cluster was dialled", () => string.Join(", ", dialled));
@@ -86,8 +86,8 @@ internal sealed class Inspector(Cluster cluster, Clients clients, Outbox outbox)
         foreach (ServiceNode node in cluster.Nodes.ToList())
         {
             StreamStatus[] streams = await node.StatusAsync();
-            int expected = DeclaredStreams + (cluster.Plan.IsOnDisk ? 1 : 0) + (node.Build.HasReturns ? 1 : 0)
-                + tenants.Count(t => t.Nodes.Contains(new NodeId(node.Id)));
+            int expected = DeclaredStreams + (cluster.Plan.HasJournal ? 1 : 0) + (cluster.Plan.App.HasTape ? 1 : 0)
+                + (node.Build.HasReturns ? 1 : 0) + tenants.Count(t => t.Nodes.Contains(new NodeId(node.Id)));
             foreach (StreamStatus status in streams)
             {
                 IEnumerable<NodeId> voters = tenants.FirstOrDefault(t => t.Id == status.Stream)?.Nodes ?? all;

@@ -22,8 +22,10 @@ internal sealed class Life
     private readonly Additions _additions;
     private readonly Migrations _migrations;
     private readonly Purges _purges;
+    private readonly DiskDamage _damage;
     private readonly MachineFaults _faults;
     private readonly Storm _storm;
+    private readonly Telemetry? _telemetry;
     private int _procedures;
 
     private Life(Cluster cluster)
@@ -46,6 +48,8 @@ internal sealed class Life
         _additions = new Additions(cluster, _tool, _deployments, _nodes, _clients);
         _migrations = new Migrations(cluster, _deployments, _clients);
         _purges = new Purges(cluster, _tool, _clients);
+        _damage = new DiskDamage(cluster, _tool, _nodes);
+        _telemetry = cluster.Plan.Setup.HasFlag(Setup.Traced) ? new Telemetry() : null;
     }
 
     /// <param name="plan">Its seed decides everything else.</param>
@@ -83,6 +87,7 @@ internal sealed class Life
         Outcome outcome = new(violation, _cluster.Trace, _clients.Acknowledged, _procedures, _faults.Count);
         _ = _clients.PauseAsync();
         await _cluster.DisposeAsync();
+        _telemetry?.Dispose();
         return outcome;
     }
 
@@ -105,6 +110,7 @@ internal sealed class Life
         _cluster.Trace.Note("End");
         await _nodes.GrowAndSettleAsync(3);
         await _inspector.CheckEndAsync();
+        _telemetry?.Verify();
     }
 
     private async Task TakeAsync(Step step)
@@ -124,6 +130,7 @@ internal sealed class Life
         await (step.Has(Disturbance.BadCommands) && !step.HasStorm
             ? _badCommands.SendDuringAsync(() => Do(step.Procedure, step.Pick))
             : Do(step.Procedure, step.Pick));
+        _telemetry?.Scrape();
         await disturbances;
 
         // A write gets through only when the operator has dealt with all that is before it in the log.
@@ -168,11 +175,12 @@ internal sealed class Life
             Procedure.Replace => _nodes.ReplaceAsync(pick),
             Procedure.MoveNode => _nodes.MoveAsync(pick),
             Procedure.HealDisk => _nodes.HealDiskAsync(pick),
-            Procedure.DamageSnapshots => _nodes.DamageSnapshotsAsync(pick),
+            Procedure.DamageSnapshots => _damage.DamageSnapshotsAsync(pick),
+            Procedure.DamageLog => _damage.DamageLogAsync(pick),
             Procedure.Demote => _nodes.DemoteAsync(pick),
             Procedure.Storm => Task.CompletedTask,
             Procedure.LoseDisk => _nodes.LoseDiskAsync(pick),
-            Procedure.LoseStores => _nodes.LoseStoresAsync(pick),
+            Procedure.LoseStores => _damage.LoseStoresAsync(pick),
             Procedure.LoseTwoNodes => _nodes.LoseTwoAsync(pick),
             Procedure.Skip => _repairs.SkipAsync(pick),
             Procedure.Rebuild => _repairs.RebuildAsync(pick),
@@ -186,9 +194,10 @@ internal sealed class Life
             Procedure.DeleteTenant => _additions.DeleteTenantAsync(),
             Procedure.FillKeys => _additions.FillKeysAsync(),
             Procedure.CorrectSql => _repairs.CorrectAsync(pick),
-            Procedure.RepairJournal => _repairs.RepairJournalAsync(pick),
-            Procedure.FailMigration => _migrations.FailAsync(),
+            Procedure.RepairJournal => new JournalRepairs(_cluster, _tool, _clients).RepairAsync(pick),
+            Procedure.FailMigration => _migrations.FailAsync(isDeadly: pick >= 80),
             Procedure.SlowMigration => _migrations.DelayAsync(),
+            Procedure.LoseShards => new ShardFailover(_cluster, _nodes, _clients.Shards, _faults).InjectAsync(pick),
             >= Procedure.KillNode => _failures.InjectAsync(procedure, pick),
             >= Procedure.Throw => _mistakes.MakeAsync(procedure, pick),
             _ => EventLoop.DelayAsync(10),

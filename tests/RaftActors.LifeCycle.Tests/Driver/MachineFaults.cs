@@ -1,3 +1,4 @@
+using RaftActors.LifeCycle.Tests.Application;
 using RaftActors.Tests.Shared.Virtual;
 
 namespace RaftActors.LifeCycle.Tests.Driver;
@@ -10,6 +11,7 @@ internal sealed class MachineFaults(Cluster cluster)
 
     // How many faults of each kind a machine has. The kind ends with the last of them.
     private readonly Dictionary<(Machine, Disturbance), int> _lasting = [];
+    private int _outages;
 
     public int Count { get; private set; }
 
@@ -30,6 +32,13 @@ internal sealed class MachineFaults(Cluster cluster)
             return;
         }
 
+        if (fault == Disturbance.Outage)
+        {
+            // More of them would add up to more than the patience of the checks.
+            fault = cluster.OneOf(Disturbance.Crash, Disturbance.Partition, Disturbance.Cut, Disturbance.Freeze);
+            seconds += ++_outages <= 2 ? cluster.Random.Next(10, 24) : 0;
+        }
+
         Count++;
         await (fault switch
         {
@@ -47,7 +56,7 @@ internal sealed class MachineFaults(Cluster cluster)
 
     public Task ImpairAsync(Disturbance fault, ServiceNode[] nodes, double seconds) => Task.WhenAll(nodes.Select(async node =>
     {
-        Machine machine = node.Machine!;
+        (Machine machine, Stalls stalls) = (node.Machine!, node.Get<Stalls>());
 
         // A write that begins a segment takes several syncs, and after 3 s a disk counts as hung. With all disks slow, it must not.
         TimeSpan sync = nodes.Length > 1 && machine.Disk.Drive is not null ? SlowSync / 2 : SlowSync;
@@ -60,6 +69,7 @@ internal sealed class MachineFaults(Cluster cluster)
             Disturbance.SlowLink => isOn => machine.LinkDelay = isOn ? SlowHop : default,
             Disturbance.ClockJump => isOn => machine.ClockOffset = TimeSpan.FromSeconds(isOn ? cluster.Random.Next(-90, 90) : 0),
             Disturbance.Reset => _ => cluster.Network.Reset(machine),
+            Disturbance.SaveError => isOn => stalls.IsSaveBroken = isOn,
             Disturbance.DiskError => isOn => machine.IsDiskBroken = isOn,
             Disturbance.NoSpace when machine.Disk.Drive is { } drive =>
                 isOn => drive.FreeBytes = isOn ? cluster.OneOf(0, 0, 100 << 20) : Drive.UsualFreeBytes,
@@ -67,6 +77,7 @@ internal sealed class MachineFaults(Cluster cluster)
             _ => throw new ArgumentOutOfRangeException(nameof(fault)),
         };
         cluster.Resource.HasSeenWrongClock |= fault == Disturbance.ClockJump;
+        cluster.Incidents.HasLostContact |= fault is Disturbance.Partition or Disturbance.Freeze;
         node.HasHadDiskError |= fault == Disturbance.DiskError;
         _lasting[(machine, fault)] = _lasting.GetValueOrDefault((machine, fault)) + 1;
         set(true);
@@ -78,6 +89,16 @@ internal sealed class MachineFaults(Cluster cluster)
             set(false);
         }
     }));
+
+    public async Task CutAsync(ServiceNode from, ServiceNode to, double seconds)
+    {
+        (Machine sender, Machine receiver) = (from.Machine!, to.Machine!);
+        cluster.Trace.Note($"  {from} does not reach {to} for {seconds:0.0} s");
+        sender.CutOffFrom.Add(receiver);
+        cluster.Incidents.HasLostContact = true;
+        await EventLoop.DelayAsync(seconds);
+        sender.CutOffFrom.Remove(receiver);
+    }
 
     private async Task CrashTwiceAsync(ServiceNode node, double seconds)
     {
@@ -97,15 +118,6 @@ internal sealed class MachineFaults(Cluster cluster)
         cluster.Trace.Note($"  {node} loses power");
         node.Machine!.Kill(losesPower: true);
         return node.RestartAsync(kill: true, seconds);
-    }
-
-    private async Task CutAsync(ServiceNode from, ServiceNode to, double seconds)
-    {
-        (Machine sender, Machine receiver) = (from.Machine!, to.Machine!);
-        cluster.Trace.Note($"  {from} does not reach {to} for {seconds:0.0} s");
-        sender.CutOffFrom.Add(receiver);
-        await EventLoop.DelayAsync(seconds);
-        sender.CutOffFrom.Remove(receiver);
     }
 
     // Strikes during the first node's next write, if there is one soon.

@@ -9,10 +9,20 @@ internal sealed class Migrations(Cluster cluster, Deployments deployments, Clien
 {
     private const string Error = "The data does not fit.";
 
-    public async Task FailAsync()
+    /// <summary>The migration throws, or kills its process.</summary>
+    public async Task FailAsync(bool isDeadly)
     {
-        await DeployAsync(_ => throw new InvalidOperationException(Error));
-        await AwaitReasonAsync(Error);
+        cluster.Incidents.HasFatalCommand |= isDeadly;
+        await DeployAsync(stalls =>
+        {
+            if (isDeadly)
+            {
+                stalls.KillProcess();
+            }
+
+            throw new InvalidOperationException(Error);
+        });
+        await AwaitReasonAsync(isDeadly ? "died repeatedly" : Error);
         await Task.WhenAll(cluster.Model.Streams.Select(stream => clients.WriteAsync(stream.Name)));
         await deployments.RollBackAsync(1);
     }

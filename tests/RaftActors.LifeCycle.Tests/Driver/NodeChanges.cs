@@ -1,7 +1,6 @@
 using RaftActors.Hosting;
 using RaftActors.LifeCycle.Tests.Application;
 using RaftActors.LifeCycle.Tests.Model;
-using RaftActors.TestKit.Local;
 using RaftActors.Tests.Shared.Virtual;
 
 namespace RaftActors.LifeCycle.Tests.Driver;
@@ -62,6 +61,12 @@ internal sealed class NodeChanges(Cluster cluster, Tool tool, Deployments deploy
             await EventLoop.DelayAsync(5);
         }
 
+        await ReplaceDiskAsync(node);
+    }
+
+    /// <summary>The node leaves all streams, and joins them again with an empty disk.</summary>
+    public async Task ReplaceDiskAsync(ServiceNode node)
+    {
         cluster.Nodes.Remove(node);
         await tool.DoAsync($"members remove --node {Any} --all-streams --id {node.Id}");
         await node.StopAsync(kill: false);
@@ -75,64 +80,6 @@ internal sealed class NodeChanges(Cluster cluster, Tool tool, Deployments deploy
         ServiceNode node = cluster.Nodes[pick % cluster.Nodes.Count];
         await node.RestartAsync(kill: true, whileDown: () => node.Disk = new MemoryDisk());
         await GrowAndSettleAsync(3);
-    }
-
-    /// <summary>
-    /// A node finds its stores missing, overwritten, outdated, or exchanged between its streams. The operator does nothing about it.
-    /// </summary>
-    public async Task LoseStoresAsync(int pick)
-    {
-        await GrowAndSettleAsync(3);
-        ServiceNode node = cluster.Nodes[pick / 4 % cluster.Nodes.Count];
-        Dictionary<string, FolderImage> earlier = [];
-        await node.RestartAsync(kill: true, whileDown: () => earlier = node.Disk.StateFolders.ToDictionary(NameOf, ImageOf));
-        await EventLoop.DelayAsync(10);
-        await node.RestartAsync(kill: true, whileDown: () =>
-        {
-            string[] folders = [.. node.Disk.StateFolders.Order(StringComparer.Ordinal)];
-            FolderImage[] now = [.. folders.Select(ImageOf)];
-            ViolationException.ThrowUnless(now.Any(image => image.Files.Count > 0) == cluster.IsOnDisk, "no store", () => $"{node}");
-            foreach ((int i, string folder) in folders.Index())
-            {
-                FolderImage image = (pick % 4) switch
-                {
-                    0 => new([]),
-                    1 => new(now[i].Files.SetItems(now[i].Files.Keys.Select(name => KeyValuePair.Create(name, Noise())))),
-                    2 => earlier.GetValueOrDefault(NameOf(folder), now[i]),
-                    _ => now[(i + 1) % now.Length],
-                };
-                image.WriteTo(Path.Combine(folder, "store"));
-            }
-        });
-
-        static string NameOf(string folder) => Path.GetFileName(folder);
-
-        static FolderImage ImageOf(string folder) => FolderImage.Of(Path.Combine(folder, "store"));
-
-        byte[] Noise() => cluster.Random.GetItems<byte>([0, 1, 13, 255], 8192);
-    }
-
-    /// <summary>A node finds a wrong bit in some of its snapshot files, or none of them. The operator does nothing about it.</summary>
-    public async Task DamageSnapshotsAsync(int pick)
-    {
-        await GrowAndSettleAsync(3);
-        ServiceNode node = cluster.Nodes[pick % cluster.Nodes.Count];
-        await Cluster.TryAsync(
-            () => node.CallAsync(_ => Task.WhenAll(node.Streams.Streams.Select(id => node.Streams.GetStream(id).TakeSnapshotAsync()))));
-        await node.RestartAsync(kill: true, whileDown: () =>
-        {
-            node.Disk.Snapshots.Clear();
-            string? folder = node.Disk.Drive is { } drive ? Path.Combine(drive.Folder, "snapshots") : null;
-            foreach (string file in Directory.Exists(folder) ? Directory.GetFiles(folder, "*", SearchOption.AllDirectories) : [])
-            {
-                if (File.ReadAllBytes(file) is [_, ..] bytes && cluster.Random.Next(2) == 0)
-                {
-                    cluster.Trace.Note($"  {file} is damaged");
-                    bytes[cluster.Random.Next(bytes.Length)] ^= 4;
-                    File.WriteAllBytes(file, bytes);
-                }
-            }
-        });
     }
 
     /// <summary>A voter of the declared stream is a learner for a while.</summary>

@@ -7,7 +7,6 @@ using Akka.Streams.Dsl;
 using RaftActors.LifeCycle.Tests.Application;
 using RaftActors.LifeCycle.Tests.Model;
 using RaftActors.Persistence;
-using RaftActors.Tests.Shared.Virtual;
 using static RaftActors.LifeCycle.Tests.Model.ViolationException;
 
 namespace RaftActors.LifeCycle.Tests.Driver;
@@ -32,16 +31,24 @@ internal sealed class PersistentActors(Cluster cluster)
     {
         int which = cluster.Random.Next(8) == 0 ? 1 : 0;
         Incarnation writer = _writers[which] is { IsAlive: true } alive ? alive : new Incarnation(cluster.AnyNode(), Account.Main);
-        return DepositAsync(_writers[which] = writer, cluster.Model.Account, new(number, new string('n', cluster.OneOf(0, 0, 0, 12_000))));
+        Account.Deposit deposit = new(number, new string('n', cluster.OneOf(0, 0, 0, 12_000)));
+        return DepositAsync(_writers[which] = writer, cluster.Model.ListOf(Account.Main), [deposit]);
     }
 
     /// <summary>A new incarnation recovers, writes, and deletes all its events, while others do the same.</summary>
     public async Task UseWalletAsync(Func<long> nextNumber)
     {
-        StreamModel model = cluster.Model.Wallet;
+        StreamModel model = cluster.Model.ListOf(Account.Wallet);
         (int least, Incarnation wallet) = (model.MinCount, new Incarnation(cluster.AnyNode(), Account.Wallet));
         model.VerifyPrefix(await wallet.AskAsync<long[]>(new Entries()), least);
-        await DepositAsync(wallet, model, new(nextNumber(), new string('n', cluster.OneOf(0, 0, 70_000))));
+        if (cluster.Random.Next(3) == 0)
+        {
+            // The journal rejects both, and their sequence numbers are spent.
+            await Cluster.TryAsync(() => DepositAsync(wallet, model, [new(nextNumber()), new(nextNumber(), Account.Unwritable)]));
+        }
+
+        (int count, int bytes) = cluster.OneOf((1, 0), (3, 0), (1, 70_000), (150, 0));
+        await DepositAsync(wallet, model, [.. Enumerable.Range(0, count).Select(_ => new Account.Deposit(nextNumber(), new('n', bytes)))]);
         long[] numbers = await wallet.AskAsync<long[]>(new Entries());
         model.VerifyPrefix(numbers, least);
         await (cluster.Random.Next(3) == 0 ? Task.CompletedTask : wallet.AskAsync<long>(new Account.Trim(numbers.Length)));
@@ -51,13 +58,14 @@ internal sealed class PersistentActors(Cluster cluster)
     /// <summary>A query of the current events has those that were acknowledged before it, without a gap.</summary>
     public async Task QueryAsync()
     {
-        (ServiceNode node, StreamModel model) = (cluster.AnyNode(), cluster.Model.Account);
+        (ServiceNode node, StreamModel model) = (cluster.AnyNode(), cluster.Model.ListOf(Account.Main));
         (ActorSystem system, long[] known, int least) = (node.Get<ActorSystem>(), [.. model.Verified.SkipLast(Kept)], model.MinCount);
         RaftReadJournal journal = system.ReadJournalFor<RaftReadJournal>(RaftReadJournal.Identifier);
         IEnumerable<EventEnvelope> events = await RunAsync(cluster.OneOf(
             journal.CurrentEventsByPersistenceId(Account.Main, 0, long.MaxValue),
             journal.EventsByPersistenceId(Account.Main, 0, least),
             journal.CurrentEventsByTag(Account.Main),
+            journal.CurrentEventsByTag(Account.Main, Offset.FromEnd(10_000)),
             journal.CurrentAllEvents().Where(envelope => envelope.PersistenceId == Account.Main)));
         model.VerifyPrefix([.. known, .. events.Where(e => e.SequenceNr > known.Length).Select(NumberOf)], least);
         ThrowUnless((await RunAsync(journal.CurrentPersistenceIds())).Contains(Account.Main), "lost write", () => "an ID is not listed");
@@ -79,7 +87,7 @@ internal sealed class PersistentActors(Cluster cluster)
     public Task CheckAsync(Func<long> nextNumber) => Cluster.RetryAsync("persistent actors do not recover", async () =>
     {
         await WriteAsync(nextNumber());
-        StreamModel model = cluster.Model.Account;
+        StreamModel model = cluster.Model.ListOf(Account.Main);
         Incarnation fresh = new(cluster.AnyNode(), Account.Main);
         int least = model.MinCount;
         model.Verify(await fresh.AskAsync<long[]>(new Entries()), least);
@@ -87,21 +95,22 @@ internal sealed class PersistentActors(Cluster cluster)
         await fresh.AskAsync<long>(new Account.Trim(Math.Max(0, model.Verified.Length - Kept)));
         fresh.Stop();
         await QueryAsync();
-        await (cluster.Model.Wallet.MinCount > 0 ? UseWalletAsync(nextNumber) : Task.CompletedTask);
+        await (cluster.Model.ListOf(Account.Wallet).MinCount > 0 ? UseWalletAsync(nextNumber) : Task.CompletedTask);
     });
 
     private static long NumberOf(EventEnvelope envelope) => ((Account.Deposit)envelope.Event).Number;
 
-    private static async Task DepositAsync(Incarnation writer, StreamModel model, Account.Deposit deposit)
+    private static async Task DepositAsync(Incarnation writer, StreamModel model, List<Account.Deposit> deposits)
     {
-        model.Begin(deposit.Number, setsTimer: false);
+        deposits.ForEach(deposit => model.Begin(deposit.Number, setsTimer: false));
         try
         {
-            model.Acknowledge(deposit.Number, await writer.AskAsync<int>(deposit));
+            int place = await writer.AskAsync<int>(deposits.ToArray()) - deposits.Count;
+            deposits.ForEach(deposit => model.Acknowledge(deposit.Number, ++place));
         }
         catch (RaftActorsException e) when (e.Message.Contains("was refused", StringComparison.Ordinal))
         {
-            model.Refuse(deposit.Number);
+            deposits.ForEach(deposit => model.Refuse(deposit.Number));
             throw;
         }
     }
@@ -141,42 +150,5 @@ internal sealed class PersistentActors(Cluster cluster)
         _projected = isRebuild ? [.. expected.Take((int)events[0].SequenceNr - 1)] : _projected;
         _projected.AddRange(events.Select(NumberOf));
         _offset = ((Sequence)events[^1].Offset).Value;
-    }
-
-    private sealed class Incarnation
-    {
-        private readonly ServiceNode _node;
-        private readonly Machine _machine;
-        private readonly ActorSystem _system;
-        private readonly IActorRef _actor;
-        private readonly Task _stopped;
-        private bool _hasRecovered;
-
-        public Incarnation(ServiceNode node, string id)
-        {
-            (_node, _machine, _system) = (node, node.Machine!, node.Get<ActorSystem>());
-            _actor = _system.ActorOf(Props.Create<Account>(id));
-            _stopped = _actor.WatchAsync();
-        }
-
-        public bool IsAlive => !_stopped.IsCompleted && _node.IsRunning && _node.Machine == _machine;
-
-        public void Stop() => _actor.Tell(PoisonPill.Instance);
-
-        public Task<T> AskAsync<T>(object message) => _node.CallAsync(async _ =>
-        {
-            Task<T> answer = _actor.Ask<T>(message);
-
-            // A node's first recovery waits minutes for a majority, so its caller has to give up. A write must end by itself.
-            Task limit = Task.Delay(_hasRecovered ? Timeout.InfiniteTimeSpan : Cluster.Patience / 3);
-            if (await Task.WhenAny(answer, _stopped, limit) == limit)
-            {
-                _system.Stop(_actor);
-                await _stopped;
-            }
-
-            _hasRecovered |= answer.IsCompleted;
-            return answer.IsCompleted ? await answer : throw new RaftActorsException("The persistent actor has stopped.");
-        });
     }
 }

@@ -1,12 +1,29 @@
 using System.Collections.Immutable;
 using System.Globalization;
+using RaftActors.LifeCycle.Tests.Application;
 
 namespace RaftActors.LifeCycle.Tests.Driver;
 
 /// <summary>The life of one service. Its text is <c>SEED NODES automatic|manual SNAPSHOT-EVERY SETUP... STEP...</c>.</summary>
 internal sealed record Plan(int Seed, int Nodes, bool IsManual, int SnapshotEvery, Setup Setup, ImmutableArray<Step> Steps)
 {
+    /// <summary>As <see cref="SnapshotEvery"/>, leaves the thresholds to the runtime.</summary>
+    public const int ByDefault = 0;
+
     public bool IsOnDisk => Setup.HasFlag(Setup.Disk);
+
+    public bool IsSharded => Setup.HasFlag(Setup.Sharded);
+
+    public bool HasJournal => IsOnDisk || IsSharded;
+
+    public AppKind App => new(
+        IsOnDisk ? StateKind.OnDisk
+            : Setup.HasFlag(Setup.Bare) ? StateKind.Bare
+            : Setup.HasFlag(Setup.Streamed) ? StateKind.Streamed
+            : StateKind.Saved,
+        HasJournal,
+        IsSharded,
+        HasTape: Setup.HasFlag(Setup.Bytes));
 
     private IEnumerable<Setup> Setups => Enum.GetValues<Setup>().Where(one => (Setup & one) != 0);
 
@@ -27,7 +44,8 @@ internal sealed record Plan(int Seed, int Nodes, bool IsManual, int SnapshotEver
         {
             throw new FormatException($"""
                 '{text}' is not a plan. {e.Message}
-                Write: SEED 1..5 automatic|manual SNAPSHOT-EVERY [disk] [wal] [tiny] [brief] [idle] PROCEDURE[:PICK][+DISTURBANCE]...
+                Write: SEED 1..5 automatic|manual SNAPSHOT-EVERY [SETUP]... PROCEDURE[:PICK][+DISTURBANCE]...
+                Setups: {string.Join(' ', Enum.GetNames<Setup>()[1..]).ToLowerInvariant()}
                 Procedures: {string.Join(' ', Enum.GetNames<Procedure>())}
                 Disturbances: {string.Join(' ', Enum.GetNames<Disturbance>()[1..])}
                 """);
@@ -42,7 +60,9 @@ internal sealed record Plan(int Seed, int Nodes, bool IsManual, int SnapshotEver
         .. Enumerable.Range(0, Steps.Length).Reverse().Select(i => this with { Steps = Steps.RemoveAt(i) }),
         .. Steps.SelectMany((step, i) => step.Disturbances.Select(
             one => this with { Steps = Steps.SetItem(i, step with { Disturbance = step.Disturbance & ~one }) })),
-        .. Setups.Intersect([Setup.Tiny, Setup.Wal]).Select(one => this with { Setup = Setup & ~one }),
+        .. Setups.Intersect([Setup.Tiny, Setup.Wal, Setup.Traced, Setup.Bytes, Setup.Streamed])
+            .Select(one => this with { Setup = Setup & ~one })
+            .Where(plan => Steps.All(step => RandomPlans.Fits(step.Procedure, plan))),
     ];
 
     public override string ToString() => $"{Seed} {Nodes} {(IsManual ? "manual" : "automatic")} {SnapshotEvery} "

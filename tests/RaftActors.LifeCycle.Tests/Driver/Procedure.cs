@@ -33,6 +33,7 @@ internal enum Procedure
     HealDisk,
     DamageSnapshots,
     Demote,
+    DamageLog,
     Storm,
 
     // From here on, the mistakes of an application.
@@ -53,6 +54,7 @@ internal enum Procedure
     HungDisk,
     SlowDisk,
     SlowLink,
+    LoseShards,
 
     // From here on, changes to the application.
     AddStream,

@@ -1,4 +1,5 @@
 using System.Security.Cryptography;
+using RaftActors.LifeCycle.Tests.Application;
 
 namespace RaftActors.LifeCycle.Tests.Driver;
 
@@ -11,7 +12,8 @@ internal static class RandomPlans
     private static readonly Procedure[] Procedures =
     [
         .. Enum.GetValues<Procedure>(), .. Enum.GetValues<Procedure>().Where(procedure => procedure < Procedure.Storm),
-        Procedure.Restore, Procedure.Restore, Procedure.FailMigration, Procedure.SlowMigration, .. Enumerable.Repeat(Procedure.Storm, 50),
+        Procedure.Restore, Procedure.Restore, Procedure.FailMigration, Procedure.SlowMigration, Procedure.DeployMove,
+        Procedure.RepairJournal, Procedure.LoseShards, Procedure.LoseShards, .. Enumerable.Repeat(Procedure.Storm, 43),
     ];
 
     // Consecutive seeds take their first procedures from here in turn, so that a run of a few minutes misses none.
@@ -26,7 +28,8 @@ internal static class RandomPlans
         bool isLong = random.Next(50) == 0;
         Procedure first = Rotation[(uint)seed % Rotation.Length];
         Plan plan = Enumerable.InfiniteSequence(0, 1).Select(_ => DrawService()).First(service => Fits(first, service));
-        Disturbance[] own = [Disturbance.None, .. Enum.GetValues<Disturbance>().Where(one => random.Next(RarityOf(one)) == 0)];
+        Disturbance[] own =
+            [Disturbance.None, .. Enum.GetValues<Disturbance>().Where(one => random.Next(RarityOf(one, plan)) == 0)];
         Procedure[] possible = [.. Procedures.Where(procedure => Fits(procedure, plan))];
         return plan with { Steps = [.. random.GetItems(possible, isLong ? 7 : OneOf(0, 0, 0, 1)).Prepend(first).Select(DrawStep)] };
 
@@ -36,9 +39,11 @@ internal static class RandomPlans
 
         Plan DrawService()
         {
-            Setup setup = OneIn(2, Setup.Disk) | OneIn(2, Setup.Wal) | OneIn(2, Setup.Tiny) | OneIn(3, Setup.Idle);
+            Setup setup = OneIn(2, Setup.Disk) | OneIn(2, Setup.Wal) | OneIn(2, Setup.Tiny) | OneIn(3, Setup.Idle)
+                | OneIn(12, Setup.Sharded) | OneIn(4, Setup.Traced) | OneIn(4, Setup.Bytes);
+            setup |= setup.HasFlag(Setup.Disk) ? Setup.None : OneIn(2, OneOf(Setup.Bare, Setup.Streamed));
             int nodes = OneOf(3, 3, 3, 4, 4, 5);
-            return new(seed, nodes, random.Next(3) == 0, OneOf(7, 25, 60, 100_000), setup | (isLong ? 0 : Setup.Brief), []);
+            return new(seed, nodes, random.Next(3) == 0, OneOf(7, 25, 60, 100_000, Plan.ByDefault), setup | (isLong ? 0 : Setup.Brief), []);
         }
 
         Step DrawStep(Procedure procedure)
@@ -66,16 +71,19 @@ internal static class RandomPlans
         _ => ~Disturbance.None,
     };
 
-    private static int RarityOf(Disturbance disturbance) => disturbance switch
+    public static bool Fits(Procedure procedure, Plan plan) => procedure switch
     {
-        Disturbance.Storm => 2,
-        Disturbance.FatalCommand or Disturbance.CrashTwice or Disturbance.Rollout => 6,
-        _ => 3,
-    };
+        Procedure.LoseShards => plan.IsSharded,
 
-    private static bool Fits(Procedure procedure, Plan plan) => procedure switch
-    {
-        Procedure.LoseStores or Procedure.CorrectSql or Procedure.RepairJournal => plan.IsOnDisk,
+        // The other scripts expect a health that does not depend on Akka.Cluster.
+        > Procedure.Storm when plan.IsSharded => false,
+
+        // These compare, move or erase a state, which needs its snapshots.
+        Procedure.Rebuild or Procedure.Purge or Procedure.DeployOtherResults when plan.App.State == StateKind.Bare => false,
+        Procedure.DeployMove or Procedure.SlowMigration when plan.App.State is StateKind.Bare or StateKind.Streamed => false,
+        Procedure.LoseStores or Procedure.CorrectSql => plan.IsOnDisk,
+        Procedure.RepairJournal => plan.HasJournal,
+        Procedure.DamageLog => plan.Setup.HasFlag(Setup.Wal),
         Procedure.DeployMove or Procedure.DeployOtherResults => !plan.IsOnDisk,
         Procedure.BlockFinalization or Procedure.FailMigration or Procedure.SlowMigration => !plan.IsManual,
         Procedure.DeployBrokenBuild => !plan.Setup.HasFlag(Setup.Idle),
@@ -83,5 +91,13 @@ internal static class RandomPlans
         // These demand a rate of writes that tiny windows do not allow.
         Procedure.SlowDisk or Procedure.SlowLink => !plan.Setup.HasFlag(Setup.Tiny),
         _ => true,
+    };
+
+    private static int RarityOf(Disturbance disturbance, Plan plan) => disturbance switch
+    {
+        Disturbance.Storm => 2,
+        Disturbance.Outage => plan.IsSharded ? 2 : 8,
+        Disturbance.FatalCommand or Disturbance.CrashTwice or Disturbance.Rollout or Disturbance.SaveError => 6,
+        _ => 3,
     };
 }

@@ -32,16 +32,6 @@ internal sealed partial class Repairs(
         }
     }
 
-    /// <summary>Replaces the last checked event of the persistent actor, in a field that no adapter reads.</summary>
-    public async Task RepairJournalAsync(int pick)
-    {
-        ServiceNode node = cluster.Nodes[pick % cluster.Nodes.Count];
-        string record = $"--node {node.Address} --id account --event {cluster.Model.Account.Verified.Length}";
-        await tool.DoAsync($"persistence replace {record} --adapter-manifest repair-{pick}", confirms: true);
-        string found = (await tool.DoAsync($"persistence events {record} --table")).Output;
-        ViolationException.ThrowUnless(found.Contains($"repair-{pick}", StringComparison.Ordinal), "a repair is lost", () => found);
-    }
-
     /// <summary>Only now is it known which tenants a backup may hold. Its build is uncertain if the step has finalized one.</summary>
     public void OnStepEnded()
     {

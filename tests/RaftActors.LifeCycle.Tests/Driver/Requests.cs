@@ -10,7 +10,14 @@ internal sealed class Requests(Cluster cluster, Clients clients)
         [CommandKind.Plain, CommandKind.Remind, CommandKind.MediumResult, CommandKind.Rejected];
 
     public IEnumerable<Func<Task>> All =>
-        [BurstAsync, BurstAsync, ReadAsync, ReportAsync, WatchAsync, .. cluster.Plan.IsOnDisk ? OfJournal : []];
+    [
+        BurstAsync, BurstAsync, ReadAsync, () => ManyAsync(cluster.OneOf(1, 1, 7), ReportAsync), WatchAsync,
+        .. cluster.Plan.HasJournal ? OfJournal : [], .. cluster.Plan.IsSharded ? OfShards : [], .. cluster.Plan.App.HasTape ? OfTape : [],
+    ];
+
+    private Func<Task>[] OfShards => [() => ManyAsync(8, clients.Shards.DepositAsync), cluster.Guest.DisturbAsync];
+
+    private Func<Task>[] OfTape => [() => ManyAsync(20, clients.Tapes.WriteAsync), () => ManyAsync(5, clients.Tapes.ReadAsync)];
 
     private Func<Task>[] OfJournal =>
         [clients.Actors.QueryAsync, () => ManyAsync(3, () => clients.Actors.UseWalletAsync(clients.NextNumber))];
@@ -31,7 +38,7 @@ internal sealed class Requests(Cluster cluster, Clients clients)
         return ManyAsync(20, async () =>
         {
             using CancellationTokenSource limit = NewLimit();
-            CommandKind[] kinds = cluster.Random.Next(30) == 0 ? [CommandKind.LargeResult, CommandKind.LargeCommand] : SmallKinds;
+            CommandKind[] kinds = cluster.Random.Next(15) == 0 ? [CommandKind.LargeResult, CommandKind.LargeCommand] : SmallKinds;
             await clients.CallOnceAsync(node, name, cluster.OneOf(kinds), token: limit.Token);
         });
     }

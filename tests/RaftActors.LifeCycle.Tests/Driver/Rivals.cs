@@ -34,7 +34,9 @@ internal sealed class Rivals(Cluster cluster)
         RaftLease lease = (RaftLease)LeaseProvider.Get(node.Get<ActorSystem>()).GetLease(Name, RaftLease.Option.ConfigPath, $"{++_owners}");
         try
         {
-            return await lease.Acquire() && await HoldAsync(node, () => lease.CheckLease() && !machine.IsKilled, lease.FencingToken ?? 0);
+            // The second call finds the lease held.
+            return await lease.Acquire() && await lease.Acquire()
+                && await HoldAsync(node, () => lease.CheckLease() && !machine.IsKilled, lease.FencingToken ?? 0);
         }
         finally
         {
@@ -53,7 +55,7 @@ internal sealed class Rivals(Cluster cluster)
         ViolationException.ThrowUnless(!_holders.Exists(other => other()), "a lock has two holders", () => $"one is {node}");
         cluster.Resource.Lock(token);
         _holders.Add(isHeld);
-        await EventLoop.DelayAsync(cluster.UpTo(6));
+        await EventLoop.DelayAsync(cluster.UpTo(cluster.OneOf(6, 6, 6, 25)));
         return true;
     }
 }

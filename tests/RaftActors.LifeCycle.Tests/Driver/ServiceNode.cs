@@ -36,7 +36,7 @@ internal sealed class ServiceNode(Cluster cluster, uint id, string address, Buil
     public bool IsIsolated
     {
         get;
-        set => Machine!.IsPartitioned = field = value;
+        set => (Machine!.IsPartitioned, field, cluster.Incidents.HasLostContact) = (value, value, true);
     }
 
     /// <summary>What the node measures on its disk.</summary>
@@ -44,6 +44,9 @@ internal sealed class ServiceNode(Cluster cluster, uint id, string address, Buil
 
     /// <summary>Since its latest start.</summary>
     public bool HasHadDiskError { get; set; }
+
+    /// <summary>So its start may be refused.</summary>
+    public bool HasDamagedLog { get; set; }
 
     public Machine? Machine { get; private set; }
 
@@ -105,9 +108,8 @@ internal sealed class ServiceNode(Cluster cluster, uint id, string address, Buil
         cluster.Trace.Note($"  {this} starts: {Build}");
         Machine machine = Machine = cluster.NewMachine(Disk);
         (machine.IsPartitioned, HasHadDiskError) = (IsIsolated, false);
-        string settings = cluster.WriteSettings(machine, this);
-        IHost host = AppHost.Create(
-            settings, Build, Platform, cluster.Plan.IsOnDisk, cluster.Trace.LogOf(id, machine), OnLeading, Publish);
+        HostApplicationBuilder builder = cluster.NewBuilder($"{this}", machine, cluster.WriteSettings(machine, this));
+        IHost host = AppHost.Create(builder, cluster.Plan.App, Build, Platform, OnLeading, Publish);
         Stalls stalls = host.Services.GetRequiredService<Stalls>();
         stalls.KillProcess = () =>
         {
@@ -120,6 +122,7 @@ internal sealed class ServiceNode(Cluster cluster, uint id, string address, Buil
             await Task.Run(() => host.StartAsync()).WaitAsync(Cluster.Patience);
             _host = host;
             Streams.Environment.Resources.Watch(new Volume("journal", "disk", null, _ => new(FreeBytes, DiskSize)));
+            Get<IHostApplicationLifetime>().ApplicationStopping.Register(OnExit);
         }
         catch (Exception) when (machine.IsKilled)
         {
@@ -129,7 +132,19 @@ internal sealed class ServiceNode(Cluster cluster, uint id, string address, Buil
         catch (Exception e)
         {
             cluster.Bury(machine, host);
-            throw new ViolationException("node does not start", $"{this}: {e.Message}");
+            cluster.Trace.Note($"  {this} does not start: {e}");
+            ViolationException.ThrowUnless(HasDamagedLog, "node does not start", () => $"{this}: {e.Message}");
+        }
+
+        // Akka.Cluster has downed the node, and its supervisor restarts it.
+        void OnExit()
+        {
+            if (_host == host && !machine.IsKilled)
+            {
+                cluster.Trace.Note($"  {this} exits");
+                ViolationException.ThrowUnless(cluster.Incidents.MayBeDowned(machine), "a node is downed without a cause", ToString);
+                _ = RestartAsync(kill: false);
+            }
         }
 
         void OnLeading(LeaderContext leader)

@@ -23,4 +23,19 @@ internal enum Setup
 
     /// <summary>The load is so light that streams fall idle.</summary>
     Idle = 32,
+
+    /// <summary>The nodes and a <see cref="Guest"/> are an Akka.Cluster, with sharded persistent actors and a singleton.</summary>
+    Sharded = 64,
+
+    /// <summary>See <see cref="Telemetry"/>.</summary>
+    Traced = 128,
+
+    /// <summary>One more stream takes bytes instead of typed commands.</summary>
+    Bytes = 256,
+
+    /// <summary>The state in memory has neither snapshots nor a hash.</summary>
+    Bare = 512,
+
+    /// <summary>The state in memory writes its snapshots and computes its hash itself.</summary>
+    Streamed = 1024,
 }

@@ -51,6 +51,15 @@ internal sealed partial class Tool(Cluster cluster)
         return new Result(run.Result, output.ToString(), EventLoop.Current.Now - began);
     }
 
+    /// <summary>Runs a command that needs neither settings nor a network.</summary>
+    public async Task<Result> RunOnFilesAsync(string[] words)
+    {
+        StringBuilder output = new();
+        int code = await ConsoleCapture.RunAsync(() => Node.Program.Main(words), output);
+        cluster.Trace.Note($"  raftactors {string.Join(' ', words)} ends with {code}");
+        return new Result(code, output.ToString(), TimeSpan.Zero);
+    }
+
     /// <summary>Runs a command until it succeeds, with the confirmation that it asks for if <paramref name="confirms"/> is set.</summary>
     public async Task<Result> DoAsync(
         string words, bool confirms = false, ServiceNode? offline = null, Func<Result, Task<bool>>? isDone = null)

@@ -11,22 +11,20 @@ internal sealed class ServiceModel
 
     // With deleted tenants, which a backup may still hold.
     private readonly Dictionary<StreamId, StreamModel> _streams = new() { [OrdersId] = new StreamModel(IAppClient.Orders) };
+    private readonly SortedDictionary<string, StreamModel> _lists = new(StringComparer.Ordinal);
     private HashSet<StreamId> _existing = [];
     private HashSet<StreamId> _optional = [];
 
     public StreamModel Orders => _streams[OrdersId];
-
-    /// <summary>The events of the persistent actor.</summary>
-    public StreamModel Account { get; private init; } = new("account");
-
-    /// <summary>Those of a second one, which deletes them at any time.</summary>
-    public StreamModel Wallet { get; private init; } = new("wallet");
 
     public IEnumerable<StreamModel> Tenants => _existing.Order().Select(id => _streams[id]);
 
     public IEnumerable<StreamModel> Streams => Tenants.Prepend(Orders);
 
     public StreamModel Of(StreamId id, string name) => _streams.TryGetValue(id, out StreamModel? known) ? known : _streams[id] = new(name);
+
+    /// <summary>The list of a persistent actor, or of the stream of bytes.</summary>
+    public StreamModel ListOf(string name) => _lists.TryGetValue(name, out StreamModel? known) ? known : _lists[name] = new(name);
 
     public void Created(StreamId id, string name)
     {
@@ -38,8 +36,8 @@ internal sealed class ServiceModel
 
     public ServiceModel Copy()
     {
-        ServiceModel copy =
-            new() { _existing = [.. _existing], _optional = [.. _optional], Account = Account.Copy(), Wallet = Wallet.Copy() };
+        ServiceModel copy = new() { _existing = [.. _existing], _optional = [.. _optional] };
+        _lists.ToList().ForEach(list => copy._lists[list.Key] = list.Value.Copy());
         _streams.ToList().ForEach(s => copy._streams[s.Key] = s.Value.Copy());
         return copy;
     }
@@ -47,7 +45,8 @@ internal sealed class ServiceModel
     /// <summary>A history that has all of this one, and any part of what <paramref name="later"/> has added to it.</summary>
     public ServiceModel Permitting(ServiceModel later)
     {
-        ServiceModel model = new() { Account = Account.Permitting(later.Account), Wallet = Wallet.Permitting(later.Wallet) };
+        ServiceModel model = new();
+        later._lists.ToList().ForEach(list => model._lists[list.Key] = ListOf(list.Key).Permitting(list.Value));
         model._existing = [.. _existing.Intersect(later._existing)];
         model._optional = [.. _existing.Union(later._streams.Keys.Except(_streams.Keys)).Except(model._existing)];
         foreach ((StreamId id, StreamModel stream) in later._streams.Where(s => s.Key == OrdersId || model.MayExist(s.Key)))

@@ -7,6 +7,7 @@ public sealed class BannedApisSpec
 {
     [Theory]
     [InlineData("RaftActors")]
+    [InlineData("RaftActors.Clustering")]
     [InlineData("RaftActors.Coordination")]
     [InlineData("RaftActors.Features")]
     [InlineData("RaftActors.Hosting", "EphemeralPort", "TestNode", "StartExit")]

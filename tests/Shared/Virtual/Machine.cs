@@ -74,11 +74,13 @@ internal sealed class Machine
         get;
         set
         {
-            field = value;
+            (field, WasFrozen) = (value, WasFrozen || value);
             _held.ForEach(EventLoop.Current.Post);
             _held.Clear();
         }
     }
+
+    public bool WasFrozen { get; private set; }
 
     /// <summary>The rate of each of its connections, in each direction.</summary>
     public int BytesPerSecond { get; set; } = int.MaxValue;

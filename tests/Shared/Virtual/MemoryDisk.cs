@@ -1,5 +1,3 @@
-using RaftActors.TestKit.Local;
-
 namespace RaftActors.Tests.Shared.Virtual;
 
 /// <summary>A node's journal and snapshots, as bytes by persistence id and sequence number.</summary>
@@ -30,7 +28,7 @@ internal sealed class MemoryDisk
             return;
         }
 
-        FolderImage.Of(States!).WriteTo(States = Path.Combine(Path.GetDirectoryName(States)!, Path.GetRandomFileName()));
+        Drive.CopyFiles(States!, States = Path.Combine(Path.GetDirectoryName(States)!, Path.GetRandomFileName()));
     }
 
     /// <summary>The process that has the crash file open keeps it, and the disk gets a copy.</summary>

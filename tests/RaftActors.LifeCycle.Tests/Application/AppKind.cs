@@ -1,0 +1,8 @@
+namespace RaftActors.LifeCycle.Tests.Application;
+
+/// <summary>What all builds of one service have in common.</summary>
+/// <param name="State">Of its declared stream and its tenants.</param>
+/// <param name="HasJournal">It runs persistent actors.</param>
+/// <param name="IsSharded">It is an Akka.Cluster.</param>
+/// <param name="HasTape">It declares a <see cref="Tape"/>.</param>
+internal sealed record AppKind(StateKind State, bool HasJournal, bool IsSharded, bool HasTape);

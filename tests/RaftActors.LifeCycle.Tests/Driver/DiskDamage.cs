@@ -1,0 +1,102 @@
+using RaftActors.Journal;
+using RaftActors.LifeCycle.Tests.Model;
+using RaftActors.TestKit.Local;
+
+namespace RaftActors.LifeCycle.Tests.Driver;
+
+/// <summary>A node's files change while it is down.</summary>
+internal sealed class DiskDamage(Cluster cluster, Tool tool, NodeChanges nodes)
+{
+    /// <summary>
+    /// A node finds its stores missing, overwritten, outdated, or exchanged between its streams. The operator does nothing about it.
+    /// </summary>
+    public async Task LoseStoresAsync(int pick)
+    {
+        await nodes.GrowAndSettleAsync(3);
+        ServiceNode node = cluster.Nodes[pick / 4 % cluster.Nodes.Count];
+        Dictionary<string, FolderImage> earlier = [];
+        await node.RestartAsync(kill: true, whileDown: () => earlier = node.Disk.StateFolders.ToDictionary(NameOf, ImageOf));
+        await EventLoop.DelayAsync(10);
+        await node.RestartAsync(kill: true, whileDown: () =>
+        {
+            string[] folders = [.. node.Disk.StateFolders.Order(StringComparer.Ordinal)];
+            FolderImage[] now = [.. folders.Select(ImageOf)];
+            ViolationException.ThrowUnless(now.Any(image => image.Files.Count > 0) == cluster.IsOnDisk, "no store", () => $"{node}");
+            foreach ((int i, string folder) in folders.Index())
+            {
+                FolderImage image = (pick % 4) switch
+                {
+                    0 => new([]),
+                    1 => new(now[i].Files.SetItems(now[i].Files.Keys.Select(name => KeyValuePair.Create(name, Noise())))),
+                    2 => earlier.GetValueOrDefault(NameOf(folder), now[i]),
+                    _ => now[(i + 1) % now.Length],
+                };
+                image.WriteTo(Path.Combine(folder, "store"));
+            }
+        });
+
+        static string NameOf(string folder) => Path.GetFileName(folder);
+
+        static FolderImage ImageOf(string folder) => FolderImage.Of(Path.Combine(folder, "store"));
+
+        byte[] Noise() => cluster.Random.GetItems<byte>([0, 1, 13, 255], 8192);
+    }
+
+    /// <summary>A node finds a wrong bit in some of its snapshot files, or none of them. The operator does nothing about it.</summary>
+    public async Task DamageSnapshotsAsync(int pick)
+    {
+        await nodes.GrowAndSettleAsync(3);
+        ServiceNode node = cluster.Nodes[pick % cluster.Nodes.Count];
+        await Cluster.TryAsync(
+            () => node.CallAsync(_ => Task.WhenAll(node.Streams.Streams.Select(id => node.Streams.GetStream(id).TakeSnapshotAsync()))));
+        await node.RestartAsync(kill: true, whileDown: () =>
+        {
+            node.Disk.Snapshots.Clear();
+            string? folder = node.Disk.Drive is { } drive ? Path.Combine(drive.Folder, "snapshots") : null;
+            foreach (string file in Directory.Exists(folder) ? Directory.GetFiles(folder, "*", SearchOption.AllDirectories) : [])
+            {
+                if (File.ReadAllBytes(file) is [_, ..] bytes && cluster.Random.Next(2) == 0)
+                {
+                    cluster.Trace.Note($"  {file} is damaged");
+                    bytes[cluster.Random.Next(bytes.Length)] ^= 4;
+                    File.WriteAllBytes(file, bytes);
+                }
+            }
+        });
+    }
+
+    /// <summary>A node finds a wrong bit in its log's first header or record. It must not serve, and is replaced.</summary>
+    public async Task DamageLogAsync(int pick)
+    {
+        await nodes.GrowAndSettleAsync(3);
+        ServiceNode node = cluster.Nodes[pick % cluster.Nodes.Count];
+        await node.StopAsync(kill: true);
+        JournalRecord? first = null;
+        JournalTool.Dump(FolderOfLog(), record => first ??= record);
+        string segment = Path.Combine(FolderOfLog(), first!.File);
+        byte[] bytes = File.ReadAllBytes(segment);
+        bytes[cluster.OneOf(0, first.Offset) + cluster.Random.Next(16)] ^= 4;
+        File.WriteAllBytes(segment, bytes);
+
+        node.HasDamagedLog = true;
+        await node.StartAsync();
+        await EventLoop.DelayAsync(2);
+        await Cluster.TryAsync(async () =>
+            ViolationException.ThrowUnless(!(await node.StatusAsync()).Any(s => s.IsReady), "a damaged log is served", node.ToString));
+        await node.StopAsync(kill: true);
+
+        await MustEndWithAsync(isGood: false, "verify");
+        await MustEndWithAsync(isGood: true, "repair", "--accept-loss");
+        await MustEndWithAsync(isGood: true, "verify");
+        await MustEndWithAsync(isGood: true, "dump");
+        await nodes.ReplaceDiskAsync(node);
+
+        string FolderOfLog() => Path.Combine(node.Disk.Drive!.Folder, "log");
+
+        async Task MustEndWithAsync(bool isGood, string verb, params string[] options)
+        {
+            Tool.Result result = await tool.RunOnFilesAsync(["journal", verb, FolderOfLog(), .. options]);
+            ViolationException.ThrowUnless(result.ExitCode == 0 == isGood, $"journal {verb} is wrong", () => result.Output);
+        }
+    }
+}

@@ -1,0 +1,70 @@
+using RaftActors.LifeCycle.Tests.Application;
+using static RaftActors.LifeCycle.Tests.Model.ViolationException;
+
+namespace RaftActors.LifeCycle.Tests.Driver;
+
+/// <summary>The operator's changes to the replicated journal.</summary>
+internal sealed class JournalRepairs(Cluster cluster, Tool tool, Clients clients)
+{
+    public Task RepairAsync(int pick)
+    {
+        string at = $"--node {cluster.Nodes[pick % cluster.Nodes.Count].Address}";
+        return pick < 24 ? RelabelAsync(at, pick) : RescueAsync(at, isSnapshot: pick % 2 == 1, removes: pick >= 72);
+    }
+
+    /// <summary>Replaces the last checked event of the persistent actor, in a field that no adapter reads.</summary>
+    private async Task RelabelAsync(string at, int pick)
+    {
+        string record = $"{at} --id {Account.Main} --event {cluster.Model.ListOf(Account.Main).Verified.Length}";
+        await tool.DoAsync($"persistence replace {record} --adapter-manifest repair-{pick}", confirms: true);
+        string found = (await tool.DoAsync($"persistence events {record} --table")).Output;
+        ThrowUnless(found.Contains($"repair-{pick}", StringComparison.Ordinal), "a repair is lost", () => found);
+    }
+
+    /// <summary>An actor cannot recover from its second event or its snapshot, until the operator has corrected or removed that.</summary>
+    private async Task RescueAsync(string at, bool isSnapshot, bool removes)
+    {
+        string id = "";
+        await Cluster.RetryAsync("a persistent actor takes no write", async () =>
+        {
+            Incarnation writer = new(cluster.AnyNode(), id = $"scrap-{clients.NextNumber()}");
+            string note = isSnapshot ? "" : Account.Unreadable.PadRight(cluster.OneOf(0, 70_000));
+            await writer.AskAsync<int>((Account.Deposit[])[new(1), new(2, note), new(3)]);
+            await (isSnapshot ? writer.AskAsync<long>(new Account.Trim(0, Account.Unreadable)) : Task.CompletedTask);
+            writer.Stop();
+        });
+        ThrowUnless(await RecoverAsync(id) is null, "an unreadable record is passed over", () => id);
+
+        (string record, string file) = ($"{at} --id {id} {(isSnapshot ? "--snapshot 3" : "--event 2")}", "");
+        if (!removes)
+        {
+            // The tool overwrites no file, and an attempt that is killed may leave one.
+            await Cluster.UntilAsync("a record cannot be saved", async () => await tool.RunAsync(
+                $"persistence {(isSnapshot ? "snapshots" : "events")} {record} --save {file = cluster.NewFile("json")}".Split(' '))
+                is { ExitCode: not 0 } failed ? failed.Output : null);
+            File.WriteAllText(file, File.ReadAllText(file).Replace(Account.Unreadable, "corrected", StringComparison.Ordinal));
+        }
+
+        await tool.DoAsync(
+            removes ? $"persistence remove {record}" : $"persistence replace {record} --file {file}",
+            confirms: true,
+            isDone: async _ => await RecoverAsync(id) is not null);
+        long[] expected = removes && !isSnapshot ? [1, 3] : [1, 2, 3];
+        await Cluster.UntilAsync("a repair is lost", async () => await RecoverAsync(id) is var found && found.SequenceEqual(expected)
+            ? null
+            : $"{id} has [{string.Join(", ", found ?? [])}]");
+    }
+
+    /// <summary>Null if the recovery fails.</summary>
+    private async Task<long[]?> RecoverAsync(string id)
+    {
+        long[]? numbers = null;
+        await Cluster.TryAsync(async () =>
+        {
+            Incarnation reader = new(cluster.AnyNode(), id);
+            numbers = await reader.AskAsync<long[]>(new Entries());
+            reader.Stop();
+        });
+        return numbers;
+    }
+}
