@@ -29,6 +29,9 @@ public sealed class JournalDamagedException : JournalException
         HResult = JournalErrors.Damaged;
     }
 
+    /// <summary>The records before the damage account for the deletion of the segments up to this number.</summary>
+    internal ulong TrimmedTo { get; set; }
+
     /// <summary>The damaged file.</summary>
     public string File { get; }
 

@@ -138,6 +138,30 @@ public sealed class DamageSpec : IDisposable
     }
 
     [Fact]
+    public async Task Repair_must_change_nothing_if_it_would_cut_off_the_deletion_of_earlier_segments()
+    {
+        await using (WriteAheadLog log = await _origin.OpenAsync(_unsynced))
+        {
+            for (int n = 1; n <= 1500; n++)
+            {
+                await TestFolder.WriteAsync(log, "a", n);
+            }
+
+            await log.DeleteAsync("a", 1000);
+            await TestFolder.WriteAsync(log, "a", 1501);
+        }
+
+        JournalRecord victim = Dump(_origin).First(r => r.Kind == "event");
+        Assert.True(victim.SequenceNr > 1);
+        Overwrite(_origin, victim.File, (int)victim.Offset + 70, [0xFF]);
+        string[] before = Directory.GetFileSystemEntries(_origin.Log);
+
+        Assert.Contains("nothing was changed", Assert.Throws<JournalException>(() => JournalTool.Repair(_origin.Log)).Message);
+
+        Assert.Equal(before.Order(), Directory.GetFileSystemEntries(_origin.Log).Order());
+    }
+
+    [Fact]
     public async Task A_missing_segment_must_be_refused()
     {
         await using (WriteAheadLog log = await _origin.OpenAsync())

@@ -112,6 +112,16 @@ public static class JournalTool
             throw new JournalException($"The beginning of the log is missing, which cannot be repaired: {damage.Message}", damage);
         }
 
+        // A segment is deleted after its live events have been written again. Those copies would be cut off with the rest.
+        bool keepsAny = damaged > segments[0].Number || damage.Offset >= SegmentHeader.Length;
+        if (keepsAny && segments[0].Number > damage.TrimmedTo + 1)
+        {
+            throw new JournalException(
+                $"This cannot be repaired, and nothing was changed: the records before the damage in {damage.File} are incomplete without "
+                + "those after it. Replace the node, or restore a backup.",
+                damage);
+        }
+
         string aside = Path.Combine(directory, "damaged-" + DateTime.UtcNow.ToString("yyyyMMdd'T'HHmmssfff", CultureInfo.InvariantCulture));
         FileSystem.Instance.CreateDirectory(aside);
         long lost = 0;

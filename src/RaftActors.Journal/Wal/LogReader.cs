@@ -91,8 +91,9 @@ internal static class LogReader
 
             return new LogContent(state, last, nextLsn, cut, lastWrite, leftoverEnd, records);
         }
-        catch
+        catch (Exception e)
         {
+            (e as JournalDamagedException)?.TrimmedTo = state.TrimmedTo;
             Close(state);
             throw;
         }
