@@ -7,7 +7,7 @@ namespace RaftActors.Protocol;
 internal sealed class EntryReads
 {
     private readonly RaftState _state;
-    private readonly Dictionary<long, (NodeId For, LogIndex First)> _open = [];
+    private readonly Dictionary<long, (NodeId For, LogIndex First, TimeSpan Since)> _open = [];
     private readonly Queue<NodeId> _waiting = new();
     private long _ticket;
 
@@ -27,7 +27,7 @@ internal sealed class EntryReads
     public void Ask(NodeId reader, LogIndex first, LogIndex last, long maxBytes)
     {
         int others = 0;
-        foreach ((NodeId @for, _) in _open.Values)
+        foreach ((NodeId @for, _, _) in _open.Values)
         {
             if (@for == reader)
             {
@@ -47,13 +47,17 @@ internal sealed class EntryReads
             return;
         }
 
-        _open.Add(++_ticket, (reader, first));
+        _open.Add(++_ticket, (reader, first, _state.Now));
         _state.Emit(new Effect.ReadEntries(_ticket, reader, first, last, maxBytes));
     }
 
     /// <summary>A read is over.</summary>
     /// <returns>Whom it was for and where it began; null when nobody asked.</returns>
-    public (NodeId For, LogIndex First)? End(long ticket) => _open.Remove(ticket, out (NodeId For, LogIndex First) read) ? read : null;
+    public (NodeId For, LogIndex First)? End(long ticket) => _open.Remove(ticket, out var read) ? (read.For, read.First) : null;
+
+    /// <summary>The peer waits for a read that has not ended for this long, or for its turn behind one.</summary>
+    public bool IsStuck(NodeId peer, TimeSpan timeout) => _open.Count > 0
+        && _open.Values.Any(read => _state.Now - read.Since >= timeout && (read.For == peer || _waiting.Contains(peer)));
 
     /// <summary>A read did not bring what it should.</summary>
     public void CountFailure() => Failed++;

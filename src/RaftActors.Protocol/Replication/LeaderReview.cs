@@ -91,9 +91,11 @@ internal sealed class LeaderReview(RaftState state, Succession succession, Leade
 
     /// <summary>No successor can be brought up to date. The others hold every committed entry and do better without this leader.</summary>
     private bool IsStarvingAllSuccessors(Leadership leadership) =>
-        state.IsImpaired
-        && succession.Best(leadership, peer => state.IsHeard(peer) && peer.Flow.TimesUnreadable == 0) is null
+        (state.IsImpaired || (state.Reads.Count > 0 && succession.Best(leadership, AwaitsHungRead) is not null))
+        && succession.Best(leadership, peer => state.IsHeard(peer) && peer.Flow.TimesUnreadable == 0 && !AwaitsHungRead(peer)) is null
         && succession.IsReplaceable(leadership);
+
+    private bool AwaitsHungRead(PeerProgress peer) => state.Reads.IsStuck(peer.Id, state.Options.ElectionTimeoutMax * 1.5);
 
     private bool YieldToFitter(Leadership leadership) => state switch
     {

@@ -103,6 +103,24 @@ public sealed class JournalFedSpec
         Assert.Equal(Node(3), leader.Only<Effect.ReadEntries>().For);
     }
 
+    [Theory]
+    [InlineData(1, Role.Follower)]
+    [InlineData(7, Role.Leader)]
+    public void A_leader_steps_down_if_every_successor_waits_for_a_read_that_hangs(long matchOfFourth, Role expected)
+    {
+        CoreDriver leader = LeaderOfLongLog();
+        for (int heartbeat = 1; heartbeat <= 35 && leader.Core.Role == Role.Leader; heartbeat++)
+        {
+            leader.Acknowledge(2, 1);
+            leader.Acknowledge(3, 1);
+            leader.Acknowledge(4, matchOfFourth);
+            leader.Elapse(RaftTimer.Heartbeat);
+            Assert.True(heartbeat >= 30 || leader.Core.Role == Role.Leader);
+        }
+
+        Assert.Equal(expected, leader.Core.Role);
+    }
+
     [Fact]
     public void Wrong_entries_are_not_sent_and_a_journal_that_fails_again_and_again_leads_to_the_snapshot()
     {
