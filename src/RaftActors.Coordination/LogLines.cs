@@ -58,4 +58,7 @@ internal static class LogLines
 
     public static void HasNoLease(ILoggingAdapter log, string reason) =>
         log.Event(1044).Error("A singleton or shard region is refused. {Reason}", reason);
+
+    public static void WatchRepaired(ILoggingAdapter log, string actor) => log.Event(1045).Info(
+        "{Actor} has restarted, and Akka.Remote has not reported that. This node's regions and proxies now use its successor.", actor);
 }

@@ -13,6 +13,7 @@ internal sealed class ClusterActors(ExtendedActorSystem system, bool needsLeases
 {
     private const string Manager = "Akka.Cluster.Tools.Singleton.ClusterSingletonManager";
     private const string Region = "Akka.Cluster.Sharding.ShardRegion";
+    private const string SingletonProxy = "Akka.Cluster.Tools.Singleton.ClusterSingletonProxy";
 
     private static readonly TimeSpan CheckEvery = TimeSpan.FromMinutes(1);
     private static readonly TimeSpan CheckUrgentlyEvery = TimeSpan.FromSeconds(1);
@@ -26,6 +27,9 @@ internal sealed class ClusterActors(ExtendedActorSystem system, bool needsLeases
 
     /// <summary>The shard regions and their proxies that run.</summary>
     public IEnumerable<(IActorRef Actor, Props Props)> Regions => Below(system.SystemGuardian).Where(a => a.Props.Type.FullName == Region);
+
+    /// <summary>Whether it is a shard region or the proxy of a singleton, which remember where they send their messages.</summary>
+    public static bool IsRouter(IActorRef actor) => actor is ActorRefWithCell { Underlying.Props.Type.FullName: Region or SingletonProxy };
 
     /// <summary>Checks in the background, because an application may have millions of actors. To be called by one actor.</summary>
     public void CheckIfDue(TimeSpan now, bool isUrgent)
