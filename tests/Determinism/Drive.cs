@@ -30,9 +30,9 @@ public sealed class Drive
     public Func<bool> WhileSyncing { get; set; } = () => true;
 
     /// <summary>Copies a folder that is on no drive, with the files that a process has open.</summary>
-    public static void CopyFiles(string from, string to)
+    public static void CopyFiles(string from, string to, SearchOption depth = SearchOption.AllDirectories)
     {
-        foreach (string path in Directory.GetFiles(from, "*", SearchOption.AllDirectories))
+        foreach (string path in Directory.GetFiles(from, "*", depth))
         {
             Write(to + path[from.Length..], Read(path));
         }

@@ -110,7 +110,7 @@ internal abstract class Book(Build build, MemoryFault fault, Stalls stalls, Data
 
     protected void BeforeSave() => stalls.BeforeSave();
 
-    protected IStateStore OpenDatabase(string directory) => (Database = database).Open(directory);
+    protected IStateStore OpenDatabase(string directory) => new FaultyStore((Database = database).Open(directory), directory, stalls);
 
     protected int Add(long number, IApplyContext context)
     {

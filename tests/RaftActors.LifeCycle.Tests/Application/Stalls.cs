@@ -2,7 +2,7 @@ using RaftActors.Internal.Clients;
 
 namespace RaftActors.LifeCycle.Tests.Application;
 
-/// <summary>Blocks the handlers of one process in virtual time, at most until that process ends.</summary>
+/// <summary>What goes wrong in the state machines of one process. They block in virtual time, at most until that process ends.</summary>
 internal sealed class Stalls
 {
     private readonly TaskCompletionSource _ended = new();
@@ -17,6 +17,12 @@ internal sealed class Stalls
     public Action KillProcess { get; set; } = () => { };
 
     public bool IsSaveBroken { get; set; }
+
+    /// <summary>Makes what the writes and syncs of a <see cref="FaultyStore"/> throw; null while they work.</summary>
+    public Func<Exception>? StoreError { get; set; }
+
+    /// <summary>Only then is it worth keeping a copy of each store at its latest sync.</summary>
+    public bool MayLosePower { get; set; }
 
     /// <summary>Stops the member, as every exception does with <c>stop-on-exception</c>. Other bad commands are skipped.</summary>
     public static Exception Fatal(string message) => new InvalidOperationException(message, new CallAbandonedException());
@@ -34,6 +40,14 @@ internal sealed class Stalls
         if (IsSaveBroken)
         {
             throw new InvalidOperationException("The state cannot be saved.");
+        }
+    }
+
+    public void BeforeStoreWrite()
+    {
+        if (StoreError is { } error)
+        {
+            throw error();
         }
     }
 

@@ -74,6 +74,24 @@ internal sealed class Additions(Cluster cluster, Tool tool, Deployments deployme
         }
     }
 
+    /// <summary>After a finalization, one node gets the previous build. It must say so, and serve again with the new one.</summary>
+    public async Task RollBackTooLateAsync(int pick)
+    {
+        await deployments.RollBackAsync(1);
+        await nodes.GrowAndSettleAsync(3);
+        Build previous = deployments.Finalized;
+        await deployments.FinishAsync();
+        await deployments.CheckAsync();
+        ServiceNode node = cluster.Nodes[pick % cluster.Nodes.Count];
+        await node.RestartAsync(kill: pick >= 60, next: previous);
+        await Cluster.UntilAsync("an outdated build does not say so", async () =>
+            (await node.StatusAsync()).Single(status => status.Name == IAppClient.Orders) is { Health: not StreamHealth.NeedsUpgrade } other
+                ? $"{node} is {other.Health}: {other.HealthReason}"
+                : null);
+        await EventLoop.DelayAsync(cluster.UpTo(5));
+        await node.RestartAsync(kill: false, next: deployments.Finalized);
+    }
+
     /// <summary>The last node is forgotten, and then down for a while.</summary>
     public async Task BlockFinalizationAsync()
     {

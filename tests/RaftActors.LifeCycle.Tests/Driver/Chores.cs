@@ -7,21 +7,29 @@ internal sealed class Chores(Cluster cluster, Repairs repairs)
 {
     private readonly Tool _tool = new(cluster);
 
-    public IEnumerable<Func<Task>> All => [MoveLeaderAsync, CompactAsync, RestrainAsync, UseToolAsync, ProbeAsync];
+    public IEnumerable<Func<Task>> All =>
+        [MoveLeaderAsync, () => OnMembersAsync("compacts the log", CompactAsync), RestrainAsync, UseToolAsync, ProbeAsync];
+
+    public static async Task CompactAsync(RaftStream member)
+    {
+        await member.TakeSnapshotAsync();
+        LogIndex covered = (await member.GetStatusAsync()).SnapshotIndex;
+        await member.ReadCommittedAsync(covered.Next);
+        await member.TruncateLogAsync(covered.Next);
+    }
+
+    public static Task OnStreamsAsync(ServiceNode node, IEnumerable<StreamId> streams, Func<RaftStream, Task> act) =>
+        node.CallAsync(async _ =>
+        {
+            await Task.WhenAll(streams.Select(id => Cluster.TryAsync(() => act(node.Streams.GetStream(id)))));
+            return streams;
+        });
 
     private Task MoveLeaderAsync() => OnMembersAsync("moves the leader", member => cluster.Random.Next(3) switch
     {
         0 => member.TransferLeadershipAsync(new NodeId(cluster.OneOf(0u, cluster.AnyNode().Id))),
         1 => member.StepDownAsync(),
         _ => member.TriggerElectionAsync(),
-    });
-
-    private Task CompactAsync() => OnMembersAsync("compacts the log", async member =>
-    {
-        await member.TakeSnapshotAsync();
-        LogIndex covered = (await member.GetStatusAsync()).SnapshotIndex;
-        await member.ReadCommittedAsync(covered.Next);
-        await member.TruncateLogAsync(covered.Next);
     });
 
     private Task RestrainAsync() => OnMembersAsync("pauses a peer or the writes", async member =>
@@ -58,10 +66,6 @@ internal sealed class Chores(Cluster cluster, Repairs repairs)
         ServiceNode node = cluster.AnyNode();
         StreamId[] streams = [.. node.Streams.Streams.Where(_ => cluster.Random.Next(2) == 0)];
         cluster.Trace.Note($"  on {node}, the operator {what} of the streams {string.Join(", ", streams)}");
-        return node.CallAsync(async _ =>
-        {
-            await Task.WhenAll(streams.Select(id => Cluster.TryAsync(() => act(node.Streams.GetStream(id)))));
-            return streams;
-        });
+        return OnStreamsAsync(node, streams, act);
     }
 }

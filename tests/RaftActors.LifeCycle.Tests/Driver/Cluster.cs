@@ -195,6 +195,7 @@ internal sealed class Cluster(Plan plan, Trace trace) : IAsyncDisposable
     /// <summary>Writes the appsettings.json of a node, of the guest at that address, or of the tool, and returns its path.</summary>
     public string WriteSettings(Machine machine, ServiceNode? node, string? guest = null)
     {
+        IEnumerable<string> seeds = Nodes.Select(seed => $"\"akka.tcp://{AppHost.SystemName}@{seed.Address}\"");
         string every = plan.SnapshotEvery == Plan.ByDefault ? "auto" : $"{plan.SnapshotEvery}";
         JsonObject raft = new()
         {
@@ -206,6 +207,7 @@ internal sealed class Cluster(Plan plan, Trace trace) : IAsyncDisposable
                 {{(plan.Setup.HasFlag(Setup.Brief) ? "raft-actors.stream-defaults.snapshot-block-bytes = 32KiB" : "")}}
                 raft-actors.journal.wal { segment-size = 64k, spare-segments = 1 }
                 {{(plan.Setup.HasFlag(Setup.Unsynced) ? "raft-actors.journal.wal.fsync = off" : "")}}
+                {{(plan.Setup.HasFlag(Setup.Seeds) ? $"akka.cluster.seed-nodes = [{string.Join(", ", seeds)}]" : "")}}
                 {{_tinySettings}}
                 """,
         };

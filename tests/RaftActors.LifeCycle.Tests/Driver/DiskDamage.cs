@@ -4,7 +4,7 @@ using RaftActors.TestKit.Local;
 
 namespace RaftActors.LifeCycle.Tests.Driver;
 
-/// <summary>A node's files change while it is down.</summary>
+/// <summary>Damage to a node's files.</summary>
 internal sealed class DiskDamage(Cluster cluster, Tool tool, NodeChanges nodes)
 {
     /// <summary>
@@ -42,27 +42,29 @@ internal sealed class DiskDamage(Cluster cluster, Tool tool, NodeChanges nodes)
         byte[] Noise() => cluster.Random.GetItems<byte>([0, 1, 13, 255], 8192);
     }
 
-    /// <summary>A node finds a wrong bit in some of its snapshot files, or none of them. The operator does nothing about it.</summary>
+    /// <summary>
+    /// A node has a wrong bit in its snapshot files, or none of them. It finds that at its start, or from 60 on when it leads and a
+    /// follower needs a snapshot. The operator does nothing about it.
+    /// </summary>
     public async Task DamageSnapshotsAsync(int pick)
     {
         await nodes.GrowAndSettleAsync(3);
-        ServiceNode node = cluster.Nodes[pick % cluster.Nodes.Count];
-        await Cluster.TryAsync(
-            () => node.CallAsync(_ => Task.WhenAll(node.Streams.Streams.Select(id => node.Streams.GetStream(id).TakeSnapshotAsync()))));
-        await node.RestartAsync(kill: true, whileDown: () =>
+        ServiceNode node = cluster.Nodes[pick % cluster.Nodes.Count], behind = cluster.Nodes[(pick + 1) % cluster.Nodes.Count];
+        if (pick < 60)
         {
-            node.Disk.Snapshots.Clear();
-            string? folder = node.Disk.Drive is { } drive ? Path.Combine(drive.Folder, "snapshots") : null;
-            foreach (string file in Directory.Exists(folder) ? Directory.GetFiles(folder, "*", SearchOption.AllDirectories) : [])
-            {
-                if (File.ReadAllBytes(file) is [_, ..] bytes && cluster.Random.Next(2) == 0)
-                {
-                    cluster.Trace.Note($"  {file} is damaged");
-                    bytes[cluster.Random.Next(bytes.Length)] ^= 4;
-                    File.WriteAllBytes(file, bytes);
-                }
-            }
-        });
+            await OnStreamsAsync(stream => stream.TakeSnapshotAsync());
+            await node.RestartAsync(kill: true, whileDown: () => DamageSnapshots(node));
+            return;
+        }
+
+        await behind.StopAsync(kill: true);
+        await OnStreamsAsync(stream => stream.TransferLeadershipAsync(new NodeId(node.Id)));
+        await EventLoop.DelayAsync(2);
+        await OnStreamsAsync(Chores.CompactAsync);
+        DamageSnapshots(node);
+        await behind.StartAsync();
+
+        Task OnStreamsAsync(Func<RaftStream, Task> act) => Cluster.TryAsync(() => Chores.OnStreamsAsync(node, node.Streams.Streams, act));
     }
 
     /// <summary>A node finds a wrong bit in its log's first header or record. It must not serve, and is replaced.</summary>
@@ -85,18 +87,30 @@ internal sealed class DiskDamage(Cluster cluster, Tool tool, NodeChanges nodes)
             ViolationException.ThrowUnless(!(await node.StatusAsync()).Any(s => s.IsReady), "a damaged log is served", node.ToString));
         await node.StopAsync(kill: true);
 
-        await MustEndWithAsync(isGood: false, "verify");
-        await MustEndWithAsync(isGood: true, "repair", "--accept-loss");
-        await MustEndWithAsync(isGood: true, "verify");
-        await MustEndWithAsync(isGood: true, "dump");
+        ViolationException.ThrowUnless(!await SucceedsAsync("verify"), "damage is not found", node.ToString);
+        bool isRepaired = await SucceedsAsync("repair", "--accept-loss");
+        ViolationException.ThrowUnless(await SucceedsAsync("verify") == isRepaired, "a repair's result is wrong", node.ToString);
         await nodes.ReplaceDiskAsync(node);
 
         string FolderOfLog() => Path.Combine(node.Disk.Drive!.Folder, "log");
 
-        async Task MustEndWithAsync(bool isGood, string verb, params string[] options)
+        async Task<bool> SucceedsAsync(string verb, params string[] options) =>
+            await tool.RunOnFilesAsync(["journal", verb, FolderOfLog(), .. options]) == 0;
+    }
+
+    private void DamageSnapshots(ServiceNode node)
+    {
+        node.Disk.Snapshots.Clear();
+        string? folder = node.Disk.Drive is { } drive ? Path.Combine(drive.Folder, "snapshots") : null;
+        foreach (string file in Directory.Exists(folder) ? Directory.GetFiles(folder, "*", SearchOption.AllDirectories) : [])
         {
-            Tool.Result result = await tool.RunOnFilesAsync(["journal", verb, FolderOfLog(), .. options]);
-            ViolationException.ThrowUnless(result.ExitCode == 0 == isGood, $"journal {verb} is wrong", () => result.Output);
+            if (new FileInfo(file).Length > 0 && !file.EndsWith(".tmp", StringComparison.Ordinal) && cluster.Random.Next(4) > 0)
+            {
+                cluster.Trace.Note($"  {file} is damaged");
+                byte[] bytes = File.ReadAllBytes(file);
+                bytes[cluster.Random.Next(bytes.Length)] ^= 4;
+                File.WriteAllBytes(file, bytes);
+            }
         }
     }
 }

@@ -47,4 +47,7 @@ internal enum Disturbance
 
     /// <summary>The state machines of one node throw when they write a snapshot.</summary>
     SaveError = 1 << 21,
+
+    /// <summary>The SQLite stores of one node find the disk full, or their files damaged.</summary>
+    StoreError = 1 << 22,
 }

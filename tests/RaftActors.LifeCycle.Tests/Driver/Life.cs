@@ -166,6 +166,7 @@ internal sealed class Life
             Procedure.DeployMove => _deployments.DeployAsync(procedure, pick),
             Procedure.FinishDeployment => _deployments.FinishAsync(),
             Procedure.RollBack => _deployments.RollBackAsync(pick),
+            Procedure.RollBackTooLate => _additions.RollBackTooLateAsync(pick),
             Procedure.DeployBrokenBuild => _deployments.DeployBrokenAsync(),
             Procedure.Snapshot => _deployments.SnapshotAsync(),
             Procedure.Backup => _repairs.BackUpAsync(pick),

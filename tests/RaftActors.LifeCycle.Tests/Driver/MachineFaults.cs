@@ -13,6 +13,9 @@ internal sealed class MachineFaults(Cluster cluster)
     private readonly Dictionary<(Machine, Disturbance), int> _lasting = [];
     private int _outages;
 
+    // Only one node's stores are ever damaged, so that there is another to copy from.
+    private ServiceNode? _withDamage;
+
     public int Count { get; private set; }
 
     public Task InjectSoonAsync(IEnumerable<Disturbance> faults) => Task.WhenAll(faults.Select(async fault =>
@@ -70,6 +73,7 @@ internal sealed class MachineFaults(Cluster cluster)
             Disturbance.ClockJump => isOn => machine.ClockOffset = TimeSpan.FromSeconds(isOn ? cluster.Random.Next(-90, 90) : 0),
             Disturbance.Reset => _ => cluster.Network.Reset(machine),
             Disturbance.SaveError => isOn => stalls.IsSaveBroken = isOn,
+            Disturbance.StoreError => isOn => stalls.StoreError = isOn ? DrawStoreError(node) : null,
             Disturbance.DiskError => isOn => machine.IsDiskBroken = isOn,
             Disturbance.NoSpace when machine.Disk.Drive is { } drive =>
                 isOn => drive.FreeBytes = isOn ? cluster.OneOf(0, 0, 100 << 20) : Drive.UsualFreeBytes,
@@ -78,7 +82,7 @@ internal sealed class MachineFaults(Cluster cluster)
         };
         cluster.Resource.HasSeenWrongClock |= fault == Disturbance.ClockJump;
         cluster.Incidents.HasLostContact |= fault is Disturbance.Partition or Disturbance.Freeze;
-        node.HasHadDiskError |= fault == Disturbance.DiskError;
+        node.HasHadDiskError |= fault is Disturbance.DiskError or Disturbance.StoreError;
         _lasting[(machine, fault)] = _lasting.GetValueOrDefault((machine, fault)) + 1;
         set(true);
         string size = fault == Disturbance.ClockJump ? $" by {machine.ClockOffset.TotalSeconds} s" : "";
@@ -100,6 +104,11 @@ internal sealed class MachineFaults(Cluster cluster)
         sender.CutOffFrom.Remove(receiver);
     }
 
+    private Func<Exception> DrawStoreError(ServiceNode node) =>
+        cluster.Nodes.Count >= 3 && cluster.Random.Next(2) == 0 && (_withDamage ??= node) == node
+            ? () => new InvalidDataException("database disk image is malformed")
+            : () => new IOException("No space left on device", hresult: 28);
+
     private async Task CrashTwiceAsync(ServiceNode node, double seconds)
     {
         Task second = Task.CompletedTask;
@@ -117,6 +126,7 @@ internal sealed class MachineFaults(Cluster cluster)
     {
         cluster.Trace.Note($"  {node} loses power");
         node.Machine!.Kill(losesPower: true);
+        FaultyStore.LoseUnsynced(node.Disk.States, () => cluster.Random.Next(2) == 0);
         return node.RestartAsync(kill: true, seconds);
     }
 

@@ -34,6 +34,7 @@ internal enum Procedure
     DamageSnapshots,
     Demote,
     DamageLog,
+    RollBackTooLate,
     Storm,
 
     // From here on, the mistakes of an application.

@@ -13,7 +13,7 @@ internal static class RandomPlans
     [
         .. Enum.GetValues<Procedure>(), .. Enum.GetValues<Procedure>().Where(procedure => procedure < Procedure.Storm),
         Procedure.Restore, Procedure.Restore, Procedure.FailMigration, Procedure.SlowMigration, Procedure.DeployMove,
-        Procedure.RepairJournal, Procedure.LoseShards, Procedure.LoseShards, .. Enumerable.Repeat(Procedure.Storm, 43),
+        Procedure.RepairJournal, Procedure.LoseShards, Procedure.LoseShards, .. Enumerable.Repeat(Procedure.Storm, 41),
     ];
 
     // Consecutive seeds take their first procedures from here in turn, so that a run of a few minutes misses none.
@@ -41,6 +41,7 @@ internal static class RandomPlans
         {
             Setup setup = OneIn(2, Setup.Disk) | OneIn(2, Setup.Wal) | OneIn(2, Setup.Tiny) | OneIn(3, Setup.Idle)
                 | OneIn(12, Setup.Sharded) | OneIn(4, Setup.Traced) | OneIn(4, Setup.Bytes);
+            setup |= setup.HasFlag(Setup.Sharded) ? OneIn(3, Setup.Seeds) : Setup.None;
             setup |= setup.HasFlag(Setup.Disk) ? Setup.None : OneIn(2, OneOf(Setup.Bare, Setup.Streamed));
             int nodes = OneOf(3, 3, 3, 4, 4, 5);
             return new(seed, nodes, random.Next(3) == 0, OneOf(7, 25, 60, 100_000, Plan.ByDefault), setup | (isLong ? 0 : Setup.Brief), []);
@@ -60,11 +61,11 @@ internal static class RandomPlans
 
         // These scripts must know which writes the survivors have, or why the members have stopped.
         Procedure.Recover or Procedure.LoseTwoNodes or Procedure.Skip or Procedure.DeployBrokenBuild =>
-            ~(Disturbance.Storm | Disturbance.Rollout | Mistakes),
+            ~(Disturbance.Storm | Disturbance.Rollout | Disturbance.StoreError | Mistakes),
 
         // These choose the build themselves.
         (>= Procedure.Deploy and <= Procedure.RollBack) or Procedure.DeployMove or Procedure.Restore or Procedure.AddStream
-            or Procedure.FailMigration or Procedure.SlowMigration => ~Disturbance.Rollout,
+            or Procedure.FailMigration or Procedure.SlowMigration or Procedure.RollBackTooLate => ~Disturbance.Rollout,
 
         // These check that innocent callers succeed, which a second fault would excuse. Storms have their mistakes and faults together.
         > Procedure.Storm => Disturbance.None,
@@ -96,8 +97,10 @@ internal static class RandomPlans
     private static int RarityOf(Disturbance disturbance, Plan plan) => disturbance switch
     {
         Disturbance.Storm => 2,
+        Disturbance.StoreError => plan.IsOnDisk ? 3 : 30,
+        Disturbance.SaveError => plan.IsOnDisk ? 30 : 4,
         Disturbance.Outage => plan.IsSharded ? 2 : 8,
-        Disturbance.FatalCommand or Disturbance.CrashTwice or Disturbance.Rollout or Disturbance.SaveError => 6,
+        Disturbance.FatalCommand or Disturbance.CrashTwice or Disturbance.Rollout => 6,
         _ => 3,
     };
 }

@@ -57,11 +57,18 @@ internal sealed class Requests(Cluster cluster, Clients clients)
         model.Read(await stream.QueryAsync(new Report(cluster.OneOf(-1, 1, 2)), token: token), least);
     });
 
+    /// <summary>The next command may be one that does not fit into a frame.</summary>
     private Task WatchAsync() => ManyAsync(3, () => CallAsync(async (stream, model, token) =>
     {
         using CancellationTokenSource limit = CancellationTokenSource.CreateLinkedTokenSource(token);
         limit.CancelAfter(TimeSpan.FromSeconds(5));
-        (int before, Booked next) = await stream.WatchAsync(limit.Token);
+        Task<(int, Booked)> watch = stream.WatchAsync(limit.Token);
+        if (cluster.Random.Next(4) == 0)
+        {
+            await ManyAsync(1, () => clients.CallOnceAsync(cluster.AnyNode(), model.Name, CommandKind.LargeCommand));
+        }
+
+        (int before, Booked next) = await watch;
         ViolationException.ThrowUnless(
             next.Place == before + 1 && next.Number != Book.Poison, "subscription has a gap", () => $"{model.Name}: {next} after {before}");
     }));

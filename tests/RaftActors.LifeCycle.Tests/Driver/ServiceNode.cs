@@ -92,6 +92,11 @@ internal sealed class ServiceNode(Cluster cluster, uint id, string address, Buil
 
     public override string ToString() => $"node {id}";
 
+    // The first seed may found a second cluster. And Akka.Remote can quarantine a node after a single failed connection.
+    private bool MayBeDowned(Machine machine) => cluster.Incidents.MayBeDowned(machine)
+        || (cluster.Plan.Setup.HasFlag(Setup.Seeds) && this == cluster.Nodes.FirstOrDefault())
+        || cluster.Trace.Lines.Exists(line => line.Contains("Unable to fulfill resend request", StringComparison.Ordinal));
+
     private Task InTurnAsync(Func<Task> action)
     {
         return _turn = RunAsync(_turn);
@@ -111,6 +116,7 @@ internal sealed class ServiceNode(Cluster cluster, uint id, string address, Buil
         HostApplicationBuilder builder = cluster.NewBuilder($"{this}", machine, cluster.WriteSettings(machine, this));
         IHost host = AppHost.Create(builder, cluster.Plan.App, Build, Platform, OnLeading, Publish);
         Stalls stalls = host.Services.GetRequiredService<Stalls>();
+        stalls.MayLosePower = cluster.Plan.Steps.Any(step => step.Has(Disturbance.PowerLoss | Disturbance.CrashTwice));
         stalls.KillProcess = () =>
         {
             cluster.Trace.Note($"  {this} dies in a command");
@@ -142,7 +148,7 @@ internal sealed class ServiceNode(Cluster cluster, uint id, string address, Buil
             if (_host == host && !machine.IsKilled)
             {
                 cluster.Trace.Note($"  {this} exits");
-                ViolationException.ThrowUnless(cluster.Incidents.MayBeDowned(machine), "a node is downed without a cause", ToString);
+                ViolationException.ThrowUnless(MayBeDowned(machine), "downed without a cause", ToString);
                 _ = RestartAsync(kill: false);
             }
         }

@@ -38,4 +38,7 @@ internal enum Setup
 
     /// <summary>The state in memory writes its snapshots and computes its hash itself.</summary>
     Streamed = 1024,
+
+    /// <summary>The Akka.Cluster has seed nodes, so a node that is alone may found a second one.</summary>
+    Seeds = 2048,
 }

@@ -26,13 +26,13 @@ internal sealed class Shards(Cluster cluster, Func<long> nextNumber)
     /// <summary>To all actors, of which each must answer within a second.</summary>
     public Task DepositToAllAsync(ServiceNode node) => Task.WhenAll(Ids.Select(id => DepositAsync(node.Get<IServiceProvider>(), id, 1)));
 
-    /// <summary>All nodes are up in one cluster, and each actor has what was acknowledged.</summary>
+    /// <summary>All nodes are up in one cluster, and reach each actor, which has what was acknowledged.</summary>
     public async Task CheckAsync()
     {
         await Cluster.UntilAsync("the Akka.Cluster does not settle", WhyUnsettledAsync);
         await Task.WhenAll(Ids.Select(id => Cluster.RetryAsync("a guarded actor does not answer", async () =>
         {
-            await DepositAsync(AnyHost(), id, seconds: 2);
+            await Task.WhenAll(Hosts.Select(host => DepositAsync(host, id, seconds: 2)));
             StreamModel model = cluster.Model.ListOf(id);
             int least = model.MinCount;
             model.Verify(await AskAsync<long[]>(AnyHost(), id, new Entries(), seconds: 2), least);
@@ -73,12 +73,14 @@ internal sealed class Shards(Cluster cluster, Func<long> nextNumber)
         foreach (IServiceProvider host in hosts)
         {
             Akka.Cluster.Cluster view = Akka.Cluster.Cluster.Get(host.GetRequiredService<ActorSystem>());
-            HealthReport health = await host.GetRequiredService<HealthCheckService>().CheckHealthAsync(c => c.Name == "raft-cluster");
+            HealthReport health = await host.GetRequiredService<HealthCheckService>().CheckHealthAsync();
             IEnumerable<string> up = view.State.Members.Where(member => member.Status == MemberStatus.Up)
                 .Select(member => $"{member.Address.Host}:{member.Address.Port}").Order(StringComparer.Ordinal);
-            if (health.Status != HealthStatus.Healthy || view.State.Members.Count != expected.Length || !up.SequenceEqual(expected))
+            bool isWell = health.Status != HealthStatus.Unhealthy && health.Entries["raft-cluster"].Status == HealthStatus.Healthy;
+            if (!isWell || view.State.Members.Count != expected.Length || !up.SequenceEqual(expected))
             {
-                return $"{view.SelfAddress} sees {string.Join(", ", view.State.Members)}: {health.Entries.Values.Single().Description}";
+                return $"{view.SelfAddress} sees {string.Join(", ", view.State.Members)}, and says: "
+                    + string.Join("; ", health.Entries.Values.Select(entry => entry.Description));
             }
         }
 

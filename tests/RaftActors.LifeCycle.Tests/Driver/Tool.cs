@@ -51,13 +51,13 @@ internal sealed partial class Tool(Cluster cluster)
         return new Result(run.Result, output.ToString(), EventLoop.Current.Now - began);
     }
 
-    /// <summary>Runs a command that needs neither settings nor a network.</summary>
-    public async Task<Result> RunOnFilesAsync(string[] words)
+    /// <summary>Runs a command that needs neither settings nor a network, and returns its exit code.</summary>
+    public async Task<int> RunOnFilesAsync(string[] words)
     {
         StringBuilder output = new();
         int code = await ConsoleCapture.RunAsync(() => Node.Program.Main(words), output);
-        cluster.Trace.Note($"  raftactors {string.Join(' ', words)} ends with {code}");
-        return new Result(code, output.ToString(), TimeSpan.Zero);
+        cluster.Trace.Note($"  raftactors {string.Join(' ', words)} ends with {code}: {output.ToString().TrimEnd()}");
+        return code;
     }
 
     /// <summary>Runs a command until it succeeds, with the confirmation that it asks for if <paramref name="confirms"/> is set.</summary>
