@@ -16,6 +16,8 @@ public static class Waits
 
     public static bool WaitAll(Task[] tasks, TimeSpan timeout) => Wait(Task.WhenAll(tasks), timeout);
 
+    public static IAsyncEnumerable<Task<T>> WhenEach<T>(Task<T>[] tasks) => WhenEach(tasks.AsEnumerable());
+
     public static IAsyncEnumerable<Task<T>> WhenEach<T>(IEnumerable<Task<T>> tasks)
     {
         // The channel is rewritten too, unlike an async method of this assembly.

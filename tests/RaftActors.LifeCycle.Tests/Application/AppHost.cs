@@ -65,6 +65,15 @@ internal static class AppHost
         return builder.Build();
     }
 
+    /// <summary>A cluster of its own, which has only a journal.</summary>
+    public static IHost CreateArchive(HostApplicationBuilder builder, string address)
+    {
+        builder.Services.AddAkka(SystemName, akka => LogToHost(akka)
+            .WithRaft(raft => (raft.NodeId, raft.Nodes["1"], raft.Hocon) = (1, address, builder.Configuration["Raft:Hocon"]))
+            .WithRaftPersistence());
+        return builder.Build();
+    }
+
     public static HostApplicationBuilder NewBuilder(string appSettings, ILoggerProvider log, OnGuardedStart onGuardedStart)
     {
         HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);

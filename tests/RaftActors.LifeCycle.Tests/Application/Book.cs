@@ -108,7 +108,7 @@ internal abstract class Book(Build build, MemoryFault fault, Stalls stalls, Data
 
     protected ulong Hash() => NumberFile.HashOf([Fees, Users.Count, .. Numbers]);
 
-    protected void BeforeSave() => stalls.BeforeSave();
+    protected void BeforeSave() => stalls.OnSave?.Invoke();
 
     protected IStateStore OpenDatabase(string directory) => new FaultyStore((Database = database).Open(directory), directory, stalls);
 

@@ -13,7 +13,7 @@ internal static class NumberFile
         byte[] bytes = MemoryMarshal.AsBytes(numbers.AsSpan()).ToArray();
         await destination.WriteAsync(bytes.AsMemory(0, bytes.Length / 2), token);
         await Task.Delay(3, token);
-        stalls.BeforeSave();
+        stalls.OnSave?.Invoke();
         await destination.WriteAsync(bytes.AsMemory(bytes.Length / 2), token);
     }
 

@@ -16,7 +16,8 @@ internal sealed class Stalls
     /// <summary>Cuts the process off from its disk and the network.</summary>
     public Action KillProcess { get; set; } = () => { };
 
-    public bool IsSaveBroken { get; set; }
+    /// <summary>Runs whenever a state in memory is saved.</summary>
+    public Action? OnSave { get; set; }
 
     /// <summary>Makes what the writes and syncs of a <see cref="FaultyStore"/> throw; null while they work.</summary>
     public Func<Exception>? StoreError { get; set; }
@@ -32,14 +33,6 @@ internal sealed class Stalls
         if (_ended.Task.Wait(duration))
         {
             throw Fatal("The process has ended.");
-        }
-    }
-
-    public void BeforeSave()
-    {
-        if (IsSaveBroken)
-        {
-            throw new InvalidOperationException("The state cannot be saved.");
         }
     }
 

@@ -80,8 +80,7 @@ internal sealed class DiskDamage(Cluster cluster, Tool tool, NodeChanges nodes)
         bytes[cluster.OneOf(0, first.Offset) + cluster.Random.Next(16)] ^= 4;
         File.WriteAllBytes(segment, bytes);
 
-        node.HasDamagedLog = true;
-        await node.StartAsync();
+        await node.TryStartAsync();
         await EventLoop.DelayAsync(2);
         await Cluster.TryAsync(async () =>
             ViolationException.ThrowUnless(!(await node.StatusAsync()).Any(s => s.IsReady), "a damaged log is served", node.ToString));

@@ -167,6 +167,8 @@ internal sealed class Life
             Procedure.FinishDeployment => _deployments.FinishAsync(),
             Procedure.RollBack => _deployments.RollBackAsync(pick),
             Procedure.RollBackTooLate => _additions.RollBackTooLateAsync(pick),
+            Procedure.Misconfigure => new WrongSettings(_cluster, _nodes).DeployAsync(pick),
+            Procedure.MoveJournal => new SqlMoves(_cluster, _tool, _clients).MoveAsync(),
             Procedure.DeployBrokenBuild => _deployments.DeployBrokenAsync(),
             Procedure.Snapshot => _deployments.SnapshotAsync(),
             Procedure.Backup => _repairs.BackUpAsync(pick),

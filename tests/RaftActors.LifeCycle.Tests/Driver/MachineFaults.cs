@@ -72,7 +72,7 @@ internal sealed class MachineFaults(Cluster cluster)
             Disturbance.SlowLink => isOn => machine.LinkDelay = isOn ? SlowHop : default,
             Disturbance.ClockJump => isOn => machine.ClockOffset = TimeSpan.FromSeconds(isOn ? cluster.Random.Next(-90, 90) : 0),
             Disturbance.Reset => _ => cluster.Network.Reset(machine),
-            Disturbance.SaveError => isOn => stalls.IsSaveBroken = isOn,
+            Disturbance.SaveError => isOn => stalls.OnSave = isOn ? () => throw new InvalidOperationException("No save.") : null,
             Disturbance.StoreError => isOn => stalls.StoreError = isOn ? DrawStoreError(node) : null,
             Disturbance.DiskError => isOn => machine.IsDiskBroken = isOn,
             Disturbance.NoSpace when machine.Disk.Drive is { } drive =>

@@ -35,6 +35,8 @@ internal enum Procedure
     Demote,
     DamageLog,
     RollBackTooLate,
+    Misconfigure,
+    MoveJournal,
     Storm,
 
     // From here on, the mistakes of an application.

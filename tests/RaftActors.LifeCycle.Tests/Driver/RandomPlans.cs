@@ -13,7 +13,7 @@ internal static class RandomPlans
     [
         .. Enum.GetValues<Procedure>(), .. Enum.GetValues<Procedure>().Where(procedure => procedure < Procedure.Storm),
         Procedure.Restore, Procedure.Restore, Procedure.FailMigration, Procedure.SlowMigration, Procedure.DeployMove,
-        Procedure.RepairJournal, Procedure.LoseShards, Procedure.LoseShards, .. Enumerable.Repeat(Procedure.Storm, 41),
+        Procedure.RepairJournal, Procedure.LoseShards, Procedure.LoseShards, .. Enumerable.Repeat(Procedure.Storm, 40),
     ];
 
     // Consecutive seeds take their first procedures from here in turn, so that a run of a few minutes misses none.
@@ -25,7 +25,7 @@ internal static class RandomPlans
     public static Plan Draw(int seed)
     {
         Random random = RandomOf(seed);
-        bool isLong = random.Next(50) == 0;
+        bool isLong = random.Next(100) == 0;
         Procedure first = Rotation[(uint)seed % Rotation.Length];
         Plan plan = Enumerable.InfiniteSequence(0, 1).Select(_ => DrawService()).First(service => Fits(first, service));
         Disturbance[] own =
@@ -84,6 +84,7 @@ internal static class RandomPlans
         Procedure.DeployMove or Procedure.SlowMigration when plan.App.State is StateKind.Bare or StateKind.Streamed => false,
         Procedure.LoseStores or Procedure.CorrectSql => plan.IsOnDisk,
         Procedure.RepairJournal => plan.HasJournal,
+        Procedure.MoveJournal => plan is { IsOnDisk: true, IsSharded: false },
         Procedure.DamageLog => plan.Setup.HasFlag(Setup.Wal),
         Procedure.DeployMove or Procedure.DeployOtherResults => !plan.IsOnDisk,
         Procedure.BlockFinalization or Procedure.FailMigration or Procedure.SlowMigration => !plan.IsManual,

@@ -45,9 +45,6 @@ internal sealed class ServiceNode(Cluster cluster, uint id, string address, Buil
     /// <summary>Since its latest start.</summary>
     public bool HasHadDiskError { get; set; }
 
-    /// <summary>So its start may be refused.</summary>
-    public bool HasDamagedLog { get; set; }
-
     public Machine? Machine { get; private set; }
 
     public bool IsRunning => _host is not null;
@@ -74,6 +71,14 @@ internal sealed class ServiceNode(Cluster cluster, uint id, string address, Buil
         CallAsync(_ => Task.WhenAll(Streams.Streams.Select(id => Streams.GetStream(id).GetStatusAsync())));
 
     public Task StartAsync() => InTurnAsync(StartNowAsync);
+
+    /// <summary>Starts it with these further settings. Returns why that has failed, or null.</summary>
+    public async Task<string?> TryStartAsync(string hocon = "")
+    {
+        string? refusal = null;
+        await InTurnAsync(async () => refusal = await TryStartNowAsync(hocon));
+        return refusal;
+    }
 
     public Task StopAsync(bool kill) => InTurnAsync(() => StopNowAsync(kill));
 
@@ -110,10 +115,17 @@ internal sealed class ServiceNode(Cluster cluster, uint id, string address, Buil
 
     private async Task StartNowAsync()
     {
+        string? refusal = await TryStartNowAsync(hocon: "");
+        ViolationException.ThrowUnless(refusal is null, "node does not start", () => $"{this}: {refusal}");
+    }
+
+    private async Task<string?> TryStartNowAsync(string hocon)
+    {
         cluster.Trace.Note($"  {this} starts: {Build}");
         Machine machine = Machine = cluster.NewMachine(Disk);
         (machine.IsPartitioned, HasHadDiskError) = (IsIsolated, false);
         HostApplicationBuilder builder = cluster.NewBuilder($"{this}", machine, cluster.WriteSettings(machine, this));
+        builder.Configuration["Raft:Hocon"] += $"\n{hocon}";
         IHost host = AppHost.Create(builder, cluster.Plan.App, Build, Platform, OnLeading, Publish);
         Stalls stalls = host.Services.GetRequiredService<Stalls>();
         stalls.MayLosePower = cluster.Plan.Steps.Any(step => step.Has(Disturbance.PowerLoss | Disturbance.CrashTwice));
@@ -139,8 +151,10 @@ internal sealed class ServiceNode(Cluster cluster, uint id, string address, Buil
         {
             cluster.Bury(machine, host);
             cluster.Trace.Note($"  {this} does not start: {e}");
-            ViolationException.ThrowUnless(HasDamagedLog, "node does not start", () => $"{this}: {e.Message}");
+            return e.Message;
         }
+
+        return null;
 
         // Akka.Cluster has downed the node, and its supervisor restarts it.
         void OnExit()

@@ -12,7 +12,7 @@ public sealed class BannedApisSpec
     [InlineData("RaftActors.Features")]
     [InlineData("RaftActors.Hosting", "EphemeralPort", "TestNode", "StartExit")]
     [InlineData("RaftActors.Journal", "DiskProbe")]
-    [InlineData("RaftActors.Node", "PeerPort", "Cultures", "RaftSide", "SimulatedSeeds")]
+    [InlineData("RaftActors.Node", "PeerPort", "Cultures", "SimulatedSeeds")]
     [InlineData("RaftActors.Persistence")]
     [InlineData("RaftActors.Protocol")]
     [InlineData("RaftActors.Serialization")]

@@ -1,0 +1,54 @@
+using static RaftActors.LifeCycle.Tests.Model.ViolationException;
+
+namespace RaftActors.LifeCycle.Tests.Driver;
+
+/// <summary>A node is deployed with one wrong setting after another. Each start must be refused, name the key, and harm nothing.</summary>
+internal sealed class WrongSettings(Cluster cluster, NodeChanges nodes)
+{
+    private static readonly (string Key, string Value)[] OfStreams =
+    [
+        ("raft-actors.stream-defaults.election-timeout-min", "1ms"), ("raft-actors.stream-defaults.heartbeat-intervall", "1s"),
+        ("raft-actors.stream-defaults.compression", "zip"), ("raft-actors.stream-defaults.max-batch-entries", "0"),
+    ];
+
+    private static readonly (string Key, string Value)[] OfLog =
+    [
+        ("raft-actors.journal.wal.fsync", "sometimes"), ("raft-actors.journal.wal.spare-segments", "-1"),
+        ("raft-actors.journal.wal.rewrite-garbage-ratio", "2"), ("raft-actors.journal.wal.max-concurrent-replays", "0"),
+        ("raft-actors.journal.wal.max-batch-bytes", "1"), ("raft-actors.journal.wal.idle-mark", "soon"),
+    ];
+
+    private static readonly (string Key, string Value)[] OfJournal =
+    [
+        ("akka.persistence.raft.voter", "[]"), ("akka.persistence.raft.voters", "\"host:1\""), ("akka.persistence.raft.voters", "[{}]"),
+        ("akka.persistence.raft.stream", "\" \""), ("akka.persistence.raft.timeout", "1ms"), ("akka.persistence.raft.timeout", "soon"),
+        ("akka.persistence.journal.raft.timeout", "5s"),
+    ];
+
+    private static readonly (string Key, string Value)[] OfCluster =
+    [
+        ("akka.cluster.seed-nodes", "[\"akka.ssl.tcp://shop@seed.invalid:1\"]"),
+        ("akka.cluster.seed-nodes", "[\"akka.tcp://other@seed.invalid:1\"]"),
+        ("akka.cluster.seed-nodes", "[\"akka.tcp://shop@seed.invalid:0\"]"),
+    ];
+
+    public async Task DeployAsync(int pick)
+    {
+        await nodes.GrowAndSettleAsync(3);
+        ServiceNode node = cluster.Nodes[pick % cluster.Nodes.Count];
+        (string Key, string Value)[] possible =
+        [
+            .. OfStreams, .. cluster.Plan.Setup.HasFlag(Setup.Wal) ? OfLog : [], .. cluster.Plan.HasJournal ? OfJournal : [],
+            .. cluster.Plan.IsSharded ? OfCluster : [],
+        ];
+        await node.StopAsync(kill: false);
+        foreach ((string key, string value) in cluster.Random.GetItems(possible, 4))
+        {
+            string? refusal = await node.TryStartAsync($"{key} = {value}");
+            bool namesKey = refusal?.Contains(key.Split('.')[^1], StringComparison.Ordinal) == true;
+            ThrowUnless(namesKey, "a wrong setting is not named", () => $"{key} = {value}: {refusal ?? "the node has started"}");
+        }
+
+        await node.StartAsync();
+    }
+}
