@@ -15,23 +15,34 @@ internal sealed class WatchRepairActor : UntypedActor, IWithTimers
 {
     public const string Name = "raft-watches";
 
-    private static readonly TimeSpan Interval = TimeSpan.FromSeconds(3);
+    // Akka copies all remote watches for each check. So checks are frequent only for a while after a new connection.
+    private const int TicksPerMinute = 20;
+
+    private static readonly TimeSpan Interval = TimeSpan.FromMinutes(1) / TicksPerMinute;
     private static readonly Tick Next = new();
 
     private readonly ILoggingAdapter _log = Context.GetLogger();
     private IActorRef? _remoteWatcher;
     private IActorRef[] _watched = [];
     private int _round;
+    private int _ticksSinceConnection;
 
     public ITimerScheduler Timers { get; set; } = null!;
 
-    protected override void PreStart() => Timers.StartPeriodicTimer(Next, Next, Interval);
+    protected override void PreStart()
+    {
+        Context.System.EventStream.Subscribe(Self, typeof(AssociatedEvent));
+        Timers.StartPeriodicTimer(Next, Next, Interval);
+    }
 
     protected override void OnReceive(object message)
     {
         switch (message)
         {
-            case Tick:
+            case AssociatedEvent:
+                _ticksSinceConnection = 0;
+                break;
+            case Tick when ++_ticksSinceConnection < TicksPerMinute || _ticksSinceConnection % TicksPerMinute == 0:
                 Context.ActorSelection("/system/remote-watcher").Tell(RemoteWatcher.Stats.Empty, Self);
                 break;
             case RemoteWatcher.Stats watches:

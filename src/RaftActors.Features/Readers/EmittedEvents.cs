@@ -100,9 +100,8 @@ internal sealed class EmittedEvents
             return false;
         }
 
-        // A reader that has already lost events holds none. One that has not started yet needs all.
-        bool awaitsReader = known == 0 && options?.DeclaredReaders.All(readers.ContainsKey) == false;
-        long upTo = awaitsReader ? 0 : readers.Values.Where(position => position >= known).Append(_obsoleteUpTo).Min();
+        // A reader that has already lost events holds none.
+        long upTo = readers.Values.Where(position => position >= known).Append(_obsoleteUpTo).Min();
         if (upTo <= _trimmedUpTo && _bytes <= limit)
         {
             return false;

@@ -1,7 +1,14 @@
 namespace RaftActors.Features.Readers;
 
 /// <summary>The reader with this name needs the commands after the position.</summary>
-internal readonly record struct ReaderPosition(string Name, LogIndex Position);
+internal readonly record struct ReaderPosition(string Name, LogIndex Position)
+{
+    /// <summary>What an operator is told about one that <see cref="IsUnstarted"/>.</summary>
+    public const string AwaitsStart = "It has not started yet. Let a node that has it lead this stream, or remove it from this node";
+
+    /// <summary>See <see cref="ReaderState.Unstarted"/>.</summary>
+    public bool IsUnstarted { get; init; }
+}
 
 /// <summary>
 /// The positions after which a member keeps its log. Readers move on, but whoever starts from a snapshot finds them where they were in
@@ -17,9 +24,6 @@ internal sealed class HeldPositions(Func<LogIndex, bool?> isReadable)
     /// <summary>As the state machine's actor has last reported it.</summary>
     public ReaderState State { get; private set; } = ReaderState.Empty;
 
-    /// <summary>The names of the readers that need the whole log for as long as they have stored no position.</summary>
-    public Func<IEnumerable<string>> Expected { get; init; } = static () => [];
-
     /// <summary>Where the readers are now, lowest first, also those that have lost commands.</summary>
     public ReaderPosition[] Current => [.. Of(State).OrderBy(static r => r.Position)];
 
@@ -29,8 +33,8 @@ internal sealed class HeldPositions(Func<LogIndex, bool?> isReadable)
     /// <summary>What an operator may not truncate, lowest first. The snapshot's positions are only a precaution.</summary>
     public ReaderPosition[] InUse => Readable(Of(State).Concat(Leased).Concat(Unstarted));
 
-    public IEnumerable<ReaderPosition> Unstarted =>
-        Expected().Where(name => !State.Positions.ContainsKey(name)).Select(static name => new ReaderPosition(name, LogIndex.Zero));
+    private IEnumerable<ReaderPosition> Unstarted =>
+        State.Unstarted.Select(static name => new ReaderPosition(name, LogIndex.Zero) { IsUnstarted = true });
 
     private IEnumerable<ReaderPosition> Leased => _leases.Where(static lease => !lease.IsOver).SelectMany(static lease => lease.Positions);
 

@@ -12,6 +12,9 @@ internal sealed record ReaderState(ImmutableSortedDictionary<string, long> Posit
 {
     public static ReaderState Empty { get; } =
         new(ImmutableSortedDictionary.Create<string, long>(StringComparer.Ordinal), new IneffectiveView(default, LogIndex.Zero), null);
+
+    /// <summary>The readers that need the whole log, because the application declares them and they have no position yet.</summary>
+    public ImmutableArray<string> Unstarted { get; init; } = [];
 }
 
 /// <summary>The log has been compacted, and no subscription can start before this index any more.</summary>

@@ -18,6 +18,9 @@ internal sealed class ReaderTable : FeatureTable
     private const byte ReadersSection = 4;
     private const byte IneffectiveSection = 5;
 
+    // The declared readers that this member has seen with a position. One that is released later holds nothing.
+    private readonly HashSet<string> _started = [];
+
     private ReaderState _published = ReaderState.Empty;
     private IRecordStore? _records;
     private IneffectiveRecords? _storedIneffective;
@@ -38,6 +41,15 @@ internal sealed class ReaderTable : FeatureTable
         Positions.Aggregate(0UL, static (sum, reader) => sum + TableFormat.DigestOf(reader.Key, reader.Value, 0));
 
     public override bool HasUrgentNews => _published.Positions != Positions;
+
+    /// <summary>The declared readers of a log that was never compacted, until they have stored their first position.</summary>
+    private IEnumerable<string> Unstarted => _options is { DeclaredReaders: [_, ..] declared } && Ineffective.KnownAfter == LogIndex.Zero
+        && _started.Count < declared.Count
+            ? declared.Where(name => !_started.Contains(name) && !Positions.ContainsKey(name))
+            : [];
+
+    /// <summary>The positions after which events are kept.</summary>
+    private ImmutableSortedDictionary<string, long> Holders => Unstarted.Aggregate(Positions, static (all, name) => all.Add(name, 0));
 
     public override NotApplied? Admit(in CommandEnvelope envelope, long time)
     {
@@ -72,10 +84,11 @@ internal sealed class ReaderTable : FeatureTable
 
     public override void Publish(EffectQueue effects, FeatureOptions options)
     {
+        bool isFirst = _options is null && options.DeclaredReaders.Count > 0;
         _options = options;
         if (_records is null)
         {
-            Events.Trim(Positions, options);
+            Events.Trim(Holders, options);
         }
 
         if (_published.EventsAfter < Events.KnownAfter)
@@ -86,9 +99,11 @@ internal sealed class ReaderTable : FeatureTable
             }
         }
 
-        if (_published.Positions != Positions || _published.Ineffective != Ineffective.View || _published.EventsAfter != Events.KnownAfter)
+        if (isFirst || _published.Positions != Positions || _published.Ineffective != Ineffective.View
+            || _published.EventsAfter != Events.KnownAfter)
         {
-            effects.Post(_published = new ReaderState(Positions, Ineffective.View, Events.KnownAfter));
+            _started.UnionWith(options.DeclaredReaders.Where(Positions.ContainsKey));
+            effects.Post(_published = new ReaderState(Positions, Ineffective.View, Events.KnownAfter) { Unstarted = [.. Unstarted] });
         }
     }
 
@@ -100,7 +115,7 @@ internal sealed class ReaderTable : FeatureTable
         }
 
         sections.Write(IneffectiveSection, Ineffective.View.Write);
-        Events.Save(sections, Positions, _options);
+        Events.Save(sections, Holders, _options);
     }
 
     public override void Load(SectionReader sections, LogIndex snapshot)
@@ -145,10 +160,10 @@ internal sealed class ReaderTable : FeatureTable
     public override void Flush()
     {
         _storedIneffective!.Flush();
-        Events.Flush(Positions, _options);
+        Events.Flush(Holders, _options);
     }
 
-    public override bool DeleteGarbage(int limit) => Events.Trim(Positions, _options, limit);
+    public override bool DeleteGarbage(int limit) => Events.Trim(Holders, _options, limit);
 
     private static void Write(BinaryWriter to, ImmutableSortedDictionary<string, long> positions)
     {

@@ -95,7 +95,9 @@ internal sealed class LeaderReview(RaftState state, Succession succession, Leade
         && succession.Best(leadership, peer => state.IsHeard(peer) && peer.Flow.TimesUnreadable == 0 && !AwaitsHungRead(peer)) is null
         && succession.IsReplaceable(leadership);
 
-    private bool AwaitsHungRead(PeerProgress peer) => state.Reads.IsStuck(peer.Id, state.Options.ElectionTimeoutMax * 1.5);
+    /// <summary>With manual elections nobody might campaign, and a slow read is better than no leader.</summary>
+    private bool AwaitsHungRead(PeerProgress peer) =>
+        !state.Options.ManualElection && state.Reads.IsStuck(peer.Id, state.Options.ElectionTimeoutMax * 1.5);
 
     private bool YieldToFitter(Leadership leadership) => state switch
     {

@@ -80,6 +80,26 @@ public sealed class DurableReaderSpec
         Assert.Equal([("ann", 1), ("notes", 1)], _broker.Received.Order());
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Released_reader_must_keep_nothing_from_a_purge(bool isCompacted)
+    {
+        await using VirtualHosts cluster = await StartAsync<Outbox>(1);
+        string[] purge = ["purge", "--node", cluster.Address(1), "--confirm", "purge deleted data"];
+        Assert.Equal(0, isCompacted ? (await cluster.RunToolAsync(purge)).Code : 0);
+        await cluster.Notes(1).WriteAsync<Note, object?>(new Note("hang"));
+        await cluster.Notes(1).WriteAsync<Note, object?>(new Note("a secret"));
+        Assert.Equal(1, (await cluster.RunToolAsync(purge)).Code);
+
+        await cluster.Notes(1).ReleaseLogAsync(_reader);
+
+        Assert.Equal(0, (await cluster.RunToolAsync(purge)).Code);
+        string backup = cluster.Folder.File("notes.backup");
+        Assert.Equal(0, (await cluster.RunToolAsync("backup", "--node", cluster.Address(1), "--stream", "notes", "--out", backup)).Code);
+        Assert.DoesNotContain("a secret", File.ReadAllText(backup), StringComparison.Ordinal);
+    }
+
     [Fact]
     public async Task Reader_that_has_lost_commands_must_stop_until_somebody_decides()
     {

@@ -6,6 +6,9 @@ namespace RaftActors.LifeCycle.Tests.Application;
 internal sealed class FaultyStore(IStateStore engine, string directory, Stalls stalls) : IStateStore, IStoreWrapper
 {
     private const string Synced = "synced";
+    private const int NoSpaceError = 28;
+
+    private readonly int _damagesBefore = stalls.StoreDamages;
 
     public IStateStore Engine => engine;
 
@@ -27,7 +30,15 @@ internal sealed class FaultyStore(IStateStore engine, string directory, Stalls s
 
     public void BeginBatch() => engine.BeginBatch();
 
-    public void BeginCommand(EntryId id, DateTimeOffset now) => engine.BeginCommand(id, now);
+    public void BeginCommand(EntryId id, DateTimeOffset now)
+    {
+        if (stalls.StoreDamages > _damagesBefore)
+        {
+            throw new InvalidDataException("database disk image is malformed");
+        }
+
+        engine.BeginCommand(id, now);
+    }
 
     public void BeginVersionRaise(EntryId id, DateTimeOffset now) => engine.BeginVersionRaise(id, now);
 
@@ -37,13 +48,13 @@ internal sealed class FaultyStore(IStateStore engine, string directory, Stalls s
 
     public void CommitBatch()
     {
-        stalls.BeforeStoreWrite();
+        RequireSpace();
         engine.CommitBatch();
     }
 
     public async Task SyncAsync()
     {
-        stalls.BeforeStoreWrite();
+        RequireSpace();
         await engine.SyncAsync();
         if (stalls.MayLosePower && Directory.Exists(directory))
         {
@@ -67,9 +78,17 @@ internal sealed class FaultyStore(IStateStore engine, string directory, Stalls s
 
     public Task ImportAsync(Stream source, CancellationToken cancellationToken)
     {
-        stalls.BeforeStoreWrite();
+        RequireSpace();
         return engine.ImportAsync(source, cancellationToken);
     }
 
     public void Dispose() => engine.Dispose();
+
+    private void RequireSpace()
+    {
+        if (stalls.AreStoresFull)
+        {
+            throw new IOException("No space left on device", NoSpaceError);
+        }
+    }
 }

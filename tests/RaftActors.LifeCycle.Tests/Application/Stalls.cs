@@ -19,8 +19,11 @@ internal sealed class Stalls
     /// <summary>Runs whenever a state in memory is saved.</summary>
     public Action? OnSave { get; set; }
 
-    /// <summary>Makes what the writes and syncs of a <see cref="FaultyStore"/> throw; null while they work.</summary>
-    public Func<Exception>? StoreError { get; set; }
+    /// <summary>The writes and syncs of each <see cref="FaultyStore"/> fail.</summary>
+    public bool AreStoresFull { get; set; }
+
+    /// <summary>How often the stores that were open have been damaged.</summary>
+    public int StoreDamages { get; set; }
 
     /// <summary>Only then is it worth keeping a copy of each store at its latest sync.</summary>
     public bool MayLosePower { get; set; }
@@ -33,14 +36,6 @@ internal sealed class Stalls
         if (_ended.Task.Wait(duration))
         {
             throw Fatal("The process has ended.");
-        }
-    }
-
-    public void BeforeStoreWrite()
-    {
-        if (StoreError is { } error)
-        {
-            throw error();
         }
     }
 

@@ -87,8 +87,11 @@ internal sealed class DiskDamage(Cluster cluster, Tool tool, NodeChanges nodes)
         await node.StopAsync(kill: true);
 
         ViolationException.ThrowUnless(!await SucceedsAsync("verify"), "damage is not found", node.ToString);
-        bool isRepaired = await SucceedsAsync("repair", "--accept-loss");
-        ViolationException.ThrowUnless(await SucceedsAsync("verify") == isRepaired, "a repair's result is wrong", node.ToString);
+        string[] files = Directory.GetFileSystemEntries(FolderOfLog());
+        bool isRight = await SucceedsAsync("repair", "--accept-loss")
+            ? await SucceedsAsync("verify")
+            : files.SequenceEqual(Directory.GetFileSystemEntries(FolderOfLog()));
+        ViolationException.ThrowUnless(isRight, "a repair's result is wrong", node.ToString);
         await nodes.ReplaceDiskAsync(node);
 
         string FolderOfLog() => Path.Combine(node.Disk.Drive!.Folder, "log");

@@ -67,7 +67,7 @@ internal sealed class Guest(Cluster cluster)
         else if (_machine is { IsPartitioned: false } machine)
         {
             cluster.Trace.Note("  the guest is cut off");
-            machine.IsPartitioned = cluster.Incidents.HasLostContact = true;
+            machine.IsPartitioned = true;
             await EventLoop.DelayAsync(cluster.UpTo(20));
             machine.IsPartitioned = false;
         }

@@ -1,3 +1,4 @@
+using System.Text.RegularExpressions;
 using RaftActors.LifeCycle.Tests.Application;
 using static RaftActors.LifeCycle.Tests.Model.ViolationException;
 
@@ -33,7 +34,11 @@ internal sealed class JournalRepairs(Cluster cluster, Tool tool, Clients clients
             await (isSnapshot ? writer.AskAsync<long>(new Account.Trim(0, Account.Unreadable)) : Task.CompletedTask);
             writer.Stop();
         });
-        ThrowUnless(await RecoverAsync(id) is null, "an unreadable record is passed over", () => id);
+        await Cluster.UntilAsync("an unreadable record is not named", async () =>
+        {
+            ThrowUnless(await RecoverAsync(id) is null, "an unreadable record is passed over", () => id);
+            return cluster.Trace.Lines.Exists(line => Regex.IsMatch(line, $"of '{id}'.* cannot be read")) ? null : id;
+        });
 
         (string record, string file) = ($"{at} --id {id} {(isSnapshot ? "--snapshot 3" : "--event 2")}", "");
         if (!removes)

@@ -73,7 +73,8 @@ internal sealed class MachineFaults(Cluster cluster)
             Disturbance.ClockJump => isOn => machine.ClockOffset = TimeSpan.FromSeconds(isOn ? cluster.Random.Next(-90, 90) : 0),
             Disturbance.Reset => _ => cluster.Network.Reset(machine),
             Disturbance.SaveError => isOn => stalls.OnSave = isOn ? () => throw new InvalidOperationException("No save.") : null,
-            Disturbance.StoreError => isOn => stalls.StoreError = isOn ? DrawStoreError(node) : null,
+            Disturbance.StoreError when MayDamage(node) => isOn => stalls.StoreDamages += isOn ? 1 : 0,
+            Disturbance.StoreError => isOn => stalls.AreStoresFull = isOn,
             Disturbance.DiskError => isOn => machine.IsDiskBroken = isOn,
             Disturbance.NoSpace when machine.Disk.Drive is { } drive =>
                 isOn => drive.FreeBytes = isOn ? cluster.OneOf(0, 0, 100 << 20) : Drive.UsualFreeBytes,
@@ -82,7 +83,7 @@ internal sealed class MachineFaults(Cluster cluster)
         };
         cluster.Resource.HasSeenWrongClock |= fault == Disturbance.ClockJump;
         cluster.Incidents.HasLostContact |= fault is Disturbance.Partition or Disturbance.Freeze;
-        node.HasHadDiskError |= fault is Disturbance.DiskError or Disturbance.StoreError;
+        node.HasHadDiskError |= fault == Disturbance.DiskError;
         _lasting[(machine, fault)] = _lasting.GetValueOrDefault((machine, fault)) + 1;
         set(true);
         string size = fault == Disturbance.ClockJump ? $" by {machine.ClockOffset.TotalSeconds} s" : "";
@@ -104,10 +105,7 @@ internal sealed class MachineFaults(Cluster cluster)
         sender.CutOffFrom.Remove(receiver);
     }
 
-    private Func<Exception> DrawStoreError(ServiceNode node) =>
-        cluster.Nodes.Count >= 3 && cluster.Random.Next(2) == 0 && (_withDamage ??= node) == node
-            ? () => new InvalidDataException("database disk image is malformed")
-            : () => new IOException("No space left on device", hresult: 28);
+    private bool MayDamage(ServiceNode node) => cluster.Nodes.Count >= 3 && (_withDamage ??= node) == node;
 
     private async Task CrashTwiceAsync(ServiceNode node, double seconds)
     {

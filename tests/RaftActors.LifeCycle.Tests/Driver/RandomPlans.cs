@@ -40,7 +40,7 @@ internal static class RandomPlans
         Plan DrawService()
         {
             Setup setup = OneIn(2, Setup.Disk) | OneIn(2, Setup.Wal) | OneIn(2, Setup.Tiny) | OneIn(3, Setup.Idle)
-                | OneIn(12, Setup.Sharded) | OneIn(4, Setup.Traced) | OneIn(4, Setup.Bytes);
+                | OneIn(18, Setup.Sharded) | OneIn(4, Setup.Traced) | OneIn(4, Setup.Bytes);
             setup |= setup.HasFlag(Setup.Sharded) ? OneIn(3, Setup.Seeds) : Setup.None;
             setup |= setup.HasFlag(Setup.Disk) ? Setup.None : OneIn(2, OneOf(Setup.Bare, Setup.Streamed));
             int nodes = OneOf(3, 3, 3, 4, 4, 5);

@@ -187,8 +187,8 @@ internal sealed class MemberPurge(RaftStream stream, Lazy<SnapshotStorage> snaps
 
             return behind.Count > 0 ? "a reader is behind" : null;
         }).ConfigureAwait(false);
-        behind.ForEach(reader => Note(
-            $"reader '{reader.Name}' holds the commands after index {reader.Position}. Let it catch up, or release it (ReleaseLogAsync)"));
+        behind.ForEach(reader => Note($"reader '{reader.Name}' holds the commands after index {reader.Position}. "
+            + (reader.IsUnstarted ? ReaderPosition.AwaitsStart : "Let it catch up, or release it (ReleaseLogAsync)")));
         return behind.Count > 0;
     }
 

@@ -33,8 +33,7 @@ internal sealed class HeldLog(
     // A member that is being rebuilt may not know the readers.
     public bool NeedsBaseSnapshot => machine.Typed is not null && (applying.HasStopped || Positions.All.Any(r => r.Position < Base));
 
-    public HeldPositions Positions =>
-        field ??= new(IsReadable) { Expected = () => Base == LogIndex.Zero ? node.Link.Definition.Readers : [] };
+    public HeldPositions Positions => field ??= new(IsReadable);
 
     private LogIndex Base => node.Core.LogBase.Index;
 
@@ -89,8 +88,8 @@ internal sealed class HeldLog(
             return null;
         }
 
-        string remedy = Positions.Current.Contains(lowest) ? "If it is gone for good, release it (ReleaseLogAsync)"
-            : Positions.Unstarted.Contains(lowest) ? "It has not started yet. It does that when a node that has it leads this stream"
+        string remedy = lowest.IsUnstarted ? ReaderPosition.AwaitsStart
+            : Positions.Current.Contains(lowest) ? "If it is gone for good, release it (ReleaseLogAsync)"
             : "It has moved on, but a running backup or snapshot transfer has that position. Repeat the request when that has ended";
         return new($"reader '{lowest.Name}' holds the log after index {lowest.Position}. {remedy}", FirstHeld(lowest));
 
