@@ -9,9 +9,13 @@ internal sealed class Incidents
     // By the full names of the streams. A bad timer may fire in any later step.
     private readonly HashSet<string> _withBadCommands = [];
     private readonly HashSet<string> _withBadTimers = [];
+    private readonly HashSet<string> _withoutLeader = [];
 
     /// <summary>After a bad command, these streams have lost a leader, which may have been deciding about it.</summary>
-    public HashSet<string> Undecided { get; } = [];
+    public IEnumerable<string> Undecided => HasFailedStores ? WithBadEntries : _withoutLeader;
+
+    /// <summary>In this step, stores fail. A leader then restarts, and forgets as much as if its process had died.</summary>
+    public bool HasFailedStores { get; set; }
 
     /// <summary>This step has sent a command that hangs or kills the process, without a script for it.</summary>
     public bool HasFatalCommand { get; set; }
@@ -22,17 +26,19 @@ internal sealed class Incidents
     /// <summary>Machines that this step knows to be on the side of the majority.</summary>
     public HashSet<Machine> Innocent { get; } = [];
 
+    private IEnumerable<string> WithBadEntries => _withBadCommands.Union(_withBadTimers);
+
     public bool MayBeDowned(Machine machine) => HasLostContact && !Innocent.Contains(machine);
 
     public void OnBadCommand(string name, bool isTimer) => (isTimer ? _withBadTimers : _withBadCommands).Add(IAppClient.FullNameOf(name));
 
-    public void OnLeadersLost(IEnumerable<string> names) => Undecided.UnionWith(names.Intersect(_withBadCommands.Union(_withBadTimers)));
+    public void OnLeadersLost(IEnumerable<string> names) => _withoutLeader.UnionWith(names.Intersect(WithBadEntries));
 
     public void OnStepEnded()
     {
         _withBadCommands.Clear();
-        Undecided.Clear();
+        _withoutLeader.Clear();
         Innocent.Clear();
-        (HasFatalCommand, HasLostContact) = (false, false);
+        (HasFatalCommand, HasLostContact, HasFailedStores) = (false, false, false);
     }
 }

@@ -83,6 +83,7 @@ internal sealed class MachineFaults(Cluster cluster)
         };
         cluster.Resource.HasSeenWrongClock |= fault == Disturbance.ClockJump;
         cluster.Incidents.HasLostContact |= fault is Disturbance.Partition or Disturbance.Freeze;
+        cluster.Incidents.HasFailedStores |= fault == Disturbance.StoreError;
         node.HasHadDiskError |= fault == Disturbance.DiskError;
         _lasting[(machine, fault)] = _lasting.GetValueOrDefault((machine, fault)) + 1;
         set(true);

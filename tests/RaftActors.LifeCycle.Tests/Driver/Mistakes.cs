@@ -162,7 +162,10 @@ internal sealed partial class Mistakes(Cluster cluster, Tool tool, NodeChanges n
         };
         await callers.WitnessAsync(damage, async () =>
         {
-            full.ForEach(node => node.FreeBytes = isExhausted ? 0 : 100 << 20);
+            // If all disks were exhausted at once, the node that measures that first would miss the others' last writes.
+            full.ForEach(node => node.FreeBytes = 100 << 20);
+            await EventLoop.DelayAsync(isEverywhere ? 2 : 0);
+            full.ForEach(node => node.FreeBytes = isExhausted ? 0 : node.FreeBytes);
             await EventLoop.DelayAsync(Outage);
             await MustSayAsync(full, "disk");
             if (isEverywhere)

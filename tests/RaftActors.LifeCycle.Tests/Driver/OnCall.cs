@@ -49,7 +49,7 @@ internal sealed partial class OnCall(Cluster cluster)
         {
             await (node.Machine == machine ? node.RestartAsync(kill: true) : Task.CompletedTask);
         }
-        else if (Incidents.Undecided.Count > 0 || Incidents.HasFatalCommand)
+        else if (Incidents.Undecided.Any() || Incidents.HasFatalCommand)
         {
             foreach (StreamStatus leader in (await node.CallAsync(_ => node.Streams.GetStatusAsync())).Where(s => s.Role == Role.Leader))
             {
