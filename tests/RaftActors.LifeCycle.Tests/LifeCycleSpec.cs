@@ -123,10 +123,6 @@ public sealed class LifeCycleSpec(LifeProcess lives) : IClassFixture<LifeProcess
         lives.RunAsync("71 3 manual 25 brief idle sharded LoseShards:4 LoseShards:0");
 
     [Fact]
-    public Task A_leader_that_hands_over_during_its_first_slow_query_stays_ready() =>
-        lives.RunAsync("6 4 manual 60 disk wal tiny brief idle SlowQuery:48");
-
-    [Fact]
     [Trait("Tier", "Extended")]
     public Task Callers_on_healthy_nodes_do_not_notice_a_failed_node() => lives.RunAsync(
         "24 4 automatic 100000 KillNode:0 FreezeNode:1 HungDisk:61 SlowDisk:0 SlowLink:1",

@@ -118,6 +118,9 @@ internal sealed class CatalogLink(ActorSystem system, string name, RaftCatalogOp
             WhyClosedToClients = $"{name} is a catalog: clients cannot change it",
         };
 
+    /// <summary>The term in which a replica leads, also if its state machine has stopped; zero while it does not lead.</summary>
+    public static Term ElectedTermOf(RaftStream replica) => replica.Link.Status.Leading.Elected;
+
     /// <summary>Its message, with what its inner exceptions add.</summary>
     public static string Describe(Exception exception) => exception.FullMessage();
 

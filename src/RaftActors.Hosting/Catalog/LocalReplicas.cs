@@ -30,7 +30,7 @@ internal sealed class LocalReplicas(CatalogLink catalog, Func<IStateMachine> sta
     /// <summary>Null if the replica needs nothing now.</summary>
     public Func<Placement, CancellationToken, Task>? NextStep(Placement placement, bool hasAnyNodeMoved) =>
         !catalog.Streams.TryGetStream(new StreamId(placement.Id), out RaftStream? stream) ? StartAsync
-        : !placement.IsSettled && stream.Link.Status.Leading.Elected != Term.Zero ? SettleAsync
+        : !placement.IsSettled && CatalogLink.ElectedTermOf(stream) != Term.Zero ? SettleAsync
         : _unconfirmed.TryGetValue(placement.Id, out var check) && check.Due <= catalog.Now ? ConfirmAsync
         : hasAnyNodeMoved && stream.LeadingTerm != Term.Zero && HasNewAddresses(placement) ? ReaddressAsync
         : null;
@@ -162,10 +162,10 @@ internal sealed class LocalReplicas(CatalogLink catalog, Func<IStateMachine> sta
     {
         // This node's view may be older than that of the previous leader, whose change it must not undo.
         RaftStream stream = catalog.Streams.GetStream(new StreamId(seen.Id));
-        Term term = stream.Link.Status.Leading.Elected;
+        Term term = CatalogLink.ElectedTermOf(stream);
         CatalogState state = await catalog.ReadAsync(stopping).ConfigureAwait(false);
         StreamStatus status = await stream.ProbeAsync(stopping).ConfigureAwait(false);
-        if (state.Find(seen.Id) is not { IsSettled: false } placement || stream.Link.Status.Leading.Elected != term)
+        if (state.Find(seen.Id) is not { IsSettled: false } placement || CatalogLink.ElectedTermOf(stream) != term)
         {
             return;
         }

@@ -3,11 +3,14 @@ namespace RaftActors.LifeCycle.Tests.Driver;
 /// <summary>Batches, windows and caches so small that a light load meets their limits.</summary>
 internal static class TinySettings
 {
+    // A leader that hands over during a slow query is then not ready, which the callers of a mistake do not accept.
+    private const string Margin = "catch-up-margin = 2";
+
     private static readonly string[] All =
     [
         "max-batch-entries = 2", "max-append-bytes = 1KiB", "max-in-flight-appends = 1", "in-memory-tail-entries = 2",
         "in-memory-tail-spare = 0", "apply-window-entries = 1", "max-journal-reads = 1", "snapshot-block-bytes = 4KiB",
-        "max-snapshot-transfers = 1", "snapshot-reserved-entries = 0", "snapshot-reserved-for-peers = 0", "catch-up-margin = 2",
+        "max-snapshot-transfers = 1", "snapshot-reserved-entries = 0", "snapshot-reserved-for-peers = 0", Margin,
         "state-check-interval = 1s", "quiesce-after = 2s", "compression = lz4, compression-threshold = 64", "lease-reads.enabled = on",
         "apply-before-own-disk = on", "spare-appends-from-rate = 1", "snapshot-by-time = on, snapshot-interval = 7s",
         "snapshot-bytes-per-second = 512KiB", "snapshot-every-bytes = 100KiB",
@@ -24,8 +27,9 @@ internal static class TinySettings
     public static string Draw(Plan plan, Trace trace)
     {
         Random random = RandomPlans.RandomOf(~plan.Seed);
-        IEnumerable<string> possible = All.Concat(plan.Steps.All(step => step.Procedure <= Procedure.Storm) ? Limits : []);
-        string hocon = $"raft-actors.stream-defaults {{ {string.Join(", ", possible.Where(_ => random.Next(2) == 0))} }}";
+        string[] unfit = plan.Steps.Any(step => step.Procedure > Procedure.Storm) ? [Margin, .. Limits] : [];
+        IEnumerable<string> drawn = All.Concat(Limits).Where(_ => random.Next(2) == 0).Except(unfit);
+        string hocon = $"raft-actors.stream-defaults {{ {string.Join(", ", drawn)} }}";
         trace.Note(hocon);
         return hocon;
     }

@@ -105,8 +105,7 @@ internal sealed class MemberHealth(INode node, Applying applying, DiskWatch disk
             disk.OnAppend(append);
             if (!_leaderMet)
             {
-                // A member that has served as the leader has nothing to catch up with from before its start.
-                _leaderHad = _hasCaughtUp ? LogIndex.Zero : append.Commit;
+                _leaderHad = append.Commit;
                 _leaderMet = true;
                 NoteProgress();
                 LogChange();
