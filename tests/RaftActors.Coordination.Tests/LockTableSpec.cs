@@ -64,6 +64,23 @@ public sealed class LockTableSpec
         Assert.Equal([restored + 9], table.Apply(Renew(Bob, 2, ["a"]), restored + 9, Timeout).Tokens);
     }
 
+    [Theory]
+    [InlineData(9, 1)]
+    [InlineData(1L << 46, 0)]
+    public void A_waiter_must_be_woken_unless_it_is_from_before_a_restore(long index, int wakeUps)
+    {
+        List<WakeUp> sent = [];
+        LockStateMachine machine = new(() => TimeSpan.Zero, (wakeUp, _) => sent.Add(wakeUp));
+        Apply(Renew(Ann, 1, ["a"]), 7);
+        Apply(Renew(Bob, 1, []) with { Trailer = new([], [new(1, "a")], []) }, 8);
+
+        Apply(new LockCommand.Expire(Ann, 7), index);
+        Assert.Equal(wakeUps, sent.Count);
+
+        void Apply(LockCommand command, long at) =>
+            machine.Apply(LockFormat.Encode(command), new EntryId(new Term(1), new LogIndex(at)), LockFormat.QueueVersion);
+    }
+
     [Fact]
     public void A_delayed_request_must_not_undo_a_later_one()
     {

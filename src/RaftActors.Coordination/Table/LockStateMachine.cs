@@ -18,6 +18,7 @@ internal sealed class LockStateMachine : IStateMachine<byte[], byte[]>, IStreame
     private readonly ActorSystem? _system;
     private Action<WakeUp, string>? _wake;
     private LockTable _table = new();
+    private LogIndex _applied;
     private SessionReaper? _reaper;
 
     public LockStateMachine(ActorSystem system)
@@ -53,6 +54,7 @@ internal sealed class LockStateMachine : IStateMachine<byte[], byte[]>, IStreame
             };
         }
 
+        _applied = id.Index;
         WakeWaiters();
         return result;
     }
@@ -113,7 +115,7 @@ internal sealed class LockStateMachine : IStateMachine<byte[], byte[]>, IStreame
 
     private void WakeWaiters()
     {
-        foreach ((WakeUp wakeUp, string owner) in _table.TakeWakeUps())
+        foreach ((WakeUp wakeUp, string owner) in _table.TakeWakeUps(_applied))
         {
             _wake?.Invoke(wakeUp, owner);
         }

@@ -134,10 +134,14 @@ internal sealed class LockTable
     }
 
     /// <summary>For the sessions that have got a turn since the last call.</summary>
-    public List<(WakeUp WakeUp, string Owner)> TakeWakeUps()
+    /// <param name="applied">The last index. A session from before a restore may belong to another cluster, and is left out.</param>
+    public List<(WakeUp WakeUp, string Owner)> TakeWakeUps(LogIndex applied = default)
     {
         List<(WakeUp, string)> wakeUps =
-            [.. _queues.Woken.Where(s => s.Turns.Count > 0).Select(s => (new WakeUp(s.Id, TurnsOf(s)), s.Owner))];
+        [
+            .. _queues.Woken.Where(s => s.Turns.Count > 0 && !Epochs.MayBeApart(new LogIndex(s.RenewedAt), applied))
+                .Select(s => (new WakeUp(s.Id, TurnsOf(s)), s.Owner)),
+        ];
         _queues.Woken.Clear();
         return wakeUps;
     }

@@ -15,6 +15,8 @@ internal sealed class Deployments(Cluster cluster, Tool tool, Clients clients, I
         private set => (field, cluster.IsOnDisk) = (value, cluster.Plan.IsOnDisk || value.MovesAfter is not null);
     } = new(HasNewTypes: false, Version: cluster.Plan.IsOnDisk ? 1 : cluster.Plan.Setup.HasFlag(Setup.Brief) ? cluster.OneOf(0, 1) : 0);
 
+    public bool IsUnfinished => _candidate is not null;
+
     /// <summary>A node that joins must not be the only one with the previous build: the others may have finalized without it.</summary>
     public Build ForNodeBeside(IEnumerable<ServiceNode> others) =>
         _candidate is { } next && (_isRolling || others.All(n => n.Build == next)) ? next : Finalized;

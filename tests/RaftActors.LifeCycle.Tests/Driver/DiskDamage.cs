@@ -1,11 +1,12 @@
 using RaftActors.Journal;
+using RaftActors.LifeCycle.Tests.Application;
 using RaftActors.LifeCycle.Tests.Model;
 using RaftActors.TestKit.Local;
 
 namespace RaftActors.LifeCycle.Tests.Driver;
 
 /// <summary>Damage to a node's files.</summary>
-internal sealed class DiskDamage(Cluster cluster, Tool tool, NodeChanges nodes)
+internal sealed class DiskDamage(Cluster cluster, Tool tool, NodeChanges nodes, Deployments deployments)
 {
     /// <summary>
     /// A node finds its stores missing, overwritten, outdated, or exchanged between its streams. The operator does nothing about it.
@@ -48,6 +49,13 @@ internal sealed class DiskDamage(Cluster cluster, Tool tool, NodeChanges nodes)
     /// </summary>
     public async Task DamageSnapshotsAsync(int pick)
     {
+        // Streamed snapshots are deferred until a deployment has finished, so no member could send a new one.
+        bool mayBeDeferred = cluster.Plan.Steps.Any(step => step.Has(Disturbance.Rollout)) || deployments.IsUnfinished;
+        if (mayBeDeferred && cluster.Plan.App.State == StateKind.Streamed)
+        {
+            return;
+        }
+
         await nodes.GrowAndSettleAsync(3);
         ServiceNode node = cluster.Nodes[pick % cluster.Nodes.Count], behind = cluster.Nodes[(pick + 1) % cluster.Nodes.Count];
         if (pick < 60)

@@ -64,6 +64,8 @@ internal sealed class Migrations(Cluster cluster, Deployments deployments, Clien
 
     private async Task<Build> DeployAsync(Action<Stalls> migration)
     {
+        // A stream's status gives one reason, and that of a reader which waits for its broker would hide the migration's.
+        cluster.Broker.IsAway = false;
         await deployments.RollBackAsync(1);
         Build next = deployments.Finalized with { Version = deployments.Finalized.Version + 1 };
         next = next with { Migration = (next.Version, migration) };
