@@ -9,8 +9,8 @@ public sealed class RuntimeMutantSpec(MutatedProgram program, ITestOutputHelper 
     private const int FirstSeed = 1;
     private const int Seeds = 200;
 
-    // Its life only deploys a build, while connections break.
-    private const int QuietSeed = 684;
+    // Its life only deploys a build.
+    private const int QuietSeed = 27;
 
     public static TheoryData<string> Caught => [.. RuntimeMutant.All.Where(m => m.Seed is not null).Select(m => m.Name)];
 
