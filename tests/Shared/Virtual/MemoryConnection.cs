@@ -25,7 +25,7 @@ internal sealed class MemoryConnection : AssociationHandle
     {
         if (!_isClosed)
         {
-            EventLoop.Current.Hash.Add(payload.Span);
+            EventLoop.Current.Hash.Add(DiffersBetweenProcesses(payload.Span) ? [] : payload.Span);
             InboundPayload copy = new(ByteString.CopyFrom(payload.Span));
             int rate = Math.Min(_transport.Machine.BytesPerSecond, Other._transport.Machine.BytesPerSecond);
             _bottleneck.Pass(payload.Length, rate, () => Other.Receive(copy));
@@ -83,4 +83,8 @@ internal sealed class MemoryConnection : AssociationHandle
             ReadHandlerSource.Task.Result.Notify(item);
         }
     }
+
+    // Akka.Cluster's heartbeats carry the uptime of the process, and the report of a failed disk names its temporary folder.
+    private static bool DiffersBetweenProcesses(ReadOnlySpan<byte> packet) =>
+        packet.IndexOf("/heartbeatSender"u8) >= 0 || packet.IndexOf("raft-simulation-"u8) >= 0;
 }
