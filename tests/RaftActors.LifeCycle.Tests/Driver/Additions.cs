@@ -39,6 +39,12 @@ internal sealed class Additions(Cluster cluster, Tool tool, Deployments deployme
             await Task.WhenAll(node.Client.ReturnAsync(key, $"{key:d200}"), EventLoop.DelayAsync(0.05));
         }
 
+        // With tiny windows a follower may catch up from a snapshot, and not see the keys arrive. Then the leader must warn.
+        foreach (ServiceNode other in cluster.Nodes.Where(_ => cluster.Plan.Setup.HasFlag(Setup.Tiny)))
+        {
+            node = (await other.StatusAsync()).Any(status => status is { Name: IAppClient.Returns, Role: Role.Leader }) ? other : node;
+        }
+
         (HealthStatus health, _, string reason) = await Callers.HealthOfAsync(node);
         ThrowUnless(
             health == HealthStatus.Degraded && reason.Contains("shorten idempotency-key-retention", StringComparison.Ordinal),

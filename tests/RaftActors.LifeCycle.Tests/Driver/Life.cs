@@ -1,3 +1,4 @@
+using RaftActors.Internal.Queries;
 using RaftActors.LifeCycle.Tests.Model;
 using RaftActors.Tests.Shared.Virtual;
 
@@ -62,6 +63,7 @@ internal sealed class Life
             return EventLoop.Run(plan.Seed, () =>
             {
                 EventLoop.Current.Hash.Log = steps;
+                QueryProfile.ForgetAll();
                 return new Life(new Cluster(plan, trace)).RunAsync();
             });
         }

@@ -70,6 +70,13 @@ internal sealed class QueryProfile
         query is OperatorQuery own ? own is { IsSql: true, IsPreview: false } ? OfSql : OfOtherRequests
         : Of(machine, query?.GetType() ?? typeof(object));
 
+    /// <summary>For simulations: what one run has learned about queries must not change the next.</summary>
+    public static void ForgetAll()
+    {
+        Profiles.Clear();
+        (OfSql._lastRun, OfOtherRequests._lastRun, OfOtherRequests._isReported) = (0, 0, false);
+    }
+
     public bool SharesFieldsWith(QueryProfile other) => _fields.Length > 0 && MachineFields.Shared(_fields, other._fields) is not null;
 
     public void OnRun(TimeSpan took)
