@@ -25,7 +25,6 @@ internal sealed class LeaderTerm(StreamContext stream)
         }
     }
 
-    /// <summary>The term in which the node is the leader; zero for none.</summary>
     /// <summary>Zero while the member does not lead, whatever its state machine does.</summary>
     public Term Elected
     {
@@ -38,6 +37,7 @@ internal sealed class LeaderTerm(StreamContext stream)
         }
     }
 
+    /// <summary>The term in which the node is the leader; zero for none.</summary>
     public void SetElected(Term term, EventStream events) => Set(ref _elected, term, events);
 
     /// <summary>The term for which the state machine was told to lead; zero for none.</summary>
