@@ -107,14 +107,15 @@ internal sealed class DiskHealing(RaftState state, LeaderReplication replication
     private bool HasNewDisk(PeerProgress peer) => AnswersFromOtherDisk(peer) && !HasFormerDisk(peer);
 
     /// <summary>
-    /// A disk with entries has served an earlier tenure, unless this healing has begun to fill it under a leader whose entry for the new
-    /// tenure was lost.
+    /// A disk with entries has served an earlier tenure, with two exceptions. In a founder's first tenure, it was filled by a leader that
+    /// had not met the lost disk. Or this healing has begun to fill it under a leader whose entry for the new tenure was lost.
     /// </summary>
     private bool HasFormerDisk(PeerProgress peer) =>
 #if RAFT_MUTANTS
         Mutants.Active != Mutant.FormerDiskIsHealed &&
 #endif
-        peer.OtherDisk is { HasEntries: true } disk && disk.Incarnation != Membership.HealingRecord?.Incarnation;
+        peer.OtherDisk is { HasEntries: true } disk && Membership.JoinedAt(peer.Id) != EntryId.Zero
+        && disk.Incarnation != Membership.HealingRecord?.Incarnation;
 
     private string? WhyWait(Leadership leadership, PeerProgress peer) =>
         !(peer.IsAnotherIncarnation ? AnswersFromOtherDisk(peer) : state.IsHeard(peer)) ? "it does not answer"

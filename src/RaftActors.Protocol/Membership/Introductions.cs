@@ -125,6 +125,7 @@ internal sealed class Introductions
             if (met.Member != _state.Self && membership.Find(met.Member) is not null && membership.JoinedAt(met.Member) == met.Joined)
             {
                 Meet(met.Member, met.Joined, met.Incarnation);
+                CorrectIfReportedLost(received, met);
             }
             else if (met.Member == _state.Self && Known.Own != 0)
             {
@@ -202,6 +203,12 @@ internal sealed class Introductions
             return Verdict.Refused;
         }
 
+        if (_state.Loss.IsRefused && received.Incarnation != 0 && received.Message is AppendEntries)
+        {
+            // This leader may not know of the loss. The question reports it.
+            Ask(from);
+        }
+
         if (received.Incarnation == 0 || received.Message is Introduction || membership.Find(from) is null)
         {
             return Verdict.Admitted;
@@ -264,6 +271,24 @@ internal sealed class Introductions
         }
     }
 
+    /// <summary>
+    /// A member reports that others know it by an earlier disk, which this member never met. This member adopts their record, so that it
+    /// refuses the new disk too, and as the leader heals it.
+    /// </summary>
+    private void CorrectIfReportedLost(RaftInput.Received received, MemberMet former)
+    {
+        if (former.Member == received.From && former.Incarnation != received.Incarnation
+            && Known.Find(former.Member, former.Joined)?.Incarnation == received.Incarnation
+            && _state.Membership.TenureOf(former.Member).Incarnation == 0)
+        {
+            _state.Persist(former);
+            if (_state.Leadership is { } leadership)
+            {
+                _leader.Quiescence.OnActivity(leadership);
+            }
+        }
+    }
+
     private void Refuse(RaftInput.Received received, ulong known)
     {
         (NodeId from, ulong met) = (received.From, received.Incarnation);
@@ -291,11 +316,16 @@ internal sealed class Introductions
         }
 
 #endif
-        _state.Loss.Hear(known.Joined);
+        _state.Loss.Hear(known);
         if (!_saysLost && _state.Loss.IsRefused)
         {
             _saysLost = true;
             _state.Emit(new Effect.JournalWasLost(by, known.Incarnation));
+            if (!_state.Leader.IsNone && _state.Leader != _state.Self)
+            {
+                // The leader of an idle stream sends no heartbeats, so it is told of the loss at once.
+                Say(_state.Leader, 0, asks: false);
+            }
         }
     }
 
@@ -331,6 +361,11 @@ internal sealed class Introductions
             {
                 known.Add(new MemberMet(peer, joined, one.Incarnation));
             }
+        }
+
+        if (_state.Loss.IsRefused)
+        {
+            known.Add(_state.Loss.Former!);
         }
 
         Introduction introduction = new(_state.Term, context, asks, known.ToImmutable());

@@ -3,22 +3,22 @@ namespace RaftActors.Protocol;
 /// <summary>What this member has heard, since its start, about tenures in which another incarnation of it took part.</summary>
 internal sealed class JournalLoss(RaftState state)
 {
-    // The latest such tenure; null while none has been reported.
-    private EntryId? _tenure;
+    /// <summary>The latest such tenure, and the incarnation that a peer knows in it; null while none has been reported.</summary>
+    public MemberMet? Former { get; private set; }
 
     /// <summary>This member lacks the votes and acknowledgements of a tenure that has not ended according to its log.</summary>
-    public bool Applies => _tenure is { } tenure && IsPresentOrAhead(tenure);
+    public bool Applies => Former is { } former && IsPresentOrAhead(former.Joined);
 
     /// <summary>The loss applies, and this member is not yet catching up for a later tenure of its own.</summary>
     public bool IsRefused =>
-        Applies && !(state.Incarnations.OwnTenure is { } own && own.IsBehind(_tenure!.Value) && own.IsBehind(state.Log.Last));
+        Applies && !(state.Incarnations.OwnTenure is { } own && own.IsBehind(Former!.Joined) && own.IsBehind(state.Log.Last));
 
-    /// <summary>A peer knows this member by another incarnation ID in the tenure that began with this entry.</summary>
-    public void Hear(EntryId tenure)
+    /// <summary>A peer knows this member by another incarnation ID.</summary>
+    public void Hear(MemberMet known)
     {
-        if (IsPresentOrAhead(tenure) && (!Applies || tenure.IsBehind(_tenure!.Value)))
+        if (IsPresentOrAhead(known.Joined) && (!Applies || known.Joined.IsBehind(Former!.Joined)))
         {
-            _tenure = tenure;
+            Former = known;
         }
     }
 

@@ -19,6 +19,9 @@ internal sealed class ListedNodes
     /// <summary>Changes the options of later starts.</summary>
     public Func<RaftOptions, RaftOptions> Options { get; set; } = options => options;
 
+    /// <summary>Whether messages from the first node to the second are lost.</summary>
+    public Func<uint, uint, bool> Cut { get; set; } = (_, _) => false;
+
     public RaftCore this[uint id] => _cores[id];
 
     public void Start(uint[] list, params uint[] ids) => Start(CoreDriver.Voters(list), ids);
@@ -120,7 +123,10 @@ internal sealed class ListedNodes
             Incarnation = from.Incarnation,
             Generation = from.Generation,
         };
-        Later(from, () => Step(to.Value, received));
+        if (!Cut(from.Options.Self.Value, to.Value))
+        {
+            Later(from, () => Step(to.Value, received));
+        }
     }
 
     private void Later(RaftCore core, Action action, TimeSpan? after = null) => _due.Enqueue(

@@ -28,6 +28,35 @@ public sealed class DiskHealingSpec
         }
     }
 
+    [Theory]
+    [InlineData(false, false)]
+    [InlineData(true, false)]
+    [InlineData(true, true)]
+    public void A_member_is_healed_although_the_leader_never_met_its_former_disk(bool isFilledFirst, bool leaderChanges)
+    {
+        EmptyNode3UnknownToTheLeader(isFilledFirst);
+        if (leaderChanges)
+        {
+            _nodes.Run(until: () => _nodes[3].HasLostJournal);
+            _nodes.Stop(1);
+            _nodes.Run();
+            _nodes.Start(_list, 1);
+        }
+
+        MustHeal();
+        Assert.NotEqual(EntryId.Zero, _nodes[1].Membership.JoinedAt(Three));
+    }
+
+    [Fact]
+    public void Without_healing_a_leader_that_never_met_the_former_disk_reports_the_loss()
+    {
+        _nodes.Options = o => o with { FirstLeader = new NodeId(1) };
+        EmptyNode3UnknownToTheLeader(isFilledFirst: true);
+        _nodes.Run();
+
+        Assert.Equal(PeerState.AnotherIncarnation, _nodes[1].Peers.Single(peer => peer.Id == Three).State);
+    }
+
     [Fact]
     public void Nothing_is_healed_by_default()
     {
@@ -264,6 +293,25 @@ public sealed class DiskHealingSpec
     {
         _nodes.Wipe(ids);
         _nodes.Start(_list, ids);
+    }
+
+    /// <summary>Node 1 leads and has met only the new disk of node 3. The other three know the former one.</summary>
+    private void EmptyNode3UnknownToTheLeader(bool isFilledFirst)
+    {
+        Found(CoreDriver.Voters(1, 2, 3, 4, 5));
+        _nodes.Stop(All);
+        _nodes.Wipe(3);
+        _nodes.Disks[1].RemoveAll(fact => fact is MemberMet met && met.Member == Three);
+        _nodes.Cut = (from, to) => (from, to) is (not 1, not 1);
+        _nodes.Start(_list, All);
+        _nodes.Run(until: () => isFilledFirst ? _nodes.Values(3) == "a" : _nodes[1].Role == Role.Leader);
+        Assert.Equal((Role.Leader, isFilledFirst ? "a" : ""), (_nodes[1].Role, _nodes.Values(3)));
+        _nodes.Cut = (_, _) => false;
+
+        // Followers rarely speak to each other. This is node 2's answer to an earlier question of node 3.
+        _nodes.Step(3, new RaftInput.Received(new NodeId(2), IntroductionOf(2)) { Incarnation = _nodes[2].Incarnation });
+
+        Introduction IntroductionOf(uint id) => new(_nodes[id].Term, 0, false, [.. _nodes.Disks[id].OfType<MemberMet>()]);
     }
 
     /// <summary>Runs until the leader has appended so many of the healing's three entries. Returns the disk that node 3 has lost.</summary>
