@@ -129,7 +129,7 @@ internal sealed class SkipRequests : Feature
 
     private void Decide(SkipRequest request)
     {
-        NodeId[] silent = _poll.Silent;
+        NodeId[] silent = [.. _poll.Silent.Where(id => !AwaitsHealing(id))];
 #if RAFT_MUTANTS
         if (Protocol.Mutants.Active == Mutant.SkipIgnoresSilentMembers)
         {
@@ -138,13 +138,13 @@ internal sealed class SkipRequests : Feature
 
 #endif
         bool isReached = _poll.Reports.Values.Any(r => r.HasStopped || r.Hangs);
-        var reports = _poll.Reports.Where(r => !(isReached && r.Value.LacksEntry && AwaitsCopy(r.Key))).ToArray();
+        var reports = _poll.Reports.Where(r => !(isReached && r.Value.LacksEntry && (AwaitsCopy(r.Key) || AwaitsHealing(r.Key)))).ToArray();
         string[] objections =
         [
-            .. reports.Where(r => !r.Value.HasStopped && !r.Value.Hangs).Select(r => $"member {r.Key} {r.Value.Text}"),
-            .. silent.Select(id => _member.Peers.IsOld(id)
-                ? $"member {id} runs a release of RaftActors that cannot skip entries"
-                : $"member {id} does not answer and may have applied it"),
+            .. reports.Where(r => !r.Value.HasStopped && !r.Value.Hangs).Select(r => Objection(r.Key, r.Value.Text)),
+            .. silent.Select(id => Objection(id, _member.Peers.IsOld(id)
+                ? "runs a release of RaftActors that cannot skip entries"
+                : "does not answer and may have applied it")),
         ];
         int running = reports.Count(r => !r.Value.HasStopped);
         string state = running == 0 ? "has stopped at" : running == reports.Length ? "is still applying" : "has stopped or hangs at";
@@ -184,8 +184,15 @@ internal sealed class SkipRequests : Feature
     }
 
     /// <summary>A stopped leader cannot copy its state on disk, so that member would never reach the entry.</summary>
-    private bool AwaitsCopy(NodeId id) =>
-        _member.Conditions.IsOnDisk && _member.Raft.Peers.Any(peer => peer.Id == id && peer.State == PeerState.InstallingSnapshot);
+    private bool AwaitsCopy(NodeId id) => _member.Conditions.IsOnDisk && IsIn(id, PeerState.InstallingSnapshot);
+
+    /// <summary>Such a member no longer knows what it has applied, and its healing waits for the skip.</summary>
+    private bool AwaitsHealing(NodeId id) => _member.Raft.Options.HealsEmptyDisks && IsIn(id, PeerState.AnotherIncarnation);
+
+    private string Objection(NodeId id, string text) =>
+        $"member {id} {(IsIn(id, PeerState.AnotherIncarnation) ? "has lost its data; restart it on its disk, or remove it" : text)}";
+
+    private bool IsIn(NodeId id, PeerState state) => _member.Raft.Peers.Any(peer => peer.Id == id && peer.State == state);
 
     private void OnDecided(EntryId? decision)
     {

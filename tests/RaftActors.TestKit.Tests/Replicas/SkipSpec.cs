@@ -123,6 +123,30 @@ public sealed class SkipSpec
         Assert.All(cluster.Running, m => Assert.Equal(StreamHealth.Failed, cluster.Status(m).Health));
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void Member_with_an_empty_disk_must_prevent_a_skip_only_if_it_is_not_going_to_be_healed(bool heals)
+    {
+        using LocalCluster cluster = Filled(7, $"heal-empty-disks = {(heals ? "on" : "off")}");
+        LogIndex entry = Poison(cluster, new Divide(0));
+        cluster.Crash(Three);
+        cluster.Wipe(Three);
+        cluster.Restart(Three);
+        cluster.Pass(10);
+
+        if (heals)
+        {
+            Assert.Equal(RepairOutcome.Done, cluster.Skip(entry).Outcome);
+            cluster.Pass(30);
+            cluster.AssertBalance(100);
+        }
+        else
+        {
+            AssertRefused(cluster.Skip(entry), "member 3 has lost its data; restart it on its disk, or remove it");
+        }
+    }
+
     [Fact]
     public void Skip_must_be_repeatable_after_the_leader_has_crashed_in_the_middle() => InterruptRepair(run =>
     {
@@ -157,9 +181,9 @@ public sealed class SkipSpec
         return first;
     }
 
-    private LocalCluster Filled(ulong seed)
+    private LocalCluster Filled(ulong seed, string settings = "")
     {
-        LocalCluster cluster = Start(seed, id => new SavedLedger { IgnoresZero = _fixed.Contains(id) }, StopOnException);
+        LocalCluster cluster = Start(seed, id => new SavedLedger { IgnoresZero = _fixed.Contains(id) }, $"{StopOnException}\n{settings}");
         cluster.Send(new Deposit(100));
         cluster.AssertBalance(100);
         return cluster;
