@@ -34,7 +34,7 @@ internal sealed class LeaderReview(RaftState state, Succession succession, Leade
             (_reviewed, _preferred, _outrun) = (leadership, NodeId.None, null);
         }
 
-        if (IsStarvingAllSuccessors(leadership))
+        if (IsStarvingFollowers(leadership))
         {
             transfers.HandOver(Unreadable);
         }
@@ -89,11 +89,19 @@ internal sealed class LeaderReview(RaftState state, Succession succession, Leade
         return true;
     }
 
-    /// <summary>No successor can be brought up to date. The others hold every committed entry and do better without this leader.</summary>
-    private bool IsStarvingAllSuccessors(Leadership leadership) =>
-        (state.IsImpaired || (state.Reads.Count > 0 && succession.Best(leadership, AwaitsHungRead) is not null))
-        && succession.Best(leadership, peer => state.IsHeard(peer) && peer.Flow.TimesUnreadable == 0 && !AwaitsHungRead(peer)) is null
-        && succession.IsReplaceable(leadership);
+    /// <summary>
+    /// No successor can be brought up to date, or a hung disk holds up both a follower and the leader's own writes, so that a quorum may be
+    /// out of reach. The others hold every committed entry and do better without this leader.
+    /// </summary>
+    private bool IsStarvingFollowers(Leadership leadership)
+    {
+        bool isReadHung = state.Reads.Count > 0 && leadership.Peers.ToArray().Any(AwaitsHungRead);
+        return (state.IsImpaired || isReadHung)
+            && ((isReadHung && leadership.Writes.Hangs(state.Options.ElectionTimeoutMax)) || succession.Best(leadership, IsFed) is null)
+            && succession.IsReplaceable(leadership);
+    }
+
+    private bool IsFed(PeerProgress peer) => state.IsHeard(peer) && peer.Flow.TimesUnreadable == 0 && !AwaitsHungRead(peer);
 
     /// <summary>With manual elections nobody might campaign, and a slow read is better than no leader.</summary>
     private bool AwaitsHungRead(PeerProgress peer) =>

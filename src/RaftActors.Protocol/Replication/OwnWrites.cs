@@ -18,6 +18,9 @@ internal sealed class OwnWrites(RaftState state)
     /// <summary>Clients have been waiting for nothing but this disk for a heartbeat interval.</summary>
     public bool IsOverdue => _oldest is { CommittedAt: { } at } && state.Now - at >= state.Options.HeartbeatInterval;
 
+    /// <summary>This disk has had a write for so long, and has confirmed nothing meanwhile.</summary>
+    public bool Hangs(TimeSpan timeout) => _oldest is { } write && SilenceAfter(write) >= timeout;
+
     /// <summary>A disk that takes this long or longer is clearly slower than one that takes <paramref name="others"/>.</summary>
     public static TimeSpan LimitFor(RaftOptions options, TimeSpan others) =>
         TimeSpan.FromTicks(Math.Max(others.Ticks * ClearFactor, options.HeartbeatInterval.Ticks / 4));
@@ -53,7 +56,7 @@ internal sealed class OwnWrites(RaftState state)
             return null;
         }
 
-        TimeSpan silence = state.Now - (write.At > _syncedAt ? write.At : _syncedAt);
+        TimeSpan silence = SilenceAfter(write);
         Effect.SlowWrite stalled = Describe(write, isStalled: true);
         bool wasAboutToStall = _isAboutToStall;
         _isAboutToStall = silence >= timeout - state.Options.HeartbeatInterval;
@@ -62,6 +65,8 @@ internal sealed class OwnWrites(RaftState state)
         bool isSlower = stalled.Took >= stalled.Limit || state.Now - committedAt >= 2 * state.Options.ElectionTimeoutMax;
         return wasAboutToStall && silence >= timeout && isSlower ? stalled : null;
     }
+
+    private TimeSpan SilenceAfter(Write write) => state.Now - (write.At > _syncedAt ? write.At : _syncedAt);
 
     private Write Noted(Write write) =>
         write.CommittedAt is null && state.CommitIndex >= write.Index ? write with { CommittedAt = state.Now } : write;

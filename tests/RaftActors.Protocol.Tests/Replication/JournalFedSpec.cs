@@ -104,11 +104,16 @@ public sealed class JournalFedSpec
     }
 
     [Theory]
-    [InlineData(1, Role.Follower)]
-    [InlineData(7, Role.Leader)]
-    public void A_leader_steps_down_if_every_successor_waits_for_a_read_that_hangs(long matchOfFourth, Role expected)
+    [InlineData(1, false, Role.Follower)]
+    [InlineData(7, false, Role.Leader)]
+    [InlineData(7, true, Role.Follower)]
+    public void A_leader_steps_down_if_a_read_hangs_for_every_successor_or_together_with_its_writes(
+        long matchOfFourth, bool writeHangs, Role expected)
     {
         CoreDriver leader = LeaderOfLongLog();
+        leader.Confirm();
+        leader.Propose("a");
+        _ = writeHangs ? [] : leader.Confirm();
         for (int heartbeat = 1; heartbeat <= 35 && leader.Core.Role == Role.Leader; heartbeat++)
         {
             leader.Acknowledge(2, 1);
