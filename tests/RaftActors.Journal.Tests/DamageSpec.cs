@@ -137,6 +137,29 @@ public sealed class DamageSpec : IDisposable
         Assert.Null(JournalTool.Repair(_origin.Log).Damage);
     }
 
+    [Theory]
+    [InlineData(0)]
+    [InlineData(30)]
+    public async Task Repair_of_a_segment_that_was_cut_short_must_leave_a_log_that_opens(int bytesOfLastRecord)
+    {
+        await using (WriteAheadLog log = await _origin.OpenAsync(_unsynced))
+        {
+            for (int n = 1; n <= 1500; n++)
+            {
+                await TestFolder.WriteAsync(log, "a", n);
+            }
+        }
+
+        JournalRecord victim = Dump(_origin).Single(r => r.Kind == "event" && r.SequenceNr == 300);
+        string segment = Path.Combine(_origin.Log, victim.File);
+        File.WriteAllBytes(segment, File.ReadAllBytes(segment)[..((int)victim.Offset + bytesOfLastRecord)]);
+
+        Assert.Contains("shorter", JournalTool.Repair(_origin.Log).Damage);
+
+        await using WriteAheadLog repaired = await _origin.OpenAsync();
+        Assert.Equal(299, await repaired.HighestAsync("a"));
+    }
+
     [Fact]
     public async Task Repair_must_change_nothing_if_it_would_cut_off_the_deletion_of_earlier_segments()
     {

@@ -180,13 +180,21 @@ public static class JournalTool
     {
         using IStorageFile file = HeldFiles.Retry(path, () => FileSystem.Instance.Open(path, StorageMode.ReadWrite));
         byte[] zeroes = new byte[256 * 1024];
-        long length = file.Length;
+
+        // A segment that was cut short gets its size back.
+        long length = Math.Max(file.Length, HeaderOf(file, path).Capacity);
         for (long at = from; at < length; at += zeroes.Length)
         {
             file.Write(zeroes.AsSpan(0, (int)Math.Min(zeroes.Length, length - at)), at);
         }
 
         file.Sync(metadata: true);
+    }
+
+    private static SegmentHeader HeaderOf(IStorageFile file, string path)
+    {
+        byte[] block = new byte[SegmentHeader.Length];
+        return SegmentHeader.Parse(block.AsSpan(0, file.Read(block, 0)), path, fileLength: long.MaxValue);
     }
 
     private static JournalRecord Describe(Segment segment, int offset, ReadOnlySpan<byte> record)
