@@ -7,9 +7,20 @@ namespace RaftActors.Determinism.Substitutes;
 /// <summary>Waits for tasks, signals and queues, in virtual time.</summary>
 [Replaces(typeof(Task), typeof(Task<>), typeof(TaskAwaiter), typeof(TaskAwaiter<>), typeof(ConfiguredTaskAwaitable.ConfiguredTaskAwaiter),
     typeof(ConfiguredTaskAwaitable<>.ConfiguredTaskAwaiter), typeof(SemaphoreSlim), typeof(ManualResetEventSlim), typeof(WaitHandle),
-    typeof(BlockingCollection<>))]
+    typeof(BlockingCollection<>), typeof(Barrier))]
 public static class Waits
 {
+    private static readonly ConditionalWeakTable<Barrier, StrongBox<int>> Arrivals = [];
+
+    /// <summary>For a barrier that is used for one phase.</summary>
+    public static void SignalAndWait(Barrier barrier, CancellationToken token)
+    {
+        StrongBox<int> arrived = Arrivals.GetOrCreateValue(barrier);
+        arrived.Value++;
+        Until(() => arrived.Value >= barrier.ParticipantCount || token.IsCancellationRequested);
+        token.ThrowIfCancellationRequested();
+    }
+
     public static void Wait(Task task) => Wait(task, Timeout.InfiniteTimeSpan);
 
     public static bool Wait(Task task, TimeSpan timeout) => Until(() => task.IsCompleted, timeout) && task.Wait(0);

@@ -2,6 +2,7 @@ using System.Runtime.Serialization;
 using Akka.Actor;
 using Akka.Persistence;
 using Akka.Persistence.Journal;
+using RaftActors.Journal;
 
 namespace RaftActors.LifeCycle.Tests.Application;
 
@@ -11,8 +12,11 @@ internal class Account : ReceivePersistentActor
     /// <summary>The persistence IDs. Each is also the tag of its events.</summary>
     public const string Main = "account", Wallet = "wallet";
 
-    /// <summary>With these notes, the serializer cannot write an event, or cannot read an event or a snapshot.</summary>
-    public const string Unwritable = "unwritable", Unreadable = "unreadable";
+    /// <summary>This one is not replicated. Each node keeps it in its write-ahead log and snapshot files, beside its streams.</summary>
+    public const string Local = "local/Müller_1";
+
+    /// <summary>With these notes, the serializer cannot write or read an event or a snapshot, or an event gets too long a tag.</summary>
+    public const string Unwritable = "unwritable", Unreadable = "unreadable", LongTag = "long tag";
 
     private List<long> _numbers = [];
     private IActorRef _trimmer = ActorRefs.Nobody;
@@ -21,6 +25,11 @@ internal class Account : ReceivePersistentActor
     public Account(string id)
     {
         PersistenceId = id;
+        if (id == Local)
+        {
+            (JournalPluginId, SnapshotPluginId) = (RaftJournal.JournalPluginId, RaftJournal.SnapshotStorePluginId);
+        }
+
         Recover<Deposit>(deposit => _numbers.Add(deposit.Number));
         Recover<SnapshotOffer>(offer => _numbers = [.. ((State)offer.Snapshot).Numbers]);
         Command<Deposit>(deposit => Store([deposit]));
@@ -31,7 +40,8 @@ internal class Account : ReceivePersistentActor
             (_trimmer, _trimTo) = (Sender, trim.To);
             SaveSnapshot(new State([.. _numbers], trim.Note.PadRight(40_000)));
         });
-        Command<SaveSnapshotSuccess>(saved => DeleteSnapshots(new SnapshotSelectionCriteria(saved.Metadata.SequenceNr - 1)));
+        Command<SaveSnapshotSuccess>(saved => DeleteSnapshot(saved.Metadata.SequenceNr - 1));
+        Command<DeleteSnapshotSuccess>(deleted => DeleteSnapshots(new SnapshotSelectionCriteria(deleted.Metadata.SequenceNr)));
         Command<DeleteSnapshotsSuccess>(_ => DeleteMessages(_trimTo));
         Command<DeleteMessagesSuccess>(deleted => _trimmer.Tell(deleted.ToSequenceNr));
         CommandAny(_ => Context.Stop(Self));
@@ -39,7 +49,8 @@ internal class Account : ReceivePersistentActor
 
     public override string PersistenceId { get; }
 
-    protected override void OnPersistFailure(Exception cause, object @event, long sequenceNr) => Sender.Tell(new Status.Failure(cause));
+    protected override void OnPersistFailure(Exception cause, object @event, long sequenceNr) =>
+        Sender.Tell(new Status.Failure(PersistenceId == Local ? new RaftActorsException(cause.Message, cause) : cause));
 
     protected override void OnPersistRejected(Exception cause, object @event, long sequenceNr) =>
         Sender.Tell(new Status.Failure(new RaftActorsException($"The event was refused: {cause.Message}")));
@@ -52,10 +63,14 @@ internal class Account : ReceivePersistentActor
         }
     }
 
+    private object EventOf(Deposit deposit) => PersistenceId == Local && deposit.Number % 2 == 0
+        ? deposit
+        : new Tagged(deposit, [deposit.Note == LongTag ? LongTag.PadRight(10_000) : PersistenceId]);
+
     /// <summary>Answers with the place of the last one.</summary>
-    private void Store(Deposit[] deposits) => PersistAll(deposits.Select(deposit => new Tagged(deposit, [PersistenceId])), stored =>
+    private void Store(Deposit[] deposits) => PersistAll(deposits.Select(EventOf), stored =>
     {
-        _numbers.Add(((Deposit)stored.Payload).Number);
+        _numbers.Add(((Deposit)(stored is Tagged tagged ? tagged.Payload : stored)).Number);
         if (_numbers[^1] == deposits[^1].Number)
         {
             Sender.Tell(_numbers.Count);
@@ -78,6 +93,9 @@ internal class Account : ReceivePersistentActor
     /// <summary>Large enough to be stored in parts.</summary>
     internal sealed record State(long[] Numbers, string Note)
     {
+        [OnSerializing]
+        private void OnWrite(StreamingContext context) => FailIf(Note, Unwritable);
+
         [OnDeserialized]
         private void OnRead(StreamingContext context) => FailIf(Note, Unreadable);
     }

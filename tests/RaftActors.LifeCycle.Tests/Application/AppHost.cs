@@ -2,6 +2,7 @@ using Akka.Actor;
 using Akka.Cluster.Hosting;
 using Akka.Cluster.Sharding;
 using Akka.Hosting;
+using Akka.Remote.Hosting;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
@@ -74,6 +75,18 @@ internal static class AppHost
         return builder.Build();
     }
 
+    /// <summary>A process that only uses the journal of these voters.</summary>
+    public static IHost CreateClient(HostApplicationBuilder builder, string address, string[] voters, string stream)
+    {
+        Uri own = new($"akka.tcp://{address}");
+        builder.Services.AddAkka(SystemName, akka => LogToHost(akka)
+            .AddHocon(builder.Configuration["Raft:Hocon"]!, HoconAddMode.Prepend)
+            .WithRemoting(own.Host, own.Port)
+            .WithRaftPersistence(journal => (journal.Voters, journal.Stream) = (voters, stream)));
+        builder.Services.AddHealthChecks();
+        return builder.Build();
+    }
+
     public static HostApplicationBuilder NewBuilder(string appSettings, ILoggerProvider log, OnGuardedStart onGuardedStart)
     {
         HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
@@ -112,7 +125,7 @@ internal static class AppHost
         builder.Services.AddRaftReader<Publisher<TCommand>>(IAppClient.Catalog, "events");
     }
 
-    /// <summary>The shard region is registered as <see cref="Account"/>, and the singleton's proxy as <see cref="GuardedAccount"/>.</summary>
+    /// <summary>Registers the shard region as <see cref="Account"/>, and the singleton's proxy as <see cref="GuardedAccount"/>.</summary>
     private static AkkaConfigurationBuilder AddCluster(AkkaConfigurationBuilder akka, IConfiguration raft, IServiceProvider services)
     {
         const string Stop = "stop";

@@ -1,4 +1,10 @@
+using Akka.Actor;
+using Akka.Persistence;
+using RaftActors.Journal;
 using RaftActors.LifeCycle.Tests.Application;
+using RaftActors.LifeCycle.Tests.Model;
+using RaftActors.Tests.Shared.Virtual;
+using static RaftActors.LifeCycle.Tests.Model.ViolationException;
 
 namespace RaftActors.LifeCycle.Tests.Driver;
 
@@ -8,7 +14,10 @@ internal sealed class Chores(Cluster cluster, Repairs repairs)
     private readonly Tool _tool = new(cluster);
 
     public IEnumerable<Func<Task>> All =>
-        [MoveLeaderAsync, () => OnMembersAsync("compacts the log", CompactAsync), RestrainAsync, UseToolAsync, ProbeAsync];
+    [
+        MoveLeaderAsync, () => OnMembersAsync("compacts the log", CompactAsync), RestrainAsync, UseToolAsync, ProbeAsync,
+        .. cluster.Plan.Setup.HasFlag(Setup.Wal) ? [InspectLogAsync] : Array.Empty<Func<Task>>(),
+    ];
 
     public static async Task CompactAsync(RaftStream member)
     {
@@ -43,6 +52,26 @@ internal sealed class Chores(Cluster cluster, Repairs repairs)
     });
 
     private Task ProbeAsync() => Task.WhenAll(cluster.Running.Select(Callers.HealthOfAsync));
+
+    /// <summary>The operator suspects the disk of a running node. None of the commands may harm its log.</summary>
+    private async Task InspectLogAsync()
+    {
+        ServiceNode node = cluster.AnyNode();
+        (Machine machine, string folder) = (node.Machine!, node.Disk.Drive!.Folder);
+        PersistenceHealthCheckResult health = await node.CallAsync(
+            _ => Akka.Persistence.Persistence.Instance.Apply(node.Get<ActorSystem>()).CheckJournalHealthAsync(RaftJournal.JournalPluginId));
+        bool hasCause = node.HasHadDiskError || machine.IsKilled;
+        ThrowUnless(health.Status != PersistenceHealthStatus.Unhealthy || hasCause, CallerModel.TooBad, () => $"{node}: {health}");
+        if (cluster.Random.Next(6) == 0)
+        {
+            await _tool.RunOnFilesAsync(["journal", "probe", folder, "--seconds", "0.01", "--writers", cluster.OneOf("1", "2")]);
+        }
+        else if (health.Status == PersistenceHealthStatus.Healthy && !machine.IsKilled)
+        {
+            int code = await _tool.RunOnFilesAsync(["journal", "repair", Path.Combine(folder, "log"), "--accept-loss"]);
+            ThrowUnless(code != 0 || machine.IsKilled || !node.IsRunning, "a log in use is repaired", node.ToString);
+        }
+    }
 
     private Task UseToolAsync()
     {

@@ -16,6 +16,8 @@ internal sealed class Clients(Cluster cluster)
 
     public PersistentActors Actors { get; } = new(cluster);
 
+    public Wallets Wallets => field ??= new(cluster, NextNumber);
+
     public Shards Shards => field ??= new(cluster, NextNumber);
 
     public Tapes Tapes => field ??= new(cluster, NextNumber);
@@ -103,6 +105,8 @@ internal sealed class Clients(Cluster cluster)
             await PauseAsync();
             await Actors.CheckAsync(NextNumber);
         }
+
+        await Wallets.CheckAsync();
     }
 
     private static bool IsNotApplied(Exception e) => e is ProposalFailedException { IsCertainlyNotApplied: true }

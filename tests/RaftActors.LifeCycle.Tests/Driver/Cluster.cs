@@ -46,6 +46,9 @@ internal sealed class Cluster(Plan plan, Trace trace) : IAsyncDisposable
     /// <summary>The state is in SQLite, from the beginning or since a deployment has moved it.</summary>
     public bool IsOnDisk { get; set; } = plan.IsOnDisk;
 
+    /// <summary>The write-ahead log takes a hang of a few seconds for a failure of the disk.</summary>
+    public bool HasShortDiskTimeout => _tinySettings.Contains(TinySettings.DiskTimeout, StringComparison.Ordinal);
+
     /// <summary>Counts restores and forced recoveries.</summary>
     public int History { get; private set; }
 
@@ -191,6 +194,16 @@ internal sealed class Cluster(Plan plan, Trace trace) : IAsyncDisposable
         settings,
         trace.LogOf(name, machine),
         (id, token) => Residents.Enter(id, token, name, () => machine is { IsKilled: false, WasFrozen: false }));
+
+    /// <summary>Starts a process that is none of the nodes, on a new machine.</summary>
+    public async Task<(Machine Machine, IHost Host)> StartDisklessAsync(
+        string name, Func<HostApplicationBuilder, IHost> create, string? address = null)
+    {
+        Machine machine = NewMachine(disk: null);
+        IHost host = create(NewBuilder(name, machine, WriteSettings(machine, null, address)));
+        await InTimeAsync(Task.Run(() => host.StartAsync()), $"the start of the {name}");
+        return (machine, host);
+    }
 
     /// <summary>Writes the appsettings.json of a node, of the guest at that address, or of the tool, and returns its path.</summary>
     public string WriteSettings(Machine machine, ServiceNode? node, string? guest = null)

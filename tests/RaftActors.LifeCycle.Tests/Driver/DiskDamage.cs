@@ -8,6 +8,8 @@ namespace RaftActors.LifeCycle.Tests.Driver;
 /// <summary>Damage to a node's files.</summary>
 internal sealed class DiskDamage(Cluster cluster, Tool tool, NodeChanges nodes, Deployments deployments)
 {
+    private static readonly string[] StrayFiles = ["notes.txt", "copy.snap", "copy-1.snap", "1-copy.snap"];
+
     /// <summary>
     /// A node finds its stores missing, overwritten, outdated, or exchanged between its streams. The operator does nothing about it.
     /// </summary>
@@ -44,7 +46,7 @@ internal sealed class DiskDamage(Cluster cluster, Tool tool, NodeChanges nodes, 
     }
 
     /// <summary>
-    /// A node has a wrong bit in its snapshot files, or none of them. It finds that at its start, or from 60 on when it leads and a
+    /// A node's snapshot files are damaged, cut, exchanged or missing. It finds that at its start, or from 60 on when it leads and a
     /// follower needs a snapshot. The operator does nothing about it.
     /// </summary>
     public async Task DamageSnapshotsAsync(int pick)
@@ -75,19 +77,13 @@ internal sealed class DiskDamage(Cluster cluster, Tool tool, NodeChanges nodes, 
         Task OnStreamsAsync(Func<RaftStream, Task> act) => Cluster.TryAsync(() => Chores.OnStreamsAsync(node, node.Streams.Streams, act));
     }
 
-    /// <summary>A node finds a wrong bit in its log's first header or record. It must not serve, and is replaced.</summary>
+    /// <summary>A node's log has a wrong bit, or a cut, missing or overwritten segment. It must not serve, and is replaced.</summary>
     public async Task DamageLogAsync(int pick)
     {
         await nodes.GrowAndSettleAsync(3);
         ServiceNode node = cluster.Nodes[pick % cluster.Nodes.Count];
         await node.StopAsync(kill: true);
-        JournalRecord? first = null;
-        JournalTool.Dump(FolderOfLog(), record => first ??= record);
-        string segment = Path.Combine(FolderOfLog(), first!.File);
-        byte[] bytes = File.ReadAllBytes(segment);
-        bytes[cluster.OneOf(0, first.Offset) + cluster.Random.Next(16)] ^= 4;
-        File.WriteAllBytes(segment, bytes);
-
+        DamageLog(FolderOfLog());
         await node.TryStartAsync();
         await EventLoop.DelayAsync(2);
         await Cluster.TryAsync(async () =>
@@ -108,19 +104,50 @@ internal sealed class DiskDamage(Cluster cluster, Tool tool, NodeChanges nodes, 
             await tool.RunOnFilesAsync(["journal", verb, FolderOfLog(), .. options]) == 0;
     }
 
+    private static void Change(string file, Func<byte[], byte[]> change) => File.WriteAllBytes(file, change(File.ReadAllBytes(file)));
+
+    private static byte[] Flip(byte[] bytes, long at)
+    {
+        bytes[at] ^= 4;
+        return bytes;
+    }
+
+    private void DamageLog(string folder)
+    {
+        List<JournalRecord> records = [];
+        JournalTool.Dump(folder, records.Add);
+        string[] segments = [.. records.Select(record => Path.Combine(folder, record.File)).Distinct()];
+        int kind = cluster.Random.Next(segments.Length >= 3 ? 6 : 3);
+        cluster.Trace.Note($"  the log of {segments.Length} segments gets damage of kind {kind}");
+        Action damage = kind switch
+        {
+            0 or 1 => () => Change(segments[0], bytes => Flip(bytes, (kind * records[0].Offset) + cluster.Random.Next(16))),
+            2 => () => Change(segments[0], bytes => bytes[..^4096]),
+            3 => () => File.Delete(segments[^2]),
+            4 => () => Change(segments[^2], _ => File.ReadAllBytes(segments[0])),
+            _ => () => Change(segments[^2], bytes => Flip(bytes, records[0].Offset + cluster.Random.Next(16))),
+        };
+        damage();
+    }
+
     private void DamageSnapshots(ServiceNode node)
     {
         node.Disk.Snapshots.Clear();
         string? folder = node.Disk.Drive is { } drive ? Path.Combine(drive.Folder, "snapshots") : null;
-        foreach (string file in Directory.Exists(folder) ? Directory.GetFiles(folder, "*", SearchOption.AllDirectories) : [])
+        string[] files = Directory.Exists(folder) ? Directory.GetFiles(folder, "*.snap", SearchOption.AllDirectories) : [];
+
+        // No other node has a copy of the local wallet.
+        files = [.. files.Where(file => new FileInfo(file).Length > 0 && !file.Contains("local_", StringComparison.Ordinal))];
+        foreach (string file in files.Where(_ => cluster.Random.Next(4) > 0))
         {
-            if (new FileInfo(file).Length > 0 && !file.EndsWith(".tmp", StringComparison.Ordinal) && cluster.Random.Next(4) > 0)
+            cluster.Trace.Note($"  {file} is damaged");
+            Change(file, bytes => cluster.Random.Next(4) switch
             {
-                cluster.Trace.Note($"  {file} is damaged");
-                byte[] bytes = File.ReadAllBytes(file);
-                bytes[cluster.Random.Next(bytes.Length)] ^= 4;
-                File.WriteAllBytes(file, bytes);
-            }
+                0 => bytes[..^1],
+                1 => File.ReadAllBytes(cluster.OneOf(files)),
+                _ => Flip(bytes, cluster.Random.Next(bytes.Length)),
+            });
+            File.WriteAllText(Path.Combine(Path.GetDirectoryName(file)!, cluster.OneOf(StrayFiles)), "left by an operator");
         }
     }
 }

@@ -34,10 +34,8 @@ internal sealed class Guest(Cluster cluster)
         {
             cluster.Trace.Note("  the guest starts");
             _place = (cluster.History, _place.History == cluster.History ? Address ?? cluster.NewAddress() : cluster.NewAddress());
-            (_machine, _voters) = (cluster.NewMachine(disk: null), voters);
-            IHost host = AppHost.CreateGuest(cluster.NewBuilder("guest", _machine, cluster.WriteSettings(_machine, null, Address)));
-            await Cluster.InTimeAsync(Task.Run(() => host.StartAsync()), "the start of the guest");
-            _host = host;
+            (_machine, IHost host) = await cluster.StartDisklessAsync("guest", AppHost.CreateGuest, Address);
+            (_host, _voters) = (host, voters);
             host.Services.GetRequiredService<IHostApplicationLifetime>().ApplicationStopping.Register(() =>
             {
                 if (_host == host)

@@ -1,5 +1,6 @@
 using Akka.Actor;
 using RaftActors.LifeCycle.Tests.Application;
+using RaftActors.LifeCycle.Tests.Model;
 using RaftActors.Tests.Shared.Virtual;
 
 namespace RaftActors.LifeCycle.Tests.Driver;
@@ -24,6 +25,22 @@ internal sealed class Incarnation
     public bool IsAlive => !_stopped.IsCompleted && _node.IsRunning && _node.Machine == _machine;
 
     public void Stop() => _actor.Tell(PoisonPill.Instance);
+
+    /// <summary>Stores these events atomically, and tells the model the outcome.</summary>
+    public async Task DepositAsync(StreamModel model, List<Account.Deposit> deposits)
+    {
+        deposits.ForEach(deposit => model.Begin(deposit.Number, setsTimer: false));
+        try
+        {
+            int place = await AskAsync<int>(deposits.ToArray()) - deposits.Count;
+            deposits.ForEach(deposit => model.Acknowledge(deposit.Number, ++place));
+        }
+        catch (RaftActorsException e) when (e.Message.Contains("was refused", StringComparison.Ordinal))
+        {
+            deposits.ForEach(deposit => model.Refuse(deposit.Number));
+            throw;
+        }
+    }
 
     public Task<T> AskAsync<T>(object message) => _node.CallAsync(async _ =>
     {

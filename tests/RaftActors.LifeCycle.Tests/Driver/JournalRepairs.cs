@@ -1,5 +1,6 @@
 using System.Text.RegularExpressions;
 using RaftActors.LifeCycle.Tests.Application;
+using RaftActors.LifeCycle.Tests.Model;
 using static RaftActors.LifeCycle.Tests.Model.ViolationException;
 
 namespace RaftActors.LifeCycle.Tests.Driver;
@@ -11,6 +12,17 @@ internal sealed class JournalRepairs(Cluster cluster, Tool tool, Clients clients
     {
         string at = $"--node {cluster.Nodes[pick % cluster.Nodes.Count].Address}";
         return pick < 24 ? RelabelAsync(at, pick) : RescueAsync(at, isSnapshot: pick % 2 == 1, removes: pick >= 72);
+    }
+
+    /// <summary>Writes three events and removes the last, so that the highest number has no event. Returns the persistence ID.</summary>
+    public async Task<string> ShortenAsync()
+    {
+        string id = await WriteThreeAsync(note: "", hasSnapshot: false);
+        await tool.DoAsync(
+            $"persistence remove --node {cluster.Nodes[0].Address} --id {id} --event 3",
+            confirms: true,
+            isDone: async _ => await RecoverAsync(id) is [1, 2]);
+        return id;
     }
 
     /// <summary>Replaces the last checked event of the persistent actor, in a field that no adapter reads.</summary>
@@ -25,20 +37,13 @@ internal sealed class JournalRepairs(Cluster cluster, Tool tool, Clients clients
     /// <summary>An actor cannot recover from its second event or its snapshot, until the operator has corrected or removed that.</summary>
     private async Task RescueAsync(string at, bool isSnapshot, bool removes)
     {
-        string id = "";
-        await Cluster.RetryAsync("a persistent actor takes no write", async () =>
-        {
-            Incarnation writer = new(cluster.AnyNode(), id = $"scrap-{clients.NextNumber()}");
-            string note = isSnapshot ? "" : Account.Unreadable.PadRight(cluster.OneOf(0, 70_000));
-            await writer.AskAsync<int>((Account.Deposit[])[new(1), new(2, note), new(3)]);
-            await (isSnapshot ? writer.AskAsync<long>(new Account.Trim(0, Account.Unreadable)) : Task.CompletedTask);
-            writer.Stop();
-        });
+        string id = await WriteThreeAsync(isSnapshot ? "" : Account.Unreadable.PadRight(cluster.OneOf(0, 70_000)), isSnapshot);
         await Cluster.UntilAsync("an unreadable record is not named", async () =>
         {
             ThrowUnless(await RecoverAsync(id) is null, "an unreadable record is passed over", () => id);
             return cluster.Trace.Lines.Exists(line => Regex.IsMatch(line, $"of '{id}'.* cannot be read")) ? null : id;
         });
+        await (isSnapshot ? Task.CompletedTask : ExpectQueryToFailAsync(id));
 
         (string record, string file) = ($"{at} --id {id} {(isSnapshot ? "--snapshot 3" : "--event 2")}", "");
         if (!removes)
@@ -59,6 +64,34 @@ internal sealed class JournalRepairs(Cluster cluster, Tool tool, Clients clients
             ? null
             : $"{id} has [{string.Join(", ", found ?? [])}]");
     }
+
+    /// <summary>A new actor writes the numbers 1 to 3, the second with this note, and may save a snapshot that cannot be read.</summary>
+    private async Task<string> WriteThreeAsync(string note, bool hasSnapshot)
+    {
+        string id = "";
+        await Cluster.RetryAsync("a persistent actor takes no write", async () =>
+        {
+            Incarnation writer = new(cluster.AnyNode(), id = $"scrap{cluster.OneOf("-", "/a_b:", "@o'")}{clients.NextNumber()}");
+            await writer.AskAsync<int>((Account.Deposit[])[new(1), new(2, note), new(3)]);
+            await (hasSnapshot ? writer.AskAsync<long>(new Account.Trim(0, Account.Unreadable)) : Task.CompletedTask);
+            writer.Stop();
+        });
+        return id;
+    }
+
+    private Task ExpectQueryToFailAsync(string id) => Cluster.RetryAsync("an unreadable record is not named", async () =>
+    {
+        try
+        {
+            await PersistentActors.RunAsync(cluster.AnyNode(), journal => journal.CurrentEventsByPersistenceId(id, 0, long.MaxValue));
+        }
+        catch (RaftActorsException e) when (e.Message.Contains("cannot be read", StringComparison.Ordinal))
+        {
+            return;
+        }
+
+        throw new ViolationException("an unreadable record is passed over", id);
+    });
 
     /// <summary>Null if the recovery fails.</summary>
     private async Task<long[]?> RecoverAsync(string id)

@@ -84,7 +84,8 @@ internal sealed class MachineFaults(Cluster cluster)
         cluster.Resource.HasSeenWrongClock |= fault == Disturbance.ClockJump;
         cluster.Incidents.HasLostContact |= fault is Disturbance.Partition or Disturbance.Freeze;
         cluster.Incidents.HasFailedStores |= fault == Disturbance.StoreError;
-        node.HasHadDiskError |= fault == Disturbance.DiskError;
+        node.HasHadDiskError |= fault == Disturbance.DiskError
+            || (fault is Disturbance.HungDisk or Disturbance.SlowDisk && cluster.HasShortDiskTimeout);
         _lasting[(machine, fault)] = _lasting.GetValueOrDefault((machine, fault)) + 1;
         set(true);
         string size = fault == Disturbance.ClockJump ? $" by {machine.ClockOffset.TotalSeconds} s" : "";

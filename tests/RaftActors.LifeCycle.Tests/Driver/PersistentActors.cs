@@ -26,61 +26,53 @@ internal sealed class PersistentActors(Cluster cluster)
     private long _highestOffset;
     private int _history;
 
+    /// <summary>Runs a query of the journal to its end.</summary>
+    public static async Task<IImmutableList<T>> RunAsync<T>(ServiceNode node, Func<RaftReadJournal, Source<T, NotUsed>> query)
+    {
+        ActorSystem system = node.Get<ActorSystem>();
+        try
+        {
+            RaftReadJournal journal = system.ReadJournalFor<RaftReadJournal>(RaftReadJournal.Identifier);
+            return await node.CallAsync(_ => query(journal).RunWith(Sink.Seq<T>(), system.Materializer()));
+        }
+        catch (Exception e) when (!node.IsRunning || node.Get<ActorSystem>() != system)
+        {
+            throw new RaftActorsException($"{node} has stopped: {e.Message}");
+        }
+    }
+
     /// <summary>Through one of two incarnations, which may be on different nodes. The one that fails is replaced.</summary>
     public Task WriteAsync(long number)
     {
         int which = cluster.Random.Next(8) == 0 ? 1 : 0;
         Incarnation writer = _writers[which] is { IsAlive: true } alive ? alive : new Incarnation(cluster.AnyNode(), Account.Main);
         Account.Deposit deposit = new(number, new string('n', cluster.OneOf(0, 0, 0, 12_000)));
-        return DepositAsync(_writers[which] = writer, cluster.Model.ListOf(Account.Main), [deposit]);
+        return (_writers[which] = writer).DepositAsync(cluster.Model.ListOf(Account.Main), [deposit]);
     }
 
-    /// <summary>A new incarnation recovers, writes, and deletes all its events, while others do the same.</summary>
-    public async Task UseWalletAsync(Func<long> nextNumber)
-    {
-        StreamModel model = cluster.Model.ListOf(Account.Wallet);
-        (int least, Incarnation wallet) = (model.MinCount, new Incarnation(cluster.AnyNode(), Account.Wallet));
-        model.VerifyPrefix(await wallet.AskAsync<long[]>(new Entries()), least);
-        if (cluster.Random.Next(3) == 0)
-        {
-            // The journal rejects both, and their sequence numbers are spent.
-            await Cluster.TryAsync(() => DepositAsync(wallet, model, [new(nextNumber()), new(nextNumber(), Account.Unwritable)]));
-        }
-
-        (int count, int bytes) = cluster.OneOf((1, 0), (3, 0), (1, 70_000), (150, 0));
-        await DepositAsync(wallet, model, [.. Enumerable.Range(0, count).Select(_ => new Account.Deposit(nextNumber(), new('n', bytes)))]);
-        long[] numbers = await wallet.AskAsync<long[]>(new Entries());
-        model.VerifyPrefix(numbers, least);
-        await (cluster.Random.Next(3) == 0 ? Task.CompletedTask : wallet.AskAsync<long>(new Account.Trim(numbers.Length)));
-        wallet.Stop();
-    }
-
-    /// <summary>A query of the current events has those that were acknowledged before it, without a gap.</summary>
+    /// <summary>A query has the events that were acknowledged before it, without a gap.</summary>
     public async Task QueryAsync()
     {
         (ServiceNode node, StreamModel model) = (cluster.AnyNode(), cluster.Model.ListOf(Account.Main));
-        (ActorSystem system, long[] known, int least) = (node.Get<ActorSystem>(), [.. model.Verified.SkipLast(Kept)], model.MinCount);
-        RaftReadJournal journal = system.ReadJournalFor<RaftReadJournal>(RaftReadJournal.Identifier);
-        IEnumerable<EventEnvelope> events = await RunAsync(cluster.OneOf(
+        (long[] known, int least) = ([.. model.Verified.SkipLast(Kept)], model.MinCount);
+        IEnumerable<EventEnvelope> events = await RunAsync(node, journal => cluster.OneOf(
             journal.CurrentEventsByPersistenceId(Account.Main, 0, long.MaxValue),
             journal.EventsByPersistenceId(Account.Main, 0, least),
             journal.CurrentEventsByTag(Account.Main),
             journal.CurrentEventsByTag(Account.Main, Offset.FromEnd(10_000)),
-            journal.CurrentAllEvents().Where(envelope => envelope.PersistenceId == Account.Main)));
+            journal.CurrentAllEvents().Where(IsOfMain),
+            journal.CurrentAllEvents(Offset.FromEnd(10_000)).Where(IsOfMain),
+            UntilLeast(journal.EventsByTag(Account.Main, Offset.FromEnd(10_000))),
+            UntilLeast(journal.AllEvents().Where(IsOfMain))));
         model.VerifyPrefix([.. known, .. events.Where(e => e.SequenceNr > known.Length).Select(NumberOf)], least);
-        ThrowUnless((await RunAsync(journal.CurrentPersistenceIds())).Contains(Account.Main), "lost write", () => "an ID is not listed");
+        IEnumerable<string> ids = await RunAsync(node, journal => cluster.OneOf(
+            journal.CurrentPersistenceIds(), journal.PersistenceIds().TakeWhile(id => id != Account.Main, inclusive: true)));
+        ThrowUnless(ids.Contains(Account.Main), "lost write", () => "an ID is not listed");
 
-        async Task<IImmutableList<T>> RunAsync<T>(Source<T, NotUsed> query)
-        {
-            try
-            {
-                return await node.CallAsync(_ => query.RunWith(Sink.Seq<T>(), system.Materializer()));
-            }
-            catch (Exception e) when (!node.IsRunning || node.Get<ActorSystem>() != system)
-            {
-                throw new RaftActorsException($"{node} has stopped: {e.Message}");
-            }
-        }
+        static bool IsOfMain(EventEnvelope envelope) => envelope.PersistenceId == Account.Main;
+
+        Source<EventEnvelope, NotUsed> UntilLeast(Source<EventEnvelope, NotUsed> live) =>
+            live.TakeWhile(envelope => envelope.SequenceNr < least, inclusive: true);
     }
 
     /// <summary>While nobody else writes: recovers the actor, lets the projection catch up, and deletes most events.</summary>
@@ -95,25 +87,9 @@ internal sealed class PersistentActors(Cluster cluster)
         await fresh.AskAsync<long>(new Account.Trim(Math.Max(0, model.Verified.Length - Kept)));
         fresh.Stop();
         await QueryAsync();
-        await (cluster.Model.ListOf(Account.Wallet).MinCount > 0 ? UseWalletAsync(nextNumber) : Task.CompletedTask);
     });
 
     private static long NumberOf(EventEnvelope envelope) => ((Account.Deposit)envelope.Event).Number;
-
-    private static async Task DepositAsync(Incarnation writer, StreamModel model, List<Account.Deposit> deposits)
-    {
-        deposits.ForEach(deposit => model.Begin(deposit.Number, setsTimer: false));
-        try
-        {
-            int place = await writer.AskAsync<int>(deposits.ToArray()) - deposits.Count;
-            deposits.ForEach(deposit => model.Acknowledge(deposit.Number, ++place));
-        }
-        catch (RaftActorsException e) when (e.Message.Contains("was refused", StringComparison.Ordinal))
-        {
-            deposits.ForEach(deposit => model.Refuse(deposit.Number));
-            throw;
-        }
-    }
 
     private async Task ProjectAsync(long[] expected)
     {

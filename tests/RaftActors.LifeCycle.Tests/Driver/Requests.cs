@@ -13,14 +13,16 @@ internal sealed class Requests(Cluster cluster, Clients clients)
     [
         BurstAsync, BurstAsync, ReadAsync, () => ManyAsync(cluster.OneOf(1, 1, 7), ReportAsync), WatchAsync,
         .. cluster.Plan.HasJournal ? OfJournal : [], .. cluster.Plan.IsSharded ? OfShards : [], .. cluster.Plan.App.HasTape ? OfTape : [],
+        .. cluster.Plan.Setup.HasFlag(Setup.Wal) ? OfLog : [],
     ];
 
     private Func<Task>[] OfShards => [() => ManyAsync(8, clients.Shards.DepositAsync), cluster.Guest.DisturbAsync];
 
     private Func<Task>[] OfTape => [() => ManyAsync(20, clients.Tapes.WriteAsync), () => ManyAsync(5, clients.Tapes.ReadAsync)];
 
-    private Func<Task>[] OfJournal =>
-        [clients.Actors.QueryAsync, () => ManyAsync(3, () => clients.Actors.UseWalletAsync(clients.NextNumber))];
+    private Func<Task>[] OfJournal => [clients.Actors.QueryAsync, () => ManyAsync(3, clients.Wallets.UseReplicatedAsync)];
+
+    private Func<Task>[] OfLog => [() => ManyAsync(3, () => clients.Wallets.UseLocalAsync(cluster.AnyNode()))];
 
     /// <summary>Some calls begin together, and the others within milliseconds.</summary>
     private Task ManyAsync(int count, Func<Task> call) => Task.WhenAll(Enumerable.Range(0, count).Select(async _ =>

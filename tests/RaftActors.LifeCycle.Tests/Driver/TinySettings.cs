@@ -3,6 +3,8 @@ namespace RaftActors.LifeCycle.Tests.Driver;
 /// <summary>Batches, windows and caches so small that a light load meets their limits.</summary>
 internal static class TinySettings
 {
+    public const string DiskTimeout = "raft-actors.journal.wal.circuit-breaker.call-timeout = 3s";
+
     // A leader that hands over during a slow query is then not ready, which the callers of a mistake do not accept.
     private const string Margin = "catch-up-margin = 2";
 
@@ -23,13 +25,28 @@ internal static class TinySettings
         "max-unapplied-entries = 16", "pace-lag-entries = 20",
     ];
 
+    private static readonly string[] OfPlugins =
+    [
+        "raft-actors.journal.wal.direct-io = off", "raft-actors.journal.wal.max-batch-bytes = 4KiB",
+        "raft-actors.journal.wal.rewrite-garbage-ratio = 0.1", "raft-actors.journal.wal.max-concurrent-replays = 1",
+        "akka.persistence.journal.raft.serializer = json", "akka.cluster.sharding.snapshot-after = 3",
+        "akka.persistence.query.journal.raft.write-plugin = akka.persistence.journal.raft",
+    ];
+
+    private static readonly string[] Timeouts = [DiskTimeout, "akka.persistence.raft.timeout = 3s"];
+
+    private static readonly string[] ReplayFilters = ["off", "warn", "fail", "repair-by-discard-old"];
+
     /// <summary>Returns HOCON with about half of them.</summary>
     public static string Draw(Plan plan, Trace trace)
     {
         Random random = RandomPlans.RandomOf(~plan.Seed);
-        string[] unfit = plan.Steps.Any(step => step.Procedure > Procedure.Storm) ? [Margin, .. Limits] : [];
+        string[] unfit = plan.Steps.Any(step => step.Procedure > Procedure.Storm) ? [Margin, .. Limits, .. Timeouts] : [];
         IEnumerable<string> drawn = All.Concat(Limits).Where(_ => random.Next(2) == 0).Except(unfit);
-        string hocon = $"raft-actors.stream-defaults {{ {string.Join(", ", drawn)} }}";
+        string hocon = $"raft-actors.stream-defaults {{ {string.Join(", ", drawn)} }}, "
+            + string.Join(", ", OfPlugins.Concat(Timeouts).Where(_ => random.Next(2) == 0).Except(unfit)
+                .Append("raft-actors.journal.allow-repairing-replay-filter = on")
+                .Append($"raft-actors.journal.wal.replay-filter.mode = {random.GetItems(ReplayFilters, 1)[0]}"));
         trace.Note(hocon);
         return hocon;
     }

@@ -1,3 +1,9 @@
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Diagnostics.HealthChecks;
+using Microsoft.Extensions.Hosting;
+using RaftActors.LifeCycle.Tests.Application;
+using RaftActors.Persistence;
+using RaftActors.Tests.Shared.Virtual;
 using static RaftActors.LifeCycle.Tests.Model.ViolationException;
 
 namespace RaftActors.LifeCycle.Tests.Driver;
@@ -16,13 +22,16 @@ internal sealed class WrongSettings(Cluster cluster, NodeChanges nodes)
         ("raft-actors.journal.wal.fsync", "sometimes"), ("raft-actors.journal.wal.spare-segments", "-1"),
         ("raft-actors.journal.wal.rewrite-garbage-ratio", "2"), ("raft-actors.journal.wal.max-concurrent-replays", "0"),
         ("raft-actors.journal.wal.max-batch-bytes", "1"), ("raft-actors.journal.wal.idle-mark", "soon"),
+        ("raft-actors.journal.wal.spare-segments", "5000"), ("raft-actors.journal.wal.rewrite-garbage-ratio", "0"),
+        ("raft-actors.journal.wal.max-concurrent-replays", "5000"), ("raft-actors.journal.wal.replay-filter.mode", "sometimes"),
     ];
 
     private static readonly (string Key, string Value)[] OfJournal =
     [
         ("akka.persistence.raft.voter", "[]"), ("akka.persistence.raft.voters", "\"host:1\""), ("akka.persistence.raft.voters", "[{}]"),
         ("akka.persistence.raft.stream", "\" \""), ("akka.persistence.raft.timeout", "1ms"), ("akka.persistence.raft.timeout", "soon"),
-        ("akka.persistence.journal.raft.timeout", "5s"),
+        ("akka.persistence.journal.raft.timeout", "5s"), ("akka.persistence.raft.timeout", "[5s]"), ("akka.persistence.raft.stream", "{}"),
+        ("akka.actor.serialize-messages", "on"), ("raft-actors.journal.plugin", "akka.persistence.journal.raft"),
     ];
 
     private static readonly (string Key, string Value)[] OfCluster =
@@ -42,7 +51,7 @@ internal sealed class WrongSettings(Cluster cluster, NodeChanges nodes)
             .. cluster.Plan.IsSharded ? OfCluster : [],
         ];
         await node.StopAsync(kill: false);
-        foreach ((string key, string value) in cluster.Random.GetItems(possible, 4))
+        foreach ((string key, string value) in cluster.Random.GetItems(possible, 6))
         {
             string? refusal = await node.TryStartAsync($"{key} = {value}");
             bool namesKey = refusal?.Contains(key.Split('.')[^1], StringComparison.Ordinal) == true;
@@ -50,5 +59,24 @@ internal sealed class WrongSettings(Cluster cluster, NodeChanges nodes)
         }
 
         await node.StartAsync();
+        if (cluster.Plan.HasJournal)
+        {
+            await ExpectClientAsync("raft-persistense", HealthStatus.Unhealthy);
+            await ExpectClientAsync(new RaftPersistenceOptions().Stream, HealthStatus.Healthy);
+        }
+    }
+
+    /// <summary>A process that uses the journal without being a voter is ready only if it names the right stream.</summary>
+    private async Task ExpectClientAsync(string stream, HealthStatus expected)
+    {
+        string[] voters = [.. cluster.Nodes.Select(node => node.Address)];
+        (Machine machine, IHost host) =
+            await cluster.StartDisklessAsync("client", builder => AppHost.CreateClient(builder, cluster.NewAddress(), voters, stream));
+        await Cluster.UntilAsync("the readiness of a client is wrong", async () =>
+        {
+            HealthReport report = await host.Services.GetRequiredService<HealthCheckService>().CheckHealthAsync();
+            return report.Status == expected ? null : $"{stream}: {string.Join("; ", report.Entries.Values.Select(e => e.Description))}";
+        });
+        cluster.Bury(machine, host);
     }
 }

@@ -11,7 +11,7 @@ public sealed class BannedApisSpec
     [InlineData("RaftActors.Coordination")]
     [InlineData("RaftActors.Features")]
     [InlineData("RaftActors.Hosting", "EphemeralPort", "TestNode", "StartExit")]
-    [InlineData("RaftActors.Journal", "DiskProbe")]
+    [InlineData("RaftActors.Journal")]
     [InlineData("RaftActors.Node", "PeerPort", "Cultures", "SimulatedSeeds")]
     [InlineData("RaftActors.Persistence")]
     [InlineData("RaftActors.Protocol")]
