@@ -138,9 +138,11 @@ public sealed class DamageSpec : IDisposable
     }
 
     [Theory]
-    [InlineData(0)]
-    [InlineData(30)]
-    public async Task Repair_of_a_segment_that_was_cut_short_must_leave_a_log_that_opens(int bytesOfLastRecord)
+    [InlineData(0, null, 299)]
+    [InlineData(30, null, 299)]
+    [InlineData(30, 100, 99)]
+    [InlineData(null, null, 1500)]
+    public async Task Repair_of_a_segment_that_was_cut_short_must_keep_what_is_intact(int? bytesOfEvent300, int? flipped, long kept)
     {
         await using (WriteAheadLog log = await _origin.OpenAsync(_unsynced))
         {
@@ -150,14 +152,20 @@ public sealed class DamageSpec : IDisposable
             }
         }
 
-        JournalRecord victim = Dump(_origin).Single(r => r.Kind == "event" && r.SequenceNr == 300);
-        string segment = Path.Combine(_origin.Log, victim.File);
-        File.WriteAllBytes(segment, File.ReadAllBytes(segment)[..((int)victim.Offset + bytesOfLastRecord)]);
+        JournalRecord[] events = [.. Dump(_origin).Where(r => r.Kind == "event")];
+        if (flipped is { } number)
+        {
+            Overwrite(_origin, events[number - 1].File, (int)events[number - 1].Offset + 70, [0xFF]);
+        }
+
+        string segment = Path.Combine(_origin.Log, events[299].File);
+        byte[] content = File.ReadAllBytes(segment);
+        File.WriteAllBytes(segment, content[..((int)events[299].Offset + bytesOfEvent300 ?? content.Length - 1)]);
 
         Assert.Contains("shorter", JournalTool.Repair(_origin.Log).Damage);
 
         await using WriteAheadLog repaired = await _origin.OpenAsync();
-        Assert.Equal(299, await repaired.HighestAsync("a"));
+        Assert.Equal(kept, await repaired.HighestAsync("a"));
     }
 
     [Fact]
@@ -177,11 +185,15 @@ public sealed class DamageSpec : IDisposable
         JournalRecord victim = Dump(_origin).First(r => r.Kind == "event");
         Assert.True(victim.SequenceNr > 1);
         Overwrite(_origin, victim.File, (int)victim.Offset + 70, [0xFF]);
+        string segment = Path.Combine(_origin.Log, victim.File);
+        byte[] content = File.ReadAllBytes(segment)[..^1];
+        File.WriteAllBytes(segment, content);
         string[] before = Directory.GetFileSystemEntries(_origin.Log);
 
         Assert.Contains("nothing was changed", Assert.Throws<JournalException>(() => JournalTool.Repair(_origin.Log)).Message);
 
         Assert.Equal(before.Order(), Directory.GetFileSystemEntries(_origin.Log).Order());
+        Assert.Equal(content, File.ReadAllBytes(segment));
     }
 
     [Fact]

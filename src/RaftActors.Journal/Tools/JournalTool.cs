@@ -1,6 +1,5 @@
 using System.ComponentModel;
 using System.Globalization;
-using RaftActors.Disk;
 using RaftActors.Journal.Storage;
 using RaftActors.Journal.Wal;
 
@@ -94,108 +93,12 @@ public static class JournalTool
     public static JournalRepair Repair(string directory)
     {
         using IDisposable taken = Take(directory);
-        JournalDamagedException damage;
-        try
-        {
-            LogReader.Close(LogReader.Read(FileSystem.Instance, directory, StorageMode.Read).State);
-            return new JournalRepair(null, null, 0);
-        }
-        catch (JournalDamagedException e)
-        {
-            damage = e;
-        }
-
-        List<(ulong Number, string Path)> segments = LogReader.Find(FileSystem.Instance, directory);
-        ulong damaged = SegmentHeader.NumberOf(damage.File) ?? throw new JournalException($"This cannot be repaired: {damage.Message}", damage);
-        if (segments.Count == 0 || damaged < segments[0].Number)
-        {
-            throw new JournalException($"The beginning of the log is missing, which cannot be repaired: {damage.Message}", damage);
-        }
-
-        // A segment is deleted after its live events have been written again. Those copies would be cut off with the rest.
-        bool keepsAny = damaged > segments[0].Number || damage.Offset >= SegmentHeader.Length;
-        if (keepsAny && segments[0].Number > damage.TrimmedTo + 1)
-        {
-            throw new JournalException(
-                $"This cannot be repaired, and nothing was changed: the records before the damage in {damage.File} are incomplete without "
-                + "those after it. Replace the node, or restore a backup.",
-                damage);
-        }
-
-        string aside = Path.Combine(directory, "damaged-" + DateTime.UtcNow.ToString("yyyyMMdd'T'HHmmssfff", CultureInfo.InvariantCulture));
-        FileSystem.Instance.CreateDirectory(aside);
-        long lost = 0;
-        foreach ((ulong number, string path) in segments.Where(s => s.Number >= damaged).Reverse())
-        {
-            string copy = Path.Combine(aside, Path.GetFileName(path));
-            bool keep = number == damaged && damage.Offset >= SegmentHeader.Length;
-            lost += CountIntact(path, keep ? (int)damage.Offset : SegmentHeader.Length);
-            if (keep)
-            {
-                File.Copy(path, copy);
-                Wipe(path, damage.Offset);
-            }
-            else
-            {
-                HeldFiles.Retry(path, () => FileSystem.Instance.Rename(path, copy));
-            }
-        }
-
-        FileSystem.Instance.SyncDirectory(aside);
-        FileSystem.Instance.SyncDirectory(directory);
-        return new JournalRepair(damage.Message, aside, lost);
+        return LogRepair.Run(directory);
     }
 
     private static IDisposable Take(string directory) => Directory.Exists(directory)
         ? LogWriter.TakeLock(FileSystem.Instance, directory, TimeSpan.Zero)
         : throw new JournalException($"There is no directory {directory}.");
-
-    private static long CountIntact(string path, int from)
-    {
-        byte[] content = File.ReadAllBytes(path);
-        SegmentHeader header;
-        try
-        {
-            header = SegmentHeader.Parse(content.AsSpan(0, Math.Min(content.Length, SegmentHeader.Length)), path, content.Length);
-        }
-        catch (JournalException)
-        {
-            return 0;
-        }
-
-        uint salt = RecordFormat.SaltState(header.Salt);
-        long count = 0;
-        int at = from;
-        while (at < content.Length)
-        {
-            bool intact = RecordFormat.TryParse(content.AsSpan(at), salt, out int length);
-            count += intact ? 1 : 0;
-            at += intact ? RecordFormat.Padded(length) : RecordFormat.Alignment;
-        }
-
-        return count;
-    }
-
-    private static void Wipe(string path, long from)
-    {
-        using IStorageFile file = HeldFiles.Retry(path, () => FileSystem.Instance.Open(path, StorageMode.ReadWrite));
-        byte[] zeroes = new byte[256 * 1024];
-
-        // A segment that was cut short gets its size back.
-        long length = Math.Max(file.Length, HeaderOf(file, path).Capacity);
-        for (long at = from; at < length; at += zeroes.Length)
-        {
-            file.Write(zeroes.AsSpan(0, (int)Math.Min(zeroes.Length, length - at)), at);
-        }
-
-        file.Sync(metadata: true);
-    }
-
-    private static SegmentHeader HeaderOf(IStorageFile file, string path)
-    {
-        byte[] block = new byte[SegmentHeader.Length];
-        return SegmentHeader.Parse(block.AsSpan(0, file.Read(block, 0)), path, fileLength: long.MaxValue);
-    }
 
     private static JournalRecord Describe(Segment segment, int offset, ReadOnlySpan<byte> record)
     {
