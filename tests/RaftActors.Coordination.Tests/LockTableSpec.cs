@@ -186,7 +186,7 @@ public sealed class LockTableSpec
     {
         LockTable table = LockTable.Load(Convert.FromHexString(StoredQueuedSnapshot), default);
         Assert.Equal(StoredQueuedSnapshot, Convert.ToHexString(table.Save()));
-        Assert.Equal([3L], Assert.Single(table.TakeWakeUps()).WakeUp.Turns);
+        Assert.Equal([3L], Assert.Single(table.TakeWakeUps(LogIndex.Zero)).WakeUp.Turns);
 
         RenewResult bob = table.Apply(Scoped(Bob, 2, "s/"), 8, default);
         Assert.Equal([8L], bob.Tokens);

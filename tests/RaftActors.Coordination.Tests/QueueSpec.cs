@@ -213,7 +213,7 @@ public sealed class QueueSpec
             before = _index;
             foreach (HolderSession node in nodes)
             {
-                foreach ((WakeUp wakeUp, _) in _table.TakeWakeUps().Where(_ => !_losesWakeUps))
+                foreach ((WakeUp wakeUp, _) in _table.TakeWakeUps(LogIndex.Zero).Where(_ => !_losesWakeUps))
                 {
                     Array.ForEach(nodes, any => any.Wake(wakeUp, _now));
                 }

@@ -135,7 +135,7 @@ internal sealed class LockTable
 
     /// <summary>For the sessions that have got a turn since the last call.</summary>
     /// <param name="applied">The last index. A session from before a restore may belong to another cluster, and is left out.</param>
-    public List<(WakeUp WakeUp, string Owner)> TakeWakeUps(LogIndex applied = default)
+    public List<(WakeUp WakeUp, string Owner)> TakeWakeUps(LogIndex applied)
     {
         List<(WakeUp, string)> wakeUps =
         [
