@@ -431,6 +431,9 @@ public sealed partial class RaftCore
         }
     }
 
+    /// <inheritdoc cref="DiskHealing.AwaitsHealing"/>
+    internal bool AwaitsHealing(NodeId id) => _healing.AwaitsHealing(id);
+
     /// <summary>A member takes part when its incarnation is on its disk.</summary>
     private void BeginWhenReady()
     {

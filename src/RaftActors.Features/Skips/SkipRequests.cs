@@ -24,7 +24,9 @@ internal sealed class SkipRequests : Feature
         (_member, _search, _next) = (member, new SkipSearch(member), new FeatureTimer(member, Continue));
         _hung = new HungEntry(member);
         _retry = new FeatureTimer(member, () => Poll(_request!));
-        _poll = new(member, () => member.Peers.WithState, member.Peers.IsCurrent);
+
+        // A member with an empty disk no longer knows what it has applied, and its healing waits for the skip.
+        _poll = new(member, () => member.Peers.WithState.Where(id => !member.Raft.AwaitsHealing(id)), member.Peers.IsCurrent);
     }
 
     /// <summary>The operator learns that the decision is committed before the restart that it causes here ends the request.</summary>
@@ -129,7 +131,7 @@ internal sealed class SkipRequests : Feature
 
     private void Decide(SkipRequest request)
     {
-        NodeId[] silent = [.. _poll.Silent.Where(id => !AwaitsHealing(id))];
+        NodeId[] silent = _poll.Silent;
 #if RAFT_MUTANTS
         if (Protocol.Mutants.Active == Mutant.SkipIgnoresSilentMembers)
         {
@@ -138,7 +140,7 @@ internal sealed class SkipRequests : Feature
 
 #endif
         bool isReached = _poll.Reports.Values.Any(r => r.HasStopped || r.Hangs);
-        var reports = _poll.Reports.Where(r => !(isReached && r.Value.LacksEntry && (AwaitsCopy(r.Key) || AwaitsHealing(r.Key)))).ToArray();
+        var reports = _poll.Reports.Where(r => !(isReached && r.Value.LacksEntry && AwaitsCopy(r.Key))).ToArray();
         string[] objections =
         [
             .. reports.Where(r => !r.Value.HasStopped && !r.Value.Hangs).Select(r => Objection(r.Key, r.Value.Text)),
@@ -186,11 +188,9 @@ internal sealed class SkipRequests : Feature
     /// <summary>A stopped leader cannot copy its state on disk, so that member would never reach the entry.</summary>
     private bool AwaitsCopy(NodeId id) => _member.Conditions.IsOnDisk && IsIn(id, PeerState.InstallingSnapshot);
 
-    /// <summary>Such a member no longer knows what it has applied, and its healing waits for the skip.</summary>
-    private bool AwaitsHealing(NodeId id) => _member.Raft.Options.HealsEmptyDisks && IsIn(id, PeerState.AnotherIncarnation);
-
-    private string Objection(NodeId id, string text) =>
-        $"member {id} {(IsIn(id, PeerState.AnotherIncarnation) ? "has lost its data; restart it on its disk, or remove it" : text)}";
+    private string Objection(NodeId id, string text) => IsIn(id, PeerState.AnotherIncarnation)
+        ? $"member {id} {text}, and has lost its data: restart it on its disk, or remove it"
+        : $"member {id} {text}";
 
     private bool IsIn(NodeId id, PeerState state) => _member.Raft.Peers.Any(peer => peer.Id == id && peer.State == state);
 

@@ -74,6 +74,10 @@ internal sealed class DiskHealing(RaftState state, LeaderReplication replication
         }
     }
 
+    /// <summary>This member leads, and that one has lately answered from an empty disk, which is going to be healed.</summary>
+    public bool AwaitsHealing(NodeId id) =>
+        state.Leadership?.Find(id) is { OtherDisk.HasEntries: false } peer && AnswersFromOtherDisk(peer);
+
     /// <summary>What goes on, and on the leader what it waits for; null while nobody needs healing.</summary>
     public string? Describe()
     {

@@ -42,6 +42,9 @@ internal sealed class Introductions
 
     private KnownIncarnations Known => _state.Incarnations;
 
+    /// <summary>This member waits to be healed, and the leader may have met only its new disk.</summary>
+    private bool ReportsLoss => _state.Options.HealsEmptyDisks && _state.Loss.IsRefused;
+
     /// <summary>The member starts: without an incarnation it takes one.</summary>
     /// <param name="founding">A founding record to store with it; null for none.</param>
     public void Begin(Founding? founding)
@@ -203,9 +206,9 @@ internal sealed class Introductions
             return Verdict.Refused;
         }
 
-        if (_state.Loss.IsRefused && received.Incarnation != 0 && received.Message is AppendEntries)
+        if (ReportsLoss && received.Incarnation != 0 && received.Message is AppendEntries)
         {
-            // This leader may not know of the loss. The question reports it.
+            // The question carries the report.
             Ask(from);
         }
 
@@ -272,20 +275,17 @@ internal sealed class Introductions
     }
 
     /// <summary>
-    /// A member reports that others know it by an earlier disk, which this member never met. This member adopts their record, so that it
-    /// refuses the new disk too, and as the leader heals it.
+    /// A founder reports that others know it by another disk than this leader does. The leader adopts their record, so that it refuses the
+    /// present disk too, and heals it. Nobody can tell which disk came first, so members that do not heal keep their record.
     /// </summary>
     private void CorrectIfReportedLost(RaftInput.Received received, MemberMet former)
     {
-        if (former.Member == received.From && former.Incarnation != received.Incarnation
-            && Known.Find(former.Member, former.Joined)?.Incarnation == received.Incarnation
-            && _state.Membership.TenureOf(former.Member).Incarnation == 0)
+        if (_state.Leadership is { } leadership && _state.Options.HealsEmptyDisks
+            && former.Member == received.From && former.Joined == EntryId.Zero && former.Incarnation != received.Incarnation
+            && Known.Find(former.Member, former.Joined)?.Incarnation == received.Incarnation)
         {
             _state.Persist(former);
-            if (_state.Leadership is { } leadership)
-            {
-                _leader.Quiescence.OnActivity(leadership);
-            }
+            _leader.Quiescence.OnActivity(leadership);
         }
     }
 
@@ -321,7 +321,7 @@ internal sealed class Introductions
         {
             _saysLost = true;
             _state.Emit(new Effect.JournalWasLost(by, known.Incarnation));
-            if (!_state.Leader.IsNone && _state.Leader != _state.Self)
+            if (ReportsLoss && !_state.Leader.IsNone && _state.Leader != _state.Self)
             {
                 // The leader of an idle stream sends no heartbeats, so it is told of the loss at once.
                 Say(_state.Leader, 0, asks: false);
@@ -363,7 +363,7 @@ internal sealed class Introductions
             }
         }
 
-        if (_state.Loss.IsRefused)
+        if (ReportsLoss)
         {
             known.Add(_state.Loss.Former!);
         }

@@ -10,7 +10,7 @@ namespace RaftActors.Protocol;
 /// <param name="Term">The sender's term.</param>
 /// <param name="Context">A question's number, or the number of the question that is answered; 0 for what nobody asked.</param>
 /// <param name="Asks">True when the receiver is to answer.</param>
-/// <param name="Known">What the sender knows of the other members in force. After a loss of its journal, also its own former ID.</param>
+/// <param name="Known">What the sender knows of the other members in force. While it waits to be healed, also its own former ID.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record Introduction(Term Term, ulong Context, bool Asks, ImmutableArray<MemberMet> Known) : PeerMessage(Term), IMayLeaveAtOnce
 {

@@ -48,13 +48,14 @@ public sealed class DiskHealingSpec
     }
 
     [Fact]
-    public void Without_healing_a_leader_that_never_met_the_former_disk_reports_the_loss()
+    public void Without_healing_no_member_changes_its_record_of_a_disk()
     {
         _nodes.Options = o => o with { FirstLeader = new NodeId(1) };
         EmptyNode3UnknownToTheLeader(isFilledFirst: true);
         _nodes.Run();
 
-        Assert.Equal(PeerState.AnotherIncarnation, _nodes[1].Peers.Single(peer => peer.Id == Three).State);
+        Assert.True(_nodes[3].HasLostJournal);
+        Assert.All(All.Except([3u]), id => Assert.Single(_nodes.Disks[id].OfType<MemberMet>(), met => met.Member == Three));
     }
 
     [Fact]

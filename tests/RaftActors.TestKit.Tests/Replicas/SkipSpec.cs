@@ -134,7 +134,13 @@ public sealed class SkipSpec
         cluster.Wipe(Three);
         cluster.Restart(Three);
         cluster.Pass(10);
+        cluster.Crash(Three);
+        cluster.Pass(10);
 
+        // It may be about to return on its own disk.
+        AssertRefused(cluster.Skip(entry), "member 3 does not answer");
+        cluster.Restart(Three);
+        cluster.Pass(10);
         if (heals)
         {
             Assert.Equal(RepairOutcome.Done, cluster.Skip(entry).Outcome);
@@ -143,7 +149,7 @@ public sealed class SkipSpec
         }
         else
         {
-            AssertRefused(cluster.Skip(entry), "member 3 has lost its data; restart it on its disk, or remove it");
+            AssertRefused(cluster.Skip(entry), "and has lost its data: restart it on its disk, or remove it");
         }
     }
 
