@@ -42,12 +42,19 @@ internal sealed partial class OnCall(Cluster cluster)
     [GeneratedRegex(@"\b(Fail|Hang) \{")]
     private static partial Regex BadCommand();
 
+    private static async Task<bool> HoldsMigrationBackAsync(ServiceNode node) => (await node.StatusAsync())
+        .Any(status => status.HealthReason?.Contains($"failed on {node}: CallHeldException", StringComparison.Ordinal) == true);
+
     private async Task VisitAsync(ServiceNode node)
     {
         Machine machine = node.Machine!;
         if (machine.IsKilled ? Incidents.HasFatalCommand : node.HasHadDiskError && !(await Callers.HealthOfAsync(node)).IsLive)
         {
             await (node.Machine == machine ? node.RestartAsync(kill: true) : Task.CompletedTask);
+        }
+        else if (node.Kills >= 3 && !Incidents.HasFatalCommand && await HoldsMigrationBackAsync(node))
+        {
+            await node.RestartAsync(kill: false);
         }
         else if (Incidents.Undecided.Any() || Incidents.HasFatalCommand)
         {

@@ -45,6 +45,9 @@ internal sealed class ServiceNode(Cluster cluster, uint id, string address, Buil
     /// <summary>Since its latest start.</summary>
     public bool HasHadDiskError { get; set; }
 
+    /// <summary>How often it was killed since it last stopped in order.</summary>
+    public int Kills { get; private set; }
+
     public Machine? Machine { get; private set; }
 
     public bool IsRunning => _host is not null;
@@ -194,7 +197,7 @@ internal sealed class ServiceNode(Cluster cluster, uint id, string address, Buil
             cluster.Incidents.OnLeadersLost(Led);
         }
 
-        _host = null;
+        (_host, Kills) = (null, kill ? Kills + 1 : 0);
         if (!kill)
         {
             await Cluster.InTimeAsync(Task.Run(() => host.StopAsync()), $"the stop of {this}");
