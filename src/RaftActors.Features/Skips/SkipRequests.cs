@@ -32,6 +32,9 @@ internal sealed class SkipRequests : Feature
     /// <summary>The operator learns that the decision is committed before the restart that it causes here ends the request.</summary>
     public override bool DelaysRestart => _decision is not null;
 
+    /// <summary>The entry as text, from a member that has stopped or hangs at it.</summary>
+    private string? Shown => _poll.Reports.Values.FirstOrDefault(r => (r.HasStopped || r.Hangs) && r.Text != "")?.Text;
+
     public override void Handle(IFeatureInput input)
     {
         switch (input)
@@ -101,8 +104,8 @@ internal sealed class SkipRequests : Feature
             return new SkipReport(poll.Poll, HasStopped: true, _member.Machine.Render(entry.Data));
         }
 
-        // This member needs the leader's state, which a stopped leader cannot give. The leader's own report shows that the entry is bad.
-        if (_member is { Stopped.AwaitsRebuild: true, Leads: false } && poll.Entry > _member.Raft.AppliedIndex)
+        // This member needs another's state, which a stopped member cannot give. Another's report has to show that the entry is bad.
+        if (_member.Stopped is { AwaitsRebuild: true } && poll.Entry > _member.Raft.AppliedIndex)
         {
             return new SkipReport(poll.Poll, HasStopped: true, "");
         }
@@ -148,6 +151,11 @@ internal sealed class SkipRequests : Feature
                 ? "runs a release of RaftActors that cannot skip entries"
                 : "does not answer and may have applied it")),
         ];
+        if (objections is [] && _member.Stopped is { AwaitsRebuild: true } && Shown is null)
+        {
+            objections = ["no member has reached it"];
+        }
+
         int running = reports.Count(r => !r.Value.HasStopped);
         string state = running == 0 ? "has stopped at" : running == reports.Length ? "is still applying" : "has stopped or hangs at";
         if (objections.Length > 0)
@@ -235,8 +243,7 @@ internal sealed class SkipRequests : Feature
         }
     }
 
-    private void End(RequestOutcome outcome, string reason) =>
-        End(new SkipAnswer(outcome, reason, _poll.Reports.Values.FirstOrDefault(r => (r.HasStopped || r.Hangs) && r.Text != "")?.Text));
+    private void End(RequestOutcome outcome, string reason) => End(new SkipAnswer(outcome, reason, Shown));
 
     private void End(FeatureAnswer? answer)
     {

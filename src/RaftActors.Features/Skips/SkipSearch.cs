@@ -49,6 +49,11 @@ internal sealed class SkipSearch(FeatureContext member)
             return Select(failed, Repetitions(failed), "; a state machine that hangs cannot try entries, so these are the equal commands");
         }
 
+        if (member.Stopped.AwaitsRebuild)
+        {
+            return Select(failed, Repetitions(failed), "; the leader has no state to try entries on, so these are the equal commands");
+        }
+
         if (member.Stopped.HasKilled)
         {
             return Select(failed, Repetitions(failed), "; trying entries could kill the process, so these are the equal commands");

@@ -69,8 +69,10 @@ public sealed class SkipSpec
         Assert.True(cluster.Status(late).SnapshotIndex > entry);
     }
 
-    [Fact]
-    public void Member_that_waits_for_a_rebuild_must_not_prevent_the_skip_that_it_needs()
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void Member_that_waits_for_a_rebuild_must_not_prevent_the_skip_that_it_needs(bool leads)
     {
         using LocalCluster cluster = Filled(13);
         (NodeId leader, NodeId odd) = (cluster.Serving(), cluster.Follower());
@@ -82,6 +84,14 @@ public sealed class SkipSpec
         cluster.BeginPropose(leader, new Divide(0));
         cluster.UntilAll(s => s.Node == odd || s.Health == StreamHealth.Failed);
         cluster.Pass(5);
+        for (int attempt = 0; leads && cluster.Status(odd).Role != Role.Leader; attempt++)
+        {
+            Assert.True(attempt < 30);
+            cluster.Isolate(cluster.Members.MaxBy(member => cluster.Status(member).Role == Role.Leader));
+            cluster.Pass(20);
+            cluster.Heal();
+            cluster.Pass(5);
+        }
 
         Assert.Contains("has applied it", cluster.Skip(good).Reason, StringComparison.Ordinal);
         Assert.EndsWith("""Divide {"By":0}""", cluster.Skip(good.Next, confirm: false).Entry, StringComparison.Ordinal);
