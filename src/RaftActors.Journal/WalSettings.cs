@@ -45,6 +45,9 @@ internal sealed record WalSettings
     {
         // Does nothing any more, but a value that never made sense is still told.
         _ = Bytes(config, "inline-writes-below", 0, 1024 * 1024);
+
+        // The plugin reads this section itself, but nobody hears of a refusal there.
+        _ = ReplayFilterSettings.From(config);
         WalSettings settings = new()
         {
             Directory = config.ReadDirectory(),

@@ -34,6 +34,7 @@ public sealed class FailedStartSpec(ITestOutputHelper output) : IDisposable
     [InlineData("Could not find a part of the path", "--Raft:DataPath=file/data")]
     [InlineData("it holds no certificate", "--Raft:Tls:Certificate=file", "--Raft:Tls:Authority=file")]
     [InlineData("must be a duration", "--Raft:Hocon=raft-actors.stream-defaults.election-timeout-min = x")]
+    [InlineData("replay-filter.mode is [x]", "--Raft:Hocon=raft-actors.journal.wal.replay-filter.mode = x")]
     [InlineData("segment-size is [x]", "--Raft:Hocon=raft-actors.journal.wal.segment-size = x")]
     [InlineData("fsync is [x]", "--Raft:Hocon=raft-actors.snapshot-store.file.fsync = x")]
     [InlineData(NotListed, "--Raft:NodeId=7")]
