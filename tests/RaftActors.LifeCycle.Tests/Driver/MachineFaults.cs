@@ -83,7 +83,8 @@ internal sealed class MachineFaults(Cluster cluster)
         };
         cluster.Resource.HasSeenWrongClock |= fault == Disturbance.ClockJump;
         cluster.Incidents.HasLostContact |= fault is Disturbance.Partition or Disturbance.Freeze;
-        cluster.Incidents.HasFailedStores |= fault == Disturbance.StoreError;
+        cluster.Incidents.HasFailedStores |= fault == Disturbance.StoreError
+            || (fault == Disturbance.NoSpace && machine.Disk.Drive is not null);
         node.HasHadDiskError |= fault == Disturbance.DiskError
             || (fault is Disturbance.HungDisk or Disturbance.SlowDisk && cluster.HasShortDiskTimeout);
         _lasting[(machine, fault)] = _lasting.GetValueOrDefault((machine, fault)) + 1;

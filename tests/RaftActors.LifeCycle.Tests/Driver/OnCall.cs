@@ -33,7 +33,7 @@ internal sealed partial class OnCall(Cluster cluster)
         await life;
     }
 
-    [GeneratedRegex(@"^applying the entries (\d+) to .*because it may have been acknowledged", RegexOptions.Singleline)]
+    [GeneratedRegex(@"(?sm)^applying the entries (\d+) to .*because it may have been acknowledged")]
     private static partial Regex UndecidedEntry();
 
     [GeneratedRegex(@"entry (?<1>\d+) \(Hang\)|died repeatedly while applying entry (?<1>\d+)")]
@@ -67,7 +67,11 @@ internal sealed partial class OnCall(Cluster cluster)
 
     private async Task SkipIfStoppedAsync(ServiceNode node, StreamStatus leader)
     {
-        string reason = $"{leader.FailureReason} {leader.HealthReason}";
+        // A leader that waits for a state does not know at which entry the others have stopped.
+        IEnumerable<StreamStatus> members = leader.Health is StreamHealth.CatchingUp or StreamHealth.Diverged
+            ? (await cluster.MembersAsync(leader.Name!)).Select(member => member.Status)
+            : [leader];
+        string reason = string.Join('\n', members.Select(member => $"{member.FailureReason} {member.HealthReason}"));
         bool isUndecided = Incidents.Undecided.Contains(leader.Name!);
         if ((Find(isUndecided, UndecidedEntry()) ?? Find(Incidents.HasFatalCommand, FatalEntry())) is not { } entry)
         {

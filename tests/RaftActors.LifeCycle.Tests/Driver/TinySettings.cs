@@ -43,10 +43,14 @@ internal static class TinySettings
         Random random = RandomPlans.RandomOf(~plan.Seed);
         string[] unfit = plan.Steps.Any(step => step.Procedure > Procedure.Storm) ? [Margin, .. Limits, .. Timeouts] : [];
         IEnumerable<string> drawn = All.Concat(Limits).Where(_ => random.Next(2) == 0).Except(unfit);
-        string hocon = $"raft-actors.stream-defaults {{ {string.Join(", ", drawn)} }}, "
-            + string.Join(", ", OfPlugins.Concat(Timeouts).Where(_ => random.Next(2) == 0).Except(unfit)
-                .Append("raft-actors.journal.allow-repairing-replay-filter = on")
-                .Append($"raft-actors.journal.wal.replay-filter.mode = {random.GetItems(ReplayFilters, 1)[0]}"));
+        string[] lines =
+        [
+            $"raft-actors.stream-defaults {{ {string.Join(", ", drawn)} }}",
+            .. OfPlugins.Concat(Timeouts).Where(_ => random.Next(2) == 0).Except(unfit),
+            "raft-actors.journal.allow-repairing-replay-filter = on",
+            $"raft-actors.journal.wal.replay-filter.mode = {random.GetItems(ReplayFilters, 1)[0]}",
+        ];
+        string hocon = string.Join('\n', lines);
         trace.Note(hocon);
         return hocon;
     }
