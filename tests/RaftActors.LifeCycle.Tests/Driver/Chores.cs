@@ -60,13 +60,18 @@ internal sealed class Chores(Cluster cluster, Repairs repairs)
         (Machine machine, string folder) = (node.Machine!, node.Disk.Drive!.Folder);
         PersistenceHealthCheckResult health = await node.CallAsync(
             _ => Akka.Persistence.Persistence.Instance.Apply(node.Get<ActorSystem>()).CheckJournalHealthAsync(RaftJournal.JournalPluginId));
-        bool hasCause = node.HasHadDiskError || machine.IsKilled;
-        ThrowUnless(health.Status != PersistenceHealthStatus.Unhealthy || hasCause, CallerModel.TooBad, () => $"{node}: {health}");
+        if (machine.IsKilled)
+        {
+            return;
+        }
+
+        bool isUnhealthy = health.Status == PersistenceHealthStatus.Unhealthy;
+        ThrowUnless(!isUnhealthy || node.HasHadDiskError, CallerModel.TooBad, () => $"{node}: {health}");
         if (cluster.Random.Next(6) == 0)
         {
             await _tool.RunOnFilesAsync(["journal", "probe", folder, "--seconds", "0.01", "--writers", cluster.OneOf("1", "2")]);
         }
-        else if (health.Status == PersistenceHealthStatus.Healthy && !machine.IsKilled)
+        else if (health.Status == PersistenceHealthStatus.Healthy)
         {
             int code = await _tool.RunOnFilesAsync(["journal", "repair", Path.Combine(folder, "log"), "--accept-loss"]);
             ThrowUnless(code != 0 || machine.IsKilled || !node.IsRunning, "a log in use is repaired", node.ToString);

@@ -141,10 +141,11 @@ internal sealed class DiskDamage(Cluster cluster, Tool tool, NodeChanges nodes, 
         foreach (string file in files.Where(_ => cluster.Random.Next(4) > 0))
         {
             cluster.Trace.Note($"  {file} is damaged");
-            Change(file, bytes => cluster.Random.Next(4) switch
+            Change(file, bytes => cluster.Random.Next(5) switch
             {
-                0 => bytes[..^1],
+                0 => bytes[..cluster.OneOf(bytes.Length - 1, 20, 50)],
                 1 => File.ReadAllBytes(cluster.OneOf(files)),
+                2 => Flip(bytes, cluster.Random.Next(64)),
                 _ => Flip(bytes, cluster.Random.Next(bytes.Length)),
             });
             File.WriteAllText(Path.Combine(Path.GetDirectoryName(file)!, cluster.OneOf(StrayFiles)), "left by an operator");

@@ -1,6 +1,5 @@
 using System.Text.RegularExpressions;
 using RaftActors.LifeCycle.Tests.Application;
-using RaftActors.LifeCycle.Tests.Model;
 using static RaftActors.LifeCycle.Tests.Model.ViolationException;
 
 namespace RaftActors.LifeCycle.Tests.Driver;
@@ -43,7 +42,10 @@ internal sealed class JournalRepairs(Cluster cluster, Tool tool, Clients clients
             ThrowUnless(await RecoverAsync(id) is null, "an unreadable record is passed over", () => id);
             return cluster.Trace.Lines.Exists(line => Regex.IsMatch(line, $"of '{id}'.* cannot be read")) ? null : id;
         });
-        await (isSnapshot ? Task.CompletedTask : ExpectQueryToFailAsync(id));
+        if (!isSnapshot)
+        {
+            await PersistentActors.ExpectFailureAsync(cluster, "cannot be read", journal => journal.CurrentEventsByPersistenceId(id, 0, 3));
+        }
 
         (string record, string file) = ($"{at} --id {id} {(isSnapshot ? "--snapshot 3" : "--event 2")}", "");
         if (!removes)
@@ -78,20 +80,6 @@ internal sealed class JournalRepairs(Cluster cluster, Tool tool, Clients clients
         });
         return id;
     }
-
-    private Task ExpectQueryToFailAsync(string id) => Cluster.RetryAsync("an unreadable record is not named", async () =>
-    {
-        try
-        {
-            await PersistentActors.RunAsync(cluster.AnyNode(), journal => journal.CurrentEventsByPersistenceId(id, 0, long.MaxValue));
-        }
-        catch (RaftActorsException e) when (e.Message.Contains("cannot be read", StringComparison.Ordinal))
-        {
-            return;
-        }
-
-        throw new ViolationException("an unreadable record is passed over", id);
-    });
 
     /// <summary>Null if the recovery fails.</summary>
     private async Task<long[]?> RecoverAsync(string id)

@@ -26,20 +26,21 @@ internal sealed class PersistentActors(Cluster cluster)
     private long _highestOffset;
     private int _history;
 
-    /// <summary>Runs a query of the journal to its end.</summary>
-    public static async Task<IImmutableList<T>> RunAsync<T>(ServiceNode node, Func<RaftReadJournal, Source<T, NotUsed>> query)
-    {
-        ActorSystem system = node.Get<ActorSystem>();
-        try
+    /// <summary>Once the journal answers, the query must fail with this text.</summary>
+    public static Task ExpectFailureAsync(Cluster cluster, string text, Func<RaftReadJournal, Source<EventEnvelope, NotUsed>> query) =>
+        Cluster.RetryAsync("a query fails for another reason", async () =>
         {
-            RaftReadJournal journal = system.ReadJournalFor<RaftReadJournal>(RaftReadJournal.Identifier);
-            return await node.CallAsync(_ => query(journal).RunWith(Sink.Seq<T>(), system.Materializer()));
-        }
-        catch (Exception e) when (!node.IsRunning || node.Get<ActorSystem>() != system)
-        {
-            throw new RaftActorsException($"{node} has stopped: {e.Message}");
-        }
-    }
+            try
+            {
+                await RunAsync(cluster.AnyNode(), query);
+            }
+            catch (RaftActorsException e) when (e.Message.Contains(text, StringComparison.Ordinal))
+            {
+                return;
+            }
+
+            throw new ViolationException("a query passes over an error", text);
+        });
 
     /// <summary>Through one of two incarnations, which may be on different nodes. The one that fails is replaced.</summary>
     public Task WriteAsync(long number)
@@ -90,6 +91,21 @@ internal sealed class PersistentActors(Cluster cluster)
     });
 
     private static long NumberOf(EventEnvelope envelope) => ((Account.Deposit)envelope.Event).Number;
+
+    /// <summary>Runs a query of the journal to its end.</summary>
+    private static async Task<IImmutableList<T>> RunAsync<T>(ServiceNode node, Func<RaftReadJournal, Source<T, NotUsed>> query)
+    {
+        ActorSystem system = node.Get<ActorSystem>();
+        try
+        {
+            RaftReadJournal journal = system.ReadJournalFor<RaftReadJournal>(RaftReadJournal.Identifier);
+            return await node.CallAsync(_ => query(journal).RunWith(Sink.Seq<T>(), system.Materializer()));
+        }
+        catch (Exception e) when (!node.IsRunning || node.Get<ActorSystem>() != system)
+        {
+            throw new RaftActorsException($"{node} has stopped: {e.Message}");
+        }
+    }
 
     private async Task ProjectAsync(long[] expected)
     {

@@ -30,7 +30,7 @@ internal static class TinySettings
         "raft-actors.journal.wal.direct-io = off", "raft-actors.journal.wal.max-batch-bytes = 4KiB",
         "raft-actors.journal.wal.rewrite-garbage-ratio = 0.1", "raft-actors.journal.wal.max-concurrent-replays = 1",
         "akka.persistence.journal.raft.serializer = json", "akka.cluster.sharding.snapshot-after = 3",
-        "akka.persistence.query.journal.raft.write-plugin = akka.persistence.journal.raft",
+        "akka.persistence.query.journal.raft.write-plugin = akka.persistence.journal.raft", "raft-actors.journal.wal.fsync = full",
     ];
 
     private static readonly string[] Timeouts = [DiskTimeout, "akka.persistence.raft.timeout = 3s"];

@@ -1,3 +1,5 @@
+using Akka.Persistence.Query;
+using Akka.Streams.Dsl;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
@@ -24,6 +26,7 @@ internal sealed class WrongSettings(Cluster cluster, NodeChanges nodes)
         ("raft-actors.journal.wal.max-batch-bytes", "1"), ("raft-actors.journal.wal.idle-mark", "soon"),
         ("raft-actors.journal.wal.spare-segments", "5000"), ("raft-actors.journal.wal.rewrite-garbage-ratio", "0"),
         ("raft-actors.journal.wal.max-concurrent-replays", "5000"), ("raft-actors.journal.wal.replay-filter.mode", "sometimes"),
+        ("raft-actors.journal.wal.segment-size", "100g"), ("raft-actors.journal.wal.direct-io", "sometimes"),
     ];
 
     private static readonly (string Key, string Value)[] OfJournal =
@@ -32,6 +35,7 @@ internal sealed class WrongSettings(Cluster cluster, NodeChanges nodes)
         ("akka.persistence.raft.stream", "\" \""), ("akka.persistence.raft.timeout", "1ms"), ("akka.persistence.raft.timeout", "soon"),
         ("akka.persistence.journal.raft.timeout", "5s"), ("akka.persistence.raft.timeout", "[5s]"), ("akka.persistence.raft.stream", "{}"),
         ("akka.actor.serialize-messages", "on"), ("raft-actors.journal.plugin", "akka.persistence.journal.raft"),
+        ("akka.persistence.raft", "on"),
     ];
 
     private static readonly (string Key, string Value)[] OfCluster =
@@ -51,7 +55,7 @@ internal sealed class WrongSettings(Cluster cluster, NodeChanges nodes)
             .. cluster.Plan.IsSharded ? OfCluster : [],
         ];
         await node.StopAsync(kill: false);
-        foreach ((string key, string value) in cluster.Random.GetItems(possible, 6))
+        foreach ((string key, string value) in cluster.Random.GetItems(possible, 10))
         {
             string? refusal = await node.TryStartAsync($"{key} = {value}");
             bool namesKey = refusal?.Contains(key.Split('.')[^1], StringComparison.Ordinal) == true;
@@ -63,6 +67,10 @@ internal sealed class WrongSettings(Cluster cluster, NodeChanges nodes)
         {
             await ExpectClientAsync("raft-persistense", HealthStatus.Unhealthy);
             await ExpectClientAsync(new RaftPersistenceOptions().Stream, HealthStatus.Healthy);
+
+            // A projection has kept its offset from another environment.
+            await PersistentActors.ExpectFailureAsync(
+                cluster, "another journal", journal => journal.EventsByTag(Account.Main, Offset.Sequence(1L << 61)).Take(1));
         }
     }
 
