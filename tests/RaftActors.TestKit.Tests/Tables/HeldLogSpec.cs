@@ -159,6 +159,30 @@ public sealed class HeldLogSpec
     }
 
     [Fact]
+    public async Task Truncation_must_be_refused_by_a_member_that_has_lost_its_state()
+    {
+        using LocalCluster cluster = Open(4, NoReserve);
+        Fill(cluster, 3);
+        LogIndex held = await HoldAsync(cluster);
+        Fill(cluster, 3);
+        cluster.Pass(1);
+        cluster.SnapshotAll();
+        NodeId damaged = cluster.Follower();
+        cluster.Crash(damaged);
+        cluster.RotSnapshot(damaged);
+        cluster.Isolate(damaged);
+        cluster.Restart(damaged);
+        cluster.Pass(5);
+
+        TruncateAnswer answer = await cluster.FinishAsync(cluster.Typed<IDiaryCommand>(damaged).Stream.TruncateLogAsync(held + 3));
+
+        Assert.Contains("does not know what readers hold", Assert.IsType<LogNotTruncated>(answer).Reason);
+        cluster.Heal();
+        cluster.Pass(20);
+        await AssertReadableAsync(cluster, held);
+    }
+
+    [Fact]
     public async Task Position_that_one_member_lacks_must_not_be_held()
     {
         using LocalCluster cluster = Open(5, NoReserve);

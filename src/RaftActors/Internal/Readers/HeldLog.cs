@@ -83,6 +83,12 @@ internal sealed class HeldLog(
 
     public LogNotTruncated? ObjectTo(LogIndex firstKept)
     {
+        bool lacksState = applying.HasStopped || node.Core.AppliedIndex < node.Core.Snapshot?.Last.Index;
+        if (machine.Typed is not null && lacksState && firstKept > Base.Next)
+        {
+            return new("this member has stopped or is loading its state, and so does not know what readers hold", Base.Next);
+        }
+
         if (Positions.InUse is not [var lowest, ..] || firstKept <= FirstHeld(lowest))
         {
             return null;
