@@ -17,6 +17,10 @@ internal sealed class Deployments(Cluster cluster, Tool tool, Clients clients, I
 
     public bool IsUnfinished => _candidate is not null;
 
+    /// <summary>A state that writes its snapshots itself takes none while a deployment is unfinished.</summary>
+    public bool MayDeferSnapshots =>
+        cluster.Plan.App.State == StateKind.Streamed && (IsUnfinished || cluster.Plan.Steps.Any(step => step.Has(Disturbance.Rollout)));
+
     /// <summary>A node that joins must not be the only one with the previous build: the others may have finalized without it.</summary>
     public Build ForNodeBeside(IEnumerable<ServiceNode> others) =>
         _candidate is { } next && (_isRolling || others.All(n => n.Build == next)) ? next : Finalized;

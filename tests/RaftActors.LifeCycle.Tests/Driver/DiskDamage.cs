@@ -1,5 +1,4 @@
 using RaftActors.Journal;
-using RaftActors.LifeCycle.Tests.Application;
 using RaftActors.LifeCycle.Tests.Model;
 using RaftActors.TestKit.Local;
 
@@ -51,10 +50,9 @@ internal sealed class DiskDamage(Cluster cluster, Tool tool, NodeChanges nodes, 
     /// </summary>
     public async Task DamageSnapshotsAsync(int pick)
     {
-        // Streamed snapshots are deferred until a deployment has finished, so no member could send a new one.
-        bool mayBeDeferred = cluster.Plan.Steps.Any(step => step.Has(Disturbance.Rollout)) || deployments.IsUnfinished;
-        if (mayBeDeferred && cluster.Plan.App.State == StateKind.Streamed)
+        if (deployments.MayDeferSnapshots)
         {
+            // No member could send a new one.
             return;
         }
 

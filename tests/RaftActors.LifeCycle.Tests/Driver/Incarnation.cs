@@ -18,7 +18,7 @@ internal sealed class Incarnation
     public Incarnation(ServiceNode node, string id)
     {
         (_node, _machine, _system) = (node, node.Machine!, node.Get<ActorSystem>());
-        _actor = _system.ActorOf(Props.Create<Account>(id));
+        _actor = _machine.IsKilled ? throw new RaftActorsException($"{node} has died.") : _system.ActorOf(Props.Create<Account>(id));
         _stopped = _actor.WatchAsync();
     }
 

@@ -48,7 +48,7 @@ internal sealed class Life
         _failures = new Failures(cluster, _nodes, _clients, callers, _faults);
         _additions = new Additions(cluster, _tool, _deployments, _nodes, _clients);
         _migrations = new Migrations(cluster, _deployments, _clients);
-        _purges = new Purges(cluster, _tool, _clients);
+        _purges = new Purges(cluster, _tool, _clients, _deployments);
         _damage = new DiskDamage(cluster, _tool, _nodes, _deployments);
         _telemetry = cluster.Plan.Setup.HasFlag(Setup.Traced) ? new Telemetry() : null;
     }

@@ -4,7 +4,7 @@ using static RaftActors.LifeCycle.Tests.Model.ViolationException;
 namespace RaftActors.LifeCycle.Tests.Driver;
 
 /// <summary>A purge under load. The checks after each step show that it has cost no write, and no reader a command.</summary>
-internal sealed class Purges(Cluster cluster, Tool tool, Clients clients)
+internal sealed class Purges(Cluster cluster, Tool tool, Clients clients, Deployments deployments)
 {
     public async Task PurgeAsync()
     {
@@ -26,12 +26,13 @@ internal sealed class Purges(Cluster cluster, Tool tool, Clients clients)
             () => result.Output);
     }
 
-    private static string[] Problems(Tool.Result result) => result.ExitCode != 1 ? [$"exit code {result.ExitCode}"] :
+    private string[] Problems(Tool.Result result) => result.ExitCode != 1 ? [$"exit code {result.ExitCode}"] :
     [
         .. result.Output.Split('\n').Where(line => line.StartsWith("raftactors:", StringComparison.Ordinal)
             || (line.StartsWith("  node ", StringComparison.Ordinal)
                 && !line.Contains(": reader '", StringComparison.Ordinal)
                 && !line.Contains(", stored results: ", StringComparison.Ordinal)
+                && !(deployments.MayDeferSnapshots && line.Contains("until the deployment is finalized", StringComparison.Ordinal))
                 && !line.Contains("it is no member", StringComparison.Ordinal)
                 && !line.Contains("their bytes are up to", StringComparison.Ordinal))),
     ];
