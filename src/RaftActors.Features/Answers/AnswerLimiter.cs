@@ -166,7 +166,10 @@ internal sealed class AnswerLimiter : Feature
         AnswerLimit? last = OwnLast?.Limit;
         (LogIndex applied, LogIndex logged) = (Raft.AppliedIndex, last?.Applied ?? LogIndex.Zero);
         _isLimitDue &= Binds && !(last is { IsBinding: true } && logged >= applied);
-        if (Gate.LastWithheld > logged)
+
+        // The commit of this limit opens the gate. Under steady load, a further one would always be appended before that.
+        bool isEnding = !Binds && last is { IsBinding: false } && OwnLast?.Id.Index > Raft.CommitIndex;
+        if (Gate.LastWithheld > logged && !isEnding)
         {
             return true;
         }
