@@ -35,7 +35,7 @@ internal sealed class WrongSettings(Cluster cluster, NodeChanges nodes)
         ("akka.persistence.raft.stream", "\" \""), ("akka.persistence.raft.timeout", "1ms"), ("akka.persistence.raft.timeout", "soon"),
         ("akka.persistence.journal.raft.timeout", "5s"), ("akka.persistence.raft.timeout", "[5s]"), ("akka.persistence.raft.stream", "{}"),
         ("akka.actor.serialize-messages", "on"), ("raft-actors.journal.plugin", "akka.persistence.journal.raft"),
-        ("akka.persistence.raft", "on"),
+        ("akka.persistence.raft", "on"), ("raft-actors.journal.snapshot-plugin", "akka.persistence.snapshot-store.raft"),
     ];
 
     private static readonly (string Key, string Value)[] OfCluster =
@@ -53,6 +53,7 @@ internal sealed class WrongSettings(Cluster cluster, NodeChanges nodes)
         [
             .. OfStreams, .. cluster.Plan.Setup.HasFlag(Setup.Wal) ? OfLog : [], .. cluster.Plan.HasJournal ? OfJournal : [],
             .. cluster.Plan.IsSharded ? OfCluster : [],
+            .. cluster.Plan.HasJournal ? [("akka.persistence.raft.voters", $"[\"{node.Address}\"]")] : Array.Empty<(string, string)>(),
         ];
         await node.StopAsync(kill: false);
         foreach ((string key, string value) in cluster.Random.GetItems(possible, 10))
