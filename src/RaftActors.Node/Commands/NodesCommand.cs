@@ -70,6 +70,14 @@ internal sealed class NodesCommand(TargetNode node, uint old)
                 .ConfigureAwait(false);
         }
 
+        // A member that is offline, for example with a full disk, reports the configured members, which may already lack the old node.
+        if (declared.FirstOrDefault(s => s is { LastIndex: 0, KnownHealth: StreamHealth.Failed or StreamHealth.Stopped }) is { } unknown)
+        {
+            string problem = $"{node} does not know the members of stream {unknown.Stream ?? $"{unknown.StreamId}"} now.";
+            return await ExitCode.FailAsync($"{problem} Nothing was changed. Wait, or give --node another.", ExitCode.Failure)
+                .ConfigureAwait(false);
+        }
+
         MemberReport[] streams = [.. declared.Where(stream => stream.Membership.All.Contains(old))];
         CatalogKey[] catalogs = await node.ListCatalogsAsync(token).ConfigureAwait(false);
         if (streams.Length == 0 && catalogs.Length == 0)

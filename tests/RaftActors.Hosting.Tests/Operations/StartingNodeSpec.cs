@@ -34,6 +34,21 @@ public sealed class StartingNodeSpec
     }
 
     [Fact]
+    public async Task A_drain_is_refused_by_a_node_that_has_a_stream_offline()
+    {
+        await using VirtualHosts cluster = await FoundAsync(3);
+        cluster.MachineOf(1).IsDiskBroken = true;
+        await cluster.Stream(2, "second").TriggerElectionAsync();
+        await cluster.Stream(3, "second").TriggerElectionAsync();
+        await Poll.UntilAsync(async () => (await cluster.Stream(1, "second").GetStatusAsync()).Health == StreamHealth.Failed);
+
+        (int code, string output) = await RunAsync(cluster, "nodes", "drain", "--id", "3");
+
+        Assert.NotEqual(0, code);
+        Assert.Matches("does not know the members of stream (first|second) now. Nothing was changed", output);
+    }
+
+    [Fact]
     public async Task A_backup_and_a_purge_name_the_stream_that_does_not_run_yet()
     {
         await using VirtualHosts cluster = await FoundAsync(1);
