@@ -14,7 +14,7 @@ internal sealed class Incidents
     /// <summary>After a bad command, these streams have lost a leader, which may have been deciding about it.</summary>
     public IEnumerable<string> Undecided => HasFailedStores ? WithBadEntries : _withoutLeader;
 
-    /// <summary>In this step, stores fail or a log is full. A leader then restarts, and forgets as much as if its process had died.</summary>
+    /// <summary>In this step, stores fail or a log is full. A leader then restarts, and forgets as much as if it had died.</summary>
     public bool HasFailedStores { get; set; }
 
     /// <summary>This step has sent a command that hangs or kills the process, without a script for it.</summary>
