@@ -169,6 +169,27 @@ public sealed class DamageSpec : IDisposable
     }
 
     [Fact]
+    public async Task Repair_must_also_find_the_damage_before_a_broken_header()
+    {
+        await using (WriteAheadLog log = await _origin.OpenAsync(_unsynced))
+        {
+            for (int n = 1; n <= 1500; n++)
+            {
+                await TestFolder.WriteAsync(log, "a", n);
+            }
+        }
+
+        JournalRecord[] events = [.. Dump(_origin).Where(r => r.Kind == "event")];
+        Overwrite(_origin, events[99].File, (int)events[99].Offset + 70, [0xFF]);
+        Overwrite(_origin, events.First(r => r.File != events[99].File).File, 0, [0xFF]);
+
+        JournalTool.Repair(_origin.Log);
+
+        await using WriteAheadLog repaired = await _origin.OpenAsync();
+        Assert.Equal(99, await repaired.HighestAsync("a"));
+    }
+
+    [Fact]
     public async Task Repair_must_change_nothing_if_it_would_cut_off_the_deletion_of_earlier_segments()
     {
         await using (WriteAheadLog log = await _origin.OpenAsync(_unsynced))

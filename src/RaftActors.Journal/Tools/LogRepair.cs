@@ -22,17 +22,36 @@ internal static class LogRepair
         List<(ulong Number, string Path)> segments = LogReader.Find(Files, directory);
         Dictionary<string, long> cut = segments.Select(s => (s.Path, new FileInfo(s.Path).Length))
             .Where(file => file.Length < CapacityOf(file.Path)).ToDictionary();
-        cut.ToList().ForEach(file => Wipe(file.Key, file.Value));
-        JournalDamagedException? damage = FindDamage(directory);
-        if (damage is not null && WhyRefused(damage, segments) is { } why)
+        string aside = Path.Combine(directory, "damaged-" + DateTime.UtcNow.ToString("yyyyMMdd'T'HHmmssfff", CultureInfo.InvariantCulture));
+        JournalDamagedException? damage;
+        try
         {
+            cut.ToList().ForEach(file => Wipe(file.Key, file.Value));
+            damage = FindDamage(directory);
+            if (damage is not null && WhyRefused(damage, segments) is { } why)
+            {
+                throw new JournalException(why, damage);
+            }
+
+            Files.CreateDirectory(aside);
+        }
+        catch
+        {
+            // Otherwise a log that has lost its end would pass for intact.
             cut.ToList().ForEach(file => SetLength(file.Key, file.Value));
-            throw new JournalException(why, damage);
+            throw;
         }
 
-        string aside = Path.Combine(directory, "damaged-" + DateTime.UtcNow.ToString("yyyyMMdd'T'HHmmssfff", CultureInfo.InvariantCulture));
-        Files.CreateDirectory(aside);
         long lost = damage is null ? 0 : CutOff(damage, segments, aside);
+
+        // A broken header is reported before damage in the segment before it.
+        if (damage is not null && FindDamage(directory) is { } earlier)
+        {
+            segments = LogReader.Find(Files, directory);
+            lost += WhyRefused(earlier, segments) is null ? CutOff(earlier, segments, aside) : throw new JournalException(
+                $"The log has further damage, which cannot be repaired: {earlier.Message} The later segments are now in {aside}.", earlier);
+        }
+
         foreach (string path in cut.Keys.Where(path => !File.Exists(In(aside, path))))
         {
             File.Copy(path, In(aside, path));
