@@ -176,9 +176,7 @@ public sealed partial class RaftCore
     /// <summary>Which members are being healed, and on the leader what that waits for, as text; null when none is.</summary>
     public string? HealingStatus => _healing.Describe();
 
-    /// <summary>
-    /// True while this member waits to be added, or has not yet received the entry that added it: it neither votes nor campaigns.
-    /// </summary>
+    /// <summary>True while this member waits to be added, or for the entry that added it: it neither votes nor campaigns.</summary>
     public bool IsJoining => _state.IsJoining;
 
     /// <summary>True when this member was removed from the stream, according to its log or another member.</summary>
@@ -431,7 +429,6 @@ public sealed partial class RaftCore
         }
     }
 
-    /// <inheritdoc cref="DiskHealing.AwaitsHealing"/>
     internal bool AwaitsHealing(NodeId id) => _healing.AwaitsHealing(id);
 
     /// <summary>A member takes part when its incarnation is on its disk.</summary>

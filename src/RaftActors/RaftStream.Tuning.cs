@@ -33,7 +33,8 @@ public sealed partial class RaftStream
     /// <summary>
     /// Deletes old entries from this member's log now, without the reserve of <c>snapshot-reserved-entries</c> (DCF: <c>dcf_truncate</c>).
     /// This member's newest snapshot must cover them, and its state machine must have applied them; otherwise nothing is deleted, and the
-    /// answer names the highest possible index. Peers that need the deleted entries get a snapshot.
+    /// answer names the highest possible index. Peers that need the deleted entries get a snapshot. A typed member that has stopped
+    /// refuses, because it may not know what named readers hold.
     /// </summary>
     /// <param name="firstKept">The first entry to keep. Older entries of the same batch may be kept too.</param>
     /// <param name="cancellationToken">Stops waiting for the answer.</param>

@@ -35,6 +35,10 @@ internal sealed class SkipRequests : Feature
     /// <summary>The entry as text, from a member that has stopped or hangs at it.</summary>
     private string? Shown => _poll.Reports.Values.FirstOrDefault(r => (r.HasStopped || r.Hangs) && r.Text != "")?.Text;
 
+    /// <summary>A warning about each member that the poll leaves out. A volume that is not mounted looks like an empty disk.</summary>
+    private string PassedOver => string.Concat(_member.Peers.WithState.Where(_member.Raft.AwaitsHealing)
+        .Select(id => $"; member {id} has an empty disk and was not asked, but may have applied it: check its volume first"));
+
     public override void Handle(IFeatureInput input)
     {
         switch (input)
@@ -170,13 +174,13 @@ internal sealed class SkipRequests : Feature
         {
             End(new SkipAnswer(
                 RequestOutcome.Unconfirmed,
-                $"every member {state} entry {request.Entry}; confirm to skip {shown} forever{shown.Remark}",
+                $"every member {state} entry {request.Entry}; confirm to skip {shown} forever{shown.Remark}{PassedOver}",
                 shown.Describe(entry => _member.Raft.BatchAt(entry) is { } batch ? _member.Machine.Render(batch[entry].Data) : "?"),
                 shown.Confirmation));
         }
         else if (_selection is null && !request.IsConfirmed)
         {
-            End(RequestOutcome.Unconfirmed, $"every member {state} entry {request.Entry}; confirm to skip it forever");
+            End(RequestOutcome.Unconfirmed, $"every member {state} entry {request.Entry}; confirm to skip it forever{PassedOver}");
         }
         else if ((_selection?.Entries ?? [request.Entry]).Any(entry => _member.Rules.Failures.Find(entry, entry) is not null))
         {

@@ -73,8 +73,9 @@ internal sealed class NodesCommand(TargetNode node, uint old)
         // A member that is offline, for example with a full disk, reports the configured members, which may already lack the old node.
         if (declared.FirstOrDefault(s => s is { LastIndex: 0, KnownHealth: StreamHealth.Failed or StreamHealth.Stopped }) is { } unknown)
         {
-            string problem = $"{node} does not know the members of stream {unknown.Stream ?? $"{unknown.StreamId}"} now.";
-            return await ExitCode.FailAsync($"{problem} Nothing was changed. Wait, or give --node another.", ExitCode.Failure)
+            string problem = $"{node} does not know the members of stream {unknown.Stream ?? $"{unknown.StreamId}"}, which is offline "
+                + $"there ({unknown.Failure ?? "stopped"}).";
+            return await ExitCode.FailAsync($"{problem} Nothing was changed. Repair that, or give --node another.", ExitCode.Failure)
                 .ConfigureAwait(false);
         }
 

@@ -45,7 +45,7 @@ public sealed class StartingNodeSpec
         (int code, string output) = await RunAsync(cluster, "nodes", "drain", "--id", "3");
 
         Assert.NotEqual(0, code);
-        Assert.Matches("does not know the members of stream (first|second) now. Nothing was changed", output);
+        Assert.Matches("does not know the members of stream (first|second), which is offline.*Nothing was changed", output);
     }
 
     [Fact]

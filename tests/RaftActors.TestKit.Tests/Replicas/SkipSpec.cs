@@ -153,6 +153,7 @@ public sealed class SkipSpec
         cluster.Pass(10);
         if (heals)
         {
+            Assert.Contains("member 3 has an empty disk", cluster.Skip(entry, confirm: false).Reason, StringComparison.Ordinal);
             Assert.Equal(RepairOutcome.Done, cluster.Skip(entry).Outcome);
             cluster.Pass(30);
             cluster.AssertBalance(100);
