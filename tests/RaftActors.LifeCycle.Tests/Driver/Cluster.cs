@@ -30,7 +30,7 @@ internal sealed class Cluster(Plan plan, Trace trace) : IAsyncDisposable
 
     public Random Random { get; } = new(plan.Seed);
 
-    public MemoryNetwork Network { get; } = new();
+    public MemoryNetwork Network => field ??= new() { IsCompressed = _tinySettings.Contains("lz4", StringComparison.Ordinal) };
 
     public FencedResource Resource { get; } = new();
 

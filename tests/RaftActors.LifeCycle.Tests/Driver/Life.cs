@@ -117,6 +117,8 @@ internal sealed class Life
 
     private async Task TakeAsync(Step step)
     {
+        // No member could give its state until the deployment has ended.
+        step = step.Procedure == Procedure.Rebuild && _deployments.MayDeferSnapshots ? step with { Procedure = Procedure.Wait } : step;
         await (step.Has(Disturbance.BadCommands | Disturbance.Rollout) ? _nodes.GrowAndSettleAsync(3) : Task.CompletedTask);
         await (step.Procedure switch
         {

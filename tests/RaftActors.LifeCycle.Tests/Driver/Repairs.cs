@@ -159,8 +159,24 @@ internal sealed partial class Repairs(
             (await node.StatusAsync()).Any(s => s.Health == StreamHealth.Diverged) ? null : $"{node}");
     }
 
-    public Task RebuildAsync(int pick) =>
-        tool.DoAsync($"rebuild --node {cluster.Nodes[pick % cluster.Nodes.Count].Address} --stream {IAppClient.Orders}");
+    public Task RebuildAsync(int pick)
+    {
+        ServiceNode node = cluster.Nodes[pick % cluster.Nodes.Count];
+        return tool.DoAsync($"rebuild --node {node.Address} --stream {IAppClient.Orders}", isDone: LeadsAgainAsync);
+
+        // The answer to a rebuild may be lost. If the member has been elected since, it refuses another one.
+        async Task<bool> LeadsAgainAsync(Tool.Result result)
+        {
+            bool leads = false;
+            if (cluster.Turmoil!.IsCompleted && result.Output.Contains("another member must lead", StringComparison.Ordinal))
+            {
+                await Cluster.TryAsync(async () => leads = (await node.StatusAsync())
+                    .Any(status => status is { Name: IAppClient.Orders, Role: Role.Leader, IsReady: true }));
+            }
+
+            return leads;
+        }
+    }
 
     /// <summary>Changes a column that the model does not know, in the declared stream or a tenant. The members must still agree.</summary>
     public async Task CorrectAsync(int pick)

@@ -85,6 +85,6 @@ internal sealed class MemoryConnection : AssociationHandle
     }
 
     // Akka.Cluster's heartbeats carry the uptime of the process, and the report of a failed disk names its temporary folder.
-    private static bool DiffersBetweenProcesses(ReadOnlySpan<byte> packet) =>
-        packet.IndexOf("/heartbeatSender"u8) >= 0 || packet.IndexOf("raft-simulation-"u8) >= 0;
+    private bool DiffersBetweenProcesses(ReadOnlySpan<byte> packet) => _transport.Machine.Network.IsCompressed
+        || packet.IndexOf("/heartbeatSender"u8) >= 0 || packet.IndexOf("raft-simulation-"u8) >= 0;
 }

@@ -12,6 +12,9 @@ internal sealed class MemoryNetwork
     /// <summary>The <c>host:port</c> of every attempt to connect.</summary>
     public ConcurrentDictionary<string, bool> Dialled { get; } = new();
 
+    /// <summary>No text can be found in its packets, so the hash of a run cannot tell which of them to leave out.</summary>
+    public bool IsCompressed { get; init; }
+
     public int NextPort() => Interlocked.Increment(ref _lastPort);
 
     /// <summary>Closes a machine's connections. What is on its way to it is lost.</summary>
