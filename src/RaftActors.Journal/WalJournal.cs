@@ -38,7 +38,6 @@ public sealed class WalJournal : WriteJournalBase, IAsyncRecovery, IWithTimers
     private readonly ExtendedActorSystem _system = (ExtendedActorSystem)Context.System;
     private readonly ILoggingAdapter _log = Context.GetLogger();
     private readonly WalSettings _settings;
-    private readonly ReplayFilterSettings _filter;
     private readonly TimeSpan _callTimeout;
     private readonly bool _publishes;
     private readonly EventEncoder _encoder;
@@ -58,7 +57,6 @@ public sealed class WalJournal : WriteJournalBase, IAsyncRecovery, IWithTimers
     {
         Config config = journalConfig.WithFallback(RaftJournal.DefaultConfig().GetConfig(RaftJournal.JournalPluginId));
         _settings = WalSettings.From(config);
-        _filter = ReplayFilterSettings.From(config);
         _callTimeout = config.GetTimeSpan("circuit-breaker.call-timeout", TimeSpan.FromMinutes(1));
         _publishes = Persistence.Instance.Apply(_system).Settings.Internal.PublishPluginCommands;
         _encoder = new EventEncoder(_system, config.GetString("serializer", null), _settings.MaxAtomicWriteBytes);
@@ -259,7 +257,7 @@ public sealed class WalJournal : WriteJournalBase, IAsyncRecovery, IWithTimers
     {
         // A filter is an actor, and many requests want only the highest number.
         bool isEmpty = request.ToSequenceNr < request.FromSequenceNr;
-        IActorRef receiver = isEmpty ? request.PersistentActor : _filter.Before(request.PersistentActor, Context);
+        IActorRef receiver = isEmpty ? request.PersistentActor : _settings.ReplayFilter.Before(request.PersistentActor, Context);
         _ = ReplayAsync(request, receiver, e =>
         {
             receiver.Tell(new ReplayedMessage(e), ActorRefs.NoSender);

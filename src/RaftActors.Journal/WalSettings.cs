@@ -1,4 +1,5 @@
 using Akka.Configuration;
+using Akka.Persistence.Journal;
 
 namespace RaftActors.Journal;
 
@@ -40,16 +41,16 @@ internal sealed record WalSettings
 
     public int MaxConcurrentReplays { get; init; } = 2;
 
+    public ReplayFilterSettings ReplayFilter { get; init; } = new(ReplayFilterMode.Fail, WindowSize: 100, MaxOldWriters: 10, Debug: false);
+
     /// <exception cref="ConfigurationException">A value makes no sense; says which and why.</exception>
     public static WalSettings From(Config config)
     {
         // Does nothing any more, but a value that never made sense is still told.
         _ = Bytes(config, "inline-writes-below", 0, 1024 * 1024);
-
-        // The plugin reads this section itself, but nobody hears of a refusal there.
-        _ = ReplayFilterSettings.From(config);
         WalSettings settings = new()
         {
+            ReplayFilter = ReplayFilterSettings.From(config),
             Directory = config.ReadDirectory(),
             SegmentSize = Bytes(config, "segment-size", SmallestSegment, LargestSegment) & ~4095,
             Fsync = config.GetString("fsync") switch

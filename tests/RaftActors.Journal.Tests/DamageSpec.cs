@@ -111,14 +111,7 @@ public sealed class DamageSpec : IDisposable
     [Fact]
     public async Task Damage_in_the_middle_must_be_refused_and_a_repair_must_keep_what_stands_before()
     {
-        await using (WriteAheadLog log = await _origin.OpenAsync(_unsynced))
-        {
-            for (int n = 1; n <= 1500; n++)
-            {
-                await TestFolder.WriteAsync(log, "a", n);
-            }
-        }
-
+        await WriteSeveralSegmentsAsync();
         JournalRecord victim = Dump(_origin).Single(r => r.Kind == "event" && r.SequenceNr == 300);
         Overwrite(_origin, victim.File, (int)victim.Offset + 70, [0xFF]);
         JournalDamagedException damage = await Assert.ThrowsAsync<JournalDamagedException>(() => _origin.OpenAsync());
@@ -144,14 +137,7 @@ public sealed class DamageSpec : IDisposable
     [InlineData(null, null, 1500)]
     public async Task Repair_of_a_segment_that_was_cut_short_must_keep_what_is_intact(int? bytesOfEvent300, int? flipped, long kept)
     {
-        await using (WriteAheadLog log = await _origin.OpenAsync(_unsynced))
-        {
-            for (int n = 1; n <= 1500; n++)
-            {
-                await TestFolder.WriteAsync(log, "a", n);
-            }
-        }
-
+        await WriteSeveralSegmentsAsync();
         JournalRecord[] events = [.. Dump(_origin).Where(r => r.Kind == "event")];
         if (flipped is { } number)
         {
@@ -171,14 +157,7 @@ public sealed class DamageSpec : IDisposable
     [Fact]
     public async Task Repair_must_also_find_the_damage_before_a_broken_header()
     {
-        await using (WriteAheadLog log = await _origin.OpenAsync(_unsynced))
-        {
-            for (int n = 1; n <= 1500; n++)
-            {
-                await TestFolder.WriteAsync(log, "a", n);
-            }
-        }
-
+        await WriteSeveralSegmentsAsync();
         JournalRecord[] events = [.. Dump(_origin).Where(r => r.Kind == "event")];
         Overwrite(_origin, events[99].File, (int)events[99].Offset + 70, [0xFF]);
         Overwrite(_origin, events.First(r => r.File != events[99].File).File, 0, [0xFF]);
@@ -303,5 +282,14 @@ public sealed class DamageSpec : IDisposable
         using FileStream stream = new(Path.Combine(folder.Log, file), FileMode.Open, FileAccess.Write);
         stream.Position = at;
         stream.Write(bytes);
+    }
+
+    private async Task WriteSeveralSegmentsAsync()
+    {
+        await using WriteAheadLog log = await _origin.OpenAsync(_unsynced);
+        for (int n = 1; n <= 1500; n++)
+        {
+            await TestFolder.WriteAsync(log, "a", n);
+        }
     }
 }

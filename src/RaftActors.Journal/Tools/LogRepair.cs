@@ -21,13 +21,13 @@ internal static class LogRepair
         // Only when the segments that were cut short have their size back can the reader tell whether records are missing.
         List<(ulong Number, string Path)> segments = LogReader.Find(Files, directory);
         Dictionary<string, long> cut = segments.Select(s => (s.Path, new FileInfo(s.Path).Length))
-            .Where(file => file.Length < CapacityOf(file.Path)).ToDictionary();
+            .Where(file => file.Length < HeaderOf(file.Path)?.Capacity).ToDictionary();
         string aside = Path.Combine(directory, "damaged-" + DateTime.UtcNow.ToString("yyyyMMdd'T'HHmmssfff", CultureInfo.InvariantCulture));
         JournalDamagedException? damage;
         try
         {
             cut.ToList().ForEach(file => Wipe(file.Key, file.Value));
-            damage = FindDamage(directory);
+            damage = cut.Count == 0 ? first : FindDamage(directory);
             if (damage is not null && WhyRefused(damage, segments) is { } why)
             {
                 throw new JournalException(why, damage);
@@ -122,17 +122,12 @@ internal static class LogRepair
 
     private static long CountIntact(string path, int from)
     {
-        byte[] content = File.ReadAllBytes(path);
-        SegmentHeader header;
-        try
-        {
-            header = SegmentHeader.Parse(content.AsSpan(0, Math.Min(content.Length, SegmentHeader.Length)), path, content.Length);
-        }
-        catch (JournalException)
+        if (HeaderOf(path) is not { } header)
         {
             return 0;
         }
 
+        byte[] content = File.ReadAllBytes(path);
         uint salt = RecordFormat.SaltState(header.Salt);
         long count = 0;
         int at = from;
@@ -146,25 +141,25 @@ internal static class LogRepair
         return count;
     }
 
-    /// <summary>The size that the segment was created with; 0 if its header is not intact.</summary>
-    private static long CapacityOf(string path)
+    /// <summary>Null if the header is not intact. The rest of the segment may be cut short.</summary>
+    private static SegmentHeader? HeaderOf(string path)
     {
         using IStorageFile file = HeldFiles.Retry(path, () => Files.Open(path, StorageMode.Read));
         byte[] block = new byte[SegmentHeader.Length];
         try
         {
-            return SegmentHeader.Parse(block.AsSpan(0, file.Read(block, 0)), path, fileLength: long.MaxValue).Capacity;
+            return SegmentHeader.Parse(block.AsSpan(0, file.Read(block, 0)), path, fileLength: long.MaxValue);
         }
         catch (JournalException)
         {
-            return 0;
+            return null;
         }
     }
 
     /// <summary>Writes zeroes from this offset to the segment's full size.</summary>
     private static void Wipe(string path, long from)
     {
-        long capacity = CapacityOf(path);
+        long capacity = HeaderOf(path)?.Capacity ?? 0;
         using IStorageFile file = HeldFiles.Retry(path, () => Files.Open(path, StorageMode.ReadWrite));
         byte[] zeroes = new byte[256 * 1024];
         long length = Math.Max(file.Length, capacity);
