@@ -43,15 +43,6 @@ internal static class LogRepair
         }
 
         long lost = damage is null ? 0 : CutOff(damage, segments, aside);
-
-        // A broken header is reported before damage in the segment before it.
-        if (damage is not null && FindDamage(directory) is { } earlier)
-        {
-            segments = LogReader.Find(Files, directory);
-            lost += WhyRefused(earlier, segments) is null ? CutOff(earlier, segments, aside) : throw new JournalException(
-                $"The log has further damage, which cannot be repaired: {earlier.Message} The later segments are now in {aside}.", earlier);
-        }
-
         foreach (string path in cut.Keys.Where(path => !File.Exists(In(aside, path))))
         {
             File.Copy(path, In(aside, path));

@@ -64,16 +64,11 @@ internal static class LogReader
                 last = segment;
                 if (i < found.Count - 1)
                 {
-                    CheckEnd(files, found[i + 1].Path, segment, nextLsn);
+                    CheckEnd(files, found[i + 1].Path, segment, content, end);
                     continue;
                 }
 
-                TailFinding tail = SegmentScanner.InspectTail(content, segment.Header, end);
-                if (tail.LaterWriteAt >= 0)
-                {
-                    throw new JournalDamagedException(path, end.Offset, $"the record here is not intact, but a later write at offset {tail.LaterWriteAt} is.");
-                }
-
+                TailFinding tail = CheckTail(segment, content, end);
                 lastWrite = content[lastWriteAt..end.Offset].ToArray();
                 leftoverEnd = tail.LeftoverEnd;
                 cut = tail.LooksTorn ? (path, end.Offset) : null;
@@ -155,12 +150,31 @@ internal static class LogReader
         }
     }
 
-    private static void CheckEnd(IFileSystem files, string nextPath, Segment segment, ulong nextLsn)
+    private static void CheckEnd(IFileSystem files, string nextPath, Segment segment, ReadOnlySpan<byte> content, ScanEnd end)
     {
         using IStorageFile next = files.Open(nextPath, StorageMode.Read);
-        if (ReadHeader(next, nextPath).FirstLsn != nextLsn)
+        ulong firstOfNext;
+        try
+        {
+            firstOfNext = ReadHeader(next, nextPath).FirstLsn;
+        }
+        catch (JournalDamagedException)
+        {
+            // A repair cuts the log at the damage that is reported, so that must be the earliest one.
+            CheckTail(segment, content, end);
+            throw;
+        }
+
+        if (firstOfNext != end.NextLsn)
         {
             throw new JournalDamagedException(segment.Path, segment.End, "the record here is not intact, but there is a later segment.");
         }
+    }
+
+    private static TailFinding CheckTail(Segment segment, ReadOnlySpan<byte> content, ScanEnd end)
+    {
+        TailFinding tail = SegmentScanner.InspectTail(content, segment.Header, end);
+        return tail.LaterWriteAt < 0 ? tail : throw new JournalDamagedException(
+            segment.Path, end.Offset, $"the record here is not intact, but a later write at offset {tail.LaterWriteAt} is.");
     }
 }
