@@ -171,10 +171,11 @@ internal sealed class LocalReplicas(CatalogLink catalog, Func<IStateMachine> sta
         }
 
         // A change for an earlier placement may still wait for a new member that has died. Removing that member withdraws the change.
-        // A dead voter would prevent the skip, without which its successor may never catch up.
+        // A dead or emptied voter would prevent the skip, without which its successor may never catch up.
         StreamMembership current = status.Membership;
         bool awaitsSkip = status.Health is StreamHealth.Failed or StreamHealth.Stalled;
-        IEnumerable<NodeId> dead = current.Voters.Where(id => awaitsSkip && state.Nodes.GetValueOrDefault(id.Value) is not { IsUp: true });
+        IEnumerable<NodeId> dead = current.Voters.Where(id => awaitsSkip && (state.Nodes.GetValueOrDefault(id.Value) is not { IsUp: true }
+            || status.Peers.Any(peer => peer.Node == id && peer.State == nameof(PeerState.AnotherIncarnation))));
         foreach (NodeId gone in current.Learners.Concat(dead).Where(id => !placement.Nodes.Contains(id.Value)))
         {
             await stream.ChangeMembershipAsync(new MembershipChange.Remove(gone), cancellationToken: stopping).ConfigureAwait(false);

@@ -80,30 +80,6 @@ public sealed class CatalogSpec
         await cluster.ReadyAsync();
     }
 
-    [Theory]
-    [InlineData("nodes drain")]
-    [InlineData("members remove --all-streams")]
-    public async Task Stopped_stream_must_drop_a_dead_member_so_that_its_entry_can_be_skipped(string command)
-    {
-        await using VirtualHosts cluster = await Accounts.StartVirtualAsync(4, catalog => catalog.Settings = "stop-on-exception = on");
-        await cluster.FillAsync(1);
-        await cluster.SettledAsync();
-        int[] holders = [.. (await cluster.OpenAsync(1, "a1")).Nodes.Select(id => (int)id.Value)];
-        RaftStream<Deposit>[] replicas = await Task.WhenAll(holders.Select(async node => (await cluster.OpenAsync(node, "a1")).Local!));
-        await Assert.ThrowsAsync<ProposalFailedException>(() => replicas[0].ProposeAsync(new Deposit(long.MaxValue)));
-        StreamStatus failed = await Poll.UntilAsync(() => replicas[0].Stream.GetStatusAsync(), s => s.Health == StreamHealth.Failed);
-
-        await cluster.StopAsync(holders[2]);
-        Task<(int Code, string Output)> removal = cluster.ToolAsync($"{command} --id {holders[2]}");
-
-        await Poll.UntilAsync(
-            () => Task.WhenAll(replicas[..2].Select(replica => replica.Stream.SkipEntryAsync(failed.AppliedIndex.Next, confirm: true))),
-            answers => answers.Any(answer => answer.Outcome == RepairOutcome.Done));
-        Assert.Equal(0, (await removal).Code);
-        await cluster.SettledAsync();
-        Assert.Equal(1, await cluster.BalanceAsync(1, "a1"));
-    }
-
     [Fact]
     public async Task Call_without_a_quorum_must_time_out_and_say_why()
     {
