@@ -11,13 +11,13 @@ internal sealed class DiskWatch(INode node, JournalWrites writes)
     private LogIndex _expected;
     private bool _lacksCommitted;
 
-    /// <summary>The oldest write has not been confirmed for so long that clients should not wait for it.</summary>
-    public bool IsSilent => writes.LongestWait >= Timeout;
+    /// <summary>No write has been confirmed for so long that clients should not wait for the disk.</summary>
+    public bool IsSilent => writes.Silence >= Timeout;
 
     /// <summary>Why the disk is to blame when this member is slow; null when it is not.</summary>
     public string? WhySlow =>
         IsSilent
-            ? $"the journal has not confirmed a write for {(long)writes.LongestWait.TotalMilliseconds} ms: the disk does not answer, "
+            ? $"the journal has not confirmed a write for {(long)writes.Silence.TotalMilliseconds} ms: the disk does not answer, "
                 + "and this member serves no clients until it does"
         : writes.AverageTime >= node.Link.Settings.ElectionTimeoutMin
             ? $"the journal takes {(long)writes.AverageTime.TotalMilliseconds} ms for a write: the disk is slow"

@@ -10,6 +10,7 @@ internal sealed class JournalWrites(INode node, EntryTraces traces)
 {
     private readonly Queue<Write> _writes = new();
     private readonly WriteTime _time = new();
+    private TimeSpan _confirmedAt;
 
     public int Count => _writes.Count;
 
@@ -20,6 +21,9 @@ internal sealed class JournalWrites(INode node, EntryTraces traces)
 
     /// <summary>How long the oldest write has been waiting for the disk; zero when nothing waits.</summary>
     public TimeSpan LongestWait => _writes.TryPeek(out Write oldest) ? node.Now - oldest.Since : TimeSpan.Zero;
+
+    /// <summary>How long writes have been waiting without any being confirmed. A write may also have waited behind earlier ones.</summary>
+    public TimeSpan Silence => TimeSpan.FromTicks(Math.Min(LongestWait.Ticks, (node.Now - _confirmedAt).Ticks));
 
     /// <summary>The journal gets this now.</summary>
     public void Add(Effect.Persist persist)
@@ -39,7 +43,7 @@ internal sealed class JournalWrites(INode node, EntryTraces traces)
         {
             _writes.Dequeue();
             Bytes -= write.Bytes;
-            TimeSpan now = node.Now;
+            TimeSpan now = _confirmedAt = node.Now;
             _time.Note(now, write.Since);
             node.Link.Resources.Speed.OnWritten(now, now - write.Since);
             RaftMeter.JournalWritten(node.Link, write.Began);
