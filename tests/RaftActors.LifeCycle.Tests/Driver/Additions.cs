@@ -60,6 +60,9 @@ internal sealed class Additions(Cluster cluster, Tool tool, Deployments deployme
         ServiceNode first = cluster.Nodes[0];
         StreamStatus[] before = await first.StatusAsync();
         await first.RestartAsync(isKilled, next: deployments.Finalized with { Surcharge = 1 });
+
+        // The comparison with the other members then takes long enough for probes to meet it.
+        first.Machine!.LinkDelay = TimeSpan.FromSeconds(0.15);
         for (int probe = 0; probe < 20; probe++)
         {
             (HealthStatus health, _, string? reason) = await Callers.HealthOfAsync(first);

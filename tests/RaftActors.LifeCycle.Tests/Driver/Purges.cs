@@ -9,6 +9,7 @@ internal sealed class Purges(Cluster cluster, Tool tool, Clients clients, Deploy
     public async Task PurgeAsync()
     {
         await clients.WriteAsync(IAppClient.Orders);
+        StreamId[] written = [.. cluster.Model.TenantsWithCommands];
         string[] words = ["purge", "--node", cluster.OneOf([.. cluster.Nodes]).Address, "--confirm", "purge deleted data"];
         Tool.Result result = await tool.RunAsync(words);
         for (int attempt = 1; tool.MayFail && attempt < 8 && Problems(result) is [_, ..]; attempt += cluster.Turmoil!.IsCompleted ? 1 : 0)
@@ -24,6 +25,19 @@ internal sealed class Purges(Cluster cluster, Tool tool, Clients clients, Deploy
             result.Output.Contains($"stream {IAppClient.Orders}: reader 'outbox' holds", StringComparison.Ordinal),
             "a purge hides a reader",
             () => result.Output);
+        await Task.WhenAll(
+            from node in cluster.Running from id in written select Cluster.TryAsync(() => VerifyLogAsync(node, id, result.Output)));
+    }
+
+    /// <summary>A member has shortened its log, unless the purge has named its stream.</summary>
+    private static async Task VerifyLogAsync(ServiceNode node, StreamId id, string output)
+    {
+        if (node.Streams.TryGetStream(id, out RaftStream? stream)
+            && !output.Contains($"stream {stream.Definition.Name}:", StringComparison.Ordinal))
+        {
+            CommittedEntryAnswer first = await node.CallAsync(_ => stream.ReadCommittedAsync(new LogIndex(1)));
+            ThrowUnless(first is not CommittedEntryFound, "a purge leaves the log", () => $"{stream.Definition.Name} on {node}: {output}");
+        }
     }
 
     private string[] Problems(Tool.Result result) => result.ExitCode != 1 ? [$"exit code {result.ExitCode}"] :

@@ -192,8 +192,8 @@ internal sealed partial class Repairs(
         ViolationException.ThrowUnless(found.Contains($"{7000 + pick}", StringComparison.Ordinal), "a correction is lost", () => found);
     }
 
-    [GeneratedRegex(@"\d+")]
-    private static partial Regex FirstNumber();
+    [GeneratedRegex(@"entr(?:y|ies) (\d+)")]
+    private static partial Regex FailedEntry();
 
     private async Task SkipFailedAsync(string stream, string options)
     {
@@ -201,13 +201,15 @@ internal sealed partial class Repairs(
         await Cluster.UntilAsync("the members do not stop", async () =>
         {
             (ServiceNode Node, StreamStatus Status)[] all = await cluster.MembersAsync(stream);
-            failed = [.. all.Where(m => m.Status.Health == StreamHealth.Failed)];
-            bool hasStopped = all.All(m => m.Status.Health == StreamHealth.Failed || AwaitsCopy(m.Status.Node));
+
+            // A frozen member is Failed too, but names no entry.
+            failed = [.. all.Where(m => FailedEntry().IsMatch(m.Status.FailureReason ?? ""))];
+            bool hasStopped = all.All(m => failed.Contains(m) || AwaitsCopy(m.Status.Node));
             return hasStopped && all.Length == all[0].Status.Membership.Members.Length
                 ? null
                 : string.Join(", ", all.Select(m => m.Status.Health));
         });
-        string index = FirstNumber().Match(failed[0].Status.FailureReason!).Value;
+        string index = FailedEntry().Match(failed[0].Status.FailureReason!).Groups[1].Value;
         await tool.DoAsync(
             $"skip --node {failed[0].Node.Address} --stream {stream} --index {index}{options}",
             confirms: true,

@@ -19,6 +19,8 @@ internal sealed class ServiceModel
 
     public IEnumerable<StreamModel> Tenants => _existing.Order().Select(id => _streams[id]);
 
+    public IEnumerable<StreamId> TenantsWithCommands => _existing.Order().Where(id => _streams[id].MinCount > 0);
+
     public IEnumerable<StreamModel> Streams => Tenants.Prepend(Orders);
 
     public StreamModel Of(StreamId id, string name) => _streams.TryGetValue(id, out StreamModel? known) ? known : _streams[id] = new(name);
