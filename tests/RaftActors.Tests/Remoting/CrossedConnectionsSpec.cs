@@ -1,11 +1,10 @@
 using System.Net;
 using System.Net.Sockets;
-using System.Text;
 using Akka.Actor;
 using Akka.Remote;
-using Google.Protobuf;
 using RaftActors.Remoting;
 using RaftActors.Tests.Shared;
+using static RaftActors.Tests.Remoting.Handshake;
 
 namespace RaftActors.Tests.Remoting;
 
@@ -32,7 +31,8 @@ public sealed class CrossedConnectionsSpec
 
         using TcpClient abandoned = new();
         await abandoned.ConnectAsync(IPAddress.Loopback, AddressOf(node).Port!.Value, late.Token);
-        await abandoned.GetStream().WriteAsync(HandshakeOf(peer), late.Token);
+        byte[] handshake = PduOf(peer);
+        await abandoned.GetStream().WriteAsync((byte[])[.. BitConverter.GetBytes(handshake.Length), .. handshake], late.Token);
         Assert.NotEqual(0, await abandoned.GetStream().ReadAsync(new byte[1024], late.Token));
         if (nodeDials)
         {
@@ -46,20 +46,5 @@ public sealed class CrossedConnectionsSpec
         }
 
         await Poll.RetryAsync(() => guardian.ResolveOne(TimeSpan.FromMilliseconds(300)), e => e is ActorNotFoundException);
-    }
-
-    private static Address AddressOf(ActorSystem system) => ((ExtendedActorSystem)system).Provider.DefaultAddress;
-
-    private static byte[] HandshakeOf(ActorSystem system)
-    {
-        Address address = AddressOf(system);
-        byte[] port = new Google.Protobuf.WellKnownTypes.Int32Value { Value = address.Port!.Value }.ToByteArray()[1..];
-        byte[] origin = [.. Text(0x0A, address.System), .. Text(0x12, address.Host!), 0x18, .. port, .. Text(0x22, "tcp")];
-        byte[] info = [.. Field(0x0A, origin), 0x11, .. BitConverter.GetBytes((long)AddressUidExtension.Uid(system))];
-        byte[] pdu = Field(0x12, [0x08, 1, .. Field(0x12, info)]);
-        return [.. BitConverter.GetBytes(pdu.Length), .. pdu];
-
-        static byte[] Text(byte tag, string text) => Field(tag, Encoding.UTF8.GetBytes(text));
-        static byte[] Field(byte tag, byte[] content) => [tag, (byte)content.Length, .. content];
     }
 }

@@ -27,6 +27,7 @@ internal sealed class Association : AssociationHandle, IHandleEventListener
     private volatile Endpoint? _peer;
     private volatile bool _isClient;
     private volatile Quarantine? _quarantine;
+    private volatile ReadProbe? _probe;
     private long _shownUid;
     private byte[] _senderPath = [];
     private IActorRef? _sender;
@@ -193,6 +194,15 @@ internal sealed class Association : AssociationHandle, IHandleEventListener
         }
     }
 
+    /// <summary>Called every second. A client's connection may wait for a dial back, which the adapter ends itself.</summary>
+    public void CloseIfUnread()
+    {
+        if (_probe?.Tick() == true && !Table.MayForget(_peer!))
+        {
+            Close("Akka.Remote has accepted it, but does not read its messages");
+        }
+    }
+
     public void Notify(IHandleEvent ev)
     {
         if (IsClosed)
@@ -324,12 +334,26 @@ internal sealed class Association : AssociationHandle, IHandleEventListener
         {
             WireMessage content = envelope.Message.Content;
             _isClient |= content.IsOfClients || content.IsOfOperators;
+            if (_probe is null)
+            {
+                SendProbe();
+            }
+
             _akka!.Notify(envelope.Readdress(_adapter.Own) is { } readdressed ? new InboundPayload(readdressed) : pdu);
         }
 
         if (!IsInbound && IsCrossed)
         {
             CloseCrossed(peer);
+        }
+    }
+
+    private void SendProbe()
+    {
+        (_probe = new ReadProbe(_adapter.ActorSystem)).Send(_akka!);
+        if (IsClosed)
+        {
+            _probe.Dispose();
         }
     }
 
@@ -420,6 +444,7 @@ internal sealed class Association : AssociationHandle, IHandleEventListener
         }
 
         Outbox.Close();
+        _probe?.Dispose();
         if (_peer is { } peer)
         {
             Table.Remove(peer, this);

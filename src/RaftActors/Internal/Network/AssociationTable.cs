@@ -125,5 +125,13 @@ internal sealed class AssociationTable
         {
             association.Tick(maxSilentTicks);
         }
+
+        Association[] all;
+        lock (_guard)
+        {
+            all = [.. _open.Values.SelectMany(open => open)];
+        }
+
+        Array.ForEach(all, association => association.CloseIfUnread());
     }
 }

@@ -1,0 +1,50 @@
+using Akka.Actor;
+using Akka.Remote.Transport;
+using Google.Protobuf;
+using RaftActors.Internal.Network;
+using RaftActors.Remoting;
+using RaftActors.Tests.Shared;
+
+namespace RaftActors.Tests.Remoting;
+
+[Trait("Tier", "Quick")]
+public sealed class UnreadConnectionSpec
+{
+    [Fact]
+    public async Task Connection_that_Akka_Remote_does_not_read_must_be_closed_and_no_other()
+    {
+        await using InProcessCluster cluster = new(3);
+        ActorSystem node = cluster.StartSystem(1, setup: MemberSystem.Setup);
+        (ActorSystem heard, ActorSystem unheard) = (cluster.StartSystem(2), cluster.StartSystem(3));
+        TransportAdapter adapter = TransportAdapter.Of(node)!;
+        await heard.ActorSelection($"{Handshake.AddressOf(node)}/user").ResolveOne(Poll.Limit);
+        Association read = Assert.Single(adapter.Associations.With(Endpoint.Of(Handshake.AddressOf(heard))));
+        adapter.Associations.RecordSystemMessage(read.Origin!);
+
+        Sink connection = new();
+        Association unread = new(adapter, connection);
+        unread.ReadHandlerSource.SetResult(connection);
+        await connection.ReadHandlerSource.Task;
+        unread.Notify(new InboundPayload(ByteString.CopyFrom(Handshake.PduOf(unheard))));
+        adapter.Associations.RecordSystemMessage(unread.Origin!);
+        unread.Notify(new InboundPayload(new WireEnvelope { Recipient = "/user/a"u8, Message = new(4, [], [1]) }.ToPdu()));
+
+        await Poll.UntilAsync(() => unread.IsClosed);
+        Assert.False(read.IsClosed);
+    }
+
+    /// <summary>The connection, and an Akka.Remote that ignores it.</summary>
+    private sealed class Sink() : AssociationHandle(Address.AllSystems, Address.AllSystems), IHandleEventListener
+    {
+        public override bool Write(ByteString payload) => true;
+
+        public void Notify(IHandleEvent ev)
+        {
+        }
+
+        [Obsolete("As in the base class.")]
+        public override void Disassociate()
+        {
+        }
+    }
+}
