@@ -14,7 +14,10 @@ public sealed class UnreadConnectionSpec
     public async Task Connection_that_Akka_Remote_does_not_read_must_be_closed_and_no_other()
     {
         await using InProcessCluster cluster = new(3);
-        ActorSystem node = cluster.StartSystem(1, setup: MemberSystem.Setup);
+
+        // This serializer cannot read the probe, and so must not get it.
+        const string OwnBinding = """akka.actor.serialization-bindings { "System.Byte[]" = akka-containers }""";
+        ActorSystem node = cluster.StartSystem(1, OwnBinding, MemberSystem.Setup);
         (ActorSystem heard, ActorSystem unheard) = (cluster.StartSystem(2), cluster.StartSystem(3));
         TransportAdapter adapter = TransportAdapter.Of(node)!;
         await heard.ActorSelection($"{Handshake.AddressOf(node)}/user").ResolveOne(Poll.Limit);

@@ -11,13 +11,13 @@ internal sealed class DiskWatch(INode node, JournalWrites writes)
     private LogIndex _expected;
     private bool _lacksCommitted;
 
-    /// <summary>No write has been confirmed for so long that clients should not wait for the disk.</summary>
-    public bool IsSilent => writes.Silence >= Timeout;
+    /// <summary>Clients should not wait for the disk: it has stopped confirming writes, or takes longer for one than they wait.</summary>
+    public bool IsSilent => writes.Silence >= Timeout || (writes.LongestWait >= Timeout && writes.LongestWait >= ClientTimeout);
 
     /// <summary>Why the disk is to blame when this member is slow; null when it is not.</summary>
     public string? WhySlow =>
         IsSilent
-            ? $"the journal has not confirmed a write for {(long)writes.Silence.TotalMilliseconds} ms: the disk does not answer, "
+            ? $"the journal has not confirmed a write for {(long)writes.LongestWait.TotalMilliseconds} ms: the disk does not answer, "
                 + "and this member serves no clients until it does"
         : writes.AverageTime >= node.Link.Settings.ElectionTimeoutMin
             ? $"the journal takes {(long)writes.AverageTime.TotalMilliseconds} ms for a write: the disk is slow"
@@ -38,6 +38,8 @@ internal sealed class DiskWatch(INode node, JournalWrites writes)
             : null;
 
     public TimeSpan Timeout => node.Link.Settings.ElectionTimeoutMax * 1.5;
+
+    private TimeSpan ClientTimeout => node.Link.Settings.ClientTimeout;
 
     /// <summary>
     /// The leader says what this member's log holds as far as it knows. While it looks for the place where both logs part, that can be too

@@ -16,8 +16,8 @@ internal sealed class JournalWrites(INode node, EntryTraces traces)
 
     public long Bytes { get; private set; }
 
-    /// <summary>How long a write takes on average, lately.</summary>
-    public TimeSpan AverageTime => _time.At(node.Now);
+    /// <summary>How long a write takes on average, lately. That is not forgotten while a write waits.</summary>
+    public TimeSpan AverageTime => _time.At(node.Now - LongestWait);
 
     /// <summary>How long the oldest write has been waiting for the disk; zero when nothing waits.</summary>
     public TimeSpan LongestWait => _writes.TryPeek(out Write oldest) ? node.Now - oldest.Since : TimeSpan.Zero;

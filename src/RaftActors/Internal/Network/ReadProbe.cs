@@ -8,11 +8,17 @@ namespace RaftActors.Internal.Network;
 /// Tells whether Akka.Remote reads a connection. If a peer reconnects while Akka.Remote is replacing its endpoint for that peer, it may
 /// complete the handshake and then never hand the connection to an endpoint. Heartbeats still flow, so neither side would notice.
 /// </summary>
-/// <remarks>The probe is a local message that precedes the peer's first one, so no serializer of the application can delay it.</remarks>
+/// <remarks>
+/// The probe is a local message that precedes the peer's first one. So a slow serializer of the application delays it only if that keeps
+/// Akka.Remote busy with the peer's previous connection.
+/// </remarks>
 internal sealed class ReadProbe(ExtendedActorSystem system) : MinimalActorRef, IDisposable
 {
     // Less than Akka.Cluster needs to call the peer unreachable.
     private const int MaxTicks = 3;
+
+    // The ID of Akka's own serializer. The application may have bound byte arrays to another one.
+    private const int AkkaByteArrays = 4;
 
     private volatile bool _hasArrived;
     private int _ticks;
@@ -27,7 +33,7 @@ internal sealed class ReadProbe(ExtendedActorSystem system) : MinimalActorRef, I
         akka.Notify(new InboundPayload(new WireEnvelope
         {
             Recipient = Encoding.UTF8.GetBytes(Path.ToString()),
-            Message = new WireMessage(system.Serialization.FindSerializerForType(typeof(byte[])).Identifier, [], [0]),
+            Message = new WireMessage(AkkaByteArrays, [], [0]),
         }.ToPdu()));
     }
 
