@@ -71,8 +71,12 @@ public static class StateMachineCheck
         IEnumerable<object>? queries = null,
         ulong? seed = null,
         Config? settings = null)
-        where TCommand : notnull => WithSubjectAsync(stateMachine, commands, queries, settings, subject =>
-            new FaultCheck<TCommand, TResult>(subject).RunAsync(seed ?? ClusterRandom.FreshSeed()));
+        where TCommand : notnull => WithSubjectAsync(
+            stateMachine,
+            commands,
+            queries?.Select(query => query ?? throw new ArgumentException("A query is null.", nameof(queries))),
+            settings,
+            subject => new FaultCheck<TCommand, TResult>(subject).RunAsync(seed ?? ClusterRandom.FreshSeed()));
 
     internal static async Task WithSubjectAsync<TCommand, TResult>(
         Func<IStateMachine<TCommand, TResult>> stateMachine,

@@ -31,6 +31,10 @@ public sealed class FaultCheckSpec(ITestOutputHelper output)
     }
 
     [Fact]
+    public Task A_null_query_must_be_refused() => Assert.ThrowsAsync<ArgumentException>(
+        "queries", () => StateMachineCheck.RunWithFaultsAsync(() => new Invoices(true), [5], [null!]));
+
+    [Fact]
     public async Task A_cache_that_survives_a_rollback_must_be_found_although_no_command_throws()
     {
         await StateMachineCheck.RunStrictAsync(() => new Invoices(cachesNumber: true), [5, 7]);
