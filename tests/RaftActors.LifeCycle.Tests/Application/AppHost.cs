@@ -2,6 +2,7 @@ using Akka.Actor;
 using Akka.Cluster.Hosting;
 using Akka.Cluster.Sharding;
 using Akka.Hosting;
+using Akka.Pattern;
 using Akka.Remote.Hosting;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
@@ -130,11 +131,15 @@ internal static class AppHost
     {
         const string Stop = "stop";
         OnGuardedStart onStart = services.GetRequiredService<OnGuardedStart>();
+
+        // A persistent actor stops when a write fails. Sharding starts an entity again, but nothing does that for a singleton.
+        Props keeper = BackoffSupervisor.Props(
+            Backoff.OnStop(PropsOf(GuardedAccount.Singleton), "account", TimeSpan.FromSeconds(0.2), TimeSpan.FromSeconds(1), 0, -1)
+                .WithFinalStopMessage(message => message is Stop));
         return LogToHost(akka).WithRaftCluster(raft, journal => journal.WithHealthCheck())
             .WithShardRegion<Account>(
                 "tills", PropsOf, HashCodeMessageExtractor.Create(3, _ => null), new ShardOptions { HandOffStopMessage = Stop })
-            .WithSingleton<GuardedAccount>(
-                GuardedAccount.Singleton, PropsOf(GuardedAccount.Singleton), new ClusterSingletonOptions { TerminationMessage = Stop });
+            .WithSingleton<GuardedAccount>(GuardedAccount.Singleton, keeper, new ClusterSingletonOptions { TerminationMessage = Stop });
 
         Props PropsOf(string id) => Props.Create<GuardedAccount>(id, onStart);
     }

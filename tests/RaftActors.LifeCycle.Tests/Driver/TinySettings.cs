@@ -5,9 +5,6 @@ internal static class TinySettings
 {
     public const string DiskTimeout = "raft-actors.journal.wal.circuit-breaker.call-timeout = 3s";
 
-    // The singleton has no backoff supervisor. After a failed write, only the loss of its lease starts it again.
-    private const string JournalTimeout = "akka.persistence.raft.timeout = 3s";
-
     // A leader that hands over during a slow query is then not ready, which the callers of a mistake do not accept.
     private const string Margin = "catch-up-margin = 2";
 
@@ -36,7 +33,7 @@ internal static class TinySettings
         "akka.persistence.query.journal.raft.write-plugin = akka.persistence.journal.raft", "raft-actors.journal.wal.fsync = full",
     ];
 
-    private static readonly string[] Timeouts = [DiskTimeout, JournalTimeout];
+    private static readonly string[] Timeouts = [DiskTimeout, "akka.persistence.raft.timeout = 3s"];
 
     private static readonly string[] ReplayFilters = ["off", "warn", "fail", "repair-by-discard-old"];
 
@@ -44,8 +41,7 @@ internal static class TinySettings
     public static string Draw(Plan plan, Trace trace)
     {
         Random random = RandomPlans.RandomOf(~plan.Seed);
-        string[] unfit = plan.Steps.Any(step => step.Procedure > Procedure.Storm) ? [Margin, .. Limits, .. Timeouts]
-            : plan.IsSharded ? [JournalTimeout] : [];
+        string[] unfit = plan.Steps.Any(step => step.Procedure > Procedure.Storm) ? [Margin, .. Limits, .. Timeouts] : [];
         IEnumerable<string> drawn = All.Concat(Limits).Where(_ => random.Next(2) == 0).Except(unfit);
         string[] lines =
         [
