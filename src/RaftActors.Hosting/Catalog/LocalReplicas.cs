@@ -10,6 +10,7 @@ namespace RaftActors.Hosting.Catalog;
 internal sealed class LocalReplicas(CatalogLink catalog, Func<IStateMachine> stateMachine, Config settings)
 {
     private static readonly TimeSpan RetryAfter = TimeSpan.FromMilliseconds(200);
+    private static readonly TimeSpan CheckEvery = TimeSpan.FromSeconds(2);
 
     // Null for a replica that could not be started.
     private readonly ConcurrentDictionary<uint, RaftStream?> _started = new();
@@ -170,13 +171,11 @@ internal sealed class LocalReplicas(CatalogLink catalog, Func<IStateMachine> sta
             return;
         }
 
-        // A change for an earlier placement may still wait for a new member that has died. Removing that member withdraws the change.
-        // A dead or emptied voter would prevent the skip, without which its successor may never catch up.
+        // An earlier change may still wait for a new member that has died, or that cannot catch up before a skip. Removing that member
+        // withdraws the change.
         StreamMembership current = status.Membership;
-        bool awaitsSkip = status.Health is StreamHealth.Failed or StreamHealth.Stalled;
-        IEnumerable<NodeId> dead = current.Voters.Where(id => awaitsSkip && (state.Nodes.GetValueOrDefault(id.Value) is not { IsUp: true }
-            || status.Peers.Any(peer => peer.Node == id && peer.State == nameof(PeerState.AnotherIncarnation))));
-        foreach (NodeId gone in current.Learners.Concat(dead).Where(id => !placement.Nodes.Contains(id.Value)))
+        NodeId[] obstacles = VotersThatPreventSkip(placement, status);
+        foreach (NodeId gone in current.Learners.Where(id => obstacles.Length > 0 || !placement.Nodes.Contains(id.Value)).Concat(obstacles))
         {
             await stream.ChangeMembershipAsync(new MembershipChange.Remove(gone), cancellationToken: stopping).ConfigureAwait(false);
         }
@@ -186,8 +185,7 @@ internal sealed class LocalReplicas(CatalogLink catalog, Func<IStateMachine> sta
             .. placement.Nodes.Select(id =>
                 current.Find(new NodeId(id)) is { Kind: MemberKind.Voter } kept ? kept : catalog.MemberOf(state.Nodes[id])),
         ];
-        MembershipAnswer? answer = await UnlessOvertakenAsync(
-            stream.ChangeMembersAsync(members, cancellationToken: stopping), placement, stopping).ConfigureAwait(false);
+        MembershipAnswer? answer = await ChangeUnlessOvertakenAsync(stream, members, placement, stopping).ConfigureAwait(false);
         if (answer is MembershipNotChanged { Refusal: ChangeRefusal.Invalid or ChangeRefusal.DidNotCatchUp } refused)
         {
             throw new RaftActorsException($"it could not move to nodes {string.Join(", ", placement.Nodes)}: {refused.Reason}");
@@ -206,14 +204,33 @@ internal sealed class LocalReplicas(CatalogLink catalog, Func<IStateMachine> sta
         }
     }
 
-    /// <summary>A change can wait long for a dead node, and must not delay the next placement or the deletion of its stream.</summary>
-    private async Task<MembershipAnswer?> UnlessOvertakenAsync(
-        Task<MembershipAnswer> change, Placement placement, CancellationToken stopping)
+    /// <summary>In a stream that has stopped or hangs: the voters that are leaving, and are dead or have lost their data.</summary>
+    private NodeId[] VotersThatPreventSkip(Placement placement, StreamStatus status) =>
+    [
+        .. status.Membership.Voters
+            .Where(id => status.Health is StreamHealth.Failed or StreamHealth.Stalled && !placement.Nodes.Contains(id.Value))
+            .Where(id => catalog.View.State.Nodes.GetValueOrDefault(id.Value) is not { IsUp: true }
+                || status.Peers.Any(peer => peer.Node == id && peer.State == nameof(PeerState.AnotherIncarnation))),
+    ];
+
+    /// <summary>A change can wait long for a node, and must not delay the next placement, the deletion of its stream or a skip.</summary>
+    private async Task<MembershipAnswer?> ChangeUnlessOvertakenAsync(
+        RaftStream stream, ImmutableArray<Member> members, Placement placement, CancellationToken stopping)
     {
+        Task<MembershipAnswer> change = stream.ChangeMembersAsync(members, cancellationToken: stopping);
         using CancellationTokenSource done = CancellationTokenSource.CreateLinkedTokenSource(stopping);
         bool IsOvertaken(CatalogState state) => state.Find(placement.Id) is not { IsSettled: false } now || now.Version > placement.Version;
-        await Task.WhenAny(change, catalog.View.UntilAsync(IsOvertaken, done.Token)).ConfigureAwait(false);
+        await Task.WhenAny(change, catalog.View.UntilAsync(IsOvertaken, done.Token), UntilSkipIsPreventedAsync()).ConfigureAwait(false);
         await done.CancelAsync().ConfigureAwait(false);
         return change.IsCompleted ? await change.ConfigureAwait(false) : null;
+
+        async Task UntilSkipIsPreventedAsync()
+        {
+            do
+            {
+                await Task.Delay(CheckEvery, done.Token).ConfigureAwait(false);
+            }
+            while (VotersThatPreventSkip(placement, await stream.ProbeAsync(done.Token).ConfigureAwait(false)) is []);
+        }
     }
 }

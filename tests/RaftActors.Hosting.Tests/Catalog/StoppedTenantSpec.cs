@@ -53,7 +53,9 @@ public sealed class StoppedTenantSpec
 
     private async Task<VirtualHosts> StartAndFailAsync()
     {
-        VirtualHosts cluster = await Accounts.StartVirtualAsync(4, catalog => catalog.Settings = "stop-on-exception = on");
+        // A move does not time out while a hung leader owes the new member a copy of its state.
+        const string Settings = "stop-on-exception = on, catch-up-timeout = 1h";
+        VirtualHosts cluster = await Accounts.StartVirtualAsync(4, catalog => catalog.Settings = Settings);
         await cluster.FillAsync(1);
         await cluster.SettledAsync();
         _holders = [.. (await cluster.OpenAsync(1, "a1")).Nodes.Select(id => (int)id.Value)];
