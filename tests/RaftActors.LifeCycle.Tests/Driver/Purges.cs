@@ -10,7 +10,7 @@ internal sealed class Purges(Cluster cluster, Tool tool, Clients clients, Deploy
     {
         await clients.WriteAsync(IAppClient.Orders);
         StreamId[] written = [.. cluster.Model.TenantsWithCommands];
-        string[] words = ["purge", "--node", cluster.OneOf([.. cluster.Nodes]).Address, "--confirm", "purge deleted data"];
+        string[] words = ["purge", "--node", await ChooseNodeAsync(), "--confirm", "purge deleted data"];
         Tool.Result result = await tool.RunAsync(words);
         for (int attempt = 1; tool.MayFail && attempt < 8 && Problems(result) is [_, ..]; attempt += cluster.Turmoil!.IsCompleted ? 1 : 0)
         {
@@ -38,6 +38,20 @@ internal sealed class Purges(Cluster cluster, Tool tool, Clients clients, Deploy
             CommittedEntryAnswer first = await node.CallAsync(_ => stream.ReadCommittedAsync(new LogIndex(1)));
             ThrowUnless(first is not CommittedEntryFound, "a purge leaves the log", () => $"{stream.Definition.Name} on {node}: {output}");
         }
+    }
+
+    /// <summary>A purge trusts the configured addresses, so the node's settings are corrected if another node has moved.</summary>
+    private async Task<string> ChooseNodeAsync()
+    {
+        ServiceNode node = cluster.OneOf([.. cluster.Nodes]);
+        if (node.IsRunning && node.Streams.Settings.Nodes.Any(
+            configured => cluster.Nodes.Exists(other => other.Id == configured.Key.Value && other.Address != configured.Value)))
+        {
+            await node.RestartAsync(kill: false);
+            await EventLoop.DelayAsync(3);
+        }
+
+        return node.Address;
     }
 
     private string[] Problems(Tool.Result result) => result.ExitCode != 1 ? [$"exit code {result.ExitCode}"] :
