@@ -39,6 +39,7 @@ internal sealed class ResolverActor(RaftLocks locks, VoterWatch voters, TimeSpan
     private long? _probingSince;
     private long? _removedSince;
     private long? _quarantinedSince;
+    private long? _undownableSince;
     private RaftLock? _lock;
     private long _acquiredAt;
     private long _releaseAt;
@@ -100,6 +101,7 @@ internal sealed class ResolverActor(RaftLocks locks, VoterWatch voters, TimeSpan
     {
         ClusterMember[] unreachable = [.. state.Members.Where(member => member.Stays() && state.Unreachable.Contains(member))];
         LookForVoters(state);
+        ResolveTwins(state);
         if (unreachable.Length == 0 || !_cluster.SelfMember.Stays() || _akka is not null)
         {
             (_probingSince, _removedSince, _quarantinedSince) = (null, null, null);
@@ -144,6 +146,22 @@ internal sealed class ResolverActor(RaftLocks locks, VoterWatch voters, TimeSpan
         {
             Context.Stop(_akka);
             _akka = null;
+        }
+    }
+
+    private void ResolveTwins(ClusterEvent.CurrentClusterState state)
+    {
+        ClusterMember? undownable = Twins.Undownable(state);
+        _undownableSince = undownable is null ? null : _undownableSince ?? _now;
+        if (state.Has(Own, _cluster.SelfUniqueAddress.Uid) && Twins.CanDownOwnTwin(state, _cluster.SelfUniqueAddress))
+        {
+            _cluster.Down(Own);
+        }
+        else if (_now - _undownableSince >= 3 * _stableTicks && _cluster.SelfMember.Stays())
+        {
+            // All members do this, and then found a new cluster.
+            _undownableSince = null;
+            DownSelf($"{undownable!.Address} is a member twice, and Akka.Cluster can remove the dead one only by a restart of all nodes");
         }
     }
 

@@ -12,7 +12,7 @@ internal sealed class ShardFailover(Cluster cluster, NodeChanges nodes, Shards s
     {
         await nodes.GrowAndSettleAsync(3);
         await shards.CheckAsync();
-        await (pick % 5 == 4 ? SeparateAllAsync() : FailOneAsync(pick));
+        await (pick >= 110 ? JoinTwiceAsync() : pick % 5 == 4 ? SeparateAllAsync() : FailOneAsync(pick));
     }
 
     private async Task FailOneAsync(int pick)
@@ -28,13 +28,38 @@ internal sealed class ShardFailover(Cluster cluster, NodeChanges nodes, Shards s
             0 => victim.RestartAsync(kill: true, Duration),
             1 => faults.ImpairAsync(Disturbance.Partition, [victim], Duration),
             2 => faults.ImpairAsync(Disturbance.Freeze, [victim], Duration),
-            _ => Task.WhenAll(faults.CutAsync(victim, others[0], Duration), faults.CutAsync(others[0], victim, Duration)),
+            _ => SeparateAsync(victim, others[0], Duration),
         };
         await EventLoop.DelayAsync(isLink ? Duration - 2 : BackWithin);
         Exception? failure = await Record.ExceptionAsync(() => shards.DepositToAllAsync(others[^1]));
         ViolationException.ThrowUnless(failure is null, "actors do not fail over", () => failure!.Message);
         await fault;
     }
+
+    /// <summary>A node joins through a member that is cut off, dies, and joins through another. It is then a member twice.</summary>
+    private async Task JoinTwiceAsync()
+    {
+        (ServiceNode node, ServiceNode contact) = (cluster.Nodes[^1], cluster.Nodes[^2]);
+        ServiceNode[] others = [.. cluster.Nodes.SkipLast(2)];
+        await node.StopAsync(kill: false);
+        await EventLoop.DelayAsync(3);
+
+        // The guest would pass the news on.
+        cluster.Guest.Kill();
+        Task cut = Task.WhenAll(others.Select(other => SeparateAsync(contact, other, 3)));
+        await node.StartAsync();
+        await Task.WhenAll(others.Select(other => SeparateAsync(node, other, 0.9)).Append(KillAsync()));
+        await Task.WhenAll(cut, SeparateAsync(node, contact, 2));
+
+        async Task KillAsync()
+        {
+            await EventLoop.DelayAsync(0.8);
+            await node.RestartAsync(kill: true, downSeconds: 0.1);
+        }
+    }
+
+    private Task SeparateAsync(ServiceNode one, ServiceNode other, double seconds) =>
+        Task.WhenAll(faults.CutAsync(one, other, seconds), faults.CutAsync(other, one, seconds));
 
     /// <summary>All leases are lost, and the actors restart where they were.</summary>
     private async Task SeparateAllAsync()
