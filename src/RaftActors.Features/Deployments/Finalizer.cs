@@ -227,9 +227,10 @@ internal sealed class Finalizer : EffectQueue
         {
             _again.Start(_pause);
         }
-        else if (verdict.Gap == BuildGap.Ahead && !waitsForOperator)
+        else if (verdict.Gap == BuildGap.Ahead && (!waitsForOperator || verdict.BlockingNodes.Count > 0))
         {
-            // During a hold the leaders run the new build too, and their nodes report what gets in the way.
+            // During a hold the leaders run the new build too, and their nodes report what gets in the way. They do not clear this node's
+            // list of blocking nodes.
             _again.Start(_options.ElectionTimeoutMax * PauseOfFollowers);
         }
     }

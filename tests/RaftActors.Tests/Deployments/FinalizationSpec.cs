@@ -66,6 +66,22 @@ public sealed class FinalizationSpec
         AssertFinalized(fleet, version, 1);
     }
 
+    [Fact]
+    public void Health_must_return_during_a_manual_hold_when_commands_no_longer_only_throw()
+    {
+        using Fleet fleet = new(3, holds: true);
+        fleet.Declare(FirstTyped, [.. fleet.Running.Select(node => fleet.Member(node, MemberKind.Voter))]);
+        fleet.Deploy(2, 1, 2);
+        Assert.False(fleet.TryApply(FirstTyped, "bad"));
+        fleet.Deploy(2, 3);
+        fleet.Pass(3);
+
+        Assert.True(fleet.TryApply(FirstTyped, "good"));
+        fleet.Pass(60);
+
+        Assert.All(fleet.Statuses(FirstTyped), status => Assert.Equal((StreamHealth.Healthy, 1), (status.Health, status.EffectiveVersion)));
+    }
+
     [Theory]
     [InlineData(1UL)]
     [InlineData(2UL)]
