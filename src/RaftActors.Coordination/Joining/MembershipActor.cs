@@ -156,7 +156,8 @@ internal sealed class MembershipActor : UntypedActor, IWithTimers
         Address[] members = [.. contacts.Where(n => _survey.PresenceOf(n) == Presence.Member).OrderBy(n => n != _survey.Holder)];
         if (IsMember)
         {
-            IEnumerable<Address> holder = contacts.Union(_isConfirmed ? [] : _state.Reachable()).Where(node => node == _survey.Holder);
+            // The holder may be reachable and yet never hear of this node's join, if all members that knew of it have died.
+            IEnumerable<Address> holder = contacts.Union(_state.Reachable()).Where(node => node == _survey.Holder && node != Own);
             Ask(Name, voters.Intersect(members.Union(_survey.Live)).Union(holder));
 
             // A voter with 0.5.0 has only this actor.
@@ -254,7 +255,7 @@ internal sealed class MembershipActor : UntypedActor, IWithTimers
             case ResolverMessage.AmIMember(var uid) when AnswerFor(Sender.Path.Address, uid) is { } answer:
                 Sender.Tell(answer.Encode(), Self);
                 break;
-            case ResolverMessage.Inside(var uid) when uid == Uid:
+            case ResolverMessage.Inside(var uid) when uid == Uid && !_isConfirmed:
                 _isConfirmed = true;
                 Step();
                 break;
