@@ -101,7 +101,8 @@ internal sealed class PersistentActors(Cluster cluster)
             RaftReadJournal journal = system.ReadJournalFor<RaftReadJournal>(RaftReadJournal.Identifier);
             return await node.CallAsync(_ => query(journal).RunWith(Sink.Seq<T>(), system.Materializer()));
         }
-        catch (Exception e) when (!node.IsRunning || node.Machine!.IsKilled || node.Get<ActorSystem>() != system)
+        catch (Exception e) when (!node.IsRunning || node.Machine!.IsKilled || node.Get<ActorSystem>() != system
+            || CoordinatedShutdown.Get(system).ShutdownReason is not null)
         {
             throw new RaftActorsException($"{node} has stopped: {e.Message}");
         }
