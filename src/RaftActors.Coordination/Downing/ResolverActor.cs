@@ -39,7 +39,6 @@ internal sealed class ResolverActor(RaftLocks locks, VoterWatch voters, TimeSpan
     private long? _probingSince;
     private long? _removedSince;
     private long? _quarantinedSince;
-    private long? _undownableSince;
     private RaftLock? _lock;
     private long _acquiredAt;
     private long _releaseAt;
@@ -101,7 +100,7 @@ internal sealed class ResolverActor(RaftLocks locks, VoterWatch voters, TimeSpan
     {
         ClusterMember[] unreachable = [.. state.Members.Where(member => member.Stays() && state.Unreachable.Contains(member))];
         LookForVoters(state);
-        ResolveTwins(state);
+        DownSelfIfMemberTwice(state);
         if (unreachable.Length == 0 || !_cluster.SelfMember.Stays() || _akka is not null)
         {
             (_probingSince, _removedSince, _quarantinedSince) = (null, null, null);
@@ -149,19 +148,17 @@ internal sealed class ResolverActor(RaftLocks locks, VoterWatch voters, TimeSpan
         }
     }
 
-    private void ResolveTwins(ClusterEvent.CurrentClusterState state)
+    /// <summary>
+    /// An address is a member twice if a node died just after its join, and joined again through a member that had not heard of that. The
+    /// dead one blocks all joins and removals until it is down, but the others hear from its address and so never down it.
+    /// </summary>
+    private void DownSelfIfMemberTwice(ClusterEvent.CurrentClusterState state)
     {
-        ClusterMember? undownable = Twins.Undownable(state);
-        _undownableSince = undownable is null ? null : _undownableSince ?? _now;
-        if (state.Has(Own, _cluster.SelfUniqueAddress.Uid) && Twins.CanDownOwnTwin(state, _cluster.SelfUniqueAddress))
+        if (state.Members.Count(member => member.Address == Own) > 1 && _cluster.SelfMember.Stays())
         {
+            // Akka.Cluster downs by address, and one member with each call.
+            DownSelf("an earlier process at its address is a member too, and only both can be downed");
             _cluster.Down(Own);
-        }
-        else if (_now - _undownableSince >= 3 * _stableTicks && _cluster.SelfMember.Stays())
-        {
-            // All members do this, and then found a new cluster.
-            _undownableSince = null;
-            DownSelf($"{undownable!.Address} is a member twice, and Akka.Cluster can remove the dead one only by a restart of all nodes");
         }
     }
 

@@ -152,7 +152,8 @@ internal sealed class Life
         // These reason about a fixed set of tenants.
         bool churns = step.Has(Disturbance.Churn)
             && step.Procedure is not (Procedure.Restore or Procedure.Recover or Procedure.LoseTwoNodes or Procedure.Skip
-                or Procedure.FinishDeployment or Procedure.DeployBrokenBuild or Procedure.CorrectSql or Procedure.FailMigration);
+                or Procedure.FinishDeployment or Procedure.DeployBrokenBuild or Procedure.CorrectSql or Procedure.FailMigration
+                or Procedure.RollBackTooLate);
         return Task.WhenAll(
             step.HasStorm ? _storm.RunAsync(step) : _faults.InjectSoonAsync(step.Faults),
             churns ? ChurnAsync(step.HasStorm ? 5 : 0.15) : Task.CompletedTask,
