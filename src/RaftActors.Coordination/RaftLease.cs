@@ -78,9 +78,10 @@ public sealed class RaftLease : Lease
         }
 
         Func<IActorRef?>? guarded = ClusterLeaseNames.GuardedByCaller(_system, Settings.LeaseName);
+        Func<bool>? isAlive = ClusterLeaseNames.LifeOfCaller(_system, Settings.LeaseName);
         if (guarded is not null)
         {
-            leaseLostCallback = (_ => StopInTime(guarded())) + leaseLostCallback;
+            leaseLostCallback = (_ => OnLost(guarded(), isAlive!())) + leaseLostCallback;
         }
 
         lock (_gate)
@@ -105,7 +106,7 @@ public sealed class RaftLease : Lease
                 IsAllowed = guarded is null ? null : () => ClusterNode.MayLease(_system),
 
                 // After a failure it would only ask again, but pause for lease-retry-interval first, even if the voters are back.
-                IsStillWanted = ClusterLeaseNames.LifeOfCaller(_system, Settings.LeaseName),
+                IsStillWanted = isAlive,
 
                 // A singleton's manager ignores a loss that overtakes the result of Acquire, and would then run without the lease.
                 RepeatsLoss = _isSingleton,
@@ -157,11 +158,15 @@ public sealed class RaftLease : Lease
 
     /// <summary>
     /// After a loss, a singleton only gets a message, which may wait behind a write to an unreachable journal. A shard that is being handed
-    /// off ignores the loss altogether.
+    /// off ignores the loss altogether. And on a node that is downed, a singleton's manager has stopped without releasing its lease.
     /// </summary>
-    private void StopInTime(IActorRef? guarded)
+    private void OnLost(IActorRef? guarded, bool isCallerAlive)
     {
-        if (guarded is not null)
+        if (_isSingleton && !isCallerAlive)
+        {
+            _ = Release();
+        }
+        else if (guarded is not null)
         {
             _ = Task.Delay(_locks.Settings.Timings.Margin / 2).ContinueWith(_ => _system.Stop(guarded), TaskScheduler.Default);
         }

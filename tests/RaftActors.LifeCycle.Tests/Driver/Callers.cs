@@ -58,6 +58,16 @@ internal sealed class Callers(Cluster cluster, Clients clients)
         await Task.WhenAll(open);
     }
 
+    /// <summary>The durable readers may be in a backoff, which would degrade their nodes during the next mistake.</summary>
+    public async Task ReturnBrokerAsync()
+    {
+        if (cluster.Broker.IsAway)
+        {
+            cluster.Broker.IsAway = false;
+            await Cluster.UntilAsync("a reader stays away", () => Task.FromResult(cluster.Broker.WhatIsMissing(cluster.Model.Streams)));
+        }
+    }
+
     /// <summary>Once a cause is gone, every node must soon say so.</summary>
     public Task AwaitHealthAsync()
     {

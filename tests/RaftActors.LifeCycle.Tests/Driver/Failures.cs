@@ -28,7 +28,7 @@ internal sealed class Failures(Cluster cluster, NodeChanges nodes, Clients clien
     /// <summary>From 60 on, a disk hangs for only two seconds, and all disks or links are slow instead of one.</summary>
     public async Task InjectAsync(Procedure failure, int pick)
     {
-        cluster.Broker.IsAway = false;
+        await callers.ReturnBrokerAsync();
         await nodes.GrowAndSettleAsync(MinNodes);
         await callers.AwaitHealthAsync();
         string name = cluster.VictimOf(pick);

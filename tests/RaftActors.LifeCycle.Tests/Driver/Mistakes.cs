@@ -25,7 +25,7 @@ internal sealed partial class Mistakes(Cluster cluster, Tool tool, NodeChanges n
     /// <summary>Before and after the mistake, all nodes are healthy.</summary>
     public async Task MakeAsync(Procedure mistake, int pick)
     {
-        cluster.Broker.IsAway = false;
+        await callers.ReturnBrokerAsync();
         await nodes.GrowAndSettleAsync(3);
         await callers.AwaitHealthAsync();
         await (mistake switch
