@@ -154,7 +154,7 @@ internal sealed class ResolverActor(RaftLocks locks, VoterWatch voters, TimeSpan
     /// </summary>
     private void DownSelfIfMemberTwice(ClusterEvent.CurrentClusterState state)
     {
-        if (state.Members.Count(member => member.Address == Own) > 1 && _cluster.SelfMember.Stays())
+        if (state.Members.Count(member => member.Address == Own && member.Stays()) > 1 && _cluster.SelfMember.Stays())
         {
             // Akka.Cluster downs by address, and one member with each call.
             DownSelf("an earlier process at its address is a member too, and only both can be downed");

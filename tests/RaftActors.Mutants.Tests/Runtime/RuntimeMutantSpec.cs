@@ -9,8 +9,8 @@ public sealed class RuntimeMutantSpec(MutatedProgram program, ITestOutputHelper 
     private const int FirstSeed = 1;
     private const int Seeds = 200;
 
-    // Its life only deploys a build.
-    private const int QuietSeed = 27;
+    // Its life only replaces a node whose log is damaged.
+    private const int QuietSeed = 219;
 
     public static TheoryData<string> Caught => [.. RuntimeMutant.All.Where(m => m.Seed is not null).Select(m => m.Name)];
 
