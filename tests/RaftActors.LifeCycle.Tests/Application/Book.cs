@@ -96,13 +96,15 @@ internal abstract class Book(Build build, MemoryFault fault, Stalls stalls, Data
     }
 
     protected Task SaveToAsync(Stream destination, CancellationToken token) =>
-        NumberFile.WriteAsync([Fees, Numbers.Count, .. Numbers, .. Users.Keys], destination, stalls, token);
+        NumberFile.WriteAsync([Fees, Numbers.Count, .. Numbers, .. Users.Keys, .. Users.Values], destination, stalls, token);
 
     protected async Task LoadFromAsync(Stream source, CancellationToken token)
     {
         long[] saved = await NumberFile.ReadAsync(source, token);
         int end = 2 + (int)saved[1];
-        (Fees, Numbers, Users) = (saved[0], [.. saved[2..end]], saved[end..].ToDictionary(user => user, _ => 0));
+        int users = (saved.Length - end) / 2;
+        (Fees, Numbers) = (saved[0], [.. saved[2..end]]);
+        Users = saved[end..^users].Zip(saved[^users..], (user, fee) => (user, (int)fee)).ToDictionary();
         Names = Users.Keys;
     }
 
