@@ -122,7 +122,6 @@ public sealed class LifeCycleSpec(LifeProcess lives) : IClassFixture<LifeProcess
     public Task Sharded_actors_return_after_all_nodes_were_separated_and_after_one_has_died() =>
         lives.RunAsync("71 3 manual 25 brief idle sharded LoseShards:4 LoseShards:0");
 
-    // The dead member has the lower UID in the first life, and the higher one in the second.
     [Fact]
     public Task A_cluster_recovers_from_a_node_that_is_a_member_twice() =>
         lives.RunAsync("2 3 automatic 0 brief idle sharded LoseShards:110", "5 3 automatic 0 brief idle sharded LoseShards:110");

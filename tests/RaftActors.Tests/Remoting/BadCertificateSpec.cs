@@ -7,6 +7,7 @@ using Akka.Remote;
 using Akka.Remote.Transport.DotNetty;
 using RaftActors.Remoting;
 using RaftActors.Tests.Shared;
+using static RaftActors.Tests.Remoting.Handshake;
 
 namespace RaftActors.Tests.Remoting;
 
@@ -100,8 +101,6 @@ public sealed class BadCertificateSpec : IAsyncLifetime
             return false;
         }
     }
-
-    private static Address AddressOf(ActorSystem system) => ((ExtendedActorSystem)system).Provider.DefaultAddress;
 
     private ActorSystem Start(int node, X509Certificate2 certificate) => _cluster.StartSystem(
         node,

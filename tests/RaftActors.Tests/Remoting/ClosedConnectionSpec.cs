@@ -1,6 +1,3 @@
-using Akka.Actor;
-using Akka.Remote.Transport;
-using Google.Protobuf;
 using RaftActors.Internal.Network;
 using RaftActors.Remoting;
 using RaftActors.Tests.Shared;
@@ -18,17 +15,7 @@ public sealed class ClosedConnectionSpec
         TransportAdapter adapter = TransportAdapter.Of(cluster.StartSystem(1, setup: MemberSystem.Setup))!;
 
         // The association treats all control messages alike.
-        Assert.True(new Association(adapter, new ClosedConnection(), new Endpoint("closed", "peer", 1)).Write(ControlPdu.Heartbeat));
-        Assert.False(new Association(adapter, new ClosedConnection()).Write(ControlPdu.Heartbeat));
-    }
-
-    private sealed class ClosedConnection() : AssociationHandle(Address.AllSystems, Address.AllSystems)
-    {
-        public override bool Write(ByteString payload) => false;
-
-        [Obsolete("As in the base class.")]
-        public override void Disassociate()
-        {
-        }
+        Assert.True(new Association(adapter, new FakeConnection(isOpen: false), new Endpoint("closed", "peer", 1)).Write(ControlPdu.Heartbeat));
+        Assert.False(new Association(adapter, new FakeConnection(isOpen: false)).Write(ControlPdu.Heartbeat));
     }
 }

@@ -24,30 +24,15 @@ public sealed class UnreadConnectionSpec
         Association read = Assert.Single(adapter.Associations.With(Endpoint.Of(Handshake.AddressOf(heard))));
         adapter.Associations.RecordSystemMessage(read.Origin!);
 
-        Sink connection = new();
+        FakeConnection connection = new(isOpen: true);
         Association unread = new(adapter, connection);
         unread.ReadHandlerSource.SetResult(connection);
         await connection.ReadHandlerSource.Task;
         unread.Notify(new InboundPayload(ByteString.CopyFrom(Handshake.PduOf(unheard))));
         adapter.Associations.RecordSystemMessage(unread.Origin!);
-        unread.Notify(new InboundPayload(new WireEnvelope { Recipient = "/user/a"u8, Message = new(4, [], [1]) }.ToPdu()));
+        unread.Notify(new InboundPayload(new WireEnvelope { Recipient = "/user/a"u8, Message = WireMessage.OfBytes([1]) }.ToPdu()));
 
         await Poll.UntilAsync(() => unread.IsClosed);
         Assert.False(read.IsClosed);
-    }
-
-    /// <summary>The connection, and an Akka.Remote that ignores it.</summary>
-    private sealed class Sink() : AssociationHandle(Address.AllSystems, Address.AllSystems), IHandleEventListener
-    {
-        public override bool Write(ByteString payload) => true;
-
-        public void Notify(IHandleEvent ev)
-        {
-        }
-
-        [Obsolete("As in the base class.")]
-        public override void Disassociate()
-        {
-        }
     }
 }

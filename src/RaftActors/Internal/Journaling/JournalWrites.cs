@@ -10,7 +10,6 @@ internal sealed class JournalWrites(INode node, EntryTraces traces)
 {
     private readonly Queue<Write> _writes = new();
     private readonly WriteTime _time = new();
-    private TimeSpan _confirmedAt;
 
     public int Count => _writes.Count;
 
@@ -23,7 +22,7 @@ internal sealed class JournalWrites(INode node, EntryTraces traces)
     public TimeSpan LongestWait => _writes.TryPeek(out Write oldest) ? node.Now - oldest.Since : TimeSpan.Zero;
 
     /// <summary>How long writes have been waiting without any being confirmed. A write may also have waited behind earlier ones.</summary>
-    public TimeSpan Silence => TimeSpan.FromTicks(Math.Min(LongestWait.Ticks, (node.Now - _confirmedAt).Ticks));
+    public TimeSpan Silence => TimeSpan.FromTicks(Math.Min(LongestWait.Ticks, (node.Now - _time.Last).Ticks));
 
     /// <summary>The journal gets this now.</summary>
     public void Add(Effect.Persist persist)
@@ -43,7 +42,7 @@ internal sealed class JournalWrites(INode node, EntryTraces traces)
         {
             _writes.Dequeue();
             Bytes -= write.Bytes;
-            TimeSpan now = _confirmedAt = node.Now;
+            TimeSpan now = node.Now;
             _time.Note(now, write.Since);
             node.Link.Resources.Speed.OnWritten(now, now - write.Since);
             RaftMeter.JournalWritten(node.Link, write.Began);

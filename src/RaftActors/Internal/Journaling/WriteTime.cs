@@ -6,14 +6,16 @@ internal sealed class WriteTime
     private static readonly TimeSpan Memory = TimeSpan.FromSeconds(5);
 
     private TimeSpan _average;
-    private TimeSpan _last;
+
+    /// <summary>When the latest write was confirmed.</summary>
+    public TimeSpan Last { get; private set; }
 
     public void Note(TimeSpan now, TimeSpan since)
     {
         _average += (now - since - _average) / 8;
-        _last = now;
+        Last = now;
     }
 
     /// <summary>What it was is forgotten when nothing is written.</summary>
-    public TimeSpan At(TimeSpan now) => now - _last > Memory ? TimeSpan.Zero : _average;
+    public TimeSpan At(TimeSpan now) => now - Last > Memory ? TimeSpan.Zero : _average;
 }

@@ -17,9 +17,6 @@ internal sealed class ReadProbe(ExtendedActorSystem system) : MinimalActorRef, I
     // Less than Akka.Cluster needs to call the peer unreachable.
     private const int MaxTicks = 3;
 
-    // The ID of Akka's own serializer. The application may have bound byte arrays to another one.
-    private const int AkkaByteArrays = 4;
-
     private volatile bool _hasArrived;
     private int _ticks;
 
@@ -33,7 +30,7 @@ internal sealed class ReadProbe(ExtendedActorSystem system) : MinimalActorRef, I
         akka.Notify(new InboundPayload(new WireEnvelope
         {
             Recipient = Encoding.UTF8.GetBytes(Path.ToString()),
-            Message = new WireMessage(AkkaByteArrays, [], [0]),
+            Message = WireMessage.OfBytes([0]),
         }.ToPdu()));
     }
 

@@ -5,6 +5,7 @@ namespace RaftActors.Internal.Network;
 /// <summary>A message of Akka.Remote that is still serialized.</summary>
 internal readonly ref struct WireMessage(int serializer, ReadOnlySpan<byte> manifest, ReadOnlySpan<byte> bytes)
 {
+    private const int AkkaByteArrays = 4;
     private const int AkkaSelections = 6;
     private const int AkkaMiscellaneous = 16;
     private const int AkkaPrimitives = 17;
@@ -38,6 +39,9 @@ internal readonly ref struct WireMessage(int serializer, ReadOnlySpan<byte> mani
         IsSelection ? Read(ProtoReader.BytesOf(Bytes, ProtoTags.SelectionMessage, ProtoTags.SelectionElement)) : this;
 
     public static WireMessage Of(PeerFrame frame) => new(PeerFrameSerializer.Id, "F1"u8, frame.Bytes.Span);
+
+    /// <summary>For Akka's own serializer, even if the application has bound byte arrays to another one.</summary>
+    public static WireMessage OfBytes(ReadOnlySpan<byte> bytes) => new(AkkaByteArrays, [], bytes);
 
     public static WireMessage Read(ReadOnlySpan<byte> message) => new(
         ProtoReader.NumberOf(message, ProtoTags.MessageSerializer),
