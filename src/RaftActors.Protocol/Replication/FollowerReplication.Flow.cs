@@ -5,6 +5,7 @@ internal sealed partial class FollowerReplication
 {
     private bool _isBusy;
     private bool _awaitsLog;
+    private bool _leaderKnowsLess;
     private (Term Term, ulong Token)? _heldUp;
     private Term? _declinedIn;
 
@@ -37,7 +38,7 @@ internal sealed partial class FollowerReplication
     {
         _isBusy = _isBusy ? !_state.IsApplyQueueHalfEmpty : _state.IsApplyQueueFull;
         _declinedIn = _state.DiskSpace == DiskSpace.Exhausted ? _declinedIn : null;
-        return (_isBusy && !_awaitsLog) || _declinedIn == _state.Term;
+        return (_isBusy && !_awaitsLog && !_leaderKnowsLess) || _declinedIn == _state.Term;
     }
 
     /// <summary>Nobody can read until a new leader's first entry is committed, so the append that brings it is always taken.</summary>
@@ -55,6 +56,8 @@ internal sealed partial class FollowerReplication
             _declinedIn = _state.Term;
         }
 
+        // A restarted leader learns what is committed only by committing an entry of its own. Until then it cannot apply or skip anything.
+        _leaderKnowsLess = message.Commit < _state.CommitIndex;
         if (message.Batches.Count == 0 || !IsBusy())
         {
             return message;

@@ -40,6 +40,24 @@ public sealed class FlowControlSpec
     }
 
     [Fact]
+    public void A_full_follower_takes_entries_until_a_restarted_leader_knows_what_is_committed()
+    {
+        CoreDriver follower = Start(FewUnapplied);
+        follower.Receive(2, Append(1, EntryId.Zero, 4, 1, [.. Enumerable.Range(1, 4).Select(i => Batch(1, i))]));
+        follower.Confirm();
+
+        follower.Receive(3, Heartbeat(2, Id(1, 4), 0, 1));
+        follower.Confirm();
+        Assert.False(follower.SentOne<AppendEntriesReply>(3).Busy);
+        follower.Receive(3, Append(2, Id(1, 4), 0, 2, Batch(2, 5)));
+        follower.Confirm();
+        follower.Receive(3, Append(2, Id(2, 5), 5, 3, Batch(2, 6)));
+
+        Assert.True(follower.SentOne<AppendEntriesReply>(3).Busy);
+        Assert.Equal(5, follower.Core.LastEntry.Index.Value);
+    }
+
+    [Fact]
     public void What_was_in_the_log_at_the_start_does_not_make_busy()
     {
         CoreDriver follower = Start(FewUnapplied, History(1, 1, 1, 1, 1, 1, 1, 1));
