@@ -192,7 +192,7 @@ internal sealed class Cluster(Plan plan, Trace trace) : IAsyncDisposable
     /// <summary>What every process of the application begins with.</summary>
     public HostApplicationBuilder NewBuilder(string name, Machine machine, string settings) => AppHost.NewBuilder(
         settings,
-        trace.LogOf(name, machine),
+        trace.LogOf(name, machine, Incidents),
         (id, token) => Residents.Enter(id, token, name, () => machine is { IsKilled: false, WasFrozen: false }));
 
     /// <summary>Starts a process that is none of the nodes, on a new machine.</summary>

@@ -10,6 +10,8 @@ internal sealed class Incidents
     private readonly HashSet<string> _withBadCommands = [];
     private readonly HashSet<string> _withBadTimers = [];
     private readonly HashSet<string> _withoutLeader = [];
+    private readonly HashSet<Machine> _membersTwice = [];
+    private bool _hasQuarantine;
 
     /// <summary>After a bad command, these streams have lost a leader, which may have been deciding about it.</summary>
     public IEnumerable<string> Undecided => HasFailedStores ? WithBadEntries : _withoutLeader;
@@ -28,7 +30,18 @@ internal sealed class Incidents
 
     private IEnumerable<string> WithBadEntries => _withBadCommands.Union(_withBadTimers);
 
-    public bool MayBeDowned(Machine machine) => HasLostContact && !Innocent.Contains(machine);
+    public bool MayBeDowned(Machine machine, bool wasKilled) =>
+        (HasLostContact && !Innocent.Contains(machine)) || _hasQuarantine || (wasKilled && _membersTwice.Contains(machine));
+
+    public void OnLogged(Machine machine, string line)
+    {
+        // Akka.Remote can quarantine a node after a single failed connection. Either end is then downed.
+        _hasQuarantine |= line.Contains("Unable to fulfill resend request", StringComparison.Ordinal);
+        if (line.Contains("an earlier process at its address is a member too", StringComparison.Ordinal))
+        {
+            _membersTwice.Add(machine);
+        }
+    }
 
     public void OnBadCommand(string name, bool isTimer) => (isTimer ? _withBadTimers : _withBadCommands).Add(IAppClient.FullNameOf(name));
 

@@ -149,14 +149,9 @@ internal sealed class Life
 
     private Task DisturbAsync(Step step)
     {
-        // These reason about a fixed set of tenants.
-        bool churns = step.Has(Disturbance.Churn)
-            && step.Procedure is not (Procedure.Restore or Procedure.Recover or Procedure.LoseTwoNodes or Procedure.Skip
-                or Procedure.FinishDeployment or Procedure.DeployBrokenBuild or Procedure.CorrectSql or Procedure.FailMigration
-                or Procedure.RollBackTooLate);
         return Task.WhenAll(
             step.HasStorm ? _storm.RunAsync(step) : _faults.InjectSoonAsync(step.Faults),
-            churns ? ChurnAsync(step.HasStorm ? 5 : 0.15) : Task.CompletedTask,
+            step.Has(Disturbance.Churn) ? ChurnAsync(step.HasStorm ? 5 : 0.15) : Task.CompletedTask,
             step.Has(Disturbance.FatalCommand) ? _badCommands.SendFatalAsync() : Task.CompletedTask,
             step.Has(Disturbance.Rollout) ? _deployments.DeployAsync(Procedure.Deploy, step.Pick / 3) : Task.CompletedTask);
     }

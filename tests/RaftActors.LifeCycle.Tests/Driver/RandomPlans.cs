@@ -61,11 +61,16 @@ internal static class RandomPlans
 
         // These scripts must know which writes the survivors have, or why the members have stopped.
         Procedure.Recover or Procedure.LoseTwoNodes or Procedure.Skip or Procedure.DeployBrokenBuild =>
-            ~(Disturbance.Storm | Disturbance.Rollout | Disturbance.StoreError | Mistakes),
+            ~(Disturbance.Storm | Disturbance.Rollout | Disturbance.StoreError | Disturbance.Churn | Mistakes),
+
+        // These reason about a fixed set of tenants, and most of them also choose the build.
+        Procedure.Restore or Procedure.FinishDeployment or Procedure.FailMigration or Procedure.RollBackTooLate =>
+            ~(Disturbance.Churn | Disturbance.Rollout),
+        Procedure.CorrectSql => ~Disturbance.Churn,
 
         // These choose the build themselves.
-        (>= Procedure.Deploy and <= Procedure.RollBack) or Procedure.DeployMove or Procedure.Restore or Procedure.AddStream
-            or Procedure.FailMigration or Procedure.SlowMigration or Procedure.RollBackTooLate => ~Disturbance.Rollout,
+        (>= Procedure.Deploy and <= Procedure.RollBack) or Procedure.DeployMove or Procedure.AddStream or Procedure.SlowMigration =>
+            ~Disturbance.Rollout,
 
         // These check that innocent callers succeed, which a second fault would excuse. Storms have their mistakes and faults together.
         > Procedure.Storm => Disturbance.None,

@@ -100,12 +100,9 @@ internal sealed class ServiceNode(Cluster cluster, uint id, string address, Buil
 
     public override string ToString() => $"node {id}";
 
-    // The first seed may found a second cluster. Akka.Remote can quarantine a node after a single failed connection. And a node that was
-    // killed may have become a member twice.
-    private bool MayBeDowned(Machine machine) => cluster.Incidents.MayBeDowned(machine)
-        || (cluster.Plan.Setup.HasFlag(Setup.Seeds) && this == cluster.Nodes.FirstOrDefault())
-        || cluster.Trace.Lines.Exists(line => line.Contains("Unable to fulfill resend request", StringComparison.Ordinal)
-            || (Kills > 0 && line.Contains("an earlier process at its address is a member too", StringComparison.Ordinal)));
+    // The first seed may found a second cluster.
+    private bool MayBeDowned(Machine machine) => cluster.Incidents.MayBeDowned(machine, wasKilled: Kills > 0)
+        || (cluster.Plan.Setup.HasFlag(Setup.Seeds) && this == cluster.Nodes.FirstOrDefault());
 
     private Task InTurnAsync(Func<Task> action)
     {

@@ -19,13 +19,13 @@ internal sealed partial class Trace
         EventLoop.Current.Hash.Add(Lines[^1].Split("   at ")[0]);
     }
 
-    public ILoggerProvider LogOf(string node, Machine machine) => new NodeLog(this, node, machine);
+    public ILoggerProvider LogOf(string node, Machine machine, Incidents incidents) => new NodeLog(this, node, machine, incidents);
 
     // Akka's time, thread and source.
     [GeneratedRegex(@"^(\[[^\]]*\])+ ")]
     private static partial Regex Prefix();
 
-    private sealed class NodeLog(Trace trace, string node, Machine machine) : ILoggerProvider, ILogger
+    private sealed class NodeLog(Trace trace, string node, Machine machine, Incidents incidents) : ILoggerProvider, ILogger
     {
         public ILogger CreateLogger(string categoryName) => this;
 
@@ -39,6 +39,7 @@ internal sealed partial class Trace
             if (IsEnabled(level))
             {
                 trace.Note($"    {node} {level}: {Prefix().Replace(formatter(state, error), string.Empty)} {error?.Message}");
+                incidents.OnLogged(machine, trace.Lines[^1]);
             }
         }
 
