@@ -41,6 +41,10 @@ internal sealed class Outbox(Cluster cluster)
             {
                 await ReadAsync(node, expected);
             }
+            catch (RaftActorsException e) when (cluster.Plan.IsSharded && node.IsGoingDown)
+            {
+                cluster.Trace.Note($"  the reader leaves {node}: {e.Message}");
+            }
             catch (Exception e) when (e is RaftActorsException or ArgumentOutOfRangeException)
             {
                 ThrowUnless(_mayBeLost, "held position is not readable", () => $"after {from} through {node}: {e.Message}");
@@ -90,6 +94,11 @@ internal sealed class Outbox(Cluster cluster)
         }
 
         int same = _received.ToArray().AsSpan().CommonPrefixLength(expected);
-        ThrowUnless(same == expected.Length, "reader has a gap", () => $"through {node}, it differs from command {same + 1} on");
+        if (same < expected.Length)
+        {
+            throw same == _received.Count
+                ? new RaftActorsException("The subscription has ended with its stream.")
+                : new ViolationException("reader has a gap", $"through {node}, it differs from command {same + 1} on");
+        }
     }
 }
