@@ -68,6 +68,7 @@ internal sealed class FaultCheck<TCommand, TResult>(CheckSubject<TCommand, TResu
     {
         MachineCodec codec = CreateCodec();
         string? thrown = null;
+        string[]? unanswered = null;
         for (int i = 0; i < Seeds; i++)
         {
             ulong seed = unchecked(first + (ulong)i);
@@ -83,11 +84,13 @@ internal sealed class FaultCheck<TCommand, TResult>(CheckSubject<TCommand, TResu
             }
 
             thrown ??= run.Thrown is [var command, ..] ? $"A command was undone with seed {seed}: {command}" : null;
+            unanswered = [.. run.Unanswered.Intersect(unanswered ?? run.Unanswered)];
         }
 
-        if (thrown is not null)
+        string? useless = unanswered is [_, ..] ? $"These queries always threw, and checked nothing: {string.Join(", ", unanswered)}" : null;
+        foreach (string text in new[] { thrown, useless }.OfType<string>())
         {
-            Warning warning = new(nameof(StateMachineCheck), typeof(StateMachineCheck), thrown);
+            Warning warning = new(nameof(StateMachineCheck), typeof(StateMachineCheck), text);
             subject.Objects.System.Settings.StdoutLogger.Tell(warning, ActorRefs.NoSender);
         }
     }

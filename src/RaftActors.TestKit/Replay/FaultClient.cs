@@ -22,11 +22,14 @@ internal sealed class FaultClient(LocalCluster cluster, ActorSchedule schedule, 
     private readonly SimulationRandom _requests = new SimulationRandom(schedule.Seed).Fork(25);
     private readonly List<ClusterCall<ProposalAnswer>> _proposals = [];
     private readonly List<(ClusterCall<ReadAnswer> Call, byte[] Query)> _reads = [];
+    private readonly HashSet<byte[]> _answered = [];
 
     // The request that is being sent, how often it was sent, and its latest call. The next request waits for that call.
     private int _number = 1;
     private int _attempts;
     private ClusterCall<ProposalAnswer>? _awaited;
+
+    public IEnumerable<byte[]> Unanswered => queries.Except(_answered);
 
     public bool IsDone => _number > Count && _proposals.Count == 0;
 
@@ -129,6 +132,7 @@ internal sealed class FaultClient(LocalCluster cluster, ActorSchedule schedule, 
     {
         if (call.Answer is ReadCompleted read)
         {
+            _answered.Add(query);
             record.Add(new Observation.Answer($"member {call.Member}", read.AppliedIndex, query, new(read.Result.ToArray())));
         }
 

@@ -4,6 +4,7 @@ using Akka.Configuration;
 using RaftActors.Features.Commands;
 using RaftActors.Features.Readers;
 using RaftActors.Features.Versions;
+using RaftActors.Internal.Codecs;
 using RaftActors.Internal.TypedMachines;
 using RaftActors.TestKit.Simulation;
 
@@ -36,6 +37,9 @@ internal sealed class FaultRun<TCommand, TResult>(
 
     /// <summary>The clients' commands that have thrown by themselves, in words.</summary>
     public List<string> Thrown { get; } = [];
+
+    /// <summary>The queries that have never been answered, in words. Such a query checks nothing, and is probably a mistake.</summary>
+    public IEnumerable<string> Unanswered { get; private set; } = [];
 
     public ClusterTrace Trace => _cluster.Trace;
 
@@ -123,6 +127,7 @@ internal sealed class FaultRun<TCommand, TResult>(
         Record.Tell("all members restart");
         _cluster.Members.ToList().ForEach(_cluster.Restart);
         Inspect(client);
+        Unanswered = [.. client.Unanswered.Select(query => ObjectCodec.Describe(query))];
     }
 
     private void Poll(FaultClient client)

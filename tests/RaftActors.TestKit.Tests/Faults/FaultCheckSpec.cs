@@ -1,5 +1,7 @@
+using System.Collections.Concurrent;
 using System.Globalization;
 using System.Text.RegularExpressions;
+using Akka.Event;
 using RaftActors.TestKit.Replay;
 using RaftActors.Tests.Shared;
 using Xunit.Abstractions;
@@ -105,6 +107,16 @@ public sealed class FaultCheckSpec(ITestOutputHelper output)
         await FailureAsync(StateMachineCheck.RunWithFaultsAsync(() => new Divider(), [1], [new Func<int>(() => 1)], Seed)));
 
     [Fact]
+    public async Task A_query_that_always_throws_must_be_named_in_a_warning()
+    {
+        string logger = $"akka.stdout-logger-class = \"{typeof(Warnings).AssemblyQualifiedName}\"";
+
+        await StateMachineCheck.RunWithFaultsAsync(() => new Divider(), [1], [1, "no number"], Seed, logger);
+
+        Assert.Matches("^These queries always threw, and checked nothing: String \"no number\"$", Assert.Single(Warnings.All));
+    }
+
+    [Fact]
     public async Task A_command_that_is_too_large_must_name_the_setting_that_allows_it()
     {
         const string Setting = "raft-actors.stream-defaults.max-entry-size";
@@ -133,6 +145,19 @@ public sealed class FaultCheckSpec(ITestOutputHelper output)
         string report = (await Assert.ThrowsAsync<StateMachineCheckException>(() => check)).Message;
         output.WriteLine(report);
         return report;
+    }
+
+    private sealed class Warnings : MinimalLogger
+    {
+        public static ConcurrentQueue<string> All { get; } = [];
+
+        protected override void Log(object message)
+        {
+            if (message is Warning { LogSource: nameof(StateMachineCheck), Message: string text })
+            {
+                All.Enqueue(text);
+            }
+        }
     }
 
     private sealed class Divider : IStateMachine<int, IEnumerable<int>>
