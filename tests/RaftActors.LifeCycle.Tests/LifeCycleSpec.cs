@@ -127,6 +127,10 @@ public sealed class LifeCycleSpec(LifeProcess lives) : IClassFixture<LifeProcess
         lives.RunAsync("2 3 automatic 0 brief idle sharded LoseShards:110", "5 3 automatic 0 brief idle sharded LoseShards:110");
 
     [Fact]
+    public Task A_node_whose_join_the_cluster_has_forgotten_joins_again() =>
+        lives.RunAsync("5 3 automatic 0 brief idle sharded LoseShards:102", "6 3 automatic 0 brief idle sharded LoseShards:102");
+
+    [Fact]
     [Trait("Tier", "Extended")]
     public Task Callers_on_healthy_nodes_do_not_notice_a_failed_node() => lives.RunAsync(
         "24 4 automatic 100000 KillNode:0 FreezeNode:1 HungDisk:61 SlowDisk:0 SlowLink:1",

@@ -21,6 +21,7 @@ internal sealed class MembershipActor : UntypedActor, IWithTimers
     private static readonly TimeSpan StartLasts = TimeSpan.FromSeconds(20);
     private static readonly TimeSpan JoinEvery = TimeSpan.FromMilliseconds(500);
     private static readonly TimeSpan JoinEveryWhileRecovering = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan JoinLasts = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan WarnEvery = TimeSpan.FromSeconds(30);
 
     // Members with an earlier release do not take the lock. So a free lock is left alone while a node is silent, and for longer while
@@ -51,6 +52,7 @@ internal sealed class MembershipActor : UntypedActor, IWithTimers
     private bool _isConfirmed;
     private int _joinAttempts;
     private TimeSpan _triedToJoinAt;
+    private TimeSpan _joinedAt;
     private TimeSpan _warnAt = Now + WarnEvery;
 
     public MembershipActor(ClusterNode node, RaftLocks locks, VoterWatch voters, Predecessor? predecessor, bool joins)
@@ -71,6 +73,10 @@ internal sealed class MembershipActor : UntypedActor, IWithTimers
     private int Uid => _cluster.SelfUniqueAddress.Uid;
 
     private bool IsMember => !_state.Members.IsEmpty;
+
+    /// <summary>If all members that knew of its join have died, the others ignore this node, and its view is no longer theirs.</summary>
+    private bool MayBeUnknown =>
+        IsMember && _cluster.SelfMember.Status is MemberStatus.Joining or MemberStatus.WeaklyUp && Now - _joinedAt >= JoinLasts;
 
     private bool IsStarting => (!_isConfirmed || _predecessor is { IsPending: true }) && Now - _startedAt < StartLasts;
 
@@ -93,7 +99,7 @@ internal sealed class MembershipActor : UntypedActor, IWithTimers
                 break;
             case ClusterEvent.CurrentClusterState state:
                 _isFounder |= !IsMember && state.Members.Count == 1;
-                _state = state;
+                (_joinedAt, _state) = (IsMember ? _joinedAt : Now, state);
                 Step();
                 break;
             case ClusterEvent.MemberUp:
@@ -110,7 +116,7 @@ internal sealed class MembershipActor : UntypedActor, IWithTimers
 
     private void Step()
     {
-        _hasQuorum = _voters.IsQuorum(_state.Reachable());
+        _hasQuorum = _voters.IsQuorum(_state.Reachable()) && !MayBeUnknown;
         if (CoordinatedShutdown.Get(Context.System).ShutdownReason is not null)
         {
             return;
@@ -156,9 +162,9 @@ internal sealed class MembershipActor : UntypedActor, IWithTimers
         Address[] members = [.. contacts.Where(n => _survey.PresenceOf(n) == Presence.Member).OrderBy(n => n != _survey.Holder)];
         if (IsMember)
         {
-            // The holder may be reachable and yet never hear of this node's join, if all members that knew of it have died.
-            IEnumerable<Address> holder = contacts.Union(_state.Reachable()).Where(node => node == _survey.Holder && node != Own);
+            IEnumerable<Address> holder = contacts.Union(_isConfirmed ? [] : _state.Reachable()).Where(node => node == _survey.Holder);
             Ask(Name, voters.Intersect(members.Union(_survey.Live)).Union(holder));
+            Ask(Name, MayBeUnknown ? _state.Reachable().Where(node => node != Own) : []);
 
             // A voter with 0.5.0 has only this actor.
             Ask(ResolverActor.Name, voters.Intersect(members));

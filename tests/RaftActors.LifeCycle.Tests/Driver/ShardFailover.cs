@@ -12,7 +12,7 @@ internal sealed class ShardFailover(Cluster cluster, NodeChanges nodes, Shards s
     {
         await nodes.GrowAndSettleAsync(3);
         await shards.CheckAsync();
-        await (pick >= 110 ? JoinTwiceAsync() : pick % 5 == 4 ? SeparateAllAsync() : FailOneAsync(pick));
+        await (pick >= 102 ? JoinInSecretAsync(joinerDies: pick >= 110) : pick % 5 == 4 ? SeparateAllAsync() : FailOneAsync(pick));
     }
 
     private async Task FailOneAsync(int pick)
@@ -36,8 +36,11 @@ internal sealed class ShardFailover(Cluster cluster, NodeChanges nodes, Shards s
         await fault;
     }
 
-    /// <summary>A node joins through a member that is cut off, dies, and joins through another. It is then a member twice.</summary>
-    private async Task JoinTwiceAsync()
+    /// <summary>A node joins through a member that is cut off from the others, and one of the two dies.</summary>
+    /// <param name="joinerDies">
+    /// The joiner then joins through another member, and is a member twice. Otherwise its contact dies, and no other member knows of it.
+    /// </param>
+    private async Task JoinInSecretAsync(bool joinerDies)
     {
         (ServiceNode node, ServiceNode contact) = (cluster.Nodes[^1], cluster.Nodes[^2]);
         ServiceNode[] others = [.. cluster.Nodes.SkipLast(2)];
@@ -49,12 +52,12 @@ internal sealed class ShardFailover(Cluster cluster, NodeChanges nodes, Shards s
         Task cut = Task.WhenAll(others.Select(other => SeparateAsync(contact, other, 3)));
         await node.StartAsync();
         await Task.WhenAll(others.Select(other => SeparateAsync(node, other, 0.9)).Append(KillAsync()));
-        await Task.WhenAll(cut, SeparateAsync(node, contact, 2));
+        await Task.WhenAll(cut, joinerDies ? SeparateAsync(node, contact, 2) : Task.CompletedTask);
 
         async Task KillAsync()
         {
             await EventLoop.DelayAsync(0.8);
-            await node.RestartAsync(kill: true, downSeconds: 0.1);
+            await (joinerDies ? node : contact).RestartAsync(kill: true, downSeconds: 0.1);
         }
     }
 
