@@ -87,6 +87,7 @@ internal sealed class ClusterNode : IExtension
         SeedCheck.Check(cluster.Settings.SeedNodes, cluster.SelfAddress, announced);
         provider?.Start(locks, voters);
         HostExit.AddTo(_system);
+        Actors.StopCoordinatorsAtExit();
         _system.SystemActorOf(Props.Create<WatchRepairActor>(), WatchRepairActor.Name);
 
         bool joins = _joins && cluster.Settings.SeedNodes.IsEmpty && !TestNode.IsIn(_system) && !UsesBootstrap();

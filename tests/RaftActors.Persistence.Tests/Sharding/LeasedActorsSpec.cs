@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using Akka;
 using Akka.Actor;
 using Akka.Cluster;
 using Akka.Cluster.Hosting;
@@ -30,11 +31,7 @@ public sealed class LeasedActorsSpec
             AreVotersOutside = true,
             Settings = ShardedHosts.QuickStop
                 + "\nakka.cluster.sharding.handoff-timeout = 1h, akka.coordination.lease.raft.heartbeat-timeout = 6s",
-            Finish = (node, akka) => akka.WithShardRegion<Deaf>(
-                "deaf",
-                _ => Props.Create(() => new Deaf(node, changes)),
-                HashCodeMessageExtractor.Create(1, message => message as string),
-                new ShardOptions { HandOffStopMessage = "stop" }),
+            Finish = WithDeafEntities(changes),
         };
         await hosts.StartNodesAsync(1);
         await hosts.ServeAsync(2);
@@ -49,6 +46,41 @@ public sealed class LeasedActorsSpec
         await Poll.UntilAsync(() => changes.Contains(-2));
         Assert.False(hosts.HasEnded(2));
     }
+
+    [Fact]
+    public async Task A_coordinator_that_is_not_handed_over_in_time_must_stop_with_the_cluster_and_before_the_leases_are_lost()
+    {
+        // The coordinator waits for the region on its node, whose entity ignores its hand-off.
+        ConcurrentQueue<int> changes = new();
+        await using ShardedHosts hosts = new(voters: 1)
+        {
+            UsesOneCall = true,
+            Settings = ShardedHosts.QuickStop + "\nakka.coordinated-shutdown.phases.cluster-exiting-done.timeout = 10s",
+            Finish = WithDeafEntities(changes),
+        };
+        await hosts.ServeAsync(1);
+        ActorSystem system = hosts.System(1);
+        (await ActorRegistry.For(system).GetAsync<Deaf>()).Tell("ann");
+        await Poll.UntilAsync(() => !changes.IsEmpty);
+        IActorRef coordinator = await system.ActorSelection("/system/sharding/deafCoordinator/singleton").ResolveOne(Poll.Limit);
+        CoordinatedShutdown.Get(system).AddTask(CoordinatedShutdown.PhaseClusterExitingDone, "await-coordinator", async () =>
+        {
+            await coordinator.WatchAsync();
+            return Done.Instance;
+        });
+
+        await hosts.StopAsync(1);
+
+        Assert.Equal(1, hosts.CountLogged("phase [cluster-exiting] timed out"));
+        Assert.Equal(0, hosts.CountLogged("phase [cluster-exiting-done] timed out"));
+    }
+
+    private static Action<int, AkkaConfigurationBuilder> WithDeafEntities(ConcurrentQueue<int> changes) =>
+        (node, akka) => akka.WithShardRegion<Deaf>(
+            "deaf",
+            _ => Props.Create(() => new Deaf(node, changes)),
+            HashCodeMessageExtractor.Create(1, message => message as string),
+            new ShardOptions { HandOffStopMessage = "stop" });
 
     private static async Task RunAsync(Action<ShardedHosts, int> fault)
     {
