@@ -74,7 +74,8 @@ internal sealed class Callers(Cluster cluster, Clients clients)
         double deadline = Now + RecoverySeconds;
         return Task.WhenAll(cluster.Nodes.Select(async node =>
         {
-            while (await HealthOfAsync(node) is { Readiness: not HealthStatus.Healthy } health)
+            while (await HealthOfAsync(node) is var health
+                && (health.Readiness != HealthStatus.Healthy || cluster.Incidents.HasUnreportedFailure))
             {
                 ViolationException.ThrowUnless(Now < deadline, CallerModel.TooBad, () => $"{node} does not recover: {health.Reason}");
                 await EventLoop.DelayAsync(1);

@@ -12,6 +12,7 @@ internal sealed class Incidents
     private readonly HashSet<string> _withoutLeader = [];
     private readonly HashSet<Machine> _membersTwice = [];
     private bool _hasQuarantine;
+    private TimeSpan? _snapshotFailedAt;
 
     /// <summary>After a bad command, these streams have lost a leader, which may have been deciding about it.</summary>
     public IEnumerable<string> Undecided => HasFailedStores ? WithBadEntries : _withoutLeader;
@@ -28,6 +29,9 @@ internal sealed class Incidents
     /// <summary>Machines that this step knows to be on the side of the majority.</summary>
     public HashSet<Machine> Innocent { get; } = [];
 
+    /// <summary>A failed snapshot degrades its node only 10 s later, and until the next attempt, even if its cause is gone.</summary>
+    public bool HasUnreportedFailure => EventLoop.Current.Now - _snapshotFailedAt < TimeSpan.FromSeconds(12);
+
     private IEnumerable<string> WithBadEntries => _withBadCommands.Union(_withBadTimers);
 
     public bool MayBeDowned(Machine machine, bool wasKilled) =>
@@ -35,6 +39,8 @@ internal sealed class Incidents
 
     public void OnLogged(Machine machine, string line)
     {
+        _snapshotFailedAt = line.Contains("no snapshot was taken", StringComparison.Ordinal) ? EventLoop.Current.Now : _snapshotFailedAt;
+
         // Akka.Remote can quarantine a node after a single failed connection. Either end is then downed.
         _hasQuarantine |= line.Contains("Unable to fulfill resend request", StringComparison.Ordinal);
         if (line.Contains("an earlier process at its address is a member too", StringComparison.Ordinal))
