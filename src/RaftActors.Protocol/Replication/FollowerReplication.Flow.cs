@@ -48,7 +48,7 @@ internal sealed partial class FollowerReplication
         return kinds.Contains(EntryKind.Normal) && !kinds.Contains(EntryKind.NoOp);
     }
 
-    /// <summary>While busy, an append counts as a heartbeat: it is answered and tells what is committed, but its entries are not taken.</summary>
+    /// <summary>While busy, an append is answered like a heartbeat, and its entries are not taken.</summary>
     private AppendEntries TakeWhatThereIsRoomFor(AppendEntries message)
     {
         if (_state.DiskSpace == DiskSpace.Exhausted && CanWaitForSpace(message))
@@ -71,6 +71,7 @@ internal sealed partial class FollowerReplication
         }
 
 #endif
-        return message with { Batches = [] };
+        // The leader has chosen this commit index for a log that includes the entries.
+        return message with { Batches = [], Commit = LogIndex.Zero };
     }
 }

@@ -58,6 +58,21 @@ public sealed class FlowControlSpec
     }
 
     [Fact]
+    public void A_full_follower_takes_no_commit_index_from_an_append_that_it_declines()
+    {
+        CoreDriver follower = Start(FewUnapplied);
+        follower.Receive(2, Append(1, EntryId.Zero, 4, 1, [.. Enumerable.Range(1, 5).Select(i => Batch(1, i))]));
+        follower.Confirm();
+
+        // Entry 6 may be the decision to skip entry 5.
+        follower.Receive(2, Append(1, Id(1, 5), 6, 2, Batch(1, 6)));
+        Assert.Equal(4, follower.Core.CommitIndex.Value);
+
+        follower.Receive(2, Heartbeat(1, Id(1, 5), 6, 3));
+        Assert.Equal(5, follower.Core.CommitIndex.Value);
+    }
+
+    [Fact]
     public void What_was_in_the_log_at_the_start_does_not_make_busy()
     {
         CoreDriver follower = Start(FewUnapplied, History(1, 1, 1, 1, 1, 1, 1, 1));
