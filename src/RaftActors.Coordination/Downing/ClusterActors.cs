@@ -1,4 +1,3 @@
-using Akka;
 using Akka.Actor;
 using Akka.Event;
 using RaftActors.Coordination.Holder;
@@ -29,6 +28,11 @@ internal sealed class ClusterActors(ExtendedActorSystem system, bool needsLeases
     /// <summary>The shard regions and their proxies that run.</summary>
     public IEnumerable<(IActorRef Actor, Props Props)> Regions => Below(system.SystemGuardian).Where(a => a.Props.Type.FullName == Region);
 
+    /// <summary>The shard coordinators that run, or rather their supervisors.</summary>
+    public IEnumerable<IActorRef> Coordinators => Below(system.SystemGuardian)
+        .Where(a => a.Props.Type.FullName == Manager && a.Actor.Path.Name.EndsWith("Coordinator", StringComparison.Ordinal))
+        .SelectMany(a => ((ActorRefWithCell)a.Actor).Children.Where(child => child.Path.Name == AkkaSettings.SingletonNameOf(a.Props)));
+
     /// <summary>Whether it is a shard region or the proxy of a singleton, which remember where they send their messages.</summary>
     public static bool IsRouter(IActorRef actor) => actor is ActorRefWithCell { Underlying.Props.Type.FullName: Region or SingletonProxy };
 
@@ -58,34 +62,11 @@ internal sealed class ClusterActors(ExtendedActorSystem system, bool needsLeases
         }
     }
 
-    /// <summary>
-    /// Stops the shard coordinators that have not been handed over when this node's Akka.Cluster shuts down. All other members look removed
-    /// from then on. A coordinator that is still starting would record that their regions have ended, and its successor would allocate
-    /// shards that still run. Any other would hang, and keep its lease.
-    /// </summary>
-    public void StopCoordinatorsAtExit() =>
-        CoordinatedShutdown.Get(system).AddTask(CoordinatedShutdown.PhaseClusterExitingDone, "raft-stop-coordinators", () =>
-        {
-            foreach ((IActorRef manager, Props props) in Below(system.SystemGuardian).Where(IsCoordinatorManager))
-            {
-                // The singleton supervises the coordinator, and would pass the stop on too late.
-                IActorRef[] singleton = [.. ChildrenOf(manager).Where(child => child.Path.Name == AkkaSettings.SingletonNameOf(props))];
-                Array.ForEach([.. singleton, .. singleton.SelectMany(ChildrenOf)], system.Stop);
-            }
-
-            return Task.FromResult(Done.Instance);
-        });
-
-    private static bool IsCoordinatorManager((IActorRef Actor, Props Props) found) =>
-        found.Props.Type.FullName == Manager && found.Actor.Path.Name.EndsWith("Coordinator", StringComparison.Ordinal);
-
     // A region has a factory for its entities.
     private static bool IsProxy(Props props) => props.Type.FullName == Region && !props.Arguments.OfType<Func<string, Props>>().Any();
 
-    private static IEnumerable<IActorRef> ChildrenOf(IActorRef parent) => (parent as ActorRefWithCell)?.Children ?? [];
-
     /// <summary>It does not descend into those that it finds. An actor that has just ended has no <see cref="Props"/> any more.</summary>
     private static IEnumerable<(IActorRef Actor, Props Props)> Below(IActorRef parent) =>
-        ChildrenOf(parent).OfType<ActorRefWithCell>().SelectMany(child =>
+        ((parent as ActorRefWithCell)?.Children ?? []).OfType<ActorRefWithCell>().SelectMany(child =>
             child.Underlying.Props is { Type.FullName: Manager or Region } props ? [(child, props)] : Below(child));
 }

@@ -58,6 +58,7 @@ internal sealed class ClusterNode : IExtension
 
         DowningProvider.Choose(builder);
         return builder.AddSetup(new Choice { Joins = joins })
+            .AddHocon(CoordinatorExit.Hocon, HoconAddMode.Append)
             .WithActors((system, _) => AkkaStart.RunStepAsync(Of(system).Start))
             .WithHealthCheck(ClusterReadiness.Name, (system, _, token) => CheckAsync(system, token), tags: ["raft", "ready"])
             .AddSetup(new StartCondition(
@@ -87,7 +88,7 @@ internal sealed class ClusterNode : IExtension
         SeedCheck.Check(cluster.Settings.SeedNodes, cluster.SelfAddress, announced);
         provider?.Start(locks, voters);
         HostExit.AddTo(_system);
-        Actors.StopCoordinatorsAtExit();
+        CoordinatorExit.AddTo(_system, Actors);
         _system.SystemActorOf(Props.Create<WatchRepairActor>(), WatchRepairActor.Name);
 
         bool joins = _joins && cluster.Settings.SeedNodes.IsEmpty && !TestNode.IsIn(_system) && !UsesBootstrap();

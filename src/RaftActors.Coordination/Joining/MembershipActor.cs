@@ -74,9 +74,11 @@ internal sealed class MembershipActor : UntypedActor, IWithTimers
 
     private bool IsMember => !_state.Members.IsEmpty;
 
-    /// <summary>If all members that knew of its join have died, the others ignore this node, and its view is no longer theirs.</summary>
-    private bool MayBeUnknown =>
-        IsMember && _cluster.SelfMember.Status is MemberStatus.Joining or MemberStatus.WeaklyUp && Now - _joinedAt >= JoinLasts;
+    /// <summary>The members that may never hear of this node, because all that knew of its join have died.</summary>
+    private IEnumerable<Address> Doubted =>
+        _cluster.SelfMember.Status is MemberStatus.Joining or MemberStatus.WeaklyUp && Now - _joinedAt >= JoinLasts
+            ? _state.Reachable().Where(node => node != Own)
+            : [];
 
     private bool IsStarting => (!_isConfirmed || _predecessor is { IsPending: true }) && Now - _startedAt < StartLasts;
 
@@ -116,12 +118,13 @@ internal sealed class MembershipActor : UntypedActor, IWithTimers
 
     private void Step()
     {
-        _hasQuorum = _voters.IsQuorum(_state.Reachable()) && !MayBeUnknown;
+        _hasQuorum = _voters.IsQuorum(_state.Reachable());
         if (CoordinatedShutdown.Get(Context.System).ShutdownReason is not null)
         {
             return;
         }
 
+        Ask(Name, Doubted);
         Standing standing = _hasQuorum ? new Standing(IsConfirmed: true) : LookAround();
         _node.Standing = standing with { Unreachable = [.. _state.Unreachable.Where(ClusterStates.Stays).Select(m => m.Address)] };
         _isConfirmed |= standing.IsConfirmed;
@@ -164,7 +167,6 @@ internal sealed class MembershipActor : UntypedActor, IWithTimers
         {
             IEnumerable<Address> holder = contacts.Union(_isConfirmed ? [] : _state.Reachable()).Where(node => node == _survey.Holder);
             Ask(Name, voters.Intersect(members.Union(_survey.Live)).Union(holder));
-            Ask(Name, MayBeUnknown ? _state.Reachable().Where(node => node != Own) : []);
 
             // A voter with 0.5.0 has only this actor.
             Ask(ResolverActor.Name, voters.Intersect(members));
@@ -276,7 +278,8 @@ internal sealed class MembershipActor : UntypedActor, IWithTimers
 
     private void OnObjection(bool hasQuorum)
     {
-        if (!_hasQuorum && _objections.Add(Sender.Path.Address, hasQuorum, Now) && _cluster.SelfMember.Stays())
+        bool counts = !_hasQuorum || Doubted.Contains(Sender.Path.Address);
+        if (counts && _objections.Add(Sender.Path.Address, hasQuorum, Now) && _cluster.SelfMember.Stays())
         {
             LogLines.EndsStrayCluster(_log, $"{Sender.Path.Address}");
             _cluster.Down(Own);
