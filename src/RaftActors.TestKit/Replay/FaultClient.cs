@@ -132,7 +132,7 @@ internal sealed class FaultClient(LocalCluster cluster, ActorSchedule schedule, 
     {
         if (call.Answer is ReadCompleted read)
         {
-            _answered.Add(query);
+            _answered.UnionWith(ObjectCodec.IsRejection(read.Result.Span) ? [] : [query]);
             record.Add(new Observation.Answer($"member {call.Member}", read.AppliedIndex, query, new(read.Result.ToArray())));
         }
 

@@ -111,9 +111,9 @@ public sealed class FaultCheckSpec(ITestOutputHelper output)
     {
         string logger = $"akka.stdout-logger-class = \"{typeof(Warnings).AssemblyQualifiedName}\"";
 
-        await StateMachineCheck.RunWithFaultsAsync(() => new Divider(), [1], [1, "no number"], Seed, logger);
+        await StateMachineCheck.RunWithFaultsAsync(() => new Divider(), [1], [1, "no number", -1], Seed, logger);
 
-        Assert.Matches("^These queries always threw, and checked nothing: String \"no number\"$", Assert.Single(Warnings.All));
+        Assert.Matches("^These queries always threw, .*: String \"no number\", Int32 -1$", Assert.Single(Warnings.All));
     }
 
     [Fact]
@@ -164,7 +164,7 @@ public sealed class FaultCheckSpec(ITestOutputHelper output)
     {
         public IEnumerable<int> Apply(int command) => Enumerable.Range(1, 2).Select(number => number / command);
 
-        public object Query(object query) => Apply((int)query);
+        public object Query(object query) => query is -1 ? throw new CommandRejectedException("Negative.") : Apply((int)query);
     }
 
     private sealed class Ruler : IStateMachine<string, int>
