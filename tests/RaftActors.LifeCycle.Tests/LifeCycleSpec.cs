@@ -122,13 +122,21 @@ public sealed class LifeCycleSpec(LifeProcess lives) : IClassFixture<LifeProcess
     public Task Sharded_actors_return_after_all_nodes_were_separated_and_after_one_has_died() =>
         lives.RunAsync("71 3 manual 25 brief idle sharded LoseShards:4 LoseShards:0");
 
-    [Fact]
-    public Task A_cluster_recovers_from_a_node_that_is_a_member_twice() =>
-        lives.RunAsync("2 3 automatic 0 brief idle sharded LoseShards:110", "5 3 automatic 0 brief idle sharded LoseShards:110");
+    // Not every seed reaches these cases. The node that is caught in one downs itself.
+    [Theory]
+    [InlineData("LoseShards:110")]
+    [InlineData("LoseShards:102")]
+    public async Task A_cluster_recovers_from_a_node_that_is_a_member_twice_or_whose_join_is_forgotten(string step)
+    {
+        string report = "";
+        for (int seed = 5; seed < 25 && !report.Contains(" 1 downed", StringComparison.Ordinal); seed++)
+        {
+            report = await lives.ReportOnAsync($"{seed} 3 automatic 0 brief idle sharded {step}");
+            Assert.True(report.StartsWith("passed", StringComparison.Ordinal), report);
+        }
 
-    [Fact]
-    public Task A_node_whose_join_the_cluster_has_forgotten_joins_again() =>
-        lives.RunAsync("5 3 automatic 0 brief idle sharded LoseShards:102", "6 3 automatic 0 brief idle sharded LoseShards:102");
+        Assert.Contains(" 1 downed", report, StringComparison.Ordinal);
+    }
 
     [Fact]
     [Trait("Tier", "Extended")]
@@ -182,6 +190,10 @@ public sealed class LifeCycleSpec(LifeProcess lives) : IClassFixture<LifeProcess
     [InlineData("1 3 manual 25 99", "'99' is no Procedure")]
     [InlineData("1 3 manual 25 Storm:-3", "'-3'")]
     [InlineData("1 3 manual 25 Throw+Crash", "The checks of Throw do not allow Crash")]
+    [InlineData("1 3 manual -5 Wait", "first four words")]
+    [InlineData("1 3 manual 25 LoseShards", "LoseShards does not fit")]
+    [InlineData("1 3 manual 25 CorrectSql", "CorrectSql does not fit")]
+    [InlineData("1 3 manual 25 seeds Wait", "'seeds' needs 'sharded'")]
     public void A_wrong_plan_is_refused(string plan, string reason) =>
         Assert.Contains(reason, Assert.Throws<FormatException>(() => Plan.Parse(plan)).Message);
 

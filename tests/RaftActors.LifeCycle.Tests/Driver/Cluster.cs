@@ -72,10 +72,9 @@ internal sealed class Cluster(Plan plan, Trace trace) : IAsyncDisposable
 
     public uint NextId => _all.Select(n => n.Id).DefaultIfEmpty().Max() + 1;
 
-    /// <remarks>Akka.Streams blocks on a question when it starts a stream, which times out on a frozen node.</remarks>
     public static bool IsOrdinary(Exception e) =>
         e is (RaftActorsException and not RaftSerializationException) or TimeoutException or OperationCanceledException
-            or ObjectDisposedException or LeaseException or AggregateException { InnerException: Akka.Actor.AskTimeoutException };
+            or ObjectDisposedException or LeaseException;
 
     public static async Task InTimeAsync(Task task, string what)
     {

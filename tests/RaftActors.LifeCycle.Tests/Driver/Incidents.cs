@@ -11,7 +11,8 @@ internal sealed class Incidents
     private readonly HashSet<string> _withBadTimers = [];
     private readonly HashSet<string> _withoutLeader = [];
     private readonly HashSet<Machine> _membersTwice = [];
-    private bool _hasQuarantine;
+    private readonly Dictionary<Machine, TimeSpan> _quarantinedAt = [];
+    private bool _hasFailedResend;
     private TimeSpan? _snapshotFailedAt;
 
     /// <summary>After a bad command, these streams have lost a leader, which may have been deciding about it.</summary>
@@ -35,14 +36,21 @@ internal sealed class Incidents
     private IEnumerable<string> WithBadEntries => _withBadCommands.Union(_withBadTimers);
 
     public bool MayBeDowned(Machine machine, bool wasKilled) =>
-        (HasLostContact && !Innocent.Contains(machine)) || _hasQuarantine || (wasKilled && _membersTwice.Contains(machine));
+        !Innocent.Contains(machine) && (HasLostContact || (wasKilled && _membersTwice.Contains(machine))
+            || (_quarantinedAt.TryGetValue(machine, out TimeSpan at) && EventLoop.Current.Now - at < TimeSpan.FromMinutes(1)));
 
     public void OnLogged(Machine machine, string line)
     {
         _snapshotFailedAt = line.Contains("no snapshot was taken", StringComparison.Ordinal) ? EventLoop.Current.Now : _snapshotFailedAt;
 
-        // Akka.Remote can quarantine a node after a single failed connection. Either end is then downed.
-        _hasQuarantine |= line.Contains("Unable to fulfill resend request", StringComparison.Ordinal);
+        // Akka.Remote can quarantine a running node after a single failed connection, or when a late handshake of its predecessor
+        // arrives. Either end is downed soon, which may be in the next step.
+        _hasFailedResend |= line.Contains("Unable to fulfill resend request", StringComparison.Ordinal);
+        if ((HasLostContact || _hasFailedResend) && line.Contains("There is a quarantine between", StringComparison.Ordinal))
+        {
+            _quarantinedAt[machine] = EventLoop.Current.Now;
+        }
+
         if (line.Contains("an earlier process at its address is a member too", StringComparison.Ordinal))
         {
             _membersTwice.Add(machine);

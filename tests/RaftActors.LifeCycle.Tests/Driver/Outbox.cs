@@ -96,7 +96,7 @@ internal sealed class Outbox(Cluster cluster)
         int same = _received.ToArray().AsSpan().CommonPrefixLength(expected);
         if (same < expected.Length)
         {
-            throw same == _received.Count
+            throw same == _received.Count && cluster.Plan.IsSharded && node.IsGoingDown
                 ? new RaftActorsException("The subscription has ended with its stream.")
                 : new ViolationException("reader has a gap", $"through {node}, it differs from command {same + 1} on");
         }

@@ -14,5 +14,7 @@ internal sealed class Outcome(ViolationException? violation, Trace trace, int ac
 
     /// <summary>The same in every run of the plan.</summary>
     public string Summary { get; } = $"hash {EventLoop.Current.Hash}, {EventLoop.Current.Steps} steps, {acknowledged} commands, "
-        + $"{procedures} procedures, {faults} faults, {trace.Elapsed.TotalSeconds:0} s of virtual time";
+        + $"{procedures} procedures, {faults} faults, "
+        + $"{trace.Lines.Count(line => line.EndsWith(" exits", StringComparison.Ordinal))} downed, "
+        + $"{trace.Elapsed.TotalSeconds:0} s of virtual time";
 }

@@ -106,6 +106,10 @@ internal sealed class PersistentActors(Cluster cluster)
         {
             throw new RaftActorsException($"{node} has stopped: {e.Message}");
         }
+        catch (AggregateException e) when (e.InnerException is AskTimeoutException && node.Machine!.WasFrozen)
+        {
+            throw new RaftActorsException($"Akka.Streams could not start the query while {node} was frozen.");
+        }
     }
 
     private async Task ProjectAsync(long[] expected)

@@ -27,6 +27,19 @@ internal sealed record Plan(int Seed, int Nodes, bool IsManual, int SnapshotEver
 
     private IEnumerable<Setup> Setups => Enum.GetValues<Setup>().Where(one => (Setup & one) != 0);
 
+    /// <summary>Null if its words fit together. After a move to disk, it may have the steps of a state on disk.</summary>
+    private string? Misfit
+    {
+        get
+        {
+            Plan moved = Steps.Any(step => step.Procedure == Procedure.DeployMove) ? this with { Setup = Setup | Setup.Disk } : this;
+            return Setup.HasFlag(Setup.Seeds) && !IsSharded ? "'seeds' needs 'sharded'." : Steps.Select(step => step.Procedure)
+                .Where(procedure => !RandomPlans.Fits(procedure, this) && !RandomPlans.Fits(procedure, moved))
+                .Select(procedure => $"{procedure} does not fit this setup; see RandomPlans.Fits.")
+                .FirstOrDefault();
+        }
+    }
+
     /// <exception cref="FormatException">The message shows the syntax.</exception>
     public static Plan Parse(string text)
     {
@@ -36,9 +49,10 @@ internal sealed record Plan(int Seed, int Nodes, bool IsManual, int SnapshotEver
             ILookup<bool, string> rest = words.Skip(4).ToLookup(word => char.IsLower(word[0]));
             Setup setup = rest[true].Aggregate(Setup.None, (all, word) => all | Enum.Parse<Setup>(word, ignoreCase: true));
             ImmutableArray<Step> steps = [.. rest[false].Select(Step.Parse)];
-            return words is [_, _, "automatic" or "manual", _, ..] && Number(words[1]) is >= 1 and <= 5
+            Plan plan = words is [_, _, "automatic" or "manual", _, ..] && Number(words[1]) is >= 1 and <= 5 && Number(words[3]) >= 0
                 ? new(Number(words[0]), Number(words[1]), words[2] == "manual", Number(words[3]), setup, steps)
                 : throw new FormatException("One of the first four words is wrong or missing.");
+            return plan.Misfit is { } misfit ? throw new FormatException(misfit) : plan;
         }
         catch (Exception e) when (e is ArgumentException or FormatException or OverflowException)
         {
@@ -57,12 +71,12 @@ internal sealed record Plan(int Seed, int Nodes, bool IsManual, int SnapshotEver
     /// <summary>Plans that have one step or one disturbance less, or the usual settings.</summary>
     public IEnumerable<Plan> Simpler() =>
     [
-        .. Enumerable.Range(0, Steps.Length).Reverse().Select(i => this with { Steps = Steps.RemoveAt(i) }),
+        .. Enumerable.Range(0, Steps.Length).Reverse().Select(i => this with { Steps = Steps.RemoveAt(i) })
+            .Where(plan => plan.Misfit is null),
         .. Steps.SelectMany((step, i) => step.Disturbances.Select(
             one => this with { Steps = Steps.SetItem(i, step with { Disturbance = step.Disturbance & ~one }) })),
         .. Setups.Intersect([Setup.Tiny, Setup.Wal, Setup.Traced, Setup.Bytes, Setup.Streamed])
-            .Select(one => this with { Setup = Setup & ~one })
-            .Where(plan => Steps.All(step => RandomPlans.Fits(step.Procedure, plan))),
+            .Select(one => this with { Setup = Setup & ~one }).Where(plan => plan.Misfit is null),
     ];
 
     public override string ToString() => $"{Seed} {Nodes} {(IsManual ? "manual" : "automatic")} {SnapshotEvery} "
