@@ -66,6 +66,30 @@ public sealed class FailedCommandSpec
         AssertTexts(cluster, "a", "b", "c", "d");
     }
 
+    [Theory]
+    [InlineData(1)]
+    [InlineData(2)]
+    public void It_must_be_undone_without_a_newest_snapshot_that_is_damaged(int snapshots)
+    {
+        using LocalCluster cluster = Open(11);
+        string[] texts = [.. Enumerable.Range(1, snapshots).Select(number => $"{number}")];
+        foreach (string text in texts)
+        {
+            cluster.Do(new Ring(text));
+            cluster.SnapshotAll();
+        }
+
+        NodeId damaged = cluster.Follower();
+        cluster.Crash(damaged);
+        cluster.RotSnapshot(damaged);
+        cluster.Restart(damaged);
+        cluster.Until(damaged, StreamHealth.Healthy);
+        AssertFails(cluster, damaged, Bug);
+
+        AssertTexts(cluster, texts);
+        Assert.DoesNotContain(cluster.Trace.Lines, line => line.Contains("could not be undone", StringComparison.Ordinal));
+    }
+
     [Fact]
     public void Restored_state_must_be_the_one_before_it_whatever_the_log_holds()
     {

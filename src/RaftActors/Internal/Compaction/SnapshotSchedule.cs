@@ -37,6 +37,7 @@ internal sealed class SnapshotSchedule(
 
     // What the state machine was told to load and has not: its blocks are read while it loads.
     private readonly Queue<LogIndex> _loading = new();
+    private LogIndex? _startedFrom;
     private LogIndex _previous;
     private LogIndex _recorded;
     private LogIndex _keptFrom;
@@ -59,19 +60,22 @@ internal sealed class SnapshotSchedule(
     /// <summary>The beginning of the log that the journal has recorded.</summary>
     public LogIndex RecordedBase { get; private set; }
 
+    /// <summary>Where a replay can start: the newest snapshot, or if that is damaged, what this member has started from.</summary>
+    public LogIndex Usable => IsNewestUnusable && _startedFrom >= node.Core.LogBase.Index ? _startedFrom.Value : Newest;
+
     private StreamSettings Settings => node.Link.Settings;
 
     private LogIndex Newest => node.Core.Snapshot?.Last.Index ?? LogIndex.Zero;
 
     /// <summary>The node runs. Parts that a crash or a full disk may have left of a snapshot go before a new one is begun.</summary>
-    public void Start(LogIndex snapshot, long bytes, bool isNewestUnusable, bool mayHaveUnfinished)
+    public void Start(LogIndex snapshot, long bytes, LogIndex? fallback, bool mayHaveUnfinished)
     {
         _previous = _recorded = snapshot;
         RecordedBase = node.Core.LogBase.Index;
         ExtendTransfers();
         _thresholds.StateBytes = bytes;
         _export = node.Link.Status.IsOnDisk ? new StoreExport(node, applying) : null;
-        IsNewestUnusable = isNewestUnusable;
+        (IsNewestUnusable, _startedFrom) = (fallback is not null, fallback);
         _thresholds.Restart();
         if (Settings.SnapshotInterval > TimeSpan.Zero)
         {

@@ -84,7 +84,7 @@ internal sealed class NodeActor : UntypedActor, IWithTimers, INode
         LocalBuilds builds = LocalBuilds.Of(Context.System);
         FeaturePorts ports = new(Self, stateMachine, _children.Snapshots, channels, applying, _health, snapshots, held, builds, storage);
         _features = new FeatureHost(this, environment, machine, ports);
-        ReplaySource replay = new(this, stateMachine, journalReads, storage);
+        ReplaySource replay = new(this, stateMachine, journalReads, snapshots, storage);
         _storage = new NodeStorage(this, _children, writes, journalReads, snapshots, _features, replay, environment);
 
         _sessionTime = new SessionTime(this, () => _features.Admission.AwaitsMigration);

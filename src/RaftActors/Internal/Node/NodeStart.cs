@@ -47,8 +47,8 @@ internal sealed class NodeStart(
 
     public long SnapshotBytes { get; private set; }
 
-    /// <summary>An older snapshot had to be loaded.</summary>
-    public bool IsNewestUnusable { get; private set; }
+    /// <summary>What the state was restored from, if the newest snapshot is unusable. Zero is an empty state.</summary>
+    public LogIndex? Fallback { get; private set; }
 
     /// <summary>
     /// This member's checkpoint, or that it was found diverged. Without snapshots and a store for them neither is recorded, because
@@ -100,7 +100,7 @@ internal sealed class NodeStart(
                 SnapshotBytes = found.Bytes;
                 if (found.WhyNotNewest is { } why)
                 {
-                    IsNewestUnusable = true;
+                    Fallback = found.Index;
                     LogLines.OlderSnapshot(node.Log, node.Link.Id, node.Link.Self, found.Index, why);
                 }
 
@@ -120,12 +120,12 @@ internal sealed class NodeStart(
 
                 return MakeCoreWhenReady();
             case SnapshotsLost when IsOnDisk && _journal.Compaction!.Base.Index == LogIndex.Zero:
-                IsNewestUnusable = true;
+                Fallback = LogIndex.Zero;
                 StartWithEmptyStore();
                 return null;
             case SnapshotsLost lost when _journal.Compaction!.Base.Index == LogIndex.Zero:
                 StorageLogLines.ReplaysWholeLog(node.Log, node.Link.Id, node.Link.Self, lost.Reason);
-                (IsNewestUnusable, _restoredTo) = (true, LogIndex.Zero);
+                Fallback = _restoredTo = LogIndex.Zero;
                 return MakeCoreWhenReady();
             case SnapshotsLost lost:
                 _whyStateIsLost = _whyStoreIsUnusable is null ? $"{lost.Reason}{StoreHint()}"

@@ -33,7 +33,7 @@ internal sealed class NodeStorage(
     public void Start(NodeStart start)
     {
         _tail = start.Tail;
-        snapshots.Start(start.Snapshot, start.SnapshotBytes, start.IsNewestUnusable, start.MayHaveUnfinishedSnapshots);
+        snapshots.Start(start.Snapshot, start.SnapshotBytes, start.Fallback, start.MayHaveUnfinishedSnapshots);
     }
 
     /// <summary>Before each message, so that a member needs no timer to learn of a full or slow disk.</summary>

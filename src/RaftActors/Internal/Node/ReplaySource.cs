@@ -1,4 +1,5 @@
 using RaftActors.Internal.Clients;
+using RaftActors.Internal.Compaction;
 using RaftActors.Internal.Journaling;
 using RaftActors.Internal.Snapshots;
 using RaftActors.Internal.StateMachine;
@@ -6,22 +7,21 @@ using RaftActors.Internal.StateMachine;
 namespace RaftActors.Internal.Node;
 
 /// <summary>Feeds a <see cref="StateRewind"/>. A snapshot that was under way may compact the log meanwhile; it then starts over.</summary>
-internal sealed class ReplaySource(INode node, MachineMailbox stateMachine, JournalReads journal, Lazy<SnapshotStorage> storage)
+internal sealed class ReplaySource(
+    INode node, MachineMailbox stateMachine, JournalReads journal, SnapshotSchedule snapshots, Lazy<SnapshotStorage> storage)
 {
     private const int MaxBytes = 4 << 20;
-
-    private LogIndex Newest => node.Core.Snapshot?.Last.Index ?? LogIndex.Zero;
 
     public void Take(ReplayWanted wanted)
     {
         RaftCore core = node.Core;
-        if (Newest > wanted.UpTo)
+        if (snapshots.Usable > wanted.UpTo)
         {
             Take(new ReplayFailed("the leader's snapshot has replaced its log"));
         }
         else if (wanted.After is not { } after || after < core.LogBase.Index)
         {
-            stateMachine.Tell(new ReplayFromSnapshot(storage, Newest));
+            stateMachine.Tell(new ReplayFromSnapshot(storage, snapshots.Usable));
         }
         else if (after.Next < core.FirstInMemory)
         {
@@ -46,7 +46,7 @@ internal sealed class ReplaySource(INode node, MachineMailbox stateMachine, Jour
 
     public void Take(ReplayFailed failed)
     {
-        if (Newest > failed.Snapshot)
+        if (snapshots.Usable > failed.Snapshot)
         {
             Take(new ReplayWanted(null, failed.UpTo));
         }
