@@ -105,6 +105,8 @@ internal sealed partial class Repairs(
             await Cluster.RetryAsync("a tenant cannot be deleted", () => survivor.Client.DeleteAsync(lost, isForced: true));
             cluster.Model.Deleted(lost);
         }
+
+        await (cluster.Plan.IsSharded ? survivor.RestartAsync(kill: true) : Task.CompletedTask);
     }
 
     /// <summary>Five timers that stop every member, in the declared stream or a tenant. One decision must do.</summary>

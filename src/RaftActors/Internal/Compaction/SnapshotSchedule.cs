@@ -182,7 +182,7 @@ internal sealed class SnapshotSchedule(
         RetakeWhenIdle();
         long since = node.Core.CountEntries(Newest, node.Core.AppliedIndex);
         _thresholds.WarnOfLongLog(since);
-        if (since > 0 && (IsNewestUnusable || _isMoveUnsaved || _thresholds.IsDue(since))
+        if (since > 0 && (IsNewestUnusable || _isMoveUnsaved || applying.SnapshotMismatch is not null || _thresholds.IsDue(since))
             && node.Now >= _notBefore && _export is not { IsNew: true })
         {
             Begin();

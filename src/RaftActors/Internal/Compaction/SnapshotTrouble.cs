@@ -8,7 +8,7 @@ namespace RaftActors.Internal.Compaction;
 /// <summary>Whether a member's snapshots, and the copies of its state on disk, get done. No caller notices if they do not.</summary>
 internal sealed class SnapshotTrouble(INode node)
 {
-    private const int PauseForEachSecond = 100;
+    private const int PauseForEachSecond = 10;
 
     private static readonly TimeSpan MinPause = TimeSpan.FromSeconds(30);
 
