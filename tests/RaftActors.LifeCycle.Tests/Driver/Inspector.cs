@@ -155,7 +155,7 @@ internal sealed class Inspector(Cluster cluster, Clients clients, Outbox outbox)
             await using RaftLock held = await node.Get<RaftLocks>().AcquireAsync(Rivals.Name, limit.Token);
             cluster.Resource.Lock(held.FencingToken);
         }
-        catch (Exception e) when (e is not ViolationException && cluster.Plan.IsSharded && node.IsGoingDown)
+        catch (Exception e) when (e is not ViolationException && node.IsGoingDown)
         {
             cluster.Trace.Note($"  {node} gets no lock: {e.Message}");
         }

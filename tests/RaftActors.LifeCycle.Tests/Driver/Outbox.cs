@@ -41,7 +41,7 @@ internal sealed class Outbox(Cluster cluster)
             {
                 await ReadAsync(node, expected);
             }
-            catch (RaftActorsException e) when (cluster.Plan.IsSharded && node.IsGoingDown)
+            catch (RaftActorsException e) when (node.IsGoingDown)
             {
                 cluster.Trace.Note($"  the reader leaves {node}: {e.Message}");
             }
@@ -96,7 +96,7 @@ internal sealed class Outbox(Cluster cluster)
         int same = _received.ToArray().AsSpan().CommonPrefixLength(expected);
         if (same < expected.Length)
         {
-            throw same == _received.Count && cluster.Plan.IsSharded && node.IsGoingDown
+            throw same == _received.Count && node.IsGoingDown
                 ? new RaftActorsException("The subscription has ended with its stream.")
                 : new ViolationException("reader has a gap", $"through {node}, it differs from command {same + 1} on");
         }

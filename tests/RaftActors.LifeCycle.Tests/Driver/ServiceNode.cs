@@ -53,7 +53,8 @@ internal sealed class ServiceNode(Cluster cluster, uint id, string address, Buil
     public bool IsRunning => _host is not null;
 
     /// <summary>Akka.Cluster may down a node just after the faults, while the checks use it.</summary>
-    public bool IsGoingDown => !IsRunning || CoordinatedShutdown.Get(Get<ActorSystem>()).ShutdownReason is not null;
+    public bool IsGoingDown =>
+        cluster.Plan.IsSharded && (!IsRunning || CoordinatedShutdown.Get(Get<ActorSystem>()).ShutdownReason is not null);
 
     public IAppClient Client => Get<IAppClient>();
 

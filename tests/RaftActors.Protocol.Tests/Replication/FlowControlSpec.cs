@@ -12,12 +12,19 @@ public sealed class FlowControlSpec
 
     private static PeerStatus Peer(CoreDriver leader, uint id) => leader.Core.Peers.Single(p => p.Id == Node(id));
 
+    /// <summary>It has stored these entries of member 2. Four are committed, and none is applied.</summary>
+    private static CoreDriver FullFollower(int entries)
+    {
+        CoreDriver follower = Start(FewUnapplied);
+        follower.Receive(2, Append(1, EntryId.Zero, 4, 1, [.. Enumerable.Range(1, entries).Select(i => Batch(1, i))]));
+        follower.Confirm();
+        return follower;
+    }
+
     [Fact]
     public void A_follower_with_a_full_apply_queue_takes_no_entries_and_says_when_it_does_again()
     {
-        CoreDriver follower = Start(FewUnapplied);
-        follower.Receive(2, Append(1, EntryId.Zero, 4, 1, [.. Enumerable.Range(1, 4).Select(i => Batch(1, i))]));
-        follower.Confirm();
+        CoreDriver follower = FullFollower(entries: 4);
         Assert.Equal(4, follower.Core.CommitIndex.Value);
 
         follower.Receive(2, Append(1, Id(1, 4), 4, 2, Batch(1, 5)));
@@ -42,9 +49,7 @@ public sealed class FlowControlSpec
     [Fact]
     public void A_full_follower_takes_entries_until_a_restarted_leader_knows_what_is_committed()
     {
-        CoreDriver follower = Start(FewUnapplied);
-        follower.Receive(2, Append(1, EntryId.Zero, 4, 1, [.. Enumerable.Range(1, 4).Select(i => Batch(1, i))]));
-        follower.Confirm();
+        CoreDriver follower = FullFollower(entries: 4);
 
         follower.Receive(3, Heartbeat(2, Id(1, 4), 0, 1));
         follower.Confirm();
@@ -60,9 +65,7 @@ public sealed class FlowControlSpec
     [Fact]
     public void A_full_follower_takes_no_commit_index_from_an_append_that_it_declines()
     {
-        CoreDriver follower = Start(FewUnapplied);
-        follower.Receive(2, Append(1, EntryId.Zero, 4, 1, [.. Enumerable.Range(1, 5).Select(i => Batch(1, i))]));
-        follower.Confirm();
+        CoreDriver follower = FullFollower(entries: 5);
 
         // Entry 6 may be the decision to skip entry 5.
         follower.Receive(2, Append(1, Id(1, 5), 6, 2, Batch(1, 6)));
