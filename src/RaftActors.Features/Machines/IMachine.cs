@@ -55,4 +55,7 @@ internal enum StopCause
 {
     Diverged,
     Rebuilding,
+
+    /// <summary>Diverged by a command that has thrown on the others. No caller has seen its effect, so the state may be replaced.</summary>
+    Outvoted,
 }

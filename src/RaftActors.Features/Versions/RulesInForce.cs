@@ -22,8 +22,10 @@ internal sealed class RulesInForce(AppliedState state)
 
         if (added.Skipped.Except(Value.Skipped).ToArray() is [var missed, ..] && (added.Failure is null || HasTakenEffect(missed)))
         {
-            state.Machine.Stop(
-                StopCause.Diverged, $"this member has applied entry {missed}, which the others skip. Run 'raftactors rebuild'");
+            (StopCause cause, string remedy) = added.Failure is null
+                ? (StopCause.Diverged, "Run 'raftactors rebuild'")
+                : (StopCause.Outvoted, "A voter fetches the leader's state by itself. On a learner, run 'raftactors rebuild'");
+            state.Machine.Stop(cause, $"this member has applied entry {missed}, which the others skip. {remedy}");
             return false;
         }
 

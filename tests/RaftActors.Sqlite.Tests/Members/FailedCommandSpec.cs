@@ -75,6 +75,35 @@ public sealed class FailedCommandSpec
     }
 
     [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void Unheard_voter_with_a_fixed_build_must_recover_by_itself_if_it_has_stored_the_command(bool isKilled)
+    {
+        using LocalCluster cluster = Start();
+        NodeId leader = cluster.WaitForLeader(), unheard = cluster.Members.First(member => member != leader);
+        _fixed.Add(unheard);
+        cluster.Crash(unheard);
+        cluster.Restart(unheard);
+        cluster.Propose(leader, new Sell(1));
+        AssertTotal(cluster, 1);
+
+        cluster.CutOneWay(unheard, leader);
+        Assert.Throws<ProposalFailedException>(() => cluster.Propose(leader, new Sell(1000, Unknown)));
+        Assert.Equal(StreamHealth.Diverged, cluster.Status(unheard).Health);
+        cluster.Advance(TimeSpan.FromSeconds(1));
+        if (isKilled)
+        {
+            cluster.Crash(unheard, loseUnconfirmed: true);
+            cluster.Restart(unheard);
+        }
+
+        cluster.HealNetwork();
+
+        AssertTotal(cluster, 1);
+        Assert.Equal(StreamHealth.Healthy, cluster.Status(unheard).Health);
+    }
+
+    [Theory]
     [InlineData(1, StreamHealth.Failed)]
     [InlineData(30, StreamHealth.CatchingUp)]
     public void Operator_must_be_able_to_skip_it_when_a_member_returns_that_has_missed_entries(int missed, StreamHealth returned)

@@ -163,6 +163,12 @@ internal sealed class ApplyLoop(
             Report(failed);
         }
 
+        // A learner never has a say. It would cost the leader a copy of its state for each such command.
+        if (failed.Cause is OutvotedException && node.Core.Membership.IsVoter(node.Link.Self))
+        {
+            stream.Tell(new StateLost());
+        }
+
         _lacksClassInMemory = failed.Cause is WrongKindOfStateException && node.Link.Status.IsOnDisk;
         FetchMovedState();
     }

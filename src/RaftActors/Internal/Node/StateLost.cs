@@ -1,4 +1,4 @@
 namespace RaftActors.Internal.Node;
 
-/// <summary>From the node: it has no usable snapshot, and starts with a stopped state machine.</summary>
+/// <summary>From the node: its state machine has stopped, and only the state of another member helps.</summary>
 internal sealed record StateLost;

@@ -144,8 +144,8 @@ internal sealed class MachineFeatures(
     {
         // The features learn the cause before the node learns of the stop.
         Report();
-        StreamHealth health = cause == StopCause.Diverged ? StreamHealth.Diverged : StreamHealth.CatchingUp;
-        machine.Stop(health, reason, new RaftActorsException(reason));
+        StreamHealth health = cause == StopCause.Rebuilding ? StreamHealth.CatchingUp : StreamHealth.Diverged;
+        machine.Stop(health, reason, cause == StopCause.Outvoted ? new OutvotedException(reason) : new RaftActorsException(reason));
     }
 
     void IMachine.EndPause(bool isSkipped, string reason) => endPause(isSkipped, reason);

@@ -4,7 +4,7 @@ using RaftActors.Internal.Diagnostics;
 
 namespace RaftActors.Internal.Streams;
 
-// A node that has started without a usable snapshot is asked to rebuild its state, as an operator would ask, until it has restarted.
+// A node without a usable state is asked to rebuild it, as an operator would ask, until it has restarted.
 internal sealed partial class StreamActor
 {
     private static readonly object RebuildKey = new();
