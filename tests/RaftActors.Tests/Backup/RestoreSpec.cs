@@ -1,4 +1,9 @@
+using System.Collections.Immutable;
 using Akka.Actor;
+using Akka.Persistence;
+using Akka.Persistence.Journal;
+using RaftActors.Internal.MemberState;
+using RaftActors.Persistence;
 using RaftActors.Tests.Shared;
 using static RaftActors.Tests.Backup.BackupSite;
 
@@ -88,6 +93,31 @@ public sealed class RestoreSpec
         Assert.Equal(["second@3"], await ReadAsync(await StartAsync(system, Voters(1), () => new Ledger(hasSnapshots), second)));
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task A_restore_that_has_released_only_some_streams_must_be_completed_and_keep_their_writes(bool hasSnapshots)
+    {
+        await using BackupSite site = new();
+        StreamId second = await BackUpAsync(site, hasSnapshots);
+        ActorSystem system = site.Node(1, $$"""
+            raft-actors.nodes { 1 = "n1:1" }
+            akka.persistence.journal.inmem.class = "{{typeof(FailingRelease).AssemblyQualifiedName}}"
+            """);
+        await RefusedAsync<BackupException>(FailingRelease.Reason, () => RaftBackup.RestoreAsync(system, [site.File]));
+        await WriteAsync(await StartAsync(system, Voters(1), () => new Ledger(hasSnapshots)), "since");
+        await Assert.ThrowsAsync<StreamStartException>(() => StartAsync(system, Voters(1), () => new Ledger(hasSnapshots), second));
+        await RaftStreams.Get(system).StopAllAsync();
+
+        await RefusedAsync<BackupException>(
+            "is not empty", () => RaftBackup.RestoreAsync(system, [site.File], new RestoreOptions { Label = "another" }));
+        await RaftBackup.RestoreAsync(system, [site.File]);
+
+        await RefusedAsync<BackupException>("is not empty", () => RaftBackup.RestoreAsync(system, [site.File]));
+        Assert.Equal(["kept@3", "since@3"], await ReadAsync(await StartAsync(system, Voters(1), () => new Ledger(hasSnapshots))));
+        Assert.Equal(["second@3"], await ReadAsync(await StartAsync(system, Voters(1), () => new Ledger(hasSnapshots), second)));
+    }
+
     [Fact]
     public async Task Storage_with_data_must_be_refused_and_stay_as_it_is()
     {
@@ -152,5 +182,25 @@ public sealed class RestoreSpec
         await WriteAsync(second, "second");
         await RaftBackup.WriteAsync(system, site.File);
         return second.Id;
+    }
+
+    /// <summary>Fails the first write that would release the second stream.</summary>
+    public sealed class FailingRelease : MemoryJournal
+    {
+        public const string Reason = "the power is off";
+
+        private int _releases;
+
+        protected override Task<IImmutableList<Exception>> WriteMessagesAsync(
+            IEnumerable<AtomicWrite> messages, CancellationToken cancellationToken)
+        {
+            AtomicWrite[] writes = [.. messages];
+            bool releases = writes.SelectMany(write => (IEnumerable<IPersistentRepresentation>)write.Payload)
+                .Any(e => e.Payload is JournaledTermState { State.Committed.Value: > 0 }
+                    && PersistenceIds.StreamOf(e.PersistenceId) != BackupSite.Stream);
+            return releases && ++_releases == 1
+                ? Task.FromException<IImmutableList<Exception>>(new IOException(Reason))
+                : base.WriteMessagesAsync(writes, cancellationToken);
+        }
     }
 }

@@ -48,8 +48,14 @@ internal static class NodeRestore
             system.ActorOf(DispatcherKeeper.Props(NodeEnvironment.Consensus));
             ExtensionSetup.CheckReplayFilter(system, settings, log);
             await databases.PrepareAsync(token).ConfigureAwait(false);
-            await RequireEmptyAsync(system, settings, node, streams, token).ConfigureAwait(false);
-            await WriteAsync(paths, cluster.Catalogs, streams, progress, token).ConfigureAwait(false);
+            if (await NeedsWritingAsync(system, settings, node, streams, token).ConfigureAwait(false))
+            {
+                await WriteAsync(paths, cluster.Catalogs, streams, progress, token).ConfigureAwait(false);
+            }
+            else
+            {
+                await Task.WhenAll(streams.Values.Where(s => s.IsUnfinished).Select(s => s.FinishAsync())).ConfigureAwait(false);
+            }
         }
         catch (Exception e)
             when (e is SnapshotUnusableException or (RaftActorsException and not (BackupException or RaftConfigurationException)))
@@ -72,7 +78,9 @@ internal static class NodeRestore
         return [.. streams.Values.Select(s => s.Backup)];
     }
 
-    private static async Task RequireEmptyAsync(
+    /// <summary>False if the same restore has written all streams, and was interrupted when it had released only some of them.</summary>
+    /// <exception cref="BackupException">The storage holds other data.</exception>
+    private static async Task<bool> NeedsWritingAsync(
         ActorSystem system, RaftSettings settings, NodeId node, Dictionary<StreamId, StreamRestore> streams, CancellationToken token)
     {
         if (system.HasExtension<RaftStreams>() && RaftStreams.Get(system).All.FirstOrDefault(s => streams.ContainsKey(s.Id)) is { } running)
@@ -92,13 +100,22 @@ internal static class NodeRestore
             }
         }
 
+        StreamRestore? inUse = null;
         foreach (StreamRestore stream in streams.Values)
         {
             if (!await stream.IsFreeAsync(token).ConfigureAwait(false))
             {
-                throw NotEmpty($"stream {stream.Backup.Label} of node {node}");
+                inUse ??= stream;
             }
         }
+
+        // A released stream may have taken writes since, so it is never written again.
+        if (inUse is not null && !(streams.Values.All(s => s.HasSameIdentity) && streams.Values.Any(s => s.IsUnfinished)))
+        {
+            throw NotEmpty($"stream {inUse.Backup.Label} of node {node}");
+        }
+
+        return inUse is null;
 
         BackupException NotEmpty(string what) => new(
             $"The storage{(inventory is null ? "" : $" at {inventory.Place}")} is not empty: it holds {what}. Nothing was restored. "

@@ -61,6 +61,8 @@ internal sealed class OfflineJournal(Props log, Func<string, Exception?, Excepti
                 {
                     IsUnused = _contents.IsUnused && recovered.Events.All(static e => e is IncarnationTaken { Founding: null }),
                     Incarnation = recovered.Events.OfType<IncarnationTaken>().LastOrDefault()?.Incarnation ?? _contents.Incarnation,
+                    State = recovered.Events.Select(e => e as TermState ?? (e as LogCompacted)?.State).LastOrDefault(s => s is not null)
+                        ?? _contents.State,
                 };
                 break;
             case RecoveryFinished:
@@ -114,5 +116,8 @@ internal sealed class OfflineJournal(Props log, Func<string, Exception?, Excepti
 
         /// <summary>That member's; 0 if there was none.</summary>
         public ulong Incarnation { get; init; }
+
+        /// <summary>The last one that was recorded.</summary>
+        public TermState State { get; init; } = TermState.Initial;
     }
 }
