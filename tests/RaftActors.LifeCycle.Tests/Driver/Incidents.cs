@@ -1,10 +1,11 @@
+using System.Text.RegularExpressions;
 using RaftActors.LifeCycle.Tests.Application;
 using RaftActors.Tests.Shared.Virtual;
 
 namespace RaftActors.LifeCycle.Tests.Driver;
 
 /// <summary>The causes that allow the <see cref="OnCall"/> operator to act. Without one, the service has to return by itself.</summary>
-internal sealed class Incidents
+internal sealed partial class Incidents
 {
     // By the full names of the streams. A bad timer may fire in any later step.
     private readonly HashSet<string> _withBadCommands = [];
@@ -12,6 +13,10 @@ internal sealed class Incidents
     private readonly HashSet<string> _withoutLeader = [];
     private readonly HashSet<Machine> _membersTwice = [];
     private readonly Dictionary<Machine, TimeSpan> _quarantinedAt = [];
+
+    // By the address of a node that joins: the member that has admitted it, and when.
+    private readonly Dictionary<string, (Machine Contact, TimeSpan At)> _joins = [];
+    private readonly HashSet<Machine> _strays = [];
     private bool _hasFailedResend;
     private TimeSpan? _snapshotFailedAt;
 
@@ -35,8 +40,9 @@ internal sealed class Incidents
 
     private IEnumerable<string> WithBadEntries => _withBadCommands.Union(_withBadTimers);
 
-    public bool MayBeDowned(Machine machine, bool wasKilled) =>
+    public bool MayBeDowned(Machine machine, string address, bool wasKilled) =>
         !Innocent.Contains(machine) && (HasLostContact || (wasKilled && _membersTwice.Contains(machine))
+            || IsJoinForgotten(machine, address)
             || (_quarantinedAt.TryGetValue(machine, out TimeSpan at) && EventLoop.Current.Now - at < TimeSpan.FromMinutes(1)));
 
     public void OnLogged(Machine machine, string line)
@@ -55,6 +61,16 @@ internal sealed class Incidents
         {
             _membersTwice.Add(machine);
         }
+
+        if (line.Contains("is in a second Akka.Cluster", StringComparison.Ordinal))
+        {
+            _strays.Add(machine);
+        }
+
+        if (line.Contains("is JOINING", StringComparison.Ordinal) && Joiner().Match(line) is { Success: true } join)
+        {
+            _joins[join.Groups[1].Value] = (machine, EventLoop.Current.Now);
+        }
     }
 
     public void OnBadCommand(string name, bool isTimer) => (isTimer ? _withBadTimers : _withBadCommands).Add(IAppClient.FullNameOf(name));
@@ -68,4 +84,11 @@ internal sealed class Incidents
         Innocent.Clear();
         (HasFatalCommand, HasLostContact, HasFailedStores) = (false, false, false);
     }
+
+    [GeneratedRegex(@"@([^\]]+)\] is JOINING")]
+    private static partial Regex Joiner();
+
+    /// <summary>The member that has admitted it may have died before it told another. The joiner finds that out within seconds.</summary>
+    private bool IsJoinForgotten(Machine machine, string address) => _strays.Contains(machine)
+        && _joins.TryGetValue(address, out var join) && join.Contact.IsKilled && EventLoop.Current.Now - join.At < TimeSpan.FromSeconds(30);
 }

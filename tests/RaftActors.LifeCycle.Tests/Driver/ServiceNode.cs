@@ -105,7 +105,7 @@ internal sealed class ServiceNode(Cluster cluster, uint id, string address, Buil
     public override string ToString() => $"node {id}";
 
     // The first seed may found a second cluster.
-    private bool MayBeDowned(Machine machine) => cluster.Incidents.MayBeDowned(machine, wasKilled: Kills > 0)
+    private bool MayBeDowned(Machine machine) => cluster.Incidents.MayBeDowned(machine, Address, wasKilled: Kills > 0)
         || (cluster.Plan.Setup.HasFlag(Setup.Seeds) && this == cluster.Nodes.FirstOrDefault());
 
     private Task InTurnAsync(Func<Task> action)
