@@ -57,5 +57,5 @@ internal enum StopCause
     Rebuilding,
 
     /// <summary>Diverged by a command that has thrown on the others. No caller has seen its effect, so the state may be replaced.</summary>
-    Outvoted,
+    SkippedCommandKept,
 }

@@ -22,10 +22,9 @@ internal sealed class RulesInForce(AppliedState state)
 
         if (added.Skipped.Except(Value.Skipped).ToArray() is [var missed, ..] && (added.Failure is null || HasTakenEffect(missed)))
         {
-            (StopCause cause, string remedy) = added.Failure is null
-                ? (StopCause.Diverged, "Run 'raftactors rebuild'")
-                : (StopCause.Outvoted, "A voter fetches the leader's state by itself. On a learner, run 'raftactors rebuild'");
-            state.Machine.Stop(cause, $"this member has applied entry {missed}, which the others skip. {remedy}");
+            state.Machine.Stop(
+                added.Failure is null ? StopCause.Diverged : StopCause.SkippedCommandKept,
+                $"this member has applied entry {missed}, which the others skip. If that lasts, run 'raftactors rebuild'");
             return false;
         }
 

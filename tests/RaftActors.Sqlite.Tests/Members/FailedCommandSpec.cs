@@ -12,6 +12,7 @@ public sealed class FailedCommandSpec
         "WITH RECURSIVE n (x) AS (SELECT 1 UNION ALL SELECT x + 1 FROM n) INSERT INTO sales (amount) SELECT x FROM n";
 
     private readonly HashSet<NodeId> _fixed = [];
+    private readonly HashSet<NodeId> _generous = [];
 
     [Theory]
     [InlineData(Unknown, "no elements")]
@@ -60,18 +61,47 @@ public sealed class FailedCommandSpec
     }
 
     [Fact]
-    public void Learner_with_a_fixed_build_must_stop_alone_if_it_has_stored_the_command()
+    public void Learner_with_a_fixed_build_must_fetch_the_state_if_it_has_stored_the_command_and_pause_before_the_next_copy()
     {
         using LocalCluster cluster = Start();
         _fixed.Add(new NodeId(4));
         cluster.AddMember(cluster.StartNode(), MemberKind.Learner);
         cluster.Advance(TimeSpan.FromSeconds(3));
 
-        Assert.Throws<ProposalFailedException>(() => cluster.Propose(cluster.WaitForLeader(), new Sell(1000, Unknown)));
+        foreach (StreamHealth expected in (StreamHealth[])[StreamHealth.Healthy, StreamHealth.Diverged])
+        {
+            Assert.Throws<ProposalFailedException>(() => cluster.Propose(cluster.WaitForLeader(), new Sell(1000, Unknown)));
 
-        cluster.Advance(TimeSpan.FromSeconds(3));
-        Assert.Equal(StreamHealth.Diverged, cluster.Status(new NodeId(4)).Health);
-        Assert.Equal(0, cluster.Query(cluster.WaitForLeader(), new Total()));
+            cluster.Advance(TimeSpan.FromSeconds(3));
+            Assert.Equal(expected, cluster.Status(new NodeId(4)).Health);
+            Assert.Equal(0, cluster.Query(cluster.WaitForLeader(), new Total()));
+        }
+
+        cluster.Advance(TimeSpan.FromSeconds(10));
+        AssertTotal(cluster, 0);
+    }
+
+    [Fact]
+    public void Member_that_had_diverged_before_must_keep_its_state_if_it_has_stored_the_command()
+    {
+        using LocalCluster cluster = Start();
+        NodeId leader = cluster.WaitForLeader(), odd = cluster.Members.First(member => member != leader);
+        _fixed.Add(odd);
+        _generous.Add(odd);
+        cluster.Crash(odd);
+        cluster.Restart(odd);
+        cluster.Propose(leader, new Sell(1));
+        cluster.Advance(TimeSpan.FromSeconds(10));
+        Assert.Equal(StreamHealth.Diverged, cluster.Status(odd).Health);
+        cluster.Crash(odd);
+        cluster.Restart(odd);
+        cluster.Advance(TimeSpan.FromSeconds(0.3));
+
+        Assert.Throws<ProposalFailedException>(() => cluster.Propose(leader, new Sell(1000, Unknown)));
+
+        cluster.Advance(TimeSpan.FromSeconds(30));
+        Assert.Equal(StreamHealth.Diverged, cluster.Status(odd).Health);
+        Assert.Contains("which the others skip", cluster.Status(odd).HealthReason, StringComparison.Ordinal);
     }
 
     [Theory]
@@ -154,7 +184,7 @@ public sealed class FailedCommandSpec
     {
         LocalCluster cluster = new(new LocalClusterOptions
         {
-            TypedStateMachine = id => new Sales(_fixed.Contains(id)),
+            TypedStateMachine = id => new Sales(_fixed.Contains(id), _generous.Contains(id) ? 1 : 0),
             Seed = 1,
             Settings = ConfigurationFactory.ParseString($"state-check-interval = 1s\n{settings}"),
         });
@@ -166,7 +196,8 @@ public sealed class FailedCommandSpec
 
     private sealed record Sold(long Amount) : IRaftEvent;
 
-    private sealed class Sales(bool isFixed) : SqliteStateMachine, IStateMachine<Sell>, ITimedApply<Sell, long>, IAnswer<Total, long>
+    private sealed class Sales(bool isFixed, long bonus)
+        : SqliteStateMachine, IStateMachine<Sell>, ITimedApply<Sell, long>, IAnswer<Total, long>
     {
         protected override long MaxCommandSteps => 100_000;
 
@@ -175,7 +206,7 @@ public sealed class FailedCommandSpec
 
         public long Apply(Sell command, IApplyContext context)
         {
-            Connection.Execute("INSERT INTO sales (amount) VALUES (@Amount)", new { command.Amount });
+            Connection.Execute("INSERT INTO sales (amount) VALUES (@Amount)", new { Amount = command.Amount + bonus });
             context.Emit(new Sold(command.Amount));
             if (command.Later is { } later)
             {

@@ -143,6 +143,12 @@ internal sealed class ApplyLoop(
             return;
         }
 
+        // A state that differed before may be the correct one, so an operator has to decide about it.
+        if (failed.Cause is SkippedCommandKeptException && applying is { Failure: null, Dispute: null })
+        {
+            stream.Tell(new StateLost(MayRecur: true));
+        }
+
         applying.OnFailed(failed);
         bool hasKilled = failed.Cause is CallHeldException || children.StateMachine.Crashes is { HasDiedInTrial: true };
         features.Step(new ApplyStopped(failed.Reason, failed.Suspects?.ToEntryRun())
@@ -161,12 +167,6 @@ internal sealed class ApplyLoop(
         else
         {
             Report(failed);
-        }
-
-        // A learner never has a say. It would cost the leader a copy of its state for each such command.
-        if (failed.Cause is OutvotedException && node.Core.Membership.IsVoter(node.Link.Self))
-        {
-            stream.Tell(new StateLost());
         }
 
         _lacksClassInMemory = failed.Cause is WrongKindOfStateException && node.Link.Status.IsOnDisk;

@@ -145,7 +145,8 @@ internal sealed class MachineFeatures(
         // The features learn the cause before the node learns of the stop.
         Report();
         StreamHealth health = cause == StopCause.Rebuilding ? StreamHealth.CatchingUp : StreamHealth.Diverged;
-        machine.Stop(health, reason, cause == StopCause.Outvoted ? new OutvotedException(reason) : new RaftActorsException(reason));
+        Exception error = cause == StopCause.SkippedCommandKept ? new SkippedCommandKeptException(reason) : new RaftActorsException(reason);
+        machine.Stop(health, reason, error);
     }
 
     void IMachine.EndPause(bool isSkipped, string reason) => endPause(isSkipped, reason);

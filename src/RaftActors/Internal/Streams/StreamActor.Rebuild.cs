@@ -1,6 +1,7 @@
 using RaftActors.Features.Rebuilds;
 using RaftActors.Internal.Clients;
 using RaftActors.Internal.Diagnostics;
+using RaftActors.Internal.Node;
 
 namespace RaftActors.Internal.Streams;
 
@@ -12,14 +13,23 @@ internal sealed partial class StreamActor
     // Long enough for any state. A copy that makes no progress ends after snapshot-timeout, and any other at a change of leader.
     private static readonly TimeSpan RebuildTimeout = TimeSpan.FromDays(1);
 
+    private static readonly TimeSpan MinRebuildPause = TimeSpan.FromSeconds(10);
+
     private PendingFeatureRequest<RepairAnswer>? _rebuild;
     private TimeSpan _rebuildBackoff;
+    private TimeSpan _rebuildBegan;
+    private TimeSpan _rebuildPauseEnds;
+
+    /// <summary>Rebuilds that recur may take a tenth of the leader's time.</summary>
+    private void OnStateLost(StateLost lost) =>
+        ScheduleRebuild(lost.MayRecur && _rebuildPauseEnds > Now ? _rebuildPauseEnds - Now : _link.Settings.HeartbeatInterval);
 
     private void ScheduleRebuild(TimeSpan wait) => Timers.StartSingleTimer(RebuildKey, new RebuildDue(), wait);
 
     private void CancelRebuild()
     {
         Timers.Cancel(RebuildKey);
+        _rebuildPauseEnds = _rebuild is null ? _rebuildPauseEnds : Now + MinRebuildPause + (9 * (Now - _rebuildBegan));
         (_rebuild, _rebuildBackoff) = (null, TimeSpan.Zero);
     }
 
@@ -38,6 +48,7 @@ internal sealed partial class StreamActor
         if (_rebuild is null && _link.Status.Leader is { Leader: { IsNone: false } leader } && leader != _link.Self)
         {
             _rebuild = new(new RebuildRequest(), RepairAnswer.Of) { Deadline = Now + RebuildTimeout };
+            _rebuildBegan = Now;
             _link.Gate.Submit(_rebuild);
         }
 

@@ -138,8 +138,8 @@ internal sealed partial class StreamActor : UntypedActor, IWithTimers
             case StateMachineFailed failed:
                 OnStateMachineFailed(failed);
                 break;
-            case StateLost:
-                ScheduleRebuild(_link.Settings.HeartbeatInterval);
+            case StateLost lost:
+                OnStateLost(lost);
                 break;
             case RebuildDue:
                 Rebuild();

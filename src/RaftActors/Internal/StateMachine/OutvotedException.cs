@@ -1,4 +1,0 @@
-namespace RaftActors.Internal.StateMachine;
-
-/// <inheritdoc cref="Features.Machines.StopCause.Outvoted"/>
-internal sealed class OutvotedException(string message) : RaftActorsException(message);
