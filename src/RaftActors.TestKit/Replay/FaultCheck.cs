@@ -68,7 +68,7 @@ internal sealed class FaultCheck<TCommand, TResult>(CheckSubject<TCommand, TResu
     {
         MachineCodec codec = CreateCodec();
         string? thrown = null;
-        string[]? unanswered = null;
+        (string Query, string Error)[]? unanswered = null;
         for (int i = 0; i < Seeds; i++)
         {
             ulong seed = unchecked(first + (ulong)i);
@@ -84,10 +84,12 @@ internal sealed class FaultCheck<TCommand, TResult>(CheckSubject<TCommand, TResu
             }
 
             thrown ??= run.Thrown is [var command, ..] ? $"A command was undone with seed {seed}: {command}" : null;
-            unanswered = [.. run.Unanswered.Intersect(unanswered ?? run.Unanswered)];
+            unanswered = [.. run.Unanswered.IntersectBy((unanswered ?? run.Unanswered).Select(u => u.Query), u => u.Query)];
         }
 
-        string? useless = unanswered is [_, ..] ? $"These queries always threw, and checked nothing: {string.Join(", ", unanswered)}" : null;
+        string? useless = unanswered is [_, ..]
+            ? $"These queries always threw, and checked nothing:{string.Concat(unanswered.Select(u => $"\n  {u.Query}: {u.Error}"))}"
+            : null;
         foreach (string text in new[] { thrown, useless }.OfType<string>())
         {
             Warning warning = new(nameof(StateMachineCheck), typeof(StateMachineCheck), text);

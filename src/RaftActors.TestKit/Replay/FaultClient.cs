@@ -23,13 +23,16 @@ internal sealed class FaultClient(LocalCluster cluster, ActorSchedule schedule, 
     private readonly List<ClusterCall<ProposalAnswer>> _proposals = [];
     private readonly List<(ClusterCall<ReadAnswer> Call, byte[] Query)> _reads = [];
     private readonly HashSet<byte[]> _answered = [];
+    private readonly Dictionary<byte[], string> _errors = [];
 
     // The request that is being sent, how often it was sent, and its latest call. The next request waits for that call.
     private int _number = 1;
     private int _attempts;
     private ClusterCall<ProposalAnswer>? _awaited;
 
-    public IEnumerable<byte[]> Unanswered => queries.Except(_answered);
+    /// <summary>The queries that have never been answered, each with its last error.</summary>
+    public IEnumerable<(string Query, string Error)> Unanswered =>
+        queries.Except(_answered).Select(query => (ObjectCodec.Describe(query), _errors.GetValueOrDefault(query, "no answer")));
 
     public bool IsDone => _number > Count && _proposals.Count == 0;
 
@@ -132,8 +135,19 @@ internal sealed class FaultClient(LocalCluster cluster, ActorSchedule schedule, 
     {
         if (call.Answer is ReadCompleted read)
         {
-            _answered.UnionWith(ObjectCodec.IsRejection(read.Result.Span) ? [] : [query]);
             record.Add(new Observation.Answer($"member {call.Member}", read.AppliedIndex, query, new(read.Result.ToArray())));
+            if (ObjectCodec.IsRejection(read.Result.Span))
+            {
+                _errors[query] = ObjectCodec.DecodeRejection(read.Result.Span).Message;
+            }
+            else
+            {
+                _answered.Add(query);
+            }
+        }
+        else if (call.Answer is ReadFailed { CanRetry: false } failed)
+        {
+            _errors[query] = failed.Reason;
         }
 
         return call.IsCompleted;

@@ -39,7 +39,7 @@ internal sealed class FaultRun<TCommand, TResult>(
     public List<string> Thrown { get; } = [];
 
     /// <summary>The queries that have never been answered, in words. Such a query checks nothing, and is probably a mistake.</summary>
-    public IEnumerable<string> Unanswered { get; private set; } = [];
+    public IEnumerable<(string Query, string Error)> Unanswered { get; private set; } = [];
 
     public ClusterTrace Trace => _cluster.Trace;
 
@@ -127,7 +127,7 @@ internal sealed class FaultRun<TCommand, TResult>(
         Record.Tell("all members restart");
         _cluster.Members.ToList().ForEach(_cluster.Restart);
         Inspect(client);
-        Unanswered = [.. client.Unanswered.Select(query => ObjectCodec.Describe(query))];
+        Unanswered = [.. client.Unanswered];
     }
 
     private void Poll(FaultClient client)

@@ -113,7 +113,8 @@ public sealed class FaultCheckSpec(ITestOutputHelper output)
 
         await StateMachineCheck.RunWithFaultsAsync(() => new Divider(), [1], [1, "no number", -1], Seed, logger);
 
-        Assert.Matches("^These queries always threw, .*: String \"no number\", Int32 -1$", Assert.Single(Warnings.All));
+        Assert.Matches(
+            "^These queries always threw, .*:\n  String \"no number\": .*cast.*\n  Int32 -1: Negative.$", Assert.Single(Warnings.All));
     }
 
     [Fact]
