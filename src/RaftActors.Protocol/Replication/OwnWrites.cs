@@ -61,8 +61,9 @@ internal sealed class OwnWrites(RaftState state)
         bool wasAboutToStall = _isAboutToStall;
         _isAboutToStall = silence >= timeout - state.Options.HeartbeatInterval;
 
-        // The others may have been slow only because one of them was away.
-        bool isSlower = stalled.Took >= stalled.Limit || state.Now - committedAt >= 2 * state.Options.ElectionTimeoutMax;
+        // One write decides here, and one that begins a new file takes several syncs, so the limit is doubled. The others may have been
+        // slow only because one of them was away.
+        bool isSlower = stalled.Took >= 2 * stalled.Limit || state.Now - committedAt >= 2 * state.Options.ElectionTimeoutMax;
         return wasAboutToStall && silence >= timeout && isSlower ? stalled : null;
     }
 

@@ -61,9 +61,8 @@ internal sealed class MachineFaults(Cluster cluster)
     {
         (Machine machine, Stalls stalls) = (node.Machine!, node.Get<Stalls>());
 
-        // A write that begins a segment takes several syncs. If that is over a second, and the followers need one sync, the leader's disk
-        // counts as hung. With all disks slow, it must not.
-        TimeSpan sync = nodes.Length > 1 && machine.Disk.Drive is not null ? SlowSync / 5 : SlowSync;
+        // A write that begins a segment takes several syncs, and after 3 s a disk counts as hung. With all disks slow, it must not.
+        TimeSpan sync = nodes.Length > 1 && machine.Disk.Drive is not null ? SlowSync / 2 : SlowSync;
         Action<bool> set = fault switch
         {
             Disturbance.Partition => isOn => machine.IsPartitioned = isOn || node.IsIsolated,

@@ -148,6 +148,22 @@ public sealed class SlowDiskSpec
     }
 
     [Fact]
+    public void Leader_stays_if_all_disks_are_slow_and_one_of_its_writes_takes_several_syncs()
+    {
+        using VirtualCluster cluster = new();
+        VirtualNode leader = cluster.Leader();
+        Term term = leader.Status().Term;
+        cluster.Converged();
+        cluster.Nodes.ToList().ForEach(node => cluster.Local.DelayJournal(node.Id, FromMilliseconds(node == leader ? 1800 : 400)));
+
+        leader.Write("begins a segment");
+        cluster.Local.DelayJournal(leader.Id, FromMilliseconds(400));
+        WriteFor(cluster, leader, FromSeconds(5));
+
+        Assert.All(cluster.Nodes, node => Assert.Equal(term, node.Status().Term));
+    }
+
+    [Fact]
     public void Leader_that_an_operator_has_chosen_only_reports_its_slow_disk()
     {
         using VirtualCluster cluster = new("manual-election = on");

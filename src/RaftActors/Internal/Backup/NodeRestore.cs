@@ -48,14 +48,8 @@ internal static class NodeRestore
             system.ActorOf(DispatcherKeeper.Props(NodeEnvironment.Consensus));
             ExtensionSetup.CheckReplayFilter(system, settings, log);
             await databases.PrepareAsync(token).ConfigureAwait(false);
-            if (await NeedsWritingAsync(system, settings, node, streams, token).ConfigureAwait(false))
-            {
-                await WriteAsync(paths, cluster.Catalogs, streams, progress, token).ConfigureAwait(false);
-            }
-            else
-            {
-                await Task.WhenAll(streams.Values.Where(s => s.IsUnfinished).Select(s => s.FinishAsync())).ConfigureAwait(false);
-            }
+            Dictionary<StreamId, StreamRestore> free = await FindFreeAsync(system, settings, node, streams, token).ConfigureAwait(false);
+            await WriteAsync(paths, cluster.Catalogs, free, progress, token).ConfigureAwait(false);
         }
         catch (Exception e)
             when (e is SnapshotUnusableException or (RaftActorsException and not (BackupException or RaftConfigurationException)))
@@ -78,9 +72,9 @@ internal static class NodeRestore
         return [.. streams.Values.Select(s => s.Backup)];
     }
 
-    /// <summary>False if the same restore has written all streams, and was interrupted when it had released only some of them.</summary>
+    /// <summary>The streams to write: all, except those that an interrupted run of the same restore has released.</summary>
     /// <exception cref="BackupException">The storage holds other data.</exception>
-    private static async Task<bool> NeedsWritingAsync(
+    private static async Task<Dictionary<StreamId, StreamRestore>> FindFreeAsync(
         ActorSystem system, RaftSettings settings, NodeId node, Dictionary<StreamId, StreamRestore> streams, CancellationToken token)
     {
         if (system.HasExtension<RaftStreams>() && RaftStreams.Get(system).All.FirstOrDefault(s => streams.ContainsKey(s.Id)) is { } running)
@@ -100,22 +94,20 @@ internal static class NodeRestore
             }
         }
 
-        StreamRestore? inUse = null;
-        foreach (StreamRestore stream in streams.Values)
+        Dictionary<StreamId, StreamRestore> free = [];
+        foreach ((StreamId id, StreamRestore stream) in streams)
         {
-            if (!await stream.IsFreeAsync(token).ConfigureAwait(false))
+            if (await stream.IsFreeAsync(token).ConfigureAwait(false))
             {
-                inUse ??= stream;
+                free.Add(id, stream);
             }
         }
 
         // A released stream may have taken writes since, so it is never written again.
-        if (inUse is not null && !(streams.Values.All(s => s.HasSameIdentity) && streams.Values.Any(s => s.IsUnfinished)))
-        {
-            throw NotEmpty($"stream {inUse.Backup.Label} of node {node}");
-        }
-
-        return inUse is null;
+        bool isRepetition = free.Count > 0 && streams.Values.All(s => s.HasSameIdentity);
+        return streams.Values.Except(free.Values).FirstOrDefault() is { } inUse && !isRepetition
+            ? throw NotEmpty($"stream {inUse.Backup.Label} of node {node}")
+            : free;
 
         BackupException NotEmpty(string what) => new(
             $"The storage{(inventory is null ? "" : $" at {inventory.Place}")} is not empty: it holds {what}. Nothing was restored. "

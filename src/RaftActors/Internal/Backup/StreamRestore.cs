@@ -29,13 +29,11 @@ internal sealed class StreamRestore(
     private EntryId _last = new(backup.SnapshotTerm, backup.SnapshotIndex);
     private SnapshotWriteStream? _snapshot;
     private IActorRef? _journal;
+    private bool _mustErase;
 
     public StreamBackup Backup => backup;
 
     public StreamMembership Membership => membership;
-
-    /// <summary>The storage holds an interrupted restore of this stream. Set by <see cref="IsFreeAsync"/>.</summary>
-    public bool IsUnfinished { get; private set; }
 
     /// <summary>The storage was restored from the same backup, with the same members and label. Set by <see cref="IsFreeAsync"/>.</summary>
     public bool HasSameIdentity { get; private set; }
@@ -60,15 +58,15 @@ internal sealed class StreamRestore(
     public async Task<bool> IsFreeAsync(CancellationToken cancellation)
     {
         OfflineJournal.Contents contents = await OpenAsync(cancellation).ConfigureAwait(false);
-        (IsUnfinished, HasSameIdentity) = (contents.Founding?.Node == Unfinished, contents.State.Identity == membership.Identity);
-        return IsUnfinished || (contents.IsEmpty
+        (_mustErase, HasSameIdentity) = (contents.Founding?.Node == Unfinished, contents.State.Identity == membership.Identity);
+        return _mustErase || (contents.IsEmpty
             && (!HasSnapshot || await Snapshots.NewestBelowAsync(SnapshotStorage.Highest).ConfigureAwait(false) == LogIndex.Zero));
     }
 
     /// <summary>From here on the stream does not start until <see cref="FinishAsync"/>.</summary>
     public async Task BeginAsync(CancellationToken cancellation)
     {
-        if (IsUnfinished)
+        if (_mustErase)
         {
             Dispose();
             if (HasSnapshot)

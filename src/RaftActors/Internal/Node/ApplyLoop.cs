@@ -143,8 +143,8 @@ internal sealed class ApplyLoop(
             return;
         }
 
-        // A state that differed before may be the correct one, so an operator has to decide about it.
-        if (failed.Cause is SkippedCommandKeptException && applying is { Failure: null, Dispute: null })
+        // A state that had diverged before may be the correct one, so an operator has to decide about it.
+        if (failed.Cause is SkippedCommandKeptException && applying.Failure is null)
         {
             stream.Tell(new StateLost(MayRecur: true));
         }
