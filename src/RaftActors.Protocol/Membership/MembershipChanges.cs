@@ -154,7 +154,7 @@ internal sealed class MembershipChanges
         StreamMembership original = _state.Membership;
         if (IsSame(original, target))
         {
-            _state.Emit(new Effect.ChangeAccepted(ticket, original, _state.Memberships.CurrentIndex));
+            leadership.Reads.Ask(new Effect.ChangeAccepted(ticket, original, _state.Memberships.CurrentIndex));
             return;
         }
 

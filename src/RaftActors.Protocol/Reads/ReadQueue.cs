@@ -27,6 +27,9 @@ internal sealed class ReadQueue
     /// <summary>A read that a follower has forwarded.</summary>
     public void Ask(NodeId from, ulong context) => Ask(new Asked(from, 0, context, _state.Now));
 
+    /// <summary>A change of the membership that changes nothing only reads it, and a deposed leader's is outdated.</summary>
+    public void Ask(Effect.ChangeAccepted unchanged) => Ask(new Asked(NodeId.None, unchanged.Ticket, 0, _state.Now, unchanged));
+
     /// <summary>Gives the reads that have arrived their index. Only a leader that has committed in its term knows one.</summary>
     /// <param name="index">The commit index.</param>
     /// <param name="nextToken">Messages from this one on are sent after the reads arrived.</param>
@@ -90,7 +93,7 @@ internal sealed class ReadQueue
     {
         if (read.From.IsNone)
         {
-            _state.Emit(new Effect.ReadReady(read.Ticket, index));
+            _state.Emit((Effect?)read.Unchanged ?? new Effect.ReadReady(read.Ticket, index));
         }
         else
         {
@@ -100,7 +103,11 @@ internal sealed class ReadQueue
 
     private void Refuse(in Asked read, string reason)
     {
-        if (read.From.IsNone)
+        if (read.Unchanged is not null)
+        {
+            _state.Emit(new Effect.ChangeRefused(read.Ticket, ChangeRefusal.NotLeader, reason, _state.Leader));
+        }
+        else if (read.From.IsNone)
         {
             _state.Emit(new Effect.ReadRefused(read.Ticket, _state.Leader, reason));
         }
@@ -110,7 +117,7 @@ internal sealed class ReadQueue
         }
     }
 
-    private readonly record struct Asked(NodeId From, long Ticket, ulong Context, TimeSpan At);
+    private readonly record struct Asked(NodeId From, long Ticket, ulong Context, TimeSpan At, Effect.ChangeAccepted? Unchanged = null);
 
     private readonly record struct Indexed(Asked Read, LogIndex Index, ulong Token);
 }

@@ -120,7 +120,20 @@ public sealed class MembershipChangeSpec
 
         // What is so already is not an error: an operator who asks twice gets the same answer.
         Change(leader, new MembershipChange.Remove(Node(9)));
+        leader.Acknowledge(2, 1);
         Assert.Equal(LogIndex.Zero, leader.Only<Effect.ChangeAccepted>().Index);
+    }
+
+    [Fact]
+    public void A_deposed_leader_does_not_confirm_a_change_that_only_its_outdated_membership_has()
+    {
+        CoreDriver leader = Ready();
+
+        Change(leader, new MembershipChange.Remove(Node(9)));
+        Assert.Empty(leader.All<Effect.ChangeAccepted>());
+        leader.Receive(2, Heartbeat(leader.Core.Term.Next.Value, leader.Core.LastEntry));
+
+        Assert.Equal((Ticket, ChangeRefusal.NotLeader), leader.All<Effect.ChangeRefused>().Select(r => (r.Ticket, r.Refusal)).Single());
     }
 
     [Fact] // 4.2.1 "a new server joins as a non-voting member... once it has caught up, the reconfiguration can proceed"
