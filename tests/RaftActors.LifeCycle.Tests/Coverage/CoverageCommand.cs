@@ -14,10 +14,10 @@ internal static class CoverageCommand
         ("member", "RaftActors/Internal/(Compaction|Election|FeatureHosting|Health|Journaling|Log|MemberState|Node|Peers|Purging"
             + "|Snapshots|StateMachine|Stores|TypedMachines|Versions)"),
         ("client", "RaftActors/Internal/(Clients|Readers|Retries|Sessions)"),
-        ("write-ahead log", "RaftActors.Journal"),
-        ("replicated journal", "RaftActors.Persistence"),
-        ("coordination of Akka.Cluster", "RaftActors.Coordination/(Downing|Joining|Readiness)"),
-        ("locks", "RaftActors.Coordination"),
+        ("write-ahead log", @"RaftActors\.Journal"),
+        ("replicated journal", @"RaftActors\.Persistence"),
+        ("coordination of Akka.Cluster", @"RaftActors\.Coordination/(Downing|Joining|Readiness)"),
+        ("locks", @"RaftActors\.Coordination"),
         ("rest of the runtime", "RaftActors"),
     ];
 
@@ -44,7 +44,7 @@ internal static class CoverageCommand
             (int reached, int all) = (lines[part].Sum(line => line.Reached), lines[part].Sum(line => line.All));
             IEnumerable<string> worst = lines[part].AggregateBy(line => line.File, 0, (missed, line) => missed + line.All - line.Reached)
                 .OrderByDescending(file => file.Value).Take(4).Select(file => $"{file.Value} in {file.Key}");
-            Console.WriteLine($"{part,-29} {100.0 * reached / all,3:0} % of {all,5} branches; missed are {string.Join(", ", worst)}");
+            Console.WriteLine($"{part,-29} {100.0 * reached / all,5:0.0} % of {all,5} branches; missed are {string.Join(", ", worst)}");
         }
 
         static int Number(string text) => int.Parse(text, CultureInfo.InvariantCulture);

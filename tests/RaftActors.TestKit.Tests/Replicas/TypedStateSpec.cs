@@ -38,6 +38,19 @@ public sealed class TypedStateSpec
         Assert.Equal(StreamHealth.Healthy, cluster.Status(One).Health);
     }
 
+    [Fact]
+    public void Snapshot_that_did_not_read_back_must_be_tried_again_although_none_is_due()
+    {
+        using LocalCluster cluster = Start(2, _ => new Shelf(), members: 1);
+        cluster.Send(new Toggle("delegate"));
+        Assert.IsType<SnapshotFailed>(cluster.TakeSnapshot(One));
+
+        cluster.Send(new Toggle("delegate"));
+
+        cluster.Pass(120);
+        Assert.Equal(StreamHealth.Healthy, cluster.Status(One).Health);
+    }
+
     private static void SnapshotAndRestart(LocalCluster cluster, NodeId member)
     {
         cluster.AssertAllAppliedEqual();
