@@ -1,3 +1,4 @@
+using RaftActors.Internal.Diagnostics;
 using RaftActors.Internal.Queries;
 using RaftActors.LifeCycle.Tests.Model;
 using RaftActors.Tests.Shared.Virtual;
@@ -64,6 +65,7 @@ internal sealed class Life
             {
                 EventLoop.Current.Hash.Log = steps;
                 QueryProfile.ForgetAll();
+                StatusWatch.EndAll();
                 return new Life(new Cluster(plan, trace)).RunAsync();
             });
         }

@@ -49,6 +49,9 @@ internal sealed class StatusWatch
         }
     }
 
+    /// <summary>For a simulation, whose earlier runs may have ended before all their actor systems had.</summary>
+    public static void EndAll() => All.Clear();
+
     /// <summary>What is known of all streams of this process. Never waits.</summary>
     public static IEnumerable<WatchedMember> Latest()
     {
