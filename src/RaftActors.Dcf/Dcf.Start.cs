@@ -5,7 +5,6 @@ using Akka.Actor;
 using Akka.Actor.Setup;
 using Akka.Configuration;
 using Akka.Event;
-using RaftActors.Configuration;
 using RaftActors.Protocol;
 using RaftActors.Remoting;
 

@@ -6,7 +6,7 @@ using RaftActors.EntityFrameworkCore.Models;
 using RaftActors.EntityFrameworkCore.Services;
 using RaftActors.Features.Tables;
 using RaftActors.Features.Versions;
-using RaftActors.Internal.Stores;
+using RaftActors.Internal.Members.FsmCaller.Stores;
 using RaftActors.Protocol;
 using RaftActors.Sqlite;
 using RaftActors.Sqlite.Ado;

@@ -1,6 +1,6 @@
 using System.Runtime.CompilerServices;
 using RaftActors.Hosting.Catalog;
-using RaftActors.Internal.Catalogs;
+using RaftActors.Internal.Host.Catalogs;
 
 namespace RaftActors.Hosting;
 

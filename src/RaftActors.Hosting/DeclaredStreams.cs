@@ -3,7 +3,7 @@ using Akka.Actor;
 using Akka.Actor.Setup;
 using Akka.Hosting;
 using RaftActors.Hosting.Problems;
-using RaftActors.Internal.NodeServices;
+using RaftActors.Internal.Members;
 
 namespace RaftActors.Hosting;
 

@@ -11,8 +11,8 @@ using RaftActors.Configuration;
 using RaftActors.Hosting.Health;
 using RaftActors.Hosting.Logs;
 using RaftActors.Hosting.Starting;
+using RaftActors.Internal.Client.Readers;
 using RaftActors.Internal.Diagnostics;
-using RaftActors.Internal.Readers;
 
 namespace RaftActors.Hosting;
 

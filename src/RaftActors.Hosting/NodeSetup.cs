@@ -2,9 +2,9 @@ using Akka.Actor;
 using Akka.Configuration;
 using Akka.Event;
 using Akka.Hosting;
-using RaftActors.Configuration;
 using RaftActors.Hosting.Starting;
 using RaftActors.Hosting.Testing;
+using RaftActors.Internal.Configuration;
 using RaftActors.Remoting;
 
 namespace RaftActors.Hosting;

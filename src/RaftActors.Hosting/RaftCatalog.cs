@@ -4,7 +4,7 @@ using System.Diagnostics.CodeAnalysis;
 using System.Text;
 using RaftActors.Hosting.Catalog;
 using RaftActors.Hosting.Problems;
-using RaftActors.Internal.Catalogs;
+using RaftActors.Internal.Host.Catalogs;
 
 namespace RaftActors.Hosting;
 

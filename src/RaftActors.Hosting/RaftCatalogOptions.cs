@@ -1,5 +1,5 @@
 using System.Globalization;
-using RaftActors.Internal.Catalogs;
+using RaftActors.Internal.Host.Catalogs;
 
 namespace RaftActors.Hosting;
 

@@ -1,6 +1,5 @@
 using Akka.Actor;
 using Akka.Hosting;
-using RaftActors.Configuration;
 using RaftActors.Hosting.Testing;
 using RaftActors.Transport;
 

@@ -9,7 +9,7 @@ using RaftActors.Hosting.Health;
 using RaftActors.Hosting.Leaders;
 using RaftActors.Hosting.Starting;
 using RaftActors.Hosting.Testing;
-using RaftActors.Internal.Stores;
+using RaftActors.Internal.Members.FsmCaller.Stores;
 
 namespace RaftActors.Hosting;
 

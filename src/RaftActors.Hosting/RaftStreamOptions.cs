@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
 using RaftActors.Configuration;
-using RaftActors.Internal.Stores;
+using RaftActors.Internal.Members.FsmCaller.Stores;
 
 namespace RaftActors.Hosting;
 

@@ -1,7 +1,7 @@
 using Akka.Configuration;
 using Microsoft.Data.Sqlite;
 using RaftActors.Databases;
-using RaftActors.Internal.Databases;
+using RaftActors.Internal.Members.Log.Databases;
 using RaftActors.Protocol;
 
 namespace RaftActors.Node;

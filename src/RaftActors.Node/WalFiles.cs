@@ -1,5 +1,5 @@
 using Akka.Configuration;
-using RaftActors.Internal.Databases;
+using RaftActors.Internal.Diagnostics;
 using RaftActors.Journal;
 using RaftActors.Protocol;
 

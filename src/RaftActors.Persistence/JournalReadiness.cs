@@ -1,6 +1,6 @@
 using Akka.Actor;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
-using RaftActors.Internal.Network;
+using RaftActors.Internal.Network.Adapter;
 using RaftActors.Persistence.Client;
 using RaftActors.Persistence.Plugins;
 

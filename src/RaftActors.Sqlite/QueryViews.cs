@@ -1,4 +1,4 @@
-using RaftActors.Internal.Stores;
+using RaftActors.Internal.Members.FsmCaller.Stores;
 using RaftActors.Sqlite.Files;
 using RaftActors.Sqlite.Native;
 using RaftActors.Sqlite.Sql;

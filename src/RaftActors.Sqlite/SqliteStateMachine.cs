@@ -1,5 +1,5 @@
 using System.Data.Common;
-using RaftActors.Internal.Stores;
+using RaftActors.Internal.Members.FsmCaller.Stores;
 using RaftActors.Sqlite.Ado;
 using RaftActors.Sqlite.Files;
 using RaftActors.Sqlite.Plain;
@@ -58,7 +58,7 @@ public abstract class SqliteStateMachine : IStateOnDisk, IImportsFiles
     /// <summary>The same for a change, which is applied as a command. Returns a summary for the logs, without any of the data.</summary>
     internal virtual string ApplyOperator(byte[] change, IApplyContext context) => throw NoJournal();
 
-    /// <inheritdoc cref="Internal.Stores.IPurgeableStore.IsDeleting"/>
+    /// <inheritdoc cref="Internal.Members.FsmCaller.Stores.IPurgeableStore.IsDeleting"/>
     internal virtual bool IsDeleting() => false;
 
     private static CommandRejectedException NoJournal() => new("The stream is not a journal of RaftActors.Persistence.");

@@ -1,8 +1,8 @@
 using Microsoft.Data.Sqlite;
 using Microsoft.Win32.SafeHandles;
 using RaftActors.Disk;
-using RaftActors.Internal.Clients;
-using RaftActors.Internal.Stores;
+using RaftActors.Internal.Client.Requests;
+using RaftActors.Internal.Members.FsmCaller.Stores;
 using RaftActors.Sqlite.Ado;
 using RaftActors.Sqlite.Files;
 using RaftActors.Sqlite.Native;

@@ -1,5 +1,5 @@
-using RaftActors.Administration;
 using RaftActors.Hosting.Dashboard;
+using RaftActors.Internal.Diagnostics;
 using Xunit;
 
 namespace RaftActors.Node.Tests;

@@ -1,5 +1,4 @@
 using Akka.Configuration;
-using RaftActors.Configuration;
 using RaftActors.Tests.Shared;
 using RaftActors.Tests.Shared.Processes;
 using Xunit;

@@ -1,5 +1,5 @@
-using RaftActors.Administration;
 using RaftActors.Hosting.Dashboard;
+using RaftActors.Internal.Diagnostics;
 using RaftActors.Node.Commands;
 using Xunit;
 

@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Text.Json;
-using RaftActors.Administration;
 using RaftActors.Hosting.Dashboard;
+using RaftActors.Internal.Diagnostics;
 using RaftActors.Node.Watching;
 using Spectre.Console;
 using Xunit;

@@ -1,5 +1,6 @@
 using Akka.Actor;
 using RaftActors.Configuration;
+using RaftActors.Internal.Configuration;
 
 namespace RaftActors.Coordination.Downing;
 

@@ -1,6 +1,6 @@
 using Akka.Actor;
 using RaftActors.Coordination.Table;
-using RaftActors.Internal.Network;
+using RaftActors.Internal.Network.Adapter;
 
 namespace RaftActors.Coordination.Joining;
 

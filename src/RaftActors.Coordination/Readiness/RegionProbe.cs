@@ -2,7 +2,7 @@ using Akka.Actor;
 using Akka.Cluster;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using RaftActors.Coordination.Holder;
-using RaftActors.Internal.Network;
+using RaftActors.Internal.Network.Adapter;
 using ClusterMember = Akka.Cluster.Member;
 
 namespace RaftActors.Coordination.Readiness;

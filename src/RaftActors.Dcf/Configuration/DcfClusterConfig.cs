@@ -1,5 +1,5 @@
 using System.Collections.Immutable;
-using RaftActors.Configuration;
+using RaftActors.Internal.Configuration.Hocon;
 using RaftActors.Protocol;
 
 namespace RaftActors.Dcf;

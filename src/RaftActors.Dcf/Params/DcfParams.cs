@@ -1,7 +1,6 @@
 using System.Collections.Frozen;
 using System.Globalization;
 using Akka.Configuration;
-using RaftActors.Configuration;
 using RaftActors.Protocol;
 
 namespace RaftActors.Dcf;

@@ -1,5 +1,5 @@
 using System.Reflection;
-using RaftActors.Internal.Queries;
+using RaftActors.Internal.Members.FsmCaller.Inspection;
 
 namespace RaftActors.EntityFrameworkCore.Models;
 

@@ -2,7 +2,7 @@ using System.Data;
 using System.Reflection;
 using System.Runtime.CompilerServices;
 using Microsoft.EntityFrameworkCore.ChangeTracking;
-using RaftActors.Internal.Queries;
+using RaftActors.Internal.Members.FsmCaller.Inspection;
 
 namespace RaftActors.EntityFrameworkCore.Models;
 

@@ -1,6 +1,6 @@
 using System.Reflection;
 using System.Reflection.Emit;
-using RaftActors.Internal.Queries;
+using RaftActors.Internal.Members.FsmCaller.Inspection;
 
 namespace RaftActors.EntityFrameworkCore.Models;
 

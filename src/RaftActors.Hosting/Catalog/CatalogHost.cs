@@ -4,7 +4,7 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
 using RaftActors.Hosting.Problems;
-using RaftActors.Internal.Catalogs;
+using RaftActors.Internal.Host.Catalogs;
 
 namespace RaftActors.Hosting.Catalog;
 

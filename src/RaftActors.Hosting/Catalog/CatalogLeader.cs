@@ -1,5 +1,5 @@
-using RaftActors.Internal.Catalogs;
-using static RaftActors.Internal.Catalogs.CatalogCommand;
+using RaftActors.Internal.Host.Catalogs;
+using static RaftActors.Internal.Host.Catalogs.CatalogCommand;
 
 namespace RaftActors.Hosting.Catalog;
 

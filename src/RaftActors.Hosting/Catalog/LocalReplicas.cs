@@ -1,8 +1,8 @@
 using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using Akka.Configuration;
-using RaftActors.Internal.Catalogs;
-using static RaftActors.Internal.Catalogs.CatalogCommand;
+using RaftActors.Internal.Host.Catalogs;
+using static RaftActors.Internal.Host.Catalogs.CatalogCommand;
 
 namespace RaftActors.Hosting.Catalog;
 

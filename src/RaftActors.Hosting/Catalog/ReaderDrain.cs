@@ -1,6 +1,6 @@
 using RaftActors.Hosting.Leaders;
 using RaftActors.Hosting.Problems;
-using RaftActors.Internal.Catalogs;
+using RaftActors.Internal.Host.Catalogs;
 
 namespace RaftActors.Hosting.Catalog;
 

@@ -1,4 +1,4 @@
-using RaftActors.Internal.Catalogs;
+using RaftActors.Internal.Host.Catalogs;
 
 namespace RaftActors.Hosting.Catalog;
 

@@ -1,11 +1,11 @@
 using System.Collections.Concurrent;
 using Akka.Actor;
-using RaftActors.Internal.Catalogs;
-using RaftActors.Internal.Clients;
-using RaftActors.Internal.Codecs;
-using RaftActors.Internal.MemberState;
-using RaftActors.Internal.Readers;
-using RaftActors.Internal.Sessions;
+using RaftActors.Internal.Client.Codecs;
+using RaftActors.Internal.Client.Readers;
+using RaftActors.Internal.Client.Requests;
+using RaftActors.Internal.Client.Sessions;
+using RaftActors.Internal.Diagnostics;
+using RaftActors.Internal.Host.Catalogs;
 
 namespace RaftActors.Hosting.Catalog;
 

@@ -1,5 +1,5 @@
 using System.Text.RegularExpressions;
-using RaftActors.Administration;
+using RaftActors.Internal.Diagnostics;
 
 namespace RaftActors.Hosting.Dashboard;
 

@@ -1,4 +1,4 @@
-using RaftActors.Administration;
+using RaftActors.Internal.Diagnostics;
 
 namespace RaftActors.Hosting.Dashboard;
 

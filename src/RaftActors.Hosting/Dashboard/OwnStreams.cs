@@ -1,5 +1,5 @@
 using Akka.Actor;
-using RaftActors.Administration;
+using RaftActors.Internal.Diagnostics;
 
 namespace RaftActors.Hosting.Dashboard;
 

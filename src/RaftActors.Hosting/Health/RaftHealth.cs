@@ -1,9 +1,9 @@
 using Akka.Actor;
 using Akka.Hosting;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
-using RaftActors.Internal.Health;
-using RaftActors.Internal.MemberState;
-using RaftActors.Internal.Sessions;
+using RaftActors.Internal.Client.Sessions;
+using RaftActors.Internal.Diagnostics;
+using RaftActors.Internal.Host;
 using RaftActors.Transport;
 
 namespace RaftActors.Hosting.Health;

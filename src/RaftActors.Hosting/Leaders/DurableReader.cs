@@ -1,9 +1,9 @@
 using Akka.Actor;
 using Akka.Event;
 using Microsoft.Extensions.DependencyInjection;
-using RaftActors.Internal.Codecs;
-using RaftActors.Internal.Readers;
-using RaftActors.Internal.Timing;
+using RaftActors.Internal.Client.Codecs;
+using RaftActors.Internal.Client.Readers;
+using RaftActors.Internal.Scheduling;
 
 namespace RaftActors.Hosting.Leaders;
 

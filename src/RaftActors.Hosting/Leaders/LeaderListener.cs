@@ -1,5 +1,5 @@
 using Akka.Actor;
-using RaftActors.Internal.MemberState;
+using RaftActors.Internal.Client.Requests;
 
 namespace RaftActors.Hosting.Leaders;
 

@@ -3,7 +3,7 @@ using Akka.Event;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using RaftActors.Hosting.Catalog;
-using RaftActors.Internal.Timing;
+using RaftActors.Internal.Scheduling;
 
 namespace RaftActors.Hosting.Leaders;
 

@@ -1,7 +1,7 @@
 using System.Collections.Concurrent;
 using System.Diagnostics.Metrics;
 using RaftActors.Internal.Diagnostics;
-using RaftActors.Internal.MemberState;
+using RaftActors.Internal.Members;
 using RaftActors.Logs;
 
 namespace RaftActors.Hosting.Leaders;

@@ -1,5 +1,5 @@
-using RaftActors.Configuration;
-using RaftActors.Internal.MemberState;
+using RaftActors.Internal.Diagnostics;
+using RaftActors.Internal.Scheduling;
 using RaftActors.Logs;
 
 namespace RaftActors.Hosting.Leaders;

@@ -1,5 +1,5 @@
 using RaftActors.Features.Commands;
-using RaftActors.Internal.NodeServices;
+using RaftActors.Internal.Diagnostics.Resources;
 
 namespace RaftActors.Hosting.Problems;
 

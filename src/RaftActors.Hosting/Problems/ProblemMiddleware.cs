@@ -7,7 +7,7 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
-using RaftActors.Internal.Clients;
+using RaftActors.Internal.Client.Requests;
 
 namespace RaftActors.Hosting.Problems;
 

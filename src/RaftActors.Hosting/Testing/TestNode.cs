@@ -4,7 +4,7 @@ using Akka.Configuration;
 using Akka.Configuration.Hocon;
 using Akka.Event;
 using Akka.Hosting;
-using RaftActors.Configuration;
+using RaftActors.Internal.Configuration;
 using RaftActors.Transport;
 
 namespace RaftActors.Hosting.Testing;

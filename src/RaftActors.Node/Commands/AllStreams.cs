@@ -1,6 +1,8 @@
 using System.Diagnostics;
 using System.Text.Json.Nodes;
-using RaftActors.Internal.NodeServices;
+using RaftActors.Internal.Diagnostics;
+using RaftActors.Internal.Members;
+using RaftActors.Internal.Operations.Nodes;
 using RaftActors.Protocol;
 
 namespace RaftActors.Node.Commands;

@@ -1,6 +1,8 @@
 using Akka.Actor;
 using Akka.Configuration;
 using RaftActors.Configuration;
+using RaftActors.Internal.Operations.Nodes;
+using RaftActors.Internal.Operations.State;
 using RaftActors.Node.Watching;
 using RaftActors.Transport;
 

@@ -1,6 +1,6 @@
 using System.IO.Pipelines;
-using RaftActors.Internal.Backup;
-using RaftActors.Internal.Snapshots;
+using RaftActors.Internal.Members.Snapshots;
+using RaftActors.Internal.Operations.Backup;
 using RaftActors.Sqlite.Plain;
 
 namespace RaftActors.Node.Commands;

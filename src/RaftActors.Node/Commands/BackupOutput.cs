@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Globalization;
 using System.Text.Json.Nodes;
+using RaftActors.Internal.Diagnostics;
 using RaftActors.Node.Watching;
 
 namespace RaftActors.Node.Commands;

@@ -1,6 +1,6 @@
 using System.CommandLine;
 using RaftActors.Protocol;
-using static RaftActors.Administration.MembershipWords;
+using static RaftActors.Internal.Operations.Nodes.MembershipWords;
 
 namespace RaftActors.Node.Commands;
 

@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.Diagnostics;
-using RaftActors.Internal.NodeServices;
+using RaftActors.Internal.Diagnostics;
+using RaftActors.Internal.Members;
 using RaftActors.Protocol;
 
 namespace RaftActors.Node.Commands;

@@ -1,3 +1,4 @@
+using RaftActors.Internal.Diagnostics;
 using RaftActors.Protocol;
 
 namespace RaftActors.Node.Commands;

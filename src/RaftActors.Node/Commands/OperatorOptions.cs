@@ -1,4 +1,5 @@
 using System.CommandLine;
+using RaftActors.Internal.Diagnostics;
 using RaftActors.Protocol;
 
 namespace RaftActors.Node.Commands;

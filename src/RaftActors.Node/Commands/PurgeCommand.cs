@@ -1,8 +1,10 @@
 using System.CommandLine;
 using System.Globalization;
-using RaftActors.Internal.Purging;
+using RaftActors.Internal.Diagnostics;
+using RaftActors.Internal.Operations.Purge;
+using RaftActors.Internal.Operations.Requests;
 using RaftActors.Node.Watching;
-using Step = RaftActors.Internal.Purging.NodePurge.Step;
+using Step = RaftActors.Internal.Operations.Purge.NodePurge.Step;
 
 namespace RaftActors.Node.Commands;
 

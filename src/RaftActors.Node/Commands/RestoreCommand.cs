@@ -6,7 +6,7 @@ using Akka.Configuration;
 using RaftActors.Configuration;
 using RaftActors.Databases;
 using RaftActors.Hosting;
-using RaftActors.Internal.Backup;
+using RaftActors.Internal.Operations.Backup;
 using RaftActors.Journal;
 using RaftActors.Protocol;
 

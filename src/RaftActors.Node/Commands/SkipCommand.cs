@@ -1,4 +1,5 @@
 using System.CommandLine;
+using RaftActors.Internal.Operations.Requests;
 using RaftActors.Node.Watching;
 using RaftActors.Protocol;
 

@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.Globalization;
 using System.Runtime.InteropServices;
+using RaftActors.Internal.Operations.State;
 using RaftActors.Node.Queries;
 using RaftActors.Node.Watching;
 using RaftActors.Sqlite.Operators;

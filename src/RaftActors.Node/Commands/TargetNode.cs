@@ -1,5 +1,9 @@
 using System.Globalization;
-using RaftActors.Internal.NodeServices;
+using RaftActors.Internal.Diagnostics;
+using RaftActors.Internal.Members;
+using RaftActors.Internal.Operations.Nodes;
+using RaftActors.Internal.Operations.Requests;
+using RaftActors.Internal.Operations.State;
 
 namespace RaftActors.Node.Commands;
 

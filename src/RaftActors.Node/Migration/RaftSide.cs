@@ -1,5 +1,6 @@
 using Akka.Actor;
 using RaftActors.Hosting;
+using RaftActors.Internal.Operations.State;
 using RaftActors.Node.Commands;
 using RaftActors.Node.Watching;
 using RaftActors.Persistence.Client;

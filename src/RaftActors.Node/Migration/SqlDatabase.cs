@@ -7,7 +7,8 @@ using LinqToDB;
 using LinqToDB.Async;
 using LinqToDB.Data;
 using Microsoft.Data.Sqlite;
-using RaftActors.Internal.Databases;
+using RaftActors.Internal.Diagnostics;
+using RaftActors.Internal.Members.Log.Databases;
 
 namespace RaftActors.Node.Migration;
 

@@ -2,7 +2,7 @@ using Akka.Configuration;
 using Akka.Configuration.Hocon;
 using Akka.Persistence.Sql;
 using Akka.Persistence.Sql.Config;
-using RaftActors.Internal.Databases;
+using RaftActors.Internal.Diagnostics;
 using RaftActors.Persistence;
 
 namespace RaftActors.Node.Migration;

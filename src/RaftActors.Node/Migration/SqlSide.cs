@@ -7,7 +7,7 @@ using Akka.Persistence.Sql.Snapshot;
 using Akka.Streams;
 using LinqToDB;
 using LinqToDB.Async;
-using RaftActors.Internal.Databases;
+using RaftActors.Internal.Diagnostics;
 using RaftActors.Persistence.Format;
 
 namespace RaftActors.Node.Migration;

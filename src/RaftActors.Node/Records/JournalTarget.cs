@@ -1,5 +1,6 @@
 using System.CommandLine;
 using RaftActors.Hosting;
+using RaftActors.Internal.Diagnostics;
 using RaftActors.Node.Commands;
 using RaftActors.Node.Migration;
 using RaftActors.Node.Watching;

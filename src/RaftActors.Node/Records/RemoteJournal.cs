@@ -1,3 +1,4 @@
+using RaftActors.Internal.Operations.State;
 using RaftActors.Node.Migration;
 using RaftActors.Persistence.Format;
 

@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.Security.Cryptography;
+using RaftActors.Internal.Operations.State;
 using RaftActors.Node.Migration;
 using RaftActors.Node.Watching;
 using RaftActors.Persistence.Client;

@@ -1,3 +1,5 @@
+using RaftActors.Internal.Diagnostics;
+using RaftActors.Internal.Operations.Nodes;
 using RaftActors.Node.Commands;
 using RaftActors.Protocol;
 

@@ -1,3 +1,5 @@
+using RaftActors.Internal.Diagnostics;
+
 namespace RaftActors.Node.Watching;
 
 /// <summary>Finds what has changed between two looks at a cluster, for those who cannot hear its events.</summary>

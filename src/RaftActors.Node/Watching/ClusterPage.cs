@@ -5,7 +5,7 @@ using Microsoft.AspNetCore.Hosting;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using RaftActors.Hosting;
-using RaftActors.Internal.Databases;
+using RaftActors.Internal.Diagnostics;
 
 namespace RaftActors.Node.Watching;
 

@@ -1,3 +1,5 @@
+using RaftActors.Internal.Diagnostics;
+
 namespace RaftActors.Node.Watching;
 
 /// <summary>What one node answered when it was asked for its status.</summary>

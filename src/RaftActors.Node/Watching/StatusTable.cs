@@ -1,4 +1,5 @@
 using System.Globalization;
+using RaftActors.Internal.Diagnostics;
 using Spectre.Console;
 using Spectre.Console.Rendering;
 

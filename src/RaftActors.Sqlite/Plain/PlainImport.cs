@@ -1,6 +1,6 @@
 using Microsoft.Data.Sqlite;
 using RaftActors.Disk;
-using RaftActors.Internal.Stores;
+using RaftActors.Internal.Members.FsmCaller.Stores;
 using RaftActors.Sqlite.Ado;
 using RaftActors.Sqlite.Digests;
 using RaftActors.Sqlite.Files;

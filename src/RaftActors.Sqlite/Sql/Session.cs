@@ -1,5 +1,5 @@
 using Microsoft.Data.Sqlite;
-using RaftActors.Internal.Stores;
+using RaftActors.Internal.Members.FsmCaller.Stores;
 using RaftActors.Sqlite.Native;
 
 namespace RaftActors.Sqlite.Sql;

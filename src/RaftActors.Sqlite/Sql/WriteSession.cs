@@ -1,5 +1,5 @@
 using Microsoft.Data.Sqlite;
-using RaftActors.Internal.Stores;
+using RaftActors.Internal.Members.FsmCaller.Stores;
 using RaftActors.Sqlite.Digests;
 using RaftActors.Sqlite.Native;
 using static RaftActors.Sqlite.Native.Sqlite3;

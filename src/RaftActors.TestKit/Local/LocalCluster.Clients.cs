@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
 using System.Text;
-using RaftActors.Internal.Clients;
+using RaftActors.Internal.Client.Requests;
 using RaftActors.TestKit.Local;
 
 namespace RaftActors.TestKit;

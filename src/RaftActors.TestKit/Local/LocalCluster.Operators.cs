@@ -1,5 +1,5 @@
 using System.Collections.Immutable;
-using RaftActors.Internal.Streams;
+using RaftActors.Internal.Host;
 using RaftActors.TestKit.Local;
 
 namespace RaftActors.TestKit;

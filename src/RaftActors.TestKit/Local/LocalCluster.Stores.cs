@@ -1,4 +1,4 @@
-using RaftActors.Internal.TypedMachines;
+using RaftActors.Internal.Members.FsmCaller.Typed;
 using RaftActors.TestKit.Local;
 
 namespace RaftActors.TestKit;

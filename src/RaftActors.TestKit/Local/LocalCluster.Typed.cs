@@ -1,9 +1,9 @@
 using Akka.Actor;
 using RaftActors.Features.Readers;
-using RaftActors.Internal.Codecs;
-using RaftActors.Internal.TypedMachines;
+using RaftActors.Internal.Client.Codecs;
+using RaftActors.Internal.Client.Readers;
+using RaftActors.Internal.Members.FsmCaller.Typed;
 using RaftActors.Internal.Values;
-using RaftActors.Internal.Versions;
 using RaftActors.TestKit.Local;
 
 namespace RaftActors.TestKit;
@@ -45,7 +45,7 @@ public sealed partial class LocalCluster
         ObjectCodec codec = CodecOf(member);
         ITypedMachine machine = MemberOf(member).StateMachine as ITypedMachine ?? throw Error($"member {member} has no typed state machine");
         EmittedEvents events = machine.Tables.Get<ReaderTable>().Events;
-        return [.. events.After(0).SelectMany(command => Internal.Readers.AppliedEntry.DecodeEvents(command.Both, codec))];
+        return [.. events.After(0).SelectMany(command => AppliedEntry.DecodeEvents(command.Both, codec))];
     }
 
     /// <summary>Proposes a command at a member; the answer arrives as time advances.</summary>

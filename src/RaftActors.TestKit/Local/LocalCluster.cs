@@ -3,7 +3,7 @@ using Akka.Actor;
 using Akka.Configuration;
 using Akka.Event;
 using RaftActors.Internal.Diagnostics;
-using RaftActors.Internal.TypedMachines;
+using RaftActors.Internal.Members.FsmCaller.Typed;
 using RaftActors.TestKit.Local;
 using RaftActors.TestKit.Simulation;
 

@@ -1,5 +1,5 @@
 using RaftActors.Features.Commands;
-using RaftActors.Internal.Codecs;
+using RaftActors.Internal.Client.Codecs;
 using RaftActors.Internal.Values;
 
 namespace RaftActors.TestKit.Local;

@@ -3,10 +3,10 @@ using Akka.Event;
 using RaftActors.Disk;
 using RaftActors.Features.Commands;
 using RaftActors.Features.Readers;
-using RaftActors.Internal.Codecs;
-using RaftActors.Internal.TypedMachines;
+using RaftActors.Internal.Client.Codecs;
+using RaftActors.Internal.Members.FsmCaller.Deployments;
+using RaftActors.Internal.Members.FsmCaller.Typed;
 using RaftActors.Internal.Values;
-using RaftActors.Internal.Versions;
 
 namespace RaftActors.TestKit.Replay;
 

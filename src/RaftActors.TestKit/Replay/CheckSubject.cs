@@ -1,5 +1,5 @@
 using Akka.Configuration;
-using RaftActors.Internal.Codecs;
+using RaftActors.Internal.Client.Codecs;
 
 namespace RaftActors.TestKit.Replay;
 

@@ -1,6 +1,6 @@
 using System.Globalization;
+using RaftActors.Internal.Members.FsmCaller.Deployments;
 using RaftActors.Internal.Values;
-using RaftActors.Internal.Versions;
 
 namespace RaftActors.TestKit.Replay;
 

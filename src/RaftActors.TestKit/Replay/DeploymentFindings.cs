@@ -1,5 +1,5 @@
+using RaftActors.Internal.Members.FsmCaller.Deployments;
 using RaftActors.Internal.Values;
-using RaftActors.Internal.Versions;
 using static RaftActors.Internal.Values.TypeChange.Kind;
 
 namespace RaftActors.TestKit.Replay;

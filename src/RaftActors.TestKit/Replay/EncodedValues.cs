@@ -1,4 +1,4 @@
-using RaftActors.Internal.Codecs;
+using RaftActors.Internal.Client.Codecs;
 using RaftActors.Internal.Values;
 
 namespace RaftActors.TestKit.Replay;

@@ -2,7 +2,7 @@ using System.Diagnostics;
 using Akka.Actor;
 using Akka.Event;
 using RaftActors.Features.Commands;
-using RaftActors.Internal.TypedMachines;
+using RaftActors.Internal.Members.FsmCaller.Typed;
 using RaftActors.TestKit.Simulation;
 
 namespace RaftActors.TestKit.Replay;

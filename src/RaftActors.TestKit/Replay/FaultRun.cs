@@ -4,8 +4,7 @@ using Akka.Configuration;
 using RaftActors.Features.Commands;
 using RaftActors.Features.Readers;
 using RaftActors.Features.Versions;
-using RaftActors.Internal.Codecs;
-using RaftActors.Internal.TypedMachines;
+using RaftActors.Internal.Members.FsmCaller.Typed;
 using RaftActors.TestKit.Simulation;
 
 namespace RaftActors.TestKit.Replay;

@@ -1,6 +1,6 @@
 using RaftActors.Features.Timers;
-using RaftActors.Internal.Codecs;
-using RaftActors.Internal.TypedMachines;
+using RaftActors.Internal.Client.Codecs;
+using RaftActors.Internal.Members.FsmCaller.Typed;
 using RaftActors.Internal.Values;
 
 namespace RaftActors.TestKit.Replay;

@@ -1,5 +1,5 @@
 using RaftActors.Disk;
-using RaftActors.Internal.Stores;
+using RaftActors.Internal.Members.FsmCaller.Stores;
 
 namespace RaftActors.TestKit.Replay;
 

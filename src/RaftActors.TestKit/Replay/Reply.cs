@@ -1,5 +1,5 @@
-using RaftActors.Internal.Codecs;
-using RaftActors.Internal.StateMachine;
+using RaftActors.Internal.Client.Codecs;
+using RaftActors.Internal.Members.FsmCaller;
 
 namespace RaftActors.TestKit.Replay;
 

@@ -1,6 +1,6 @@
 using RaftActors.Features.Commands;
 using RaftActors.Features.Versions;
-using RaftActors.Internal.Codecs;
+using RaftActors.Internal.Client.Codecs;
 using RaftActors.Internal.Values;
 using RaftActors.TestKit.Simulation;
 

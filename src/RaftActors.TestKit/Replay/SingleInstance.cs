@@ -3,8 +3,8 @@ using RaftActors.Features.Commands;
 using RaftActors.Features.Readers;
 using RaftActors.Features.Tables;
 using RaftActors.Features.Timers;
-using RaftActors.Internal.Codecs;
-using RaftActors.Internal.TypedMachines;
+using RaftActors.Internal.Client.Codecs;
+using RaftActors.Internal.Members.FsmCaller.Typed;
 
 namespace RaftActors.TestKit.Replay;
 

@@ -1,7 +1,7 @@
 using RaftActors.Features.Tables;
 using RaftActors.Features.Timers;
-using RaftActors.Internal.Stores;
-using RaftActors.Internal.TypedMachines;
+using RaftActors.Internal.Members.FsmCaller.Stores;
+using RaftActors.Internal.Members.FsmCaller.Typed;
 using RaftActors.Internal.Values;
 
 namespace RaftActors.TestKit.Replay;

@@ -1,5 +1,5 @@
 using Akka.Configuration;
-using RaftActors.Configuration.Hocon;
+using RaftActors.Internal.Configuration.Hocon;
 
 namespace RaftActors.Configuration;
 

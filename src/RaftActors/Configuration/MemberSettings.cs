@@ -3,7 +3,7 @@ using System.Globalization;
 using Akka.Configuration;
 using Akka.Configuration.Hocon;
 
-namespace RaftActors.Configuration;
+namespace RaftActors.Internal.Configuration;
 
 /// <summary>Reads <c>members</c> of an element of <c>raft-actors.streams</c>: what the nodes are in this stream at its first start, where that is not a voter like the others.</summary>
 internal static class MemberSettings

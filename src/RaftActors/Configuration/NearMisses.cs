@@ -1,7 +1,9 @@
 using Akka.Configuration;
 using Akka.Configuration.Hocon;
+using RaftActors.Configuration;
+using RaftActors.Internal.Configuration.Hocon;
 
-namespace RaftActors.Configuration;
+namespace RaftActors.Internal.Configuration;
 
 /// <summary>Finds misspelt and misplaced keys outside <c>raft-actors</c>, where Akka ignores whatever it does not know.</summary>
 internal static class NearMisses

@@ -1,7 +1,7 @@
 using System.Globalization;
 using Akka.Actor;
 
-namespace RaftActors.Configuration;
+namespace RaftActors.Internal.Configuration;
 
 /// <summary>Reads the two forms of a member's address.</summary>
 internal static class PeerAddress

@@ -3,7 +3,7 @@ using System.Globalization;
 using Akka.Configuration;
 using Akka.Configuration.Hocon;
 
-namespace RaftActors.Configuration;
+namespace RaftActors.Internal.Configuration;
 
 /// <summary>Reads <c>quorum</c> of an element of <c>raft-actors.streams</c>: how many members decide at the first start, and who is in which group.</summary>
 internal static class QuorumSettings

@@ -6,6 +6,7 @@ using System.Text;
 using Akka.Configuration;
 using Akka.Configuration.Hocon;
 using RaftActors.Dispatch;
+using RaftActors.Internal.Configuration;
 
 namespace RaftActors.Configuration;
 

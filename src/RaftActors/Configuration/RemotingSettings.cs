@@ -1,5 +1,6 @@
 using System.ComponentModel;
 using Akka.Configuration;
+using RaftActors.Internal.Configuration;
 
 namespace RaftActors.Configuration;
 

@@ -1,4 +1,4 @@
-namespace RaftActors.Configuration;
+namespace RaftActors.Internal.Configuration;
 
 /// <summary>A property that <see cref="SettingsReader.All"/> reads from the configuration, by its type.</summary>
 /// <param name="key">The key; null for the property's name: <c>MaxBatchBytes</c> is <c>max-batch-bytes</c>.</param>

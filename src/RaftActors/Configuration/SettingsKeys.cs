@@ -1,7 +1,7 @@
 using Akka.Configuration;
 using Akka.Configuration.Hocon;
 
-namespace RaftActors.Configuration;
+namespace RaftActors.Internal.Configuration;
 
 /// <summary>Finds keys that nobody reads. The keys of reference.conf are the only ones there are.</summary>
 internal static class SettingsKeys

@@ -1,8 +1,9 @@
 using System.Globalization;
 using System.Reflection;
 using Akka.Configuration;
+using RaftActors.Internal.Configuration.Hocon;
 
-namespace RaftActors.Configuration;
+namespace RaftActors.Internal.Configuration;
 
 /// <summary>Reads values of one section and turns whatever is wrong with them into one exception that names key, value and what is allowed.</summary>
 internal sealed class SettingsReader(Config config, string section)

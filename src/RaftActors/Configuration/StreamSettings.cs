@@ -1,6 +1,7 @@
 using System.ComponentModel;
 using Akka.Configuration;
 using RaftActors.Features;
+using RaftActors.Internal.Configuration;
 
 namespace RaftActors.Configuration;
 

@@ -1,7 +1,8 @@
 using Akka.Actor;
 using Akka.Configuration;
+using RaftActors.Configuration;
 
-namespace RaftActors.Configuration;
+namespace RaftActors.Internal.Configuration;
 
 /// <summary>
 /// Puts the defaults and the serializers of RaftActors below the configuration of an actor system. Akka recreates all serializers from the

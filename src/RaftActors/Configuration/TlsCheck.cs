@@ -4,10 +4,12 @@ using Akka.Configuration;
 using Akka.Event;
 using Akka.Remote;
 using Akka.Remote.Transport.DotNetty;
-using RaftActors.Internal.Diagnostics;
+using RaftActors.Internal.Configuration.Hocon;
+using RaftActors.Internal.Diagnostics.LogLines;
 using RaftActors.Internal.Network;
+using RaftActors.Internal.Network.Adapter;
 
-namespace RaftActors.Configuration;
+namespace RaftActors.Internal.Configuration;
 
 /// <summary>Refuses settings under which TLS is meant but would not be in force, and warns of those that work but are unsafe.</summary>
 internal static class TlsCheck

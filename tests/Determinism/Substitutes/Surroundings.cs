@@ -6,8 +6,8 @@ namespace RaftActors.Determinism.Substitutes;
 
 /// <summary>What a process can learn about its machine is the same in every run.</summary>
 [Replaces(typeof(Environment), typeof(GC), typeof(DriveInfo), typeof(AppDomain), typeof(MethodBase), typeof(PosixSignalRegistration),
-    "RaftActors.Threads.ThreadSignal", "RaftActors.Internal.NodeServices.FailoverWarmup", "RaftActors.Internal.Wire.SharedPort",
-    "RaftActors.Internal.NodeServices.FileUsage")]
+    "RaftActors.Threads.ThreadSignal", "RaftActors.Internal.Scheduling.FailoverWarmup", "RaftActors.Internal.Network.Remoting.SharedPort",
+    "RaftActors.Internal.Diagnostics.Resources.FileUsage")]
 public static class Surroundings
 {
     public static int ProcessorCount() => 2;

@@ -1,7 +1,7 @@
 using System.Reflection;
 using System.Reflection.Emit;
 using RaftActors.Hosting.Catalog;
-using RaftActors.Internal.Catalogs;
+using RaftActors.Internal.Host.Catalogs;
 
 namespace RaftActors.Hosting.Tests.Catalog;
 

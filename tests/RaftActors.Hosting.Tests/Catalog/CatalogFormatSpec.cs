@@ -1,7 +1,7 @@
 using System.Text;
 using System.Text.Json;
 using RaftActors.Hosting.Catalog;
-using RaftActors.Internal.Catalogs;
+using RaftActors.Internal.Host.Catalogs;
 using RaftActors.Tests.Shared;
 
 namespace RaftActors.Hosting.Tests.Catalog;

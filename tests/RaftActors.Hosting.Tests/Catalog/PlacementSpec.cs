@@ -1,7 +1,7 @@
 using RaftActors.Hosting.Catalog;
-using RaftActors.Internal.Catalogs;
+using RaftActors.Internal.Host.Catalogs;
 using RaftActors.Tests.Shared;
-using static RaftActors.Internal.Catalogs.CatalogCommand;
+using static RaftActors.Internal.Host.Catalogs.CatalogCommand;
 
 namespace RaftActors.Hosting.Tests.Catalog;
 

@@ -1,4 +1,4 @@
-using RaftActors.Internal.NodeServices;
+using RaftActors.Internal.Diagnostics.Crashes;
 
 namespace RaftActors.Hosting.Tests.Crashes;
 

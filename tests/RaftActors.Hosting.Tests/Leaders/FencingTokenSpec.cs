@@ -1,6 +1,6 @@
 using System.Text;
-using RaftActors.Internal.Backup;
-using RaftActors.Internal.Catalogs;
+using RaftActors.Internal.Host.Catalogs;
+using RaftActors.Internal.Operations.Backup;
 
 namespace RaftActors.Hosting.Tests.Leaders;
 

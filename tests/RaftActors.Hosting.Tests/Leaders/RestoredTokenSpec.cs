@@ -1,7 +1,7 @@
 using Akka.Hosting;
 using Microsoft.Extensions.DependencyInjection;
 using RaftActors.Hosting.Tests.Catalog;
-using RaftActors.Internal.Catalogs;
+using RaftActors.Internal.Host.Catalogs;
 using RaftActors.Tests.Shared;
 
 namespace RaftActors.Hosting.Tests.Leaders;

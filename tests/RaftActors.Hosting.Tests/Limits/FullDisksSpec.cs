@@ -4,7 +4,9 @@ using Microsoft.Extensions.Diagnostics.HealthChecks;
 using RaftActors.Administration;
 using RaftActors.Hosting.Problems;
 using RaftActors.Hosting.Tests.Catalog;
-using RaftActors.Internal.NodeServices;
+using RaftActors.Internal.Diagnostics.Resources;
+using RaftActors.Internal.Members;
+using RaftActors.Internal.Operations.Requests;
 using RaftActors.Tests.Shared;
 
 namespace RaftActors.Hosting.Tests.Limits;

@@ -1,6 +1,6 @@
 using Akka.Configuration;
 using RaftActors.Configuration;
-using RaftActors.Internal.NodeServices;
+using RaftActors.Internal.Diagnostics.Resources;
 using RaftActors.Tests.Shared;
 
 namespace RaftActors.Hosting.Tests.Limits;

@@ -1,7 +1,7 @@
 using System.Text.Json.Nodes;
 using Microsoft.AspNetCore.Http;
-using RaftActors.Administration;
 using RaftActors.Hosting.Dashboard;
+using RaftActors.Internal.Diagnostics;
 
 namespace RaftActors.Hosting.Tests.Monitoring;
 

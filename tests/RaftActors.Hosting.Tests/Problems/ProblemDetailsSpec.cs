@@ -5,7 +5,7 @@ using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Mvc;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
-using RaftActors.Internal.Codecs;
+using RaftActors.Internal.Client.Codecs;
 
 namespace RaftActors.Hosting.Tests.Problems;
 

@@ -2,7 +2,7 @@ using System.Collections.Concurrent;
 using System.Globalization;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
-using RaftActors.Internal.Catalogs;
+using RaftActors.Internal.Host.Catalogs;
 using RaftActors.Tests.Shared;
 using RaftActors.Tests.Shared.Virtual;
 

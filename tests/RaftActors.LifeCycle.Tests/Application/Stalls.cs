@@ -1,4 +1,4 @@
-using RaftActors.Internal.Clients;
+using RaftActors.Internal.Client.Requests;
 
 namespace RaftActors.LifeCycle.Tests.Application;
 

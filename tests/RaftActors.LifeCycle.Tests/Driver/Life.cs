@@ -1,5 +1,5 @@
 using RaftActors.Internal.Diagnostics;
-using RaftActors.Internal.Queries;
+using RaftActors.Internal.Members.FsmCaller.Inspection;
 using RaftActors.LifeCycle.Tests.Model;
 using RaftActors.Tests.Shared.Virtual;
 

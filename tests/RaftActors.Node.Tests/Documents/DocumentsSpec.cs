@@ -1,6 +1,7 @@
 using System.Text.RegularExpressions;
 using Akka.Configuration;
 using RaftActors.Configuration;
+using RaftActors.Internal.Configuration;
 using RaftActors.Journal;
 using RaftActors.Protocol;
 using RaftActors.TestKit;

@@ -3,6 +3,8 @@ extern alias Node;
 using System.Runtime.CompilerServices;
 using Akka.Configuration;
 using Microsoft.Data.Sqlite;
+using RaftActors.Internal.Operations.Nodes;
+using RaftActors.Internal.Operations.State;
 using Node::RaftActors.Node.Migration;
 using RaftActors.Administration;
 using RaftActors.Persistence.Format;

@@ -2,6 +2,8 @@ extern alias Node;
 
 using Akka.Actor;
 using Akka.Persistence.Query;
+using RaftActors.Internal.Operations.Nodes;
+using RaftActors.Internal.Operations.State;
 using Node::RaftActors.Node.Records;
 using RaftActors.Administration;
 using RaftActors.Persistence.Format;

@@ -1,6 +1,6 @@
 using Microsoft.Data.Sqlite;
-using RaftActors.Internal.Clients;
-using RaftActors.Internal.Codecs;
+using RaftActors.Internal.Client.Codecs;
+using RaftActors.Internal.Client.Requests;
 using RaftActors.Persistence.Format;
 using RaftActors.TestKit;
 

@@ -206,5 +206,5 @@ public sealed class FailureSpec
     }
 
     private static bool IsFull(Exception? failure) => typeof(IStateStore).Assembly
-        .GetType("RaftActors.Internal.Databases.StorageTrouble")!.GetMethod("IsFull")!.Invoke(null, [failure]) is true;
+        .GetType("RaftActors.Internal.Diagnostics.StorageTrouble")!.GetMethod("IsFull")!.Invoke(null, [failure]) is true;
 }

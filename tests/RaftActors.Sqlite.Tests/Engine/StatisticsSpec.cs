@@ -1,5 +1,5 @@
 using Dapper;
-using RaftActors.Internal.Stores;
+using RaftActors.Internal.Members.FsmCaller.Stores;
 
 namespace RaftActors.Sqlite.Tests.Engine;
 

@@ -1,7 +1,7 @@
 using System.Globalization;
 using Dapper;
 using Microsoft.EntityFrameworkCore;
-using RaftActors.Internal.Stores;
+using RaftActors.Internal.Members.FsmCaller.Stores;
 using RaftActors.Sqlite.Ado;
 using RaftActors.Sqlite.Native;
 using RaftActors.Sqlite.Tests.Engine;

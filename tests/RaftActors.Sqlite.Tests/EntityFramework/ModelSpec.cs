@@ -3,7 +3,7 @@ using Microsoft.EntityFrameworkCore.ChangeTracking;
 using Microsoft.EntityFrameworkCore.Diagnostics;
 using Microsoft.EntityFrameworkCore.ValueGeneration;
 using RaftActors.EntityFrameworkCore;
-using RaftActors.Internal.Queries;
+using RaftActors.Internal.Members.FsmCaller.Inspection;
 using RaftActors.Tests.Shared;
 
 namespace RaftActors.Sqlite.Tests.EntityFramework;

@@ -1,7 +1,7 @@
 using System.Text;
 using Dapper;
 using Microsoft.Data.Sqlite;
-using RaftActors.Internal.Stores;
+using RaftActors.Internal.Members.FsmCaller.Stores;
 using RaftActors.Sqlite.Plain;
 using RaftActors.Tests.Shared;
 

@@ -1,6 +1,6 @@
 using Microsoft.Extensions.DependencyInjection;
 using RaftActors.Hosting;
-using RaftActors.Internal.Queries;
+using RaftActors.Internal.Members.FsmCaller.Inspection;
 using RaftActors.Sqlite.Tests.Services;
 using RaftActors.TestKit;
 using RaftActors.Tests.Shared;

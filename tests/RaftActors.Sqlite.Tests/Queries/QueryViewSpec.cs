@@ -1,6 +1,6 @@
 using System.Data;
 using Dapper;
-using RaftActors.Internal.Stores;
+using RaftActors.Internal.Members.FsmCaller.Stores;
 using RaftActors.Sqlite.Tests.Engine;
 using RaftActors.Tests.Shared;
 

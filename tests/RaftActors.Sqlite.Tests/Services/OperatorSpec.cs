@@ -1,6 +1,8 @@
 using System.Text.Json;
 using RaftActors.Administration;
-using RaftActors.Internal.Codecs;
+using RaftActors.Internal.Client.Codecs;
+using RaftActors.Internal.Operations.Nodes;
+using RaftActors.Internal.Operations.State;
 using RaftActors.Sqlite.Operators;
 using RaftActors.Tests.Shared;
 

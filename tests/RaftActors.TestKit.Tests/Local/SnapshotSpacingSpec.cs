@@ -1,6 +1,6 @@
 using Akka.Configuration;
 using RaftActors.Configuration;
-using RaftActors.Internal.Compaction;
+using RaftActors.Internal.Members.Node.Compaction;
 using RaftActors.Protocol;
 
 namespace RaftActors.TestKit.Tests.Local;

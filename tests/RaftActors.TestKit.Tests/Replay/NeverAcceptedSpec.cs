@@ -1,4 +1,5 @@
 using System.Text;
+using RaftActors.Internal.Client.Codecs;
 
 namespace RaftActors.TestKit.Tests.Replay;
 
@@ -40,7 +41,7 @@ public sealed class NeverAcceptedSpec : IDisposable
     {
         await CheckAsync(systemClock: false, new Borrow());
         string command = Convert.ToBase64String([3, .. Encoding.UTF8.GetBytes("Shop/Extend {}")]);
-        string rejection = Convert.ToBase64String(Internal.Codecs.ObjectCodec.EncodeRejection("No."));
+        string rejection = Convert.ToBase64String(ObjectCodec.EncodeRejection("No."));
         await File.WriteAllTextAsync(
             Path.Combine(_samples, "old.json"),
             $$"""{ "Version": 0, "Steps": [{ "Text": "", "Command": "{{command}}", "Result": "{{rejection}}" }], "Snapshot": null }""");

@@ -1,4 +1,4 @@
-using RaftActors.Internal.Codecs;
+using RaftActors.Internal.Client.Codecs;
 using RaftActors.Protocol;
 using RaftActors.Remoting;
 using static RaftActors.TestKit.Tests.Replicas.Notebook;

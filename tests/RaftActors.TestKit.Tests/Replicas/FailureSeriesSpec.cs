@@ -1,6 +1,6 @@
 using System.Text.Json;
 using Akka.Configuration;
-using RaftActors.Internal.Codecs;
+using RaftActors.Internal.Client.Codecs;
 using RaftActors.Protocol;
 using RaftActors.TestKit.Tests.Tables;
 using static RaftActors.TestKit.Tests.Replicas.Clusters;

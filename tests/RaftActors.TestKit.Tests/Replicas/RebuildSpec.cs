@@ -1,4 +1,4 @@
-using RaftActors.Internal.Snapshots;
+using RaftActors.Internal.Members.Snapshots;
 using RaftActors.Protocol;
 using static RaftActors.TestKit.Tests.Replicas.Clusters;
 

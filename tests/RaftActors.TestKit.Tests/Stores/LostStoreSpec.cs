@@ -1,4 +1,4 @@
-using RaftActors.Internal.Stores;
+using RaftActors.Internal.Members.FsmCaller.Stores;
 using RaftActors.Protocol;
 using RaftActors.TestKit.Tests.Replicas;
 using static RaftActors.TestKit.Tests.Replicas.Clusters;

@@ -1,6 +1,6 @@
 using Akka.Actor;
-using RaftActors.Internal.Codecs;
-using RaftActors.Internal.Stores;
+using RaftActors.Internal.Client.Codecs;
+using RaftActors.Internal.Members.FsmCaller.Stores;
 using RaftActors.Protocol;
 using RaftActors.TestKit.Tests.Replicas;
 

@@ -1,5 +1,5 @@
 using Akka.Configuration;
-using RaftActors.Configuration;
+using RaftActors.Internal.Configuration;
 
 namespace RaftActors.Tests.AkkaAssumptions;
 

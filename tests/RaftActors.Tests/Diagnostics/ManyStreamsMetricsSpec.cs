@@ -1,11 +1,10 @@
 using System.Diagnostics.Metrics;
 using OpenTelemetry;
 using OpenTelemetry.Metrics;
-using RaftActors.Administration;
 using RaftActors.Configuration;
 using RaftActors.Features.Tables;
+using RaftActors.Internal.Configuration;
 using RaftActors.Internal.Diagnostics;
-using RaftActors.Internal.MemberState;
 using Xunit;
 
 namespace RaftActors.Tests.Diagnostics;

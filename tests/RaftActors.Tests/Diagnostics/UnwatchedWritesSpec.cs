@@ -1,7 +1,7 @@
 using System.Diagnostics;
 using System.Diagnostics.Metrics;
 using RaftActors.Configuration;
-using RaftActors.Internal.Clients;
+using RaftActors.Internal.Client.Requests;
 using RaftActors.Internal.Diagnostics;
 using RaftActors.Tests.Shared;
 using Xunit;

@@ -2,7 +2,8 @@ using Akka.Actor;
 using Akka.Configuration;
 using Akka.Event;
 using RaftActors.Configuration;
-using RaftActors.Internal.Clients;
+using RaftActors.Internal.Client.Requests;
+using RaftActors.Internal.Members;
 
 namespace RaftActors.Tests.Support;
 

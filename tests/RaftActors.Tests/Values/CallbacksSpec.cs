@@ -1,5 +1,5 @@
 using System.Runtime.Serialization;
-using RaftActors.Internal.TypedMachines;
+using RaftActors.Internal.Members.FsmCaller.Typed;
 
 namespace RaftActors.Tests.Values;
 

@@ -1,5 +1,5 @@
 using System.Text;
-using RaftActors.Internal.Codecs;
+using RaftActors.Internal.Client.Codecs;
 using RaftActors.Internal.Values;
 
 namespace RaftActors.Tests.Values;

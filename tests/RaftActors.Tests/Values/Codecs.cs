@@ -1,7 +1,7 @@
 using System.Text;
 using Akka.Actor;
-using RaftActors.Internal.Codecs;
-using RaftActors.Internal.TypedMachines;
+using RaftActors.Internal.Client.Codecs;
+using RaftActors.Internal.Members.FsmCaller.Typed;
 using RaftActors.Internal.Values;
 
 namespace RaftActors.Tests.Values;

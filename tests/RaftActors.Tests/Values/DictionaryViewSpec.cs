@@ -1,6 +1,6 @@
 using System.Collections.ObjectModel;
 using System.Text;
-using RaftActors.Internal.TypedMachines;
+using RaftActors.Internal.Members.FsmCaller.Typed;
 
 namespace RaftActors.Tests.Values;
 

@@ -1,7 +1,7 @@
 using RaftActors.Features.Readers;
-using RaftActors.Internal.Readers;
+using RaftActors.Internal.Client.Readers;
+using RaftActors.Internal.Members.FsmCaller.Deployments;
 using RaftActors.Internal.Values;
-using RaftActors.Internal.Versions;
 
 namespace RaftActors.Tests.Values;
 

@@ -1,8 +1,8 @@
 using System.Text;
 using RaftActors.Features.Versions;
-using RaftActors.Internal.TypedMachines;
+using RaftActors.Internal.Client.Codecs;
+using RaftActors.Internal.Members.FsmCaller.Typed;
 using RaftActors.Internal.Values;
-using RaftActors.Internal.Versions;
 
 namespace RaftActors.Tests.Values;
 

@@ -29,7 +29,7 @@ public sealed class FrozenValuesSpec(Codecs codecs) : IClassFixture<Codecs>
                 $"{t.Name}:{string.Concat(StoredMember.Of(t).Where(m => !m.IsIgnored).Select(m => $" {m.Name}"))}"),
         ];
         string[] written = [.. values.Select(Text), .. fields];
-        string[] frozen = File.ReadAllLines(Path.Combine(AppContext.BaseDirectory, "Formats", "typed-values.txt"));
+        string[] frozen = File.ReadAllLines(Path.Combine(AppContext.BaseDirectory, "Compatibility", "typed-values.txt"));
 
         Assert.Equal(frozen, written);
         Assert.All(frozen[..values.Length], line => Assert.Equal(line, Text(codecs.Decode<object>(Codecs.Stored(line)))));
@@ -38,7 +38,7 @@ public sealed class FrozenValuesSpec(Codecs codecs) : IClassFixture<Codecs>
     [Fact]
     public void Definitions_of_time_zones_and_cultures_must_be_read_as_in_the_sample()
     {
-        string[] frozen = File.ReadAllLines(Path.Combine(AppContext.BaseDirectory, "Formats", "typed-definitions.txt"));
+        string[] frozen = File.ReadAllLines(Path.Combine(AppContext.BaseDirectory, "Compatibility", "typed-definitions.txt"));
         TimeZoneInfo zone = codecs.Decode<TimeZoneInfo>(Codecs.Stored(frozen[0]));
         CultureInfo culture = codecs.Decode<CultureInfo>(Codecs.Stored(frozen[1]));
 

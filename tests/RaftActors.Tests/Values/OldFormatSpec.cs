@@ -1,5 +1,5 @@
 using Akka.Actor;
-using RaftActors.Internal.TypedMachines;
+using RaftActors.Internal.Members.FsmCaller.Typed;
 using RaftActors.Internal.Values;
 
 namespace RaftActors.Tests.Values;

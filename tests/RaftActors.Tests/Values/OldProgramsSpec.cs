@@ -2,8 +2,8 @@ using System.Collections;
 using System.Xml.Linq;
 using Akka.Actor;
 using Akka.Event;
-using RaftActors.Internal.Codecs;
-using RaftActors.Internal.TypedMachines;
+using RaftActors.Internal.Client.Codecs;
+using RaftActors.Internal.Members.FsmCaller.Typed;
 using RaftActors.TestKit;
 
 namespace RaftActors.Tests.Values;

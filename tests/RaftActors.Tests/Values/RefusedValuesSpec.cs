@@ -1,9 +1,9 @@
 using System.Collections.Immutable;
 using Akka.Actor;
-using RaftActors.Internal.Codecs;
-using RaftActors.Internal.TypedMachines;
+using RaftActors.Internal.Client.Codecs;
+using RaftActors.Internal.Members.FsmCaller.Typed;
 using RaftActors.Internal.Values;
-using RaftActors.Tests.Typed;
+using RaftActors.Tests.Api.Streams;
 
 namespace RaftActors.Tests.Values;
 

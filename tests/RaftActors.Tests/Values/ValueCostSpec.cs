@@ -1,6 +1,6 @@
 using System.Diagnostics;
-using RaftActors.Internal.Codecs;
-using RaftActors.Internal.TypedMachines;
+using RaftActors.Internal.Client.Codecs;
+using RaftActors.Internal.Members.FsmCaller.Typed;
 using RaftActors.Internal.Values;
 using RaftActors.Tests.Shared;
 using Xunit.Abstractions;

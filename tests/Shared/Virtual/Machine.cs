@@ -2,7 +2,7 @@ using System.Text.Json;
 using Akka.Actor;
 using Akka.Configuration;
 using Akka.Dispatch;
-using RaftActors.Internal.NodeServices;
+using RaftActors.Internal.Diagnostics.Crashes;
 
 namespace RaftActors.Tests.Shared.Virtual;
 

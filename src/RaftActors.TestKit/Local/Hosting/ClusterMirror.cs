@@ -1,4 +1,4 @@
-using RaftActors.Internal.NodeServices;
+using RaftActors.Internal.Members;
 using RaftActors.Persistence;
 using RaftActors.TestKit.Simulation;
 

@@ -1,3 +1,5 @@
+using RaftActors.Internal.Members.FsmCaller.Typed;
+
 namespace RaftActors.TestKit.Local;
 
 /// <summary>A member over all its lives: what survives a crash, and what is known of it.</summary>
@@ -35,7 +37,7 @@ internal sealed class LocalMember(NodeId id, LocalJournalStore store)
     public object? TypedStateMachine { get; set; }
 
     /// <summary>The object in use, which is another one after a move to disk.</summary>
-    public object? Application => (StateMachine as Internal.TypedMachines.ITypedMachine)?.Application;
+    public object? Application => (StateMachine as ITypedMachine)?.Application;
 
     /// <summary>The highest entry of a client that this life has applied.</summary>
     public LogIndex LastApplied { get; set; }

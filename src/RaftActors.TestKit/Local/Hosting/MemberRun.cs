@@ -1,9 +1,9 @@
 using System.Collections.Concurrent;
 using Akka.Actor;
 using Akka.Dispatch;
-using RaftActors.Internal.Clients;
-using RaftActors.Internal.StateMachine;
-using RaftActors.Internal.Stores;
+using RaftActors.Internal.Client.Requests;
+using RaftActors.Internal.Members.FsmCaller;
+using RaftActors.Internal.Members.FsmCaller.Stores;
 
 namespace RaftActors.TestKit.Local;
 

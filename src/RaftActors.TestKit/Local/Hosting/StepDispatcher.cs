@@ -1,6 +1,6 @@
 using Akka.Configuration;
 using Akka.Dispatch;
-using RaftActors.Internal.Dispatch;
+using RaftActors.Internal.Scheduling;
 
 namespace RaftActors.TestKit.Local;
 

@@ -1,5 +1,5 @@
 using Akka.Actor;
-using RaftActors.Internal.Wire;
+using RaftActors.Internal.Network.Frames;
 using RaftActors.Remoting;
 using RaftActors.TestKit.Simulation;
 

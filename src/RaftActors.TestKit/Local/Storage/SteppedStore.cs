@@ -1,4 +1,4 @@
-using RaftActors.Internal.Stores;
+using RaftActors.Internal.Members.FsmCaller.Stores;
 
 namespace RaftActors.TestKit.Local;
 

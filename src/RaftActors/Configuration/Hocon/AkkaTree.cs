@@ -1,7 +1,7 @@
 using Akka.Configuration;
 using Akka.Configuration.Hocon;
 
-namespace RaftActors.Configuration.Hocon;
+namespace RaftActors.Internal.Configuration.Hocon;
 
 /// <summary>Makes Akka's configuration from values that are worked out, so that Akka's parser has nothing to read.</summary>
 internal sealed class AkkaTree

@@ -1,6 +1,6 @@
 using System.Text;
 
-namespace RaftActors.Configuration.Hocon;
+namespace RaftActors.Internal.Configuration.Hocon;
 
 /// <summary>Values side by side on a line: texts join, lists join, sections merge.</summary>
 internal static class Concatenation

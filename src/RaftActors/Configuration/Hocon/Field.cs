@@ -1,4 +1,4 @@
-namespace RaftActors.Configuration.Hocon;
+namespace RaftActors.Internal.Configuration.Hocon;
 
 /// <summary>
 /// A key with every value that was assigned to it, the oldest first. An older one counts while the newer is a section, which is merged

@@ -1,4 +1,6 @@
-namespace RaftActors.Configuration.Hocon;
+using RaftActors.Configuration;
+
+namespace RaftActors.Internal.Configuration.Hocon;
 
 /// <summary>A place in a text that only moves on.</summary>
 internal sealed class HoconCursor(HoconSource source)

@@ -1,4 +1,4 @@
-namespace RaftActors.Configuration.Hocon;
+namespace RaftActors.Internal.Configuration.Hocon;
 
 /// <summary><c>include "x"</c>, <c>include file("x")</c> and <c>include required(...)</c>. Whatever is included must be there.</summary>
 internal static class HoconInclude

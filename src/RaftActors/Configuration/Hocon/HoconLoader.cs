@@ -1,4 +1,6 @@
-namespace RaftActors.Configuration.Hocon;
+using RaftActors.Configuration;
+
+namespace RaftActors.Internal.Configuration.Hocon;
 
 /// <summary>
 /// Reads a file and what it includes. Its bounds are far above any configuration, and far below what would stop a machine.

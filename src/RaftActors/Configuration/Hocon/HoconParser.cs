@@ -1,4 +1,6 @@
-namespace RaftActors.Configuration.Hocon;
+using RaftActors.Configuration;
+
+namespace RaftActors.Internal.Configuration.Hocon;
 
 /// <summary>Text to statements, by the HOCON specification, without reading anything else.</summary>
 internal sealed class HoconParser

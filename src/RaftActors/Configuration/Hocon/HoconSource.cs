@@ -1,4 +1,6 @@
-namespace RaftActors.Configuration.Hocon;
+using RaftActors.Configuration;
+
+namespace RaftActors.Internal.Configuration.Hocon;
 
 /// <summary>One file's text, and how to speak of a place in it.</summary>
 internal sealed class HoconSource(string file, string text)

@@ -1,7 +1,8 @@
 using System.Globalization;
 using System.Text;
+using RaftActors.Configuration;
 
-namespace RaftActors.Configuration.Hocon;
+namespace RaftActors.Internal.Configuration.Hocon;
 
 /// <summary>Keys and texts, with quotes and without.</summary>
 internal static class HoconWords

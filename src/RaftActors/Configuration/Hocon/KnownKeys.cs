@@ -3,8 +3,9 @@ using System.Reflection;
 using Akka.Configuration;
 using Akka.Configuration.Hocon;
 using Akka.Remote;
+using RaftActors.Configuration;
 
-namespace RaftActors.Configuration.Hocon;
+namespace RaftActors.Internal.Configuration.Hocon;
 
 /// <summary>
 /// The settings that there are, to find the one that is meant when upper and lower case differ. Akka compares keys letter by letter.

@@ -1,4 +1,6 @@
-namespace RaftActors.Configuration.Hocon;
+using RaftActors.Configuration;
+
+namespace RaftActors.Internal.Configuration.Hocon;
 
 /// <summary>A value, and where it stands.</summary>
 internal abstract class Node(HoconSource source, int at)

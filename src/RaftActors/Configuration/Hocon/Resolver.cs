@@ -1,6 +1,7 @@
 using System.Runtime.CompilerServices;
+using RaftActors.Configuration;
 
-namespace RaftActors.Configuration.Hocon;
+namespace RaftActors.Internal.Configuration.Hocon;
 
 /// <summary>Puts values in the place of substitutions, and gives every key one value.</summary>
 internal sealed class Resolver(ObjectNode root)

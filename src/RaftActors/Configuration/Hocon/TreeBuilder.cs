@@ -1,4 +1,4 @@
-namespace RaftActors.Configuration.Hocon;
+namespace RaftActors.Internal.Configuration.Hocon;
 
 /// <summary>
 /// From statements in their order to keys with all their values. Keys that are known get the letters that they are known by.

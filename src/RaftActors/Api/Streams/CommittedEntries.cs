@@ -1,0 +1,240 @@
+using System.Collections;
+using RaftActors.Internal.Client.Requests;
+
+namespace RaftActors;
+
+/// <summary>
+/// Committed application entries, oldest first. Enumerating it with <c>foreach</c> allocates nothing. Indexes need not be consecutive:
+/// entries of the protocol itself (the first entry of a term, memberships) are left out, and so are duplicates of session commands.
+/// </summary>
+public sealed class CommittedEntries : IEnumerable<CommittedEntry>
+{
+    private readonly EntryBatch _batch;
+    private readonly LogIndex _from;
+    private readonly LogIndex _to;
+    private readonly IProposalResult?[]? _waiters;
+    private readonly LogIndex _firstWaiter;
+    private readonly bool[]? _skipped;
+    private long _reached;
+
+    internal CommittedEntries(EntryBatch batch, LogIndex from, LogIndex to, int count, IProposalResult?[]? waiters, LogIndex firstWaiter, bool[]? skipped = null)
+    {
+        _batch = batch;
+        _from = from;
+        _to = to;
+        Count = count;
+        _waiters = waiters;
+        _firstWaiter = firstWaiter;
+        _skipped = skipped;
+    }
+
+    /// <summary>The index of the first entry.</summary>
+    public LogIndex First
+    {
+        get
+        {
+            Enumerator entries = new(this, isTracked: false);
+            entries.MoveNext();
+            return entries.Current.Index;
+        }
+    }
+
+    /// <summary>The index of the last entry.</summary>
+    public LogIndex Last
+    {
+        get
+        {
+            LogIndex last = LogIndex.Zero;
+            for (Enumerator entries = new(this, isTracked: false); entries.MoveNext();)
+            {
+                last = entries.Current.Index;
+            }
+
+            return last;
+        }
+    }
+
+    /// <summary>How many entries, at least 1.</summary>
+    public int Count { get; }
+
+    /// <summary>
+    /// The state machine version under which these entries were written (<see cref="IStateMachine.StateMachineVersion"/>). It is the same
+    /// on every member and in every replay, so changed logic should depend on it.
+    /// </summary>
+    public int EffectiveVersion { get; internal set; }
+
+    /// <summary>The entry at which a typed state machine threw.</summary>
+    internal LogIndex? FailedAt { get; set; }
+
+    /// <summary>The first entry that the state machine has taken back; null while it has not.</summary>
+    internal LogIndex? RolledBackFrom { get; private set; }
+
+    /// <summary>Why.</summary>
+    internal Exception? RollbackError { get; private set; }
+
+    /// <summary>The entry that was enumerated last, or else the first. Thread-safe.</summary>
+    internal LogIndex Reached => Volatile.Read(ref _reached) is > 0 and var index ? new LogIndex(index) : First;
+
+    /// <summary>Gets each entry as it is enumerated. Null unless the previous process may have died in one of them.</summary>
+    internal Action<LogIndex>? OnReached { get; set; }
+
+    internal bool IsOver { get; set; }
+
+    /// <summary>Clients that waited are being answered: from here on nobody waits for these entries.</summary>
+    internal bool IsAnswered { get; set; }
+
+    /// <summary>
+    /// Reports, from within <see cref="IStateMachine.Apply"/>, that the last <paramref name="count"/> entries of this call were not
+    /// applied: the state is as it was before them. The state machine enters its error state, the applied index stays just before them, and
+    /// clients that wait for one of them get <see cref="CommittedNotApplied"/>. Consensus continues.
+    /// </summary>
+    /// <param name="count">How many, counted from the last entry of this call, from 1 to <see cref="Count"/>.</param>
+    /// <param name="error">What went wrong; goes to <see cref="IStateMachine.OnError"/>, to the observer and into the status.</param>
+    /// <exception cref="ArgumentOutOfRangeException">There are not that many.</exception>
+    /// <exception cref="InvalidOperationException">The call of <see cref="IStateMachine.Apply"/> has returned.</exception>
+    public void RollBack(int count, Exception error)
+    {
+        ArgumentOutOfRangeException.ThrowIfLessThan(count, 1);
+        ArgumentOutOfRangeException.ThrowIfGreaterThan(count, Count);
+        int left = Count - count;
+        foreach (CommittedEntry entry in this)
+        {
+            if (left-- == 0)
+            {
+                RollBackFrom(entry.Index, error);
+                return;
+            }
+        }
+    }
+
+    /// <summary>Like <see cref="RollBack"/>, given the first entry that was not applied.</summary>
+    /// <param name="first">
+    /// Its index, which must be among the entries of this call. If called more than once, the lowest index counts.
+    /// </param>
+    /// <param name="error">What went wrong.</param>
+    /// <exception cref="ArgumentOutOfRangeException">No entry of this call has that index.</exception>
+    /// <exception cref="InvalidOperationException">The call of <see cref="IStateMachine.Apply"/> has returned.</exception>
+    public void RollBackFrom(LogIndex first, Exception error)
+    {
+        ArgumentNullException.ThrowIfNull(error);
+        if (IsOver)
+        {
+            throw new InvalidOperationException("These entries are valid only during the Apply call that received them.");
+        }
+
+        bool isOne = false;
+        foreach (CommittedEntry entry in this)
+        {
+            isOne |= entry.Index == first;
+        }
+
+        if (!isOne)
+        {
+            throw new ArgumentOutOfRangeException(nameof(first), first, $"The entries of this call are {First} to {Last}.");
+        }
+
+        if (RolledBackFrom is null || first < RolledBackFrom)
+        {
+            RolledBackFrom = first;
+            RollbackError = error;
+        }
+    }
+
+    /// <summary>Walks the entries without allocating.</summary>
+    public Enumerator GetEnumerator() => new(this, isTracked: true);
+
+    IEnumerator<CommittedEntry> IEnumerable<CommittedEntry>.GetEnumerator() => GetEnumerator();
+
+    IEnumerator IEnumerable.GetEnumerator() => GetEnumerator();
+
+    /// <summary>Answers one entry in place of the state machine, and returns the others; null when none is left.</summary>
+    internal CommittedEntries? Without(LogIndex index, ReadOnlyMemory<byte> reply)
+    {
+        foreach (CommittedEntry entry in this)
+        {
+            if (entry.Index == index)
+            {
+                entry.Reply(reply);
+                bool[] skipped = _skipped is null ? new bool[_batch.Count] : [.. _skipped];
+                skipped[index - _batch.FirstIndex] = true;
+                return Count == 1 ? null : new CommittedEntries(_batch, _from, _to, Count - 1, _waiters, _firstWaiter, skipped);
+            }
+        }
+
+        return this;
+    }
+
+    /// <summary>Null if that is none of these entries. Thread-safe.</summary>
+    internal ReadOnlyMemory<byte>? DataOf(LogIndex index) =>
+        index >= _from && index <= _to && !IsSkipped(index) && _batch[index] is { Kind: EntryKind.Normal } entry
+            ? entry.Data
+            : default(ReadOnlyMemory<byte>?);
+
+    private bool IsSkipped(LogIndex index) => _skipped is not null && _skipped[index - _batch.FirstIndex];
+
+    private IProposalResult? Waiter(LogIndex index)
+    {
+        if (_waiters is null || IsAnswered)
+        {
+            return null;
+        }
+
+        long at = index - _firstWaiter;
+        return at >= 0 && at < _waiters.Length ? _waiters[at] : null;
+    }
+
+    /// <summary>Walks committed entries in order.</summary>
+    public struct Enumerator : IEnumerator<CommittedEntry>
+    {
+        private readonly CommittedEntries _entries;
+        private readonly bool _isTracked;
+        private EntryBatch.Enumerator _batch;
+
+        internal Enumerator(CommittedEntries entries, bool isTracked)
+        {
+            _entries = entries;
+            _isTracked = isTracked;
+            _batch = entries._batch.GetEnumerator();
+        }
+
+        /// <summary>The entry that the last <see cref="MoveNext"/> found.</summary>
+        public CommittedEntry Current { get; private set; }
+
+        readonly object IEnumerator.Current => Current;
+
+        /// <summary>Advances to the next entry; false after the last.</summary>
+        public bool MoveNext()
+        {
+            while (_batch.MoveNext())
+            {
+                LogEntry entry = _batch.Current;
+                if (entry.Id.Index > _entries._to)
+                {
+                    return false;
+                }
+
+                if (entry.Kind == EntryKind.Normal && entry.Id.Index >= _entries._from && !_entries.IsSkipped(entry.Id.Index))
+                {
+                    if (_isTracked)
+                    {
+                        Volatile.Write(ref _entries._reached, entry.Id.Index.Value);
+                        _entries.OnReached?.Invoke(entry.Id.Index);
+                    }
+
+                    Current = new CommittedEntry(entry, _entries.Waiter(entry.Id.Index));
+                    return true;
+                }
+            }
+
+            return false;
+        }
+
+        /// <inheritdoc/>
+        public void Reset() => _batch.Reset();
+
+        /// <inheritdoc/>
+        public readonly void Dispose()
+        {
+        }
+    }
+}

@@ -1,0 +1,365 @@
+using System.Collections.Immutable;
+using System.ComponentModel;
+using System.Runtime.CompilerServices;
+using Akka.Actor;
+using RaftActors.Internal.Client.Requests;
+using RaftActors.Internal.Diagnostics;
+using RaftActors.Internal.Host;
+using RaftActors.Internal.Scheduling;
+
+namespace RaftActors;
+
+/// <summary>
+/// The client handle of one stream on this node, for proposals, reads and status. Thread-safe and cheap; it stays valid when the stream's
+/// actors restart.
+/// </summary>
+public sealed partial class RaftStream : IStreamOperator
+{
+    private static readonly TimeSpan StatusTimeout = TimeSpan.FromSeconds(1);
+
+    private readonly StreamLink _link;
+    private readonly RaftClock _clock;
+
+    internal RaftStream(StreamLink link, RaftClock clock)
+    {
+        _link = link;
+        _clock = clock;
+    }
+
+    /// <summary>The stream.</summary>
+    public StreamId Id => _link.Id;
+
+    /// <summary>This member.</summary>
+    public NodeId NodeId => _link.Self;
+
+    /// <summary>What the stream was started with.</summary>
+    public StreamDefinition Definition => _link.Definition;
+
+    /// <summary>Accepts <see cref="Propose"/> and <see cref="Query"/> from any actor, local or remote, and replies to the sender.</summary>
+    public IActorRef Ref => _link.Gate.Stream;
+
+    internal StreamLink Link => _link;
+
+    /// <summary>The term in which this member leads with an up-to-date state; zero while it does not.</summary>
+    internal Term LeadingTerm => _link.Status.Leading.Current;
+
+    internal RaftClock Clock => _clock;
+
+    /// <summary>
+    /// Replicates and applies <paramref name="data"/>. The type of the answer tells the outcome. The task fails only with
+    /// <see cref="ProposalCanceledException"/>, which says whether the proposal was still queued, and so certainly not proposed, or may be
+    /// in a log.
+    /// </summary>
+    /// <param name="data">The bytes; copied before this method returns.</param>
+    /// <param name="options">Key, expected term, forwarding, timeout; null for the defaults.</param>
+    /// <param name="cancellationToken">Withdraws the proposal while it is queued; after that, only stops waiting.</param>
+    public Task<ProposalAnswer> ProposeAsync(ReadOnlyMemory<byte> data, ProposeOptions? options = null, CancellationToken cancellationToken = default)
+    {
+        if (cancellationToken.IsCancellationRequested)
+        {
+            return Cancelled(cancellationToken);
+        }
+
+        LocalProposal proposal = new(options ?? ProposeOptions.Default, _link.Gate.Clients.AreOfConsensus);
+        return Submit(proposal, data, options) is { } refusal ? Task.FromResult<ProposalAnswer>(refusal)
+            : cancellationToken.CanBeCanceled ? proposal.WaitAsync(cancellationToken)
+            : proposal.Task;
+    }
+
+    /// <summary>
+    /// The same as <see cref="ProposeAsync"/> for many small proposals: it allocates nothing but the answer. It cannot be cancelled, and
+    /// its result must immediately be either awaited, exactly once, or converted to a task (<see cref="ValueTask{TResult}.AsTask"/>);
+    /// awaiting it again throws <see cref="InvalidOperationException"/>.
+    /// </summary>
+    /// <param name="data">The bytes; copied before this method returns.</param>
+    /// <param name="options">Key, expected term, forwarding, timeout; null for the defaults.</param>
+    [EditorBrowsable(EditorBrowsableState.Advanced)]
+    public ValueTask<ProposalAnswer> ProposeValueAsync(ReadOnlyMemory<byte> data, ProposeOptions? options = null)
+    {
+        PooledProposal proposal = _link.Gate.Proposals.Take();
+        return Submit(proposal, data, options) is { } refusal ? ValueTask.FromResult<ProposalAnswer>(refusal) : proposal.Task;
+    }
+
+    /// <summary>
+    /// Like <see cref="ProposeValueAsync"/>, without allocating an answer: a committed and applied entry needs no heap memory except in the
+    /// log. The same conditions hold: it cannot be cancelled, and its result must be awaited immediately and exactly once.
+    /// </summary>
+    /// <param name="data">The bytes; copied before this method returns.</param>
+    /// <param name="options">Key, expected term, forwarding, timeout; null for the defaults.</param>
+    [EditorBrowsable(EditorBrowsableState.Advanced)]
+    public ValueTask<ProposalOutcome> ProposeOutcomeAsync(ReadOnlyMemory<byte> data, ProposeOptions? options = null) =>
+        ProposePooledAsync(data, options, CancellationToken.None);
+
+    /// <summary>Runs <see cref="IStateMachine.Query"/> on this member, with the requested consistency.</summary>
+    /// <param name="query">What the state machine gets; must not be changed while the task runs.</param>
+    /// <param name="consistency">The read consistency.</param>
+    /// <param name="cancellationToken">Stops waiting, and withdraws a query that has not started.</param>
+    public Task<ReadAnswer> QueryAsync(ReadOnlyMemory<byte> query, ReadConsistency consistency = ReadConsistency.Linearizable, CancellationToken cancellationToken = default) =>
+        ReadAsync(query, isBarrier: false, consistency, _link.Settings.ClientTimeout, cancellationToken);
+
+    /// <summary>The same with a timeout in place of <c>client-timeout</c>.</summary>
+    /// <param name="query">What the state machine gets; must not be changed while the task runs.</param>
+    /// <param name="timeout">How long the query may take: positive, or <see cref="Timeout.InfiniteTimeSpan"/>.</param>
+    /// <param name="consistency">The read consistency.</param>
+    /// <param name="cancellationToken">Stops waiting, and withdraws a query that has not started.</param>
+    [OverloadResolutionPriority(-1)]
+    public Task<ReadAnswer> QueryAsync(
+        ReadOnlyMemory<byte> query,
+        TimeSpan timeout,
+        ReadConsistency consistency = ReadConsistency.Linearizable,
+        CancellationToken cancellationToken = default) =>
+        ReadAsync(query, isBarrier: false, consistency, PendingRead.Limit(timeout), cancellationToken);
+
+    /// <summary>
+    /// Waits until this member's state machine is up to date for the requested consistency. The application may then read its state
+    /// directly.
+    /// </summary>
+    /// <param name="consistency">The read consistency.</param>
+    /// <param name="cancellationToken">Stops waiting.</param>
+    public Task<ReadAnswer> ReadBarrierAsync(ReadConsistency consistency = ReadConsistency.Linearizable, CancellationToken cancellationToken = default) =>
+        ReadAsync(default, isBarrier: true, consistency, _link.Settings.ClientTimeout, cancellationToken);
+
+    /// <summary>
+    /// The stream's status on this member, also when it has failed or stopped. This calls <see cref="IStateMachine.StateHash"/>.
+    /// </summary>
+    /// <param name="cancellationToken">Stops waiting.</param>
+    public Task<StreamStatus> GetStatusAsync(CancellationToken cancellationToken = default) =>
+        StatusSurvey.AskAsync(this).WaitAsync(cancellationToken);
+
+    /// <summary>The status without the hash, for whatever polls: it runs none of the application's code.</summary>
+    internal Task<StreamStatus> ProbeAsync(CancellationToken cancellationToken = default) =>
+        RequestStatus(computesHash: false).Task.WaitAsync(cancellationToken);
+
+    internal PendingStatus RequestStatus(bool computesHash, bool wantsDigest = false)
+    {
+        PendingStatus request = new(_link)
+        {
+            Deadline = _clock.Now + StatusTimeout,
+            ComputesHash = computesHash,
+            WantsDigest = wantsDigest,
+        };
+
+        // Not counted among the open requests: an overloaded stream can still be looked at.
+        _link.Gate.Hand(request);
+        return request;
+    }
+
+    /// <summary>Reads one entry that is known to be committed, from this member's log.</summary>
+    /// <param name="index">Its log index.</param>
+    /// <param name="cancellationToken">Stops waiting.</param>
+    public Task<CommittedEntryAnswer> ReadCommittedAsync(LogIndex index, CancellationToken cancellationToken = default)
+    {
+        if (index.Value <= 0)
+        {
+            return Task.FromResult<CommittedEntryAnswer>(new CommittedEntryUnavailable("the first entry has index 1"));
+        }
+
+        return AskAsync(new PendingEntryRead(index), _link.Settings.ClientTimeout, cancellationToken);
+    }
+
+    /// <summary>
+    /// Adds a member, or changes the kind, address or priority of an existing one. A new voter first catches up as a learner. Only the
+    /// leader can do this; other members refuse and name the leader.
+    /// </summary>
+    /// <param name="member">
+    /// The member with its new properties. Its node is started with <see cref="StreamDefinition.Join"/>, before or after this call.
+    /// </param>
+    /// <param name="timeout">How long to wait for the outcome; null for twice <c>catch-up-timeout</c>.</param>
+    /// <param name="cancellationToken">Stops waiting, not the change.</param>
+    public Task<MembershipAnswer> AddMemberAsync(Member member, TimeSpan? timeout = null, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(member);
+        return ChangeMembershipAsync(new MembershipChange.Add(member), timeout, cancellationToken);
+    }
+
+    /// <summary>Removes a member, which may be this one or a dead one, or withdraws one that is being added.</summary>
+    /// <param name="id">The member.</param>
+    /// <param name="timeout">How long to wait for the outcome; null for twice <c>catch-up-timeout</c>.</param>
+    /// <param name="cancellationToken">Stops waiting, not the change.</param>
+    public Task<MembershipAnswer> RemoveMemberAsync(NodeId id, TimeSpan? timeout = null, CancellationToken cancellationToken = default) =>
+        ChangeMembershipAsync(new MembershipChange.Remove(id), timeout, cancellationToken);
+
+    /// <summary>Replaces the stream's members, by joint consensus if more than one vote changes.</summary>
+    /// <param name="members">All members of the new membership.</param>
+    /// <param name="timeout">How long to wait for the outcome; null for twice <c>catch-up-timeout</c>.</param>
+    /// <param name="cancellationToken">Stops waiting, not the change.</param>
+    public Task<MembershipAnswer> ChangeMembersAsync(ImmutableArray<Member> members, TimeSpan? timeout = null, CancellationToken cancellationToken = default) =>
+        ChangeMembershipAsync(new MembershipChange.Replace(members), timeout, cancellationToken);
+
+    /// <summary>Promotes a learner or log-only member to a voter, once it has caught up.</summary>
+    /// <param name="id">The member.</param>
+    /// <param name="timeout">How long to wait for the outcome; null for twice <c>catch-up-timeout</c>.</param>
+    /// <param name="cancellationToken">Stops waiting, not the change.</param>
+    public Task<MembershipAnswer> PromoteAsync(NodeId id, TimeSpan? timeout = null, CancellationToken cancellationToken = default) =>
+        ChangeMemberAsync(id, MemberKind.Voter, null, timeout, cancellationToken);
+
+    /// <summary>Changes the kind of a member, and its priority.</summary>
+    /// <param name="id">The member.</param>
+    /// <param name="kind">Its new kind.</param>
+    /// <param name="priority">Its new election priority; null to keep the current one.</param>
+    /// <param name="timeout">How long to wait for the outcome; null for twice <c>catch-up-timeout</c>.</param>
+    /// <param name="cancellationToken">Stops waiting, not the change.</param>
+    public Task<MembershipAnswer> ChangeMemberAsync(NodeId id, MemberKind kind, int? priority = null, TimeSpan? timeout = null, CancellationToken cancellationToken = default) =>
+        ChangeMembershipAsync(new MembershipChange.ChangeKind(id, kind, priority), timeout, cancellationToken);
+
+    /// <summary>
+    /// Changes the quorum sizes, and the groups that every commit must include (NuRaft: custom quorum sizes; DCF: MAJORITY_GROUPS).
+    /// </summary>
+    /// <param name="rule">The new rule. If it does not fit the voters, the refusal gives the numbers.</param>
+    /// <param name="timeout">How long to wait for the outcome; null for twice <c>catch-up-timeout</c>.</param>
+    /// <param name="cancellationToken">Stops waiting, not the change.</param>
+    public Task<MembershipAnswer> ChangeQuorumAsync(QuorumRule rule, TimeSpan? timeout = null, CancellationToken cancellationToken = default) =>
+        ChangeMembershipAsync(new MembershipChange.ChangeQuorum(rule), timeout, cancellationToken);
+
+    /// <summary>Makes any membership change, optionally together with a new quorum rule.</summary>
+    /// <param name="change">The change.</param>
+    /// <param name="timeout">How long to wait for the outcome; null for twice <c>catch-up-timeout</c>.</param>
+    /// <param name="cancellationToken">Stops waiting, not the change.</param>
+    public Task<MembershipAnswer> ChangeMembershipAsync(MembershipChange change, TimeSpan? timeout = null, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(change);
+        return AskAsync(new PendingMembershipChange(change), timeout ?? _link.Settings.CatchUpTimeout * 2, cancellationToken);
+    }
+
+    /// <summary>
+    /// Continues the stream without a majority, from this member's log. Use it only when a majority is permanently lost: acknowledged
+    /// writes that this member does not have are lost. This member begins a new history of the stream (a <em>generation</em>), leads it
+    /// alone, and adds the other survivors as soon as they answer. Any member that is not named is fenced: it stops permanently when it
+    /// learns of the new history, and may return only with an empty disk. See docs/internals/protocol.md, "Forced recovery" (braft:
+    /// reset_peers; DCF: dcf_set_work_mode). Prefer <see cref="RaftAdmin.RecoverAsync"/>, which asks all survivors and picks the most
+    /// up-to-date one.
+    /// </summary>
+    /// <param name="survivors">Every member that is to remain in the stream, including this one.</param>
+    /// <param name="reports">The log positions of the others. The recovery is refused if one is more up to date than this member.</param>
+    /// <param name="acceptShorterLog">True to proceed although another survivor is more up to date.</param>
+    /// <param name="cancellationToken">Stops waiting, not the recovery.</param>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public Task<RecoveryAnswer> ForceRecoveryAsync(
+        IEnumerable<NodeId> survivors, IEnumerable<SurvivorReport>? reports = null, bool acceptShorterLog = false, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(survivors);
+        return RecoverAsync([.. survivors], [.. reports ?? []], acceptShorterLog, [], cancellationToken);
+    }
+
+    /// <summary>The same, with the addresses that the survivors have now.</summary>
+    internal Task<RecoveryAnswer> RecoverAsync(
+        ImmutableArray<NodeId> survivors, ImmutableArray<SurvivorReport> reports, bool acceptShorterLog, ImmutableArray<(NodeId Id, string Address)> places, CancellationToken cancellationToken = default)
+    {
+        RaftInput.ForceRecovery input = new(0, survivors, reports, acceptShorterLog)
+        {
+            Places = places,
+            Date = reports.Any(r => r.IsOlderRelease) ? null : _clock.Date,
+        };
+        return AskAsync(new PendingRecovery(input), _link.Settings.ClientTimeout, cancellationToken);
+    }
+
+    /// <summary>
+    /// Transfers leadership. The leader stops accepting proposals, which wait for the next leader, brings the target up to date and asks it
+    /// to start an election. If that does not succeed in time, the leader resumes serving.
+    /// </summary>
+    /// <param name="target">The voter that is to lead; <see cref="NodeId.None"/> for the most up-to-date one.</param>
+    /// <param name="timeout">How long until the leader abandons the transfer; null for <c>election-timeout-max</c>.</param>
+    /// <param name="cancellationToken">Stops waiting, not the transfer.</param>
+    public Task<TransferAnswer> TransferLeadershipAsync(NodeId target = default, TimeSpan? timeout = null, CancellationToken cancellationToken = default)
+    {
+        TimeSpan limit = timeout ?? _link.Settings.ElectionTimeoutMax;
+        return AskAsync(new PendingTransferRequest(target, limit), limit + _link.Settings.ElectionTimeoutMax, cancellationToken);
+    }
+
+    /// <summary>
+    /// Pauses replication to a member (DCF: <c>dcf_pause_rep</c>): the leader sends it heartbeats, but neither entries nor snapshots. It is
+    /// not considered unhealthy and does not campaign, but it acknowledges nothing: if the other voters are not a quorum, nothing is
+    /// committed until the pause ends. The pause ends after its duration, when the leader changes, and when the member is removed. Call it
+    /// on the leader.
+    /// </summary>
+    /// <param name="peer">The member.</param>
+    /// <param name="duration">How long from now on, at most <c>max-replication-pause</c>; zero resumes replication at once.</param>
+    /// <param name="cancellationToken">Stops waiting for the answer.</param>
+    public Task<PauseAnswer> PauseReplicationAsync(NodeId peer, TimeSpan duration, CancellationToken cancellationToken = default) =>
+        AskAsync(new PendingPause(peer, duration), _link.Settings.ClientTimeout, cancellationToken);
+
+    /// <summary>
+    /// Makes this member start an election now, without waiting for a timeout. Does nothing on the leader, or on a member that may not
+    /// lead.
+    /// </summary>
+    /// <param name="cancellationToken">Stops waiting.</param>
+    public Task TriggerElectionAsync(CancellationToken cancellationToken = default) =>
+        AskAsync(new PendingElection(), _link.Settings.ClientTimeout, cancellationToken);
+
+    /// <summary>
+    /// Makes the leader step down at once, and asks the most up-to-date voter to take over; does nothing on other members. Clients that
+    /// wait for an uncommitted entry are told that the outcome is unknown.
+    /// </summary>
+    /// <param name="cancellationToken">Stops waiting.</param>
+    public Task StepDownAsync(CancellationToken cancellationToken = default) =>
+        AskAsync(new PendingStepDown(), _link.Settings.ClientTimeout, cancellationToken);
+
+    /// <summary>
+    /// Takes a snapshot of this member's state machine now, and compacts the log that it covers. Other members take their own. A call that
+    /// arrives while a snapshot is being taken waits for that one.
+    /// </summary>
+    /// <param name="cancellationToken">Stops waiting, not the snapshot.</param>
+    public Task<SnapshotAnswer> TakeSnapshotAsync(CancellationToken cancellationToken = default) =>
+        AskAsync(new PendingSnapshot(), _link.Settings.SnapshotTimeout, cancellationToken);
+
+    /// <inheritdoc/>
+    public override string ToString() => $"stream {Id} on node {NodeId}";
+
+    /// <summary>The caller must pass an outcome that is not committed to <see cref="PooledProposal.ThrowIfCancelled"/>.</summary>
+    internal ValueTask<ProposalOutcome> ProposePooledAsync(
+        ReadOnlyMemory<byte> data, ProposeOptions? options, CancellationToken token, bool isCopy = false)
+    {
+        if (token.IsCancellationRequested)
+        {
+            throw new ProposalCanceledException(isCertainlyNotProposed: true, token);
+        }
+
+        PooledProposal proposal = _link.Gate.Proposals.Take();
+        if (Submit(proposal, data, options, isCopy) is { } refusal)
+        {
+            return ValueTask.FromResult(new ProposalOutcome(refusal));
+        }
+
+        proposal.CancelOn(token);
+        return proposal.Outcome;
+    }
+
+    /// <summary>Shared by all ways to propose, which differ only in how they deliver the answer. Null if it was submitted.</summary>
+    private ProposalRefused? Submit(CopiedProposal proposal, ReadOnlyMemory<byte> data, ProposeOptions? options, bool isCopy = false)
+    {
+        options ??= ProposeOptions.Default;
+        if (ProposalCheck.Refusal(data.Length, options.ExpectedTerm, options.Timeout, _link.Settings, options.Session) is { } refusal)
+        {
+            RaftMeter.Failed(_link, refusal);
+            return refusal;
+        }
+
+        proposal.Begin(data, options, isCopy);
+        proposal.Deadline = _clock.Now + (options.Timeout ?? _link.Settings.ClientTimeout);
+        _link.Gate.Submit(proposal);
+        return null;
+    }
+
+    // An asynchronous method: its task ends as cancelled and yet carries the exception.
+#pragma warning disable CS1998
+    private static async Task<ProposalAnswer> Cancelled(CancellationToken cancellationToken) =>
+        throw new ProposalCanceledException(isCertainlyNotProposed: true, cancellationToken);
+#pragma warning restore CS1998
+
+    /// <summary>Has a request answered by the stream's actors, within this time.</summary>
+    internal Task<TAnswer> AskAsync<TAnswer>(PendingRequest<TAnswer> request, TimeSpan limit, CancellationToken cancellationToken)
+    {
+        request.Deadline = _clock.Now + limit;
+        _link.Gate.Submit(request);
+        return request.Task.WaitAsync(cancellationToken);
+    }
+
+    private Task<ReadAnswer> ReadAsync(
+        ReadOnlyMemory<byte> query, bool isBarrier, ReadConsistency consistency, TimeSpan timeout, CancellationToken cancellationToken)
+    {
+        LocalRead read = new(query, isBarrier, consistency, _link.Gate.Clients.AreOfConsensus);
+        (read.Deadline, read.Cancellation) = (_clock.Now + timeout, cancellationToken);
+        _link.Gate.Submit(read);
+        return cancellationToken.CanBeCanceled ? read.Task.WaitAsync(cancellationToken) : read.Task;
+    }
+}

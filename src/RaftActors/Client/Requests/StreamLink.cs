@@ -1,0 +1,38 @@
+using RaftActors.Configuration;
+using RaftActors.Internal.Configuration;
+using RaftActors.Internal.Diagnostics.Resources;
+using RaftActors.Internal.Network.Adapter;
+
+namespace RaftActors.Internal.Client.Requests;
+
+/// <summary>A member's context with its mutable parts, for the handles and actors that need those.</summary>
+internal sealed class StreamLink : StreamContext
+{
+    public StreamLink(StreamDefinition definition, StreamSettings settings)
+        : base(definition, settings)
+    {
+        Gate = new RequestGate(this);
+        Status = new PublishedStatus(this);
+    }
+
+    /// <summary>Those of its node.</summary>
+    public NodeResources Resources { get; init; } = new();
+
+    public QuarantineWatch? Quarantines { get; init; }
+
+    /// <summary>Called again and again once the member has had no leader for an election timeout.</summary>
+    public Action? OnLeaderless { get; init; }
+
+    /// <summary>A catalog's own entries are few and small, and deleting a stream needs them.</summary>
+    public DiskSpace DiskSpace => Resources.Space is not DiskSpace.Enough and var space && !Definition.IsCatalog ? space : DiskSpace.Enough;
+
+    public RequestGate Gate { get; }
+
+    public PublishedStatus Status { get; }
+
+    /// <summary>That of the newest instance of the state machine.</summary>
+    public CallbackWatch? Calls { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
+
+    /// <summary>The call that the state machine is in; null while it is idle. Thread-safe.</summary>
+    public MachineCall? CurrentCall => Calls?.Call;
+}

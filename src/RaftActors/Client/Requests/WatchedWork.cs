@@ -1,0 +1,32 @@
+using System.Collections.Immutable;
+using RaftActors.Internal.Diagnostics;
+
+namespace RaftActors.Internal.Client.Requests;
+
+/// <summary>Work outside a member's actors that degrades it when stuck, such as a durable reader. Thread-safe.</summary>
+internal sealed class WatchedWork
+{
+    private ImmutableArray<Func<StallCheck, string?>> _all = [];
+
+    /// <param name="whyStuck">Null while all is well. The node's actor calls it, so it must return at once.</param>
+    /// <param name="until">Cancelled when the work is over.</param>
+    public void Add(Func<StallCheck, string?> whyStuck, CancellationToken until)
+    {
+        ImmutableInterlocked.Update(ref _all, all => all.Add(whyStuck));
+        until.Register(() => ImmutableInterlocked.Update(ref _all, all => all.Remove(whyStuck)));
+    }
+
+    public string? WhyStuck(StallCheck check)
+    {
+        string? reasons = null;
+        foreach (Func<StallCheck, string?> whyStuck in _all)
+        {
+            if (whyStuck(check) is { } why)
+            {
+                reasons = reasons is null ? why : $"{reasons}; {why}";
+            }
+        }
+
+        return reasons;
+    }
+}

@@ -1,0 +1,28 @@
+using RaftActors.Configuration;
+
+namespace RaftActors.Internal.Configuration;
+
+/// <summary>What never changes while a member of a stream runs.</summary>
+internal class StreamContext(StreamDefinition definition, StreamSettings settings)
+{
+    public const string StreamTag = "raftactors.stream.name";
+    public const string NodeTag = "raftactors.node.id";
+
+    public StreamDefinition Definition { get; } = definition;
+
+    public StreamSettings Settings { get; } = settings;
+
+    /// <summary>The node's <c>max-message-bytes</c>.</summary>
+    public int MaxMessageBytes { get; init; } = int.MaxValue;
+
+    public StreamId Id => Definition.Id;
+
+    public NodeId Self => Definition.NodeId;
+
+    /// <summary>What measurements of this member carry.</summary>
+    public KeyValuePair<string, object?>[] Tags { get; } =
+    [
+        new(StreamTag, definition.Name ?? definition.Id.ToString()),
+        new(NodeTag, (long)definition.NodeId.Value),
+    ];
+}

@@ -1,0 +1,70 @@
+using Akka.Event;
+
+namespace RaftActors.Internal.Diagnostics.LogLines;
+
+/// <summary>Log lines about the founding of streams, and about configuration that disagrees with stored data. Events 60 to 74.</summary>
+internal static class FoundingLogLines
+{
+    public static void Founded(ILoggingAdapter log, StreamId stream, NodeId node, string membership) =>
+        log.Event(60).Info(
+            "Stream {Stream} node {Node}: stored the founding membership ({Membership}). From now on the configuration supplies "
+            + "addresses only",
+            stream, node, membership);
+
+    public static void FoundedByQuorum(ILoggingAdapter log, StreamId stream, NodeId node, string absent) =>
+        log.Event(68).Warning(
+            "Stream {Stream} node {Node}: founded a new, empty stream without nodes {Absent}. If one of them already holds its data, "
+            + "there are two histories now. Set WaitForAllFounders (wait-for-all-founders) to prevent this",
+            stream, node, absent);
+
+    public static void ReplacesAnother(ILoggingAdapter log, StreamId stream, NodeId node, string dropped) =>
+        log.Event(69).Warning(
+            "Stream {Stream} node {Node}: this node stays unready, because its build adds this stream and lacks stream {Dropped}, which "
+            + "other nodes run. If the stream was renamed, give it its former id. Otherwise add and remove streams in separate deployments",
+            stream, node, dropped);
+
+    public static void WaitsToBeAdded(ILoggingAdapter log, StreamId stream, NodeId node, string configured, string advice) =>
+        log.Event(61).Warning(
+            "Stream {Stream} node {Node}: the configuration lists {Configured}, but the stream already exists: {Advice}",
+            stream, node, configured, advice);
+
+    public static void ListDiffers(ILoggingAdapter log, StreamId stream, NodeId node, string configured, string stored) =>
+        log.Event(62).Warning(
+            "Stream {Stream} node {Node}: the configuration lists {Configured}, but the stored membership is {Stored}. The stored "
+            + "membership applies; change it with 'raftactors members'",
+            stream, node, configured, stored);
+
+    public static void Conflict(ILoggingAdapter log, StreamId stream, NodeId node, string from, string evidence) =>
+        log.Event(63).Error(
+            "Stream {Stream} node {Node}: {From} belongs to another stream with the same number, a separately founded history "
+            + "({Evidence}). Both keep their data and ignore each other. Correct the address, or decide which history to keep "
+            + "(docs/operations/membership.md)",
+            stream, node, from, evidence);
+
+    public static void NewBesideIdle(ILoggingAdapter log, StreamId stream, string place, string idle) =>
+        log.Event(64).Warning(
+            "Stream {Stream} started empty, while {Place} holds data of streams that have not been started: {Idle}. A different name or "
+            + "id means a different stream; if the stream was renamed, give it its former id",
+            stream, place, idle);
+
+    public static void EmptyJournal(ILoggingAdapter log, NodeId node, string place, bool isRelative)
+    {
+        if (isRelative)
+        {
+            log.Event(65).Warning(
+                "Node {Node} starts without data in {Place}, a path relative to the working directory. This is expected at the first "
+                + "start. If this node has run before, stop it and configure the absolute path of its data",
+                node, place);
+        }
+        else
+        {
+            log.Event(66).Info("Node {Node} starts without data in {Place}", node, place);
+        }
+    }
+
+    public static void UnusedLog(ILoggingAdapter log, NodeId node, string plugin, string place) =>
+        log.Event(67).Warning(
+            "Node {Node} keeps its streams in the journal '{Plugin}', but there is a write-ahead log in {Place}. Data does not move "
+            + "between journals: if the plugin was changed, change it back and replace the node instead",
+            node, plugin, place);
+}

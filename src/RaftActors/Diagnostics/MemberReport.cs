@@ -1,0 +1,198 @@
+using System.Globalization;
+using System.Text.Json;
+
+namespace RaftActors.Internal.Diagnostics;
+
+/// <summary>
+/// A <see cref="StreamStatus"/> as nodes send it and tools read it. The public properties are the keys of its JSON, and are only ever
+/// added. A key that an older node omits has its default. Role and health are words, because a newer node may know more of them.
+/// </summary>
+internal sealed record MemberReport
+{
+    private const int FormatWithGaps = 2;
+
+    private static readonly Dictionary<string, StreamHealth> Healths = Enum.GetValues<StreamHealth>().ToDictionary(WordFor);
+
+    public required uint StreamId { get; init; }
+
+    public string? Stream { get; init; }
+
+    public required uint NodeId { get; init; }
+
+    public string Role { get; init; } = "";
+
+    public long Term { get; init; }
+
+    public uint VotedFor { get; init; }
+
+    public uint Leader { get; init; }
+
+    public DateTimeOffset? LeaderSince { get; init; }
+
+    public string Health { get; init; } = "";
+
+    public string? HealthReason { get; init; }
+
+    public string? Failure { get; init; }
+
+    public bool? Ready { get; init; }
+
+    public bool LeaseValid { get; init; }
+
+    public bool ReadOnly { get; init; }
+
+    public long Commit { get; init; }
+
+    public long CommitTerm { get; init; }
+
+    public uint Generation { get; init; }
+
+    public uint GenerationOrigin { get; init; }
+
+    public long Applied { get; init; }
+
+    public long Durable { get; init; }
+
+    public long LastIndex { get; init; }
+
+    public long LastTerm { get; init; }
+
+    public long SnapshotIndex { get; init; }
+
+    /// <summary>As text: a 64-bit digest does not fit the numbers of many JSON readers.</summary>
+    public string? StateHash { get; init; }
+
+    public string? Incarnation { get; init; }
+
+    public string? Identity { get; init; }
+
+    public bool LostJournal { get; init; }
+
+    public int Sessions { get; init; }
+
+    public long VerifiedIndex { get; init; }
+
+    public int? StateMachineVersion { get; init; }
+
+    public int EffectiveVersion { get; init; }
+
+    public bool? RollbackPossible { get; init; }
+
+    public string? FinalizationWaitsFor { get; init; }
+
+    public int LogFormat { get; init; }
+
+    public MembersReport Membership { get; init; }
+
+    public PeerReport[] Peers { get; init; } = [];
+
+    public QueuesReport? Queues { get; init; }
+
+    public double TimerLagMs { get; init; }
+
+    public long ProcessMemoryBytes { get; init; }
+
+    public long ManagedMemoryBytes { get; init; }
+
+    // What follows from the keys is internal, which keeps it out of the JSON.
+    internal string Name => string.IsNullOrEmpty(Stream) ? $"{StreamId}" : Stream;
+
+    /// <summary>Null for a word of a newer release.</summary>
+    internal StreamHealth? KnownHealth => Healths.TryGetValue(Health, out StreamHealth known) ? known : null;
+
+    internal bool IsLeader => Role == "leader";
+
+    internal bool IsReady => Ready ?? KnownHealth == StreamHealth.Healthy;
+
+    internal bool HasIdentity => Identity is not (null or "none");
+
+    /// <summary>Since 0.2.0. A key that came with a release identifies it, while the wording of a refusal may change.</summary>
+    internal bool TakesRecoveryAddresses => Identity is not null;
+
+    /// <summary>Since 0.3.0.</summary>
+    internal bool HasBackups => StateMachineVersion is not null;
+
+    /// <summary>Since 0.4.0. A recovery asks whether all survivors do.</summary>
+    internal bool ReadsGaps => LogFormat >= FormatWithGaps;
+
+    internal string Members => string.Join(
+        ", ", Membership.All.Select(id => Membership.KindOf(id) is not MemberKind.Voter and var kind ? $"{id} ({kind})" : $"{id}"));
+
+    public static MemberReport Of(StreamStatus s) => new()
+    {
+        StreamId = s.Stream.Value,
+        Stream = s.Name,
+        NodeId = s.Node.Value,
+        Role = s.Role.ToString().ToLowerInvariant(),
+        Term = s.Term.Value,
+        VotedFor = s.VotedFor.Value,
+        Leader = s.Leader.Value,
+        LeaderSince = s.LeaderSince,
+        Health = WordFor(s.Health),
+        HealthReason = s.HealthReason,
+        Failure = s.FailureReason,
+        Ready = s.IsReady,
+        LeaseValid = s.IsLeaderLeaseValid,
+        ReadOnly = s.IsReadOnly,
+        Commit = s.CommitIndex.Value,
+        CommitTerm = s.CommitTerm.Value,
+        Generation = s.Generation.Number,
+        GenerationOrigin = s.Generation.Origin.Value,
+        Applied = s.AppliedIndex.Value,
+        Durable = s.DurableIndex.Value,
+        LastIndex = s.LastEntry.Index.Value,
+        LastTerm = s.LastEntry.Term.Value,
+        SnapshotIndex = s.SnapshotIndex.Value,
+        StateHash = s.StateHash.ToString("x16", CultureInfo.InvariantCulture),
+        Incarnation = s.Incarnation.ToString("x16", CultureInfo.InvariantCulture),
+        Identity = s.Identity.ToString(),
+        LostJournal = s.HasLostJournal,
+        Sessions = s.Sessions,
+        VerifiedIndex = s.VerifiedIndex.Value,
+        StateMachineVersion = s.StateMachineVersion,
+        EffectiveVersion = s.EffectiveVersion,
+        RollbackPossible = s.IsRollbackPossible,
+        FinalizationWaitsFor = s.FinalizationWaitsFor,
+        LogFormat = FormatWithGaps,
+        Membership = MembersReport.Of(s.Membership),
+        Peers = [.. s.Peers.Select(p => new PeerReport(p.Node.Value, p.Match.Value, p.Next.Value, p.State, p.Reachable))],
+        Queues = QueuesReport.Of(s.Queues),
+        TimerLagMs = Math.Round(s.TimerLag.TotalMilliseconds, 1),
+    };
+
+    /// <summary>"noleader" is older than the hyphens.</summary>
+    public static string WordFor(StreamHealth health) =>
+        health == StreamHealth.NoLeader ? "noleader" : JsonNamingPolicy.KebabCaseLower.ConvertName(health.ToString());
+
+    /// <summary>Null for what is no status.</summary>
+    public static MemberReport? TryRead(string line)
+    {
+        try
+        {
+            return OperatorJson.Read<MemberReport>(line);
+        }
+        catch (JsonException)
+        {
+            return null;
+        }
+    }
+
+    /// <summary>Leaves out what is no status.</summary>
+    public static MemberReport[] ReadAll(IEnumerable<string> lines) => [.. lines.Select(TryRead).OfType<MemberReport>()];
+
+    public bool SharesHistoryWith(MemberReport other) =>
+        Generation == other.Generation && (Identity == other.Identity || !HasIdentity || !other.HasIdentity);
+}
+
+/// <summary>How far another member is, as the leader sees it.</summary>
+internal readonly record struct PeerReport(uint NodeId, long Match, long Next, string? State, bool Reachable);
+
+/// <summary>The <see cref="QueueSizes"/> in a <see cref="MemberReport"/>.</summary>
+internal sealed record QueuesReport(
+    int OpenRequests, int WaitingForLeader, int Forwarded, int Waiters, long Apply,
+    int JournalWrites, long JournalBytes, double JournalWriteMs, int Reads)
+{
+    public static QueuesReport Of(QueueSizes q) => new(
+        q.OpenRequests, q.WaitingForLeader, q.Forwarded, q.Waiters, q.ApplyQueue,
+        q.JournalWrites, q.JournalBytes, Math.Round(q.JournalWriteTime.TotalMilliseconds, 3), q.Reads);
+}

@@ -1,6 +1,0 @@
-namespace RaftActors.Internal.Clients;
-
-/// <summary>
-/// A batch in the leader's log that is not committed yet, the clients that wait for its entries, one each, and since when.
-/// </summary>
-internal sealed record ProposalBatch(EntryId First, PendingProposal[] Waiters, TimeSpan Since);

@@ -1,7 +1,0 @@
-namespace RaftActors.Internal.Dispatch;
-
-/// <summary>To a node itself, behind the requests that wait in its mailbox: what has gathered becomes a batch.</summary>
-internal sealed record FlushRequests : IBehindClients
-{
-    public static FlushRequests Instance { get; } = new();
-}

@@ -1,4 +1,0 @@
-namespace RaftActors.Internal.Dispatch;
-
-/// <summary>Marks messages that belong into the clients' lane although they are no requests, to come behind the requests already there.</summary>
-internal interface IBehindClients;

@@ -1,6 +1,0 @@
-using Akka.Dispatch;
-
-namespace RaftActors.Internal.Dispatch;
-
-/// <summary>Work that is scheduled again and again, like an actor's mailbox, so its past runs tell how fast it is.</summary>
-internal interface IRecurringWork : IRunnable;

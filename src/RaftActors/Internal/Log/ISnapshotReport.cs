@@ -1,4 +1,0 @@
-namespace RaftActors.Internal.Log;
-
-/// <summary>What a node is told about snapshots, running or not.</summary>
-internal interface ISnapshotReport;

@@ -1,7 +1,0 @@
-using RaftActors.Internal.Snapshots;
-
-namespace RaftActors.Internal.Readers;
-
-/// <summary>The commands for a named reader could not be added to a snapshot.</summary>
-internal sealed class HeldLogException(string reason)
-    : SnapshotExtensionException($"the log that is held for a reader cannot be read: {reason}");

@@ -1,6 +1,0 @@
-using RaftActors.Internal.Clients;
-
-namespace RaftActors.Internal.Sessions;
-
-/// <summary>Asks a <see cref="SessionActor"/> to end its session when no command is left.</summary>
-internal sealed class PendingSessionClose : PendingAcknowledgement;

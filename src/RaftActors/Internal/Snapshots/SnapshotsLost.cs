@@ -1,6 +1,0 @@
-using RaftActors.Internal.Log;
-
-namespace RaftActors.Internal.Snapshots;
-
-/// <summary>From the snapshot actor: the store works, but every snapshot that the log reaches back to is damaged or missing.</summary>
-internal sealed record SnapshotsLost(string Reason) : ISnapshotReport;

@@ -1,0 +1,198 @@
+using Akka.Actor;
+using RaftActors.Features;
+using RaftActors.Features.Comparison;
+using RaftActors.Features.Machines;
+using RaftActors.Features.Migrations;
+using RaftActors.Features.Skips;
+using RaftActors.Features.Versions;
+using RaftActors.Internal.Client.Requests;
+using RaftActors.Internal.Diagnostics.Crashes;
+using RaftActors.Internal.Diagnostics.LogLines;
+using RaftActors.Internal.Members.FsmCaller.Deployments;
+using RaftActors.Internal.Members.FsmCaller.Stores;
+using RaftActors.Internal.Members.FsmCaller.Typed;
+using RaftActors.Internal.Values;
+
+namespace RaftActors.Internal.Members.FsmCaller;
+
+/// <summary>
+/// The one seam to the replicated features: they see each applied run through <see cref="AppliedState"/>, and call the state machine
+/// through <see cref="IMachine"/>.
+/// </summary>
+internal sealed class MachineFeatures(
+    CallerContext context, GuardedMachine machine, Func<EntryRun, bool, TrialResult> tryEntry, Action<bool, string> endPause,
+    Func<StateMove> move) : IMachine
+{
+    // This much of a first hash may be the JIT compiler's and the analysis of types, which do not recur.
+    private static readonly TimeSpan WarmUp = TimeSpan.FromSeconds(1);
+
+    private readonly List<IFeatureInput> _reports = [];
+    private bool _hasHashed;
+
+    public event Action? RulesAdopted;
+
+    /// <summary>Exists whenever the state machine does.</summary>
+    public AppliedState State { get; private set; } = null!;
+
+    public LogRules Rules => State.Rules.Value;
+
+    public MigrationRunner Migrations { get; set; } = null!;
+
+    /// <summary>The state has been migrated for the next raise already.</summary>
+    public bool IsMigrated { get; set; }
+
+    bool IMachine.HasFailed => machine.HasFailed;
+
+    ulong IMachine.Code => HashReports.CodeOf(machine.Instance, State);
+
+    LogIndex IMachine.AppliedIndex => machine.Applied;
+
+    public void Start() => State = new(
+        this,
+        MachineDescription.Of(machine.Instance),
+        context.Link.Settings.ToFeatureOptions() with { DeclaredReaders = context.Link.Definition.Readers },
+        machine.Typed?.Tables,
+        machine.Replays);
+
+    /// <summary>Tells the node what has changed in the tables.</summary>
+    public void Publish()
+    {
+        State.Publish();
+        Report();
+    }
+
+    /// <summary>Carries out the features' effects. What they post goes to the node in one message.</summary>
+    public void Report()
+    {
+        while (State?.TakeEffect() is { } effect)
+        {
+            if (effect is FeatureEffect.WriteLog line)
+            {
+                FeatureLogLines.Write(context.Log, line, context.Id, context.NodeId);
+            }
+            else
+            {
+                _reports.Add(((FeatureEffect.Post)effect).Input);
+            }
+        }
+
+        if (_reports.Count > 0)
+        {
+            context.Node.Tell(new MachineReports([.. _reports]));
+            _reports.Clear();
+        }
+    }
+
+    void IMachine.BeginMigration(MigrationAttempt attempt) => Migrations.Begin(attempt);
+
+    void IMachine.UndoMigration(MigrationAttempt attempt) => Migrations.Undo(attempt);
+
+    void IMachine.OnVersionRaised(int previous, int current, EntryId entry)
+    {
+        if (!IsMigrated)
+        {
+            Migrate(previous, current, entry);
+        }
+
+        IsMigrated = false;
+        machine.Replays.OnMigrated();
+        if (move().IsDue(current))
+        {
+            using CallbackWatch.Scope call = machine.Calls.During(MachineCallKind.Migration);
+            move().Complete();
+        }
+    }
+
+    /// <summary>The part of a raise that runs the application's code, and can still be undone.</summary>
+    public void Migrate(int previous, int current, EntryId entry)
+    {
+        using CallbackWatch.Scope call = machine.Calls.During(MachineCallKind.Migration);
+        using IDisposable? mark = context.Self.Crashes?.WatchMigration(current, entry);
+        if (move().IsDue(current))
+        {
+            move().Prepare(previous, current, entry);
+            return;
+        }
+
+        machine.Store?.BeginVersionRaise(entry, State.Tables!.Time);
+        bool isRaised = false;
+        try
+        {
+            machine.Instance.OnVersionRaised(previous, current);
+            isRaised = true;
+        }
+        finally
+        {
+            machine.Store?.EndCommand(isRaised);
+        }
+    }
+
+    void IMachine.Adopt(LogRules rules)
+    {
+        if (machine.Store is not null && WrongKindOfStateException.IsBuildInMemory(rules.Version, rules.Schema))
+        {
+            throw new WrongKindOfStateException(isMachineOnDisk: true);
+        }
+
+        machine.Typed?.Finalized.Adopt(rules, State.Tables!);
+        RulesAdopted?.Invoke();
+    }
+
+    Exception IMachine.NeedsUpgrade(string reason) => new NewerVersionNeededException(reason);
+
+    void IMachine.Stop(StopCause cause, string reason)
+    {
+        // The features learn the cause before the node learns of the stop.
+        Report();
+        StreamHealth health = cause == StopCause.Rebuilding ? StreamHealth.CatchingUp : StreamHealth.Diverged;
+        Exception error = cause == StopCause.SkippedCommandKept ? new SkippedCommandKeptException(reason) : new RaftActorsException(reason);
+        machine.Stop(health, reason, error);
+    }
+
+    void IMachine.EndPause(bool isSkipped, string reason) => endPause(isSkipped, reason);
+
+    HashReport? IMachine.Hash(bool isAtOnce)
+    {
+        using CallbackWatch.Scope call = machine.Calls.During(isAtOnce ? MachineCallKind.Hash : MachineCallKind.Callback);
+        using IDisposable? mark = context.Self.Crashes?.Watch(WatchedCall.Hash);
+        (bool isFirst, _hasHashed, TimeSpan begin) = (!_hasHashed, true, context.Clock.Now);
+        DigestLayout layout = new();
+        Func<ulong, TimeSpan, HashReport> reportOf = HashReports.Begin(machine.Instance, State, machine.Applied, layout);
+        Action<HashReport>? remember = machine.Replays.ChecksReplays ? machine.Replays.Mark.Begin() : null;
+        Task<ulong> hash = StateDigest.OfAsync(machine.Instance, machine.Ending, isAtOnce, layout).AsTask();
+        if (hash.IsCompletedSuccessfully)
+        {
+            TimeSpan cost = context.Clock.Now - begin - (isFirst ? WarmUp : TimeSpan.Zero);
+            return Complete(hash.Result, cost > TimeSpan.Zero ? cost : TimeSpan.Zero);
+        }
+
+        ITypedMachine typed = machine.Typed!;
+        int loads = typed.Loads;
+        _ = hash.ContinueWith(
+            done =>
+            {
+                HashReport? report = done.IsCompletedSuccessfully ? Complete(done.Result, context.Clock.Now - begin) : null;
+                Exception? failure = done.Exception?.InnerException;
+                if (!machine.Ending.IsCancellationRequested)
+                {
+                    context.Self.Tell(new HashCompleted(report, failure, IsOfCurrentState: () => typed.Loads == loads));
+                }
+            },
+            CancellationToken.None,
+            TaskContinuationOptions.ExecuteSynchronously,
+            TaskScheduler.Default);
+        return null;
+
+        HashReport Complete(ulong value, TimeSpan cost)
+        {
+            HashReport report = reportOf(value, cost);
+            remember?.Invoke(report);
+            return report;
+        }
+    }
+
+    List<byte[]> IMachine.CollectTimers(long now, out string? whyWithheld) =>
+        FinalizedTimers.Collect(State.Tables!, machine.Typed!.Finalized, now, context.Link.Settings, out whyWithheld);
+
+    TrialResult IMachine.Try(EntryRun entry, bool wasBegun) => tryEntry(entry, wasBegun);
+}

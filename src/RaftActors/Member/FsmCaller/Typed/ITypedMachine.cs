@@ -1,0 +1,99 @@
+using System.Reflection;
+using RaftActors.Features.Tables;
+using RaftActors.Internal.Members.FsmCaller.Deployments;
+using RaftActors.Internal.Members.FsmCaller.Stores;
+using RaftActors.Internal.Values;
+
+namespace RaftActors.Internal.Members.FsmCaller.Typed;
+
+/// <summary>What the runtime needs of a typed state machine beyond <see cref="IStateMachine"/>.</summary>
+internal interface ITypedMachine
+{
+    /// <summary>The class that the application has registered.</summary>
+    Type MachineType { get; }
+
+    /// <summary>The application's object that applies the log.</summary>
+    object Application { get; }
+
+    /// <summary>Its schema, and the forms that an earlier build reads. Only a move changes the reference.</summary>
+    FinalizedCodec Finalized { get; }
+
+    /// <summary>It implements <c>StateHash</c>, or its state is one object.</summary>
+    bool CanDigest { get; }
+
+    /// <summary>Before a move, the class in memory.</summary>
+    Type TypeInUse { get; }
+
+    /// <summary>Its <c>StateHash</c>; null if it has none.</summary>
+    MethodInfo? OwnHash { get; }
+
+    OutcomeDigest Outcomes { get; }
+
+    /// <summary>The application or one of Akka's serializers writes the snapshots, so no schema describes them.</summary>
+    bool HasOpaqueState { get; }
+
+    /// <summary>Its handlers or its store use the replicated time, so the leader stamps all commands. Thread-safe.</summary>
+    bool IsTimed { get; }
+
+    /// <summary>False in virtual time.</summary>
+    bool MayUseThreads { get; }
+
+    /// <summary>Timers, idempotency keys and readers. The reference never changes.</summary>
+    StreamTables Tables { get; }
+
+    /// <summary>Null while the state is in memory.</summary>
+    MemberStore? Store { get; }
+
+    /// <summary>Null unless the class is an <see cref="IMovedFrom{TInMemory}"/>. The reference never changes.</summary>
+    IMovable? Movable { get; }
+
+    /// <summary>The index of this member's checkpoint. Only a state in memory stores one.</summary>
+    LogIndex InMemoryUpTo { get; set; }
+
+    /// <summary>How often a snapshot has replaced the state of an <see cref="ISnapshotOf{TState}"/>.</summary>
+    int Loads { get; }
+
+    /// <summary>Where the command has thrown whose entry is <see cref="CommittedEntries.FailedAt"/>.</summary>
+    ApplyStage FailedIn { get; }
+
+    /// <summary>A command has ended without an exception or a rejection.</summary>
+    bool HasAppliedCommand { get; }
+
+    /// <summary>Called when a command's handler has returned. Only the test kit sets it, and throws there to force an undo.</summary>
+    Action<EntryId>? AfterHandler { get; set; }
+
+    /// <summary>For a state in memory.</summary>
+    IRewindable Memory { get; }
+
+    /// <summary>Replaces the application's object with an empty one. False if its factory has returned the same again.</summary>
+    bool Renew();
+
+    /// <summary>Has the factory create another object, which loads this copy of a state in memory. Thread-safe.</summary>
+    /// <param name="state">The copy; null for a state on disk.</param>
+    /// <param name="findShared">Names the state that the new object has in common with the first. Loading would overwrite that.</param>
+    ISecondInstance CreateSecond(object? state, Func<object, string?> findShared);
+
+    ISecondInstance Share();
+
+    /// <summary>The same as <see cref="Skip"/> for a command that has thrown, and so was let through by the tables already.</summary>
+    void Drop(in CommittedEntry entry, byte[] reply);
+
+    /// <summary>The log says to leave this entry out. Its timer must not fire again, and its idempotency key gets this reply.</summary>
+    void Skip(in CommittedEntry entry, byte[] reply);
+
+    /// <summary>
+    /// The application's state hash, or else a digest of its snapshot. It is that of the state at the call, even if it completes later.
+    /// </summary>
+    ValueTask<ulong> DigestAsync(CancellationToken cancellation, bool isAtOnce = false, DigestLayout? layout = null);
+
+    /// <summary>Null unless it is certain that the command has no handler, and would stop every member. Thread-safe.</summary>
+    string? WhyUnhandled(ReadOnlyMemory<byte> command);
+
+    object DecodeQuery(ReadOnlyMemory<byte> query);
+
+    /// <summary>Runs the handler and encodes its answer in that form. Apart from the handler, it is thread-safe.</summary>
+    byte[] Answer(object query, ReadOnlySpan<byte> encoded, FinalizedForm? form);
+
+    /// <summary>The command in readable form. Thread-safe.</summary>
+    string Render(ReadOnlyMemory<byte> command);
+}

@@ -1,0 +1,89 @@
+using System.Data.Common;
+using Akka.Actor;
+using Akka.Configuration;
+using RaftActors.Configuration;
+using RaftActors.Databases;
+using RaftActors.Internal.Diagnostics;
+
+namespace RaftActors.Internal.Members.Log.Databases;
+
+/// <summary>Lists what a journal holds, for the journals that belong to one node: the write-ahead log and SQLite files.</summary>
+/// <param name="Place">The full path of the folder or file.</param>
+/// <param name="IsRelative">True when the configured path depends on the working directory.</param>
+/// <param name="ReadAsync">Reads the persistence ids that have events.</param>
+internal sealed record JournalInventory(string Place, bool IsRelative, Func<Task<string[]>> ReadAsync)
+{
+    // The plugin's assembly and this one do not reference each other, so the request is a string: see WalJournal.ListPersistenceIds.
+    private const string WalRequest = "list-persistence-ids";
+    private const string WalClass = "RaftActors.Journal.WalJournal";
+
+    /// <summary>Null for a journal that nodes may share, or whose contents cannot be listed.</summary>
+    public static JournalInventory? Of(ActorSystem system, RaftSettings settings)
+    {
+        Config config = system.Settings.Config;
+        if (SqlPlugin.Find(config, settings.JournalPlugin, SqlPlugin.JournalKey) is { IsSqlite: true } sqlite)
+        {
+            return SqliteDatabase.FileOf(sqlite.Connection) is { } file
+                ? new(file, !sqlite.Connection.Contains(file, StringComparison.Ordinal), () => Task.Run(() => ReadSqliteAsync(sqlite)))
+                : null;
+        }
+
+        string plugin = PluginOf(config, settings);
+        if (!IsWal(config, plugin) || config.GetString($"{plugin}.directory", null) is not { Length: > 0 } directory)
+        {
+            return null;
+        }
+
+        return new(Path.GetFullPath(directory), !Path.IsPathRooted(directory), () => ReadWalAsync(system, plugin));
+    }
+
+    public static bool IsWal(Config config, string plugin) =>
+        plugin.Length > 0 && config.GetString($"{plugin}.class", null)?.Split(',')[0].Trim() == WalClass;
+
+    public static string PluginOf(Config config, RaftSettings settings) =>
+        settings.JournalPlugin.Length > 0 ? settings.JournalPlugin : config.GetString(SqlPlugin.JournalKey, null) ?? string.Empty;
+
+    private static async Task<string[]> ReadWalAsync(ActorSystem system, string plugin)
+    {
+        // Opening a long log takes any time. A plugin that stops instead fails the stream's own start, with the reason.
+        IActorRef journal = Akka.Persistence.Persistence.Instance.Apply(system).JournalFor(plugin);
+        using CancellationTokenSource done = new();
+        Task<string[]> answer = journal.Ask<string[]>(WalRequest, Timeout.InfiniteTimeSpan, done.Token);
+        await Task.WhenAny(answer, journal.WatchAsync(done.Token), system.WhenTerminated).ConfigureAwait(false);
+        await done.CancelAsync().ConfigureAwait(false);
+        return answer.IsCompletedSuccessfully ? await answer.ConfigureAwait(false) : [];
+    }
+
+    private static async Task<string[]> ReadSqliteAsync(SqlPlugin plugin)
+    {
+        if (DatabaseDriver.Connect(plugin) is not { } connection)
+        {
+            return [];
+        }
+
+        // One index lookup for each id, however long the journal is. The plugin keeps the last deleted event, marked as deleted.
+        const string Ids = """
+            WITH RECURSIVE ids(id) AS (
+              SELECT min(persistence_id) FROM journal
+              UNION ALL SELECT (SELECT min(persistence_id) FROM journal WHERE persistence_id > id) FROM ids WHERE id IS NOT NULL)
+            SELECT group_concat(id, char(10)) FROM ids WHERE EXISTS (SELECT 1 FROM journal WHERE persistence_id = id AND NOT deleted)
+            """;
+        const string HasTable = "SELECT count(*) FROM pragma_table_info('journal') WHERE name IN ('persistence_id', 'deleted')";
+        await using (connection.ConfigureAwait(false))
+        {
+            try
+            {
+                await connection.OpenAsync(CancellationToken.None).ConfigureAwait(false);
+                string ids = await connection.AskAsync(HasTable, CancellationToken.None).ConfigureAwait(false) is "2"
+                    ? await connection.AskAsync(Ids, CancellationToken.None).ConfigureAwait(false)
+                    : string.Empty;
+                return ids.Split('\n', StringSplitOptions.RemoveEmptyEntries);
+            }
+            catch (DbException e)
+            {
+                throw new DatabaseUnusableException(
+                    $"The database of {plugin.Path}.connection-string cannot be read: {StorageTrouble.Say(e)}", e);
+            }
+        }
+    }
+}

@@ -1,0 +1,153 @@
+using RaftActors.Features.Migrations;
+using RaftActors.Internal.Members.FsmCaller;
+using RaftActors.Internal.Members.Node.Writes;
+
+namespace RaftActors.Internal.Members.Node.Apply;
+
+/// <summary>
+/// Committed entries on their way to the state machine, and how far it has come. The state machine's actor gets as much as a window allows,
+/// and asks for more by reporting what it has applied.
+/// </summary>
+internal sealed class Applying(int window, OpenProposals proposals)
+{
+    private readonly Queue<ApplyRun> _waiting = new();
+    private readonly Queue<ApplyRun> _given = new();
+    private int _givenEntries;
+    private LogIndex? _appliedExactly;
+
+    /// <summary>The size of all entries that were applied since the node started.</summary>
+    public long AppliedBytes { get; private set; }
+
+    /// <summary>Why the state must not be served or saved; null while it may.</summary>
+    public string? Failure { get; private set; }
+
+    /// <summary>The health that goes with <see cref="Failure"/>.</summary>
+    public StreamHealth FailureHealth { get; private set; }
+
+    /// <summary>Nothing is applied any more. A state that is only in doubt is still kept up to date, so that it can be compared.</summary>
+    public bool HasStopped { get; private set; }
+
+    /// <summary>The members' states differ, and no majority agrees.</summary>
+    public string? Dispute { get; set; }
+
+    /// <summary>The state has been replayed after a restart, and is neither ready nor saved until that has been checked.</summary>
+    public string? WhyUnchecked { get; set; }
+
+    /// <summary>The state has not been compared with the other members' for long.</summary>
+    public string? WhyUncompared { get; set; }
+
+    /// <summary>Why the last snapshot did not read back as it was saved.</summary>
+    public string? SnapshotMismatch { get; set; }
+
+    /// <summary>Trouble with the state that does not stop this member from serving.</summary>
+    public (StreamHealth Health, string? Why)? Warning =>
+        Dispute is not null ? (StreamHealth.Disputed, Dispute)
+        : SnapshotMismatch is not null ? (StreamHealth.SnapshotMismatch, SnapshotMismatch)
+        : null;
+
+    /// <summary>Null until the node has started.</summary>
+    public OwnMigration? Migration { get; set; }
+
+    /// <summary>Null unless a migration is open, and the state before it can be read.</summary>
+    public StandIn? StandIn { get; set; }
+
+    /// <summary>Nothing is applied because of a migration, but that does not keep the member from answering reads.</summary>
+    public bool ServesBesideMigration => StandIn is { CanAnswer: true } && Migration is { HoldsCommands: true };
+
+    /// <summary>The state machine's actor is gone: it answers nobody.</summary>
+    public bool HasEnded { get; set; }
+
+    /// <summary>The state machine's actor has entries that it has not reported yet. Their callers may already have the results.</summary>
+    public bool IsApplying => _given.Count > 0;
+
+    // An open migration reports no entry until it has one that keeps or undoes it, so the window must not hold that one back.
+    private bool HasRoom => _givenEntries < window || (Migration?.Attempt is { } attempt && IsUndecided(attempt));
+
+    /// <summary>These are committed.</summary>
+    public void Add(Effect.Commit commit)
+    {
+        for (int i = 0; i < commit.Batches.Count; i++)
+        {
+            EntryBatch batch = commit.Batches[i];
+            LogIndex from = LogIndex.Max(batch.FirstEntryIndex, commit.First);
+            LogIndex to = LogIndex.Min(batch.LastIndex, commit.Last);
+            ApplyRun run = new(batch, from, to, proposals.Commit(batch, to)) { Results = proposals.Search(batch, from, to) };
+            if (!HasStopped)
+            {
+                _waiting.Enqueue(run);
+            }
+            else
+            {
+                run.Abandon("the entry is committed, but the state machine has failed and its result is unknown", _appliedExactly);
+            }
+        }
+    }
+
+    /// <summary>What the state machine's actor may have now; null when nothing waits, or it has enough.</summary>
+    public ApplyRuns? TakeNext(IApplyFilter? filter = null)
+    {
+        if (_waiting.Count == 0 || !HasRoom)
+        {
+            return null;
+        }
+
+        List<ApplyRun> runs = [];
+        while (HasRoom && _waiting.TryPeek(out ApplyRun? next) && (filter is null ? next : filter.Admit(next)) is { } run)
+        {
+            _waiting.Dequeue();
+            _givenEntries += run.Entries;
+            _given.Enqueue(run);
+            runs.Add(run);
+        }
+
+        return runs.Count == 0 ? null : new ApplyRuns(runs);
+    }
+
+    /// <summary>The state machine has applied everything up to here.</summary>
+    public void OnApplied(LogIndex index)
+    {
+        while (_given.TryPeek(out ApplyRun? run) && run.To <= index)
+        {
+            _givenEntries -= run.Entries;
+            AppliedBytes += run.Batch.Encoded.Length;
+            _given.Dequeue();
+            if (run.Waiters is { } waiters && run.To == run.Batch.FirstIndex + (waiters.Length - 1))
+            {
+                proposals.Applied(waiters);
+            }
+        }
+    }
+
+    /// <summary>A snapshot comes instead of the entries that wait.</summary>
+    public void SkipToSnapshot()
+    {
+        foreach (ApplyRun run in _waiting)
+        {
+            run.Abandon("the entry came with a snapshot, and its result is unknown");
+        }
+
+        _waiting.Clear();
+    }
+
+    /// <summary>The member has started with a state that was found diverged.</summary>
+    public void Doubt(string reason) => (Failure, FailureHealth) = (reason, StreamHealth.Diverged);
+
+    /// <summary>Nothing is applied any more. Clients that wait for a result are told so.</summary>
+    public void OnFailed(ApplyFailed failed)
+    {
+        HasStopped = true;
+        Failure = failed.Reason;
+        FailureHealth = failed.Health;
+        _appliedExactly = failed.IsExact ? failed.Applied : null;
+        foreach (ApplyRun run in _given.Concat(_waiting))
+        {
+            run.Abandon("the entry is committed, but the state machine failed and its result is unknown", _appliedExactly);
+        }
+
+        _given.Clear();
+        _waiting.Clear();
+        _givenEntries = 0;
+    }
+
+    private bool IsUndecided(MigrationAttempt attempt) => _given.All(run => attempt.IsKeptBy(run.Batch) is null);
+}

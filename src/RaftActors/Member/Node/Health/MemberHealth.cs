@@ -1,0 +1,259 @@
+using RaftActors.Internal.Diagnostics.LogLines;
+using RaftActors.Internal.Members.Node.Apply;
+using RaftActors.Internal.Members.Node.Storage;
+using RaftActors.Internal.Members.Replicator;
+using Finding = (RaftActors.StreamHealth Health, string? Why);
+
+namespace RaftActors.Internal.Members.Node.Health;
+
+/// <summary>Whether this member takes part. Who looks at its status, its log or its answers must not take it for one that serves.</summary>
+internal sealed class MemberHealth(INode node, Applying applying, DiskWatch disk, MemberProgress progress, LocalCatalogs catalogs)
+{
+    /// <summary>The first that holds is reported, so those under which the member still <see cref="Serves"/> come last.</summary>
+    private static readonly Func<MemberHealth, Finding?>[] Conditions =
+    [
+        member => member.StoppedApplying(),
+        member => member.Removed(),
+        member => member.LacksEntries(),
+        member => member.Stalled(),
+        member => member.NoLeader(),
+        member => member.DiskPreventsCatchingUp(),
+        member => member.AwaitsVote(),
+        member => member.CatchingUp(),
+        member => member.SlowDisk(),
+        member => member.ConflictingHistory(),
+        member => member.DoubtfulState(),
+        member => member.UnreadableStorage(),
+        member => member.Degraded(),
+        member => member.Uncompared(),
+    ];
+
+    private StreamHealth _logged = StreamHealth.Healthy;
+    private bool _loggedThatItServes = true;
+    private LogIndex _leaderHad;
+    private LogIndex _receiving;
+
+    // Set while there is no leader, or this member leads but has not committed its first entry.
+    private TimeSpan? _changingSince;
+    private bool _leaderMet;
+    private bool _hasCaughtUp;
+
+    /// <summary>Why nobody should read here; null when there is no reason, or it will pass by itself.</summary>
+    public string? WhyItLacksEntries => MembershipText.WhyItTakesNoPart(node.Core) ?? disk.WhyNotFed;
+
+    public string? WhyNotDeployed => MembershipText.WhyNotDeployed(node.Core, node.Link);
+
+    /// <summary>What the replicated features have to say about a member that serves; null for nothing.</summary>
+    public Func<string?> Warnings { get; set; } = static () => null;
+
+    private bool IsFarBehind =>
+        node.Core.Role != Role.Leader && (node.Core.IsJoining || _leaderHad - node.Core.AppliedIndex > node.Link.Settings.CatchUpMargin);
+
+    /// <summary>A new stream gets its leader on all nodes at once, and must not take them all out until then.</summary>
+    private bool HasStarted => _hasCaughtUp && !IsFarBehind && (node.Core.Role != Role.Leader || node.Core.IsReady)
+        && !(node.Link.Definition.IsCatalog && catalogs.Named(node.Link.Definition.Name)?.WhyNotReady() is not null);
+
+    public Finding Read()
+    {
+        foreach (Func<MemberHealth, Finding?> condition in Conditions)
+        {
+            if (condition(this) is { } found)
+            {
+                return found;
+            }
+        }
+
+        return (StreamHealth.Healthy, null);
+    }
+
+    /// <summary>
+    /// Whether clients are served here with this health. A slow disk is no reason to send them elsewhere, since the others may have the
+    /// same; one that does not answer is.
+    /// </summary>
+    public bool Serves(StreamHealth health) =>
+        health is StreamHealth.Healthy or StreamHealth.Disputed or StreamHealth.SnapshotMismatch or StreamHealth.Conflict
+            or StreamHealth.UnreadableStorage or StreamHealth.Degraded
+        || (health == StreamHealth.SlowDisk && !disk.IsSilent);
+
+    /// <summary>It lacks only a settled leader, and for no longer than an ordinary election takes. Calls wait for that.</summary>
+    public bool IsChangingLeader(StreamHealth health) => node.Now - _changingSince < node.Link.Settings.ElectionTimeoutMin
+        && (health == StreamHealth.NoLeader ? CatchingUp() is null && !disk.IsSilent : Serves(health));
+
+    /// <summary>Notes whether a change of leader has begun or ended.</summary>
+    public void NoteLeadership() =>
+        _changingSince = node.Core is { Leader.IsNone: true } or { Role: Role.Leader, IsReady: false } ? _changingSince ?? node.Now : null;
+
+    /// <summary>Another leader: what that one has committed is not known yet.</summary>
+    public void OnNewLeader()
+    {
+        (_leaderMet, _receiving) = (false, LogIndex.Zero);
+        disk.OnNewLeader();
+    }
+
+    /// <summary>What the leader had committed when this member met it: until that is applied here too, this member catches up.</summary>
+    public void OnReceived(RaftInput.Received received)
+    {
+        if (received.From != node.Core.Leader || received.Message.Term != node.Core.Term)
+        {
+            return;
+        }
+
+        if (received.Message is AppendEntries append)
+        {
+            disk.OnAppend(append);
+            if (!_leaderMet)
+            {
+                _leaderHad = append.Commit;
+                _leaderMet = true;
+                NoteProgress();
+                LogChange();
+            }
+        }
+        else if (received.Message is InstallSnapshot { Snapshot.Last.Index: var snapshot })
+        {
+            _leaderHad = _leaderMet ? LogIndex.Max(_leaderHad, snapshot) : snapshot;
+            if (snapshot > node.Core.CommitIndex)
+            {
+                // A large state takes minutes to receive and load, and no read is answered meanwhile.
+                (_receiving, _hasCaughtUp) = (snapshot, false);
+            }
+        }
+    }
+
+    /// <summary>Looks at the member's progress: periodically, and for each status.</summary>
+    public void Review()
+    {
+        bool mayApply = applying.Failure is null && !disk.IsSilent && _receiving <= node.Core.AppliedIndex
+            && !applying.ServesBesideMigration;
+        progress.Review(!mayApply || node.Core.Leader.IsNone || IsFarBehind || !_hasCaughtUp || WhyItLacksEntries is not null, mayApply);
+        NoteLeadership();
+        if (node.Core.Leader.IsNone && node.Now - _changingSince >= node.Link.Settings.ElectionTimeoutMax)
+        {
+            node.Link.OnLeaderless?.Invoke();
+        }
+        else if (node.Link.Status.AwaitsRollout && !node.Core.Leader.IsNone && HasStarted)
+        {
+            node.Link.Status.AwaitsRollout = false;
+        }
+    }
+
+    public void OnCommit()
+    {
+        progress.OnMoved();
+        if (_changingSince is not null)
+        {
+            NoteLeadership();
+        }
+    }
+
+    public void OnApplied()
+    {
+        progress.OnMoved();
+        NoteProgress();
+        if (_logged == StreamHealth.CatchingUp)
+        {
+            LogChange();
+        }
+    }
+
+    /// <summary>Writes a line when the member begins or ceases to take part. Elections have lines of their own.</summary>
+    public void LogChange()
+    {
+        (StreamHealth health, string? why) = Read();
+        bool serves = Serves(health);
+
+        // Every start catches up for a moment.
+        bool isStarting = health == StreamHealth.CatchingUp && !IsFarBehind;
+        if (health == StreamHealth.NoLeader || isStarting || (health == _logged && serves == _loggedThatItServes))
+        {
+            return;
+        }
+
+        _logged = health;
+        _loggedThatItServes = serves;
+        if (!serves)
+        {
+            LogLines.TakesNoPart(node.Log, node.Link.Id, node.Link.Self, why!);
+        }
+        else if (health == StreamHealth.SlowDisk)
+        {
+            LogLines.DiskIsSlow(node.Log, node.Link.Id, node.Link.Self, why!);
+        }
+        else if (health == StreamHealth.Degraded)
+        {
+            HealthLogLines.Degraded(node.Log, node.Link.Id, node.Link.Self, why!);
+        }
+        else if (health == StreamHealth.Healthy)
+        {
+            LogLines.TakesPartAgain(node.Log, node.Link.Id, node.Link.Self);
+        }
+    }
+
+    /// <summary>
+    /// A new leader does not know how much was committed before it, so its commit index alone proves nothing. An applied entry of its own
+    /// term does (Raft paper section 8).
+    /// </summary>
+    private void NoteProgress()
+    {
+        RaftCore core = node.Core;
+        _hasCaughtUp = _hasCaughtUp
+            || ((core.Role == Role.Leader || (_leaderMet && core.AppliedIndex >= _leaderHad))
+                && core.TermAt(core.AppliedIndex) == core.Term);
+    }
+
+    private Finding? StoppedApplying() => applying.Failure is { } why ? (applying.FailureHealth, why) : null;
+
+    private Finding? Removed() =>
+        node.Core is { IsRemoved: true, HasLostJournal: false } && WhyItLacksEntries is { } why ? (StreamHealth.Removed, why) : null;
+
+    private Finding? LacksEntries() => WhyItLacksEntries is { } why ? (StreamHealth.Failed, why) : null;
+
+    private Finding? Stalled() => progress.WhyStalled is { } why ? (StreamHealth.Stalled, why) : null;
+
+    private Finding? Degraded() =>
+        (applying.Migration?.Describe(node.Now) ?? Shortage() ?? node.Core.HealingStatus ?? progress.WhyDegraded ?? Warnings()) is { } why
+            ? (StreamHealth.Degraded, why)
+            : null;
+
+    // A catalog speaks for its tenants, which would all say the same.
+    private string? Shortage() => !node.Link.Definition.IsDeclared ? null
+        : node.Link.Resources.WhyDiskFull ?? (node.Link.Definition.IsCatalog ? node.Link.Resources.WhyFilesLow : null);
+
+    private Finding? NoLeader() => node.Core.Leader.IsNone
+        ? (StreamHealth.NoLeader, WithQuarantines(WithConflicts(MembershipText.WhyNoLeader(node.Core, node.Link))))
+        : null;
+
+    private Finding? DiskPreventsCatchingUp() => !_hasCaughtUp && disk.IsSilent ? (StreamHealth.SlowDisk, disk.WhySlow) : null;
+
+    // If it were ready, a rollout would stop one of the remaining voters.
+    private Finding? AwaitsVote() => node.Core.Membership.Healing is { Kind: not MemberKind.Learner } member && member.Id == node.Link.Self
+        ? (StreamHealth.CatchingUp, "this member lost its data and is being healed: it waits for the leader to give its vote back")
+        : null;
+
+    private Finding? CatchingUp() =>
+        (IsFarBehind || !_hasCaughtUp ? WhyBehind() : applying.WhyUnchecked) is { } why ? (StreamHealth.CatchingUp, why) : null;
+
+    private Finding? Uncompared() => applying.WhyUncompared is { } why ? (StreamHealth.Degraded, why) : null;
+
+    private Finding? SlowDisk() => disk.WhySlow is { } why ? (StreamHealth.SlowDisk, why) : null;
+
+    private Finding? ConflictingHistory() => node.Core.DescribeConflicts(node.Now) is { } why ? (StreamHealth.Conflict, why) : null;
+
+    private Finding? DoubtfulState() => applying.Warning;
+
+    private Finding? UnreadableStorage() => node.Core.Fitness == Fitness.Impaired
+        ? (StreamHealth.UnreadableStorage, "this member cannot read the snapshot or entries that a follower needs: check its disk")
+        : null;
+
+    private string WhyBehind() =>
+        _receiving > node.Core.AppliedIndex ? $"this member is receiving or loading the leader's state at index {_receiving}"
+        : _leaderHad > node.Core.AppliedIndex
+            ? $"this member has applied {node.Core.AppliedIndex}, and the leader had committed {_leaderHad} at first contact"
+        : $"this member has applied {node.Core.AppliedIndex} of the {node.Core.LastEntry.Index} entries in its log since it started";
+
+    private string WithQuarantines(string reason) =>
+        node.Link.Quarantines?.Explain(reason, node.Core.Membership.Members.Select(member => member.Address)) ?? reason;
+
+    private string WithConflicts(string reason) =>
+        node.Core.DescribeConflicts(node.Now) is { } conflicts ? $"{reason}; {conflicts}" : reason;
+}

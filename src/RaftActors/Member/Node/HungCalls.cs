@@ -1,0 +1,42 @@
+using RaftActors.Internal.Client.Requests;
+using RaftActors.Internal.Diagnostics.LogLines;
+using RaftActors.Internal.Members.FsmCaller;
+
+namespace RaftActors.Internal.Members.Node;
+
+/// <summary>Looks after a state machine whose call does not return.</summary>
+internal sealed class HungCalls(INode node, MachineMailbox machine)
+{
+    private static readonly TimeSpan LogInterval = TimeSpan.FromMinutes(1);
+
+    private TimeSpan _logAt;
+    private LogIndex _logged;
+
+    public void Look()
+    {
+        if (machine.Calls.Call is not { IsHung: true } call)
+        {
+            return;
+        }
+
+        machine.DropAnsweredReads();
+        if (node.Now < _logAt && call.Entry == _logged)
+        {
+            return;
+        }
+
+        (_logAt, _logged) = (node.Now + LogInterval, call.Entry);
+        if (call.Kind == MachineCallKind.Command)
+        {
+            HangLogLines.CommandHangs(node.Log, node.Link.Id, node.Link.Self, call.ToString(), call.Entry);
+        }
+        else if (call.Kind == MachineCallKind.Migration)
+        {
+            MigrationLogLines.TakesLong(node.Log, node.Link.Id, node.Link.Self, (long)call.Duration.TotalSeconds);
+        }
+        else
+        {
+            HangLogLines.Hangs(node.Log, node.Link.Id, node.Link.Self, call.ToString());
+        }
+    }
+}

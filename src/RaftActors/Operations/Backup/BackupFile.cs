@@ -1,0 +1,117 @@
+using System.IO.Pipelines;
+using RaftActors.Disk;
+using RaftActors.Internal.Diagnostics.Resources;
+using RaftActors.Storage;
+using RaftActors.Threads;
+
+namespace RaftActors.Internal.Operations.Backup;
+
+/// <summary>Backups on disk.</summary>
+internal static class BackupFile
+{
+    private const int BufferBytes = 64 * 1024;
+
+    /// <summary>Verifies what a producer writes on its way to a temporary file, and renames that file once it is durable.</summary>
+    /// <exception cref="BackupException">Also when the file was written, but lacks streams.</exception>
+    public static async Task<IReadOnlyList<StreamBackup>> SaveAsync(
+        string path, Func<PipeWriter, CancellationToken, Task> produce, IProgress<BackupProgress>? progress, CancellationToken cancellation)
+    {
+        path = Path.GetFullPath(path);
+        string folder = Path.GetDirectoryName(path) ?? path;
+        if (Directory.Exists(path) || !Directory.Exists(folder) || folder is "/dev")
+        {
+            throw new BackupException($"{path} cannot be written: it must name a regular file in a folder that exists.");
+        }
+
+        string temporary = $"{path}.{Guid.NewGuid().ToString("N")[..8]}.partial";
+        try
+        {
+            BackupReader saved;
+            FileStream file = Create(temporary);
+            await using (file.ConfigureAwait(false))
+            {
+                saved = await CopyAsync(produce, file, progress, cancellation).ConfigureAwait(false);
+                await file.FlushAsync(cancellation).ConfigureAwait(false);
+                await Task.Run(() => DiskSync.Sync(file), cancellation).ConfigureAwait(false);
+            }
+
+            // The previous backup may hold the only copy of what this one lacks.
+            IReadOnlyList<MissingStream> missing = saved.Gaps.Missing;
+            string target = missing.Count > 0 && File.Exists(path) ? $"{path}.incomplete" : path;
+            await OwnThread.Run(() => HeldFiles.Retry(target, () => File.Move(temporary, target, overwrite: true), HeldFiles.AfterLongWork))
+                .ConfigureAwait(false);
+            await Task.Run(() => DiskSync.SyncFolder(folder), CancellationToken.None).ConfigureAwait(false);
+            string kept = target == path ? "" : $", and {path} is unchanged";
+            return missing.Count == 0
+                ? saved.Streams
+                : throw BackupException.Incomplete(missing, saved.Streams, $"The other streams are in {target}{kept}.");
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            throw new BackupException($"{path} cannot be written: {e.Message}", e);
+        }
+        finally
+        {
+            if (File.Exists(temporary))
+            {
+                await OwnThread.Run(() => HeldFiles.Delete(temporary)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            }
+        }
+    }
+
+    /// <summary>Reads and checks whole files.</summary>
+    /// <exception cref="BackupException">A file cannot be read, is no backup, or is truncated or damaged.</exception>
+    public static async Task<RestorePlan> VerifyAsync(string[] paths, IProgress<BackupProgress>? progress, CancellationToken cancellation)
+    {
+        List<(List<HeldStream>, BackupGaps)> files = [];
+        foreach (string path in paths)
+        {
+            files.Add(await ReadAsync(path, progress, ScanAsync).ConfigureAwait(false));
+        }
+
+        return new RestorePlan(files);
+
+        async Task<(List<HeldStream>, BackupGaps)> ScanAsync(BackupReader reader) =>
+            (await StreamScan.ReadAllAsync(reader, null, cancellation).ConfigureAwait(false), reader.Gaps);
+    }
+
+    /// <exception cref="BackupException">The file cannot be read.</exception>
+    public static async Task<T> ReadAsync<T>(string path, IProgress<BackupProgress>? progress, Func<BackupReader, Task<T>> read)
+    {
+        path = Path.GetFullPath(path);
+        try
+        {
+            FileStreamOptions options = new() { BufferSize = BufferBytes, Options = FileOptions.SequentialScan };
+            FileStream file = await OwnThread.Run(() => HeldFiles.Retry(path, () => new FileStream(path, options))).ConfigureAwait(false);
+            await using (file.ConfigureAwait(false))
+            {
+                return await read(new BackupReader(file, path, progress)).ConfigureAwait(false);
+            }
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            throw new BackupException($"{path} cannot be read: {(Directory.Exists(path) ? "it is a folder." : e.Message)}", e);
+        }
+    }
+
+    private static Task<BackupReader> CopyAsync(
+        Func<PipeWriter, CancellationToken, Task> produce, FileStream to, IProgress<BackupProgress>? progress, CancellationToken token) =>
+        BackupPipe.ReadAsync(
+            produce,
+            async bytes =>
+            {
+                // The file may share its disk with a node's data.
+                Volume disk = new("backup", Path.GetDirectoryName(to.Name)!, null, DiskUsage.Of);
+                long? keepFree = null;
+                BackupReader reader = new(bytes, "The backup that arrived", progress, to)
+                {
+                    OnStream = stream => keepFree = disk.Require(stream.Bytes, keepFree),
+                };
+                await reader.ReadToEndAsync(token).ConfigureAwait(false);
+                return reader;
+            },
+            token);
+
+    private static FileStream Create(string path) =>
+        OwnerOnly.Open(path, FileMode.CreateNew, FileAccess.Write, FileShare.Read, BufferBytes);
+}

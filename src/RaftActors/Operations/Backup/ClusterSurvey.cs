@@ -1,0 +1,119 @@
+using System.IO.Pipelines;
+using Akka.Actor;
+using Akka.Event;
+using RaftActors.Internal.Configuration;
+using RaftActors.Internal.Diagnostics;
+using RaftActors.Internal.Diagnostics.LogLines;
+using RaftActors.Internal.Operations.Nodes;
+using RaftActors.Logs;
+
+namespace RaftActors.Internal.Operations.Backup;
+
+/// <summary>
+/// Finds out which nodes run which streams, and fetches a stream from one of them. It uses only requests that release 0.3.0 knows, and
+/// that a member's certificate allows.
+/// </summary>
+/// <param name="system">The actor system that asks.</param>
+/// <param name="local">The streams of this node; null in a tool.</param>
+/// <param name="first">The node to begin with: this one, or the one that the tool was given.</param>
+/// <param name="timeout">How long a node may be silent.</param>
+internal sealed class ClusterSurvey(ActorSystem system, RaftStreams? local, Address first, TimeSpan timeout)
+{
+    private readonly Dictionary<NodeId, List<Address>> _addresses = [];
+    private readonly HashSet<NodeId> _silent = [];
+    private Dictionary<StreamId, SurveyedReplica[]> _replicas = [];
+
+    /// <summary>One replica of each stream that runs on a node that answers.</summary>
+    public IEnumerable<SurveyedReplica> Streams => _replicas.Values.Select(replicas => replicas[0]);
+
+    /// <summary>The most promising first.</summary>
+    public SurveyedReplica[] ReplicasOf(StreamId stream) => _replicas.GetValueOrDefault(stream, []);
+
+    /// <summary>Adds places to look for nodes, after those that are known. True if one of the nodes is new.</summary>
+    public bool Learn(IEnumerable<Member> members)
+    {
+        int known = _addresses.Count;
+        foreach (Member member in members.Where(m => first.HasGlobalScope && PeerAddress.IsValid(m.Address)))
+        {
+            _addresses.TryAdd(member.Id, []);
+            if (PeerAddress.Resolve(member.Address, first) is var address && !_addresses[member.Id].Contains(address))
+            {
+                _addresses[member.Id].Add(address);
+            }
+        }
+
+        return _addresses.Count > known;
+    }
+
+    /// <exception cref="NodeUnreachableException">The node that a tool was given does not answer.</exception>
+    public async Task RefreshAsync(CancellationToken cancellation)
+    {
+        AdminChannel admin = new(system);
+        SurveyedReplica[] own = await (local is null ? AskAsync(admin, first, cancellation) : AskSelfAsync(local, cancellation))
+            .ConfigureAwait(false);
+        NodeId self = local?.NodeId ?? own.FirstOrDefault()?.Node ?? NodeId.None;
+        NodeId[] peers = [.. _addresses.Keys.Where(id => id != self)];
+        (SurveyedReplica[] Replicas, string? Problem)[] answers =
+            await Task.WhenAll(peers.Select(id => AskAsync(admin, _addresses[id], own, cancellation))).ConfigureAwait(false);
+        foreach ((NodeId peer, (_, string? problem)) in peers.Zip(answers))
+        {
+            if (problem is not null && _silent.Add(peer))
+            {
+                BackupLogLines.NodeLeftOut(Logging.GetLogger(system, typeof(RaftBackup)), peer, problem);
+            }
+        }
+
+        _replicas = own.Concat(answers.SelectMany(a => a.Replicas)).GroupBy(r => r.Stream)
+            .ToDictionary(stream => stream.Key, stream => SurveyedReplica.Ranked([.. stream]));
+    }
+
+    /// <summary>Writes a backup of this one replica.</summary>
+    public Task FetchAsync(SurveyedReplica replica, PipeWriter to, Action<string?>? onCopying, CancellationToken cancellation) =>
+        replica.Address is { } node
+            ? new BackupDownload(system, node, timeout, onCopying).RunAsync([replica.Stream], to, cancellation)
+            : local!.Backups.Source([replica.Stream], onCopying).WriteAsync(to, cancellation);
+
+    private async Task<SurveyedReplica[]> AskSelfAsync(RaftStreams streams, CancellationToken cancellation)
+    {
+        IReadOnlyList<StreamStatus> all = await streams.ProbeAsync(cancellation).ConfigureAwait(false);
+
+        // As for a stream's own peers, the configured address comes before the one in the log.
+        Learn(streams.Settings.Nodes.Select(n => new Member(n.Key, MemberKind.Voter, n.Value)));
+        Learn(streams.All.Where(s => s.Definition.IsDeclared).SelectMany(s => s.Definition.Members));
+        Learn(all.SelectMany(s => s.Membership.Members).Distinct());
+        return [.. all.Select(s => new SurveyedReplica(MemberReport.Of(s), null))];
+    }
+
+    private async Task<(SurveyedReplica[], string?)> AskAsync(
+        AdminChannel admin, List<Address> addresses, SurveyedReplica[] own, CancellationToken cancellation)
+    {
+        string? problem = null;
+        foreach (Address address in addresses)
+        {
+            try
+            {
+                SurveyedReplica[] replicas = await AskAsync(admin, address, cancellation).ConfigureAwait(false);
+                if (!ClusterIdentities.Conflict(IdentitiesOf(own), IdentitiesOf(replicas)))
+                {
+                    return (replicas, null);
+                }
+
+                problem ??= $"{address} belongs to another cluster.";
+            }
+            catch (NodeUnreachableException e)
+            {
+                problem ??= e.FullMessage();
+            }
+        }
+
+        return ([], problem);
+
+        static string[] IdentitiesOf(SurveyedReplica[] replicas) => ClusterIdentities.Of(replicas.Select(r => r.Report));
+    }
+
+    private async Task<SurveyedReplica[]> AskAsync(AdminChannel admin, Address node, CancellationToken cancellation)
+    {
+        IReadOnlyList<string> lines = await admin.ProbeAsync(node.ToString(), node.System, timeout, cancellation).ConfigureAwait(false);
+        return [.. lines.Select(line => new SurveyedReplica(OperatorJson.Read<MemberReport>(line), node))];
+    }
+}

@@ -1,0 +1,162 @@
+using Akka.Actor;
+using Akka.Event;
+using RaftActors.Configuration;
+using RaftActors.Internal.Client.Requests;
+using RaftActors.Internal.Configuration;
+using RaftActors.Internal.Diagnostics;
+using RaftActors.Internal.Diagnostics.LogLines;
+using RaftActors.Internal.Host;
+using RaftActors.Internal.Members;
+using RaftActors.Internal.Members.Log.Databases;
+using RaftActors.Internal.Members.Snapshots;
+using RaftActors.Internal.Scheduling;
+
+namespace RaftActors.Internal.Operations.Backup;
+
+/// <summary>Restores backups into the empty storage of one node. Every check comes before the first write.</summary>
+internal static class NodeRestore
+{
+    public static async Task<IReadOnlyList<StreamBackup>> RunAsync(
+        ExtendedActorSystem system,
+        string[] paths,
+        RestorePlan? verified,
+        RestoreOptions options,
+        IProgress<BackupProgress>? progress,
+        CancellationToken token)
+    {
+        SystemDefaults.AddTo(system);
+        RaftSettings settings = new(system.Settings.Config);
+        NodeId node = options.NodeId.IsNone ? settings.NodeId : options.NodeId;
+        if (node.IsNone)
+        {
+            throw new RaftConfigurationException($"{RaftSettings.Root}.node-id", null, "must say which node of the new cluster this is");
+        }
+
+        StreamDatabases databases = new(system, settings);
+        Dictionary<StreamId, StreamRestore> streams = [];
+        ILoggingAdapter log = Logging.GetLogger(system, typeof(RaftBackup));
+        try
+        {
+            RestorePlan plan = verified ?? await BackupFile.VerifyAsync(paths, null, token).ConfigureAwait(false);
+            RestoredCluster cluster = new(plan, node, settings, options);
+            foreach ((StreamBackup backup, StreamMembership membership) in cluster.Streams.Where(s => s.Membership.Find(node) is not null))
+            {
+                StreamSettings own = settings.ForStream(
+                    settings.Streams.FirstOrDefault(s => s.Id == backup.Id)?.Settings, $"stream {backup.Label}.settings");
+                streams.Add(backup.Id, new StreamRestore(system, databases, own, backup, node, membership));
+            }
+
+            // The streams of this actor system may start long after this.
+            system.ActorOf(DispatcherKeeper.Props(NodeEnvironment.Consensus));
+            ExtensionSetup.CheckReplayFilter(system, settings, log);
+            await databases.PrepareAsync(token).ConfigureAwait(false);
+            Dictionary<StreamId, StreamRestore> free = await FindFreeAsync(system, settings, node, streams, token).ConfigureAwait(false);
+            await WriteAsync(paths, cluster.Catalogs, free, progress, token).ConfigureAwait(false);
+        }
+        catch (Exception e)
+            when (e is SnapshotUnusableException or (RaftActorsException and not (BackupException or RaftConfigurationException)))
+        {
+            throw new BackupException($"The restore failed: {StorageTrouble.Say(e).TrimEnd('.')}.", e);
+        }
+        finally
+        {
+            foreach (StreamRestore stream in streams.Values)
+            {
+                stream.Dispose();
+            }
+        }
+
+        foreach (StreamRestore stream in streams.Values)
+        {
+            BackupLogLines.Restored(log, node, stream.Backup, stream.Membership);
+        }
+
+        return [.. streams.Values.Select(s => s.Backup)];
+    }
+
+    /// <summary>The streams to write: all, except those that an interrupted run of the same restore has released.</summary>
+    /// <exception cref="BackupException">The storage holds other data.</exception>
+    private static async Task<Dictionary<StreamId, StreamRestore>> FindFreeAsync(
+        ActorSystem system, RaftSettings settings, NodeId node, Dictionary<StreamId, StreamRestore> streams, CancellationToken token)
+    {
+        if (system.HasExtension<RaftStreams>() && RaftStreams.Get(system).All.FirstOrDefault(s => streams.ContainsKey(s.Id)) is { } running)
+        {
+            throw new BackupException(
+                $"Stream {running.Definition.Label} runs in this actor system. Restore before starting it: with Akka.Hosting, in a "
+                + "WithActors directly after WithRaft.");
+        }
+
+        JournalInventory? inventory = JournalInventory.Of(system, settings);
+        foreach (string id in inventory is null ? [] : await inventory.ReadAsync().WaitAsync(token).ConfigureAwait(false))
+        {
+            if (PersistenceIds.NodeOf(id) is { IsNone: false } owner
+                && (owner != node || !streams.ContainsKey(PersistenceIds.StreamOf(id))))
+            {
+                throw NotEmpty($"stream {PersistenceIds.StreamOf(id)} of node {owner}");
+            }
+        }
+
+        Dictionary<StreamId, StreamRestore> free = [];
+        foreach ((StreamId id, StreamRestore stream) in streams)
+        {
+            if (await stream.IsFreeAsync(token).ConfigureAwait(false))
+            {
+                free.Add(id, stream);
+            }
+        }
+
+        // A released stream may have taken writes since, so it is never written again.
+        bool isRepetition = free.Count > 0 && streams.Values.All(s => s.HasSameIdentity);
+        return streams.Values.Except(free.Values).FirstOrDefault() is { } inUse && !isRepetition
+            ? throw NotEmpty($"stream {inUse.Backup.Label} of node {node}")
+            : free;
+
+        BackupException NotEmpty(string what) => new(
+            $"The storage{(inventory is null ? "" : $" at {inventory.Place}")} is not empty: it holds {what}. Nothing was restored. "
+            + "Restore into an empty data folder, and keep the old one until the new cluster works.");
+    }
+
+    // All streams are marked before the first is filled, and released after the last: none may start empty beside restored ones.
+    private static async Task WriteAsync(
+        string[] paths,
+        IEnumerable<RestoredCatalog> catalogs,
+        Dictionary<StreamId, StreamRestore> streams,
+        IProgress<BackupProgress>? progress,
+        CancellationToken token)
+    {
+        await Task.WhenAll(streams.Values.Select(s => s.BeginAsync(token))).ConfigureAwait(false);
+        HashSet<StreamId> open = [.. streams.Keys];
+        foreach (RestoredCatalog catalog in catalogs)
+        {
+            await BackupPipe.ReadAsync(catalog.WriteAsync, bytes => FillAsync(new(bytes, "The restored catalog", progress)), token)
+                .ConfigureAwait(false);
+        }
+
+        foreach (string path in paths)
+        {
+            await BackupFile.ReadAsync(path, progress, FillAsync).ConfigureAwait(false);
+        }
+
+        await Task.WhenAll(open.Count == 0 ? streams.Values.Select(s => s.FinishAsync()) : throw Changed()).ConfigureAwait(false);
+
+        // Passes over other nodes' streams, and over copies that the plan has not chosen.
+        async Task<BackupReader> FillAsync(BackupReader reader)
+        {
+            while (await reader.ReadAsync(token).ConfigureAwait(false))
+            {
+                if (reader.Streams[^1] is var backup && open.Contains(backup.Id) && streams[backup.Id].Backup == backup)
+                {
+                    await streams[backup.Id].WriteAsync(reader, token).ConfigureAwait(false);
+                    if (reader.IsStreamComplete)
+                    {
+                        open.Remove(backup.Id);
+                    }
+                }
+            }
+
+            return reader;
+        }
+
+        static BackupException Changed() => new("A backup file was replaced during the restore. Run the restore again.");
+    }
+}

@@ -1,0 +1,58 @@
+using Akka.Actor;
+using Akka.Event;
+using RaftActors.Internal.Client.Requests;
+using RaftActors.Internal.Diagnostics.LogLines;
+using RaftActors.Internal.Members;
+using RaftActors.Internal.Members.FsmCaller.Stores;
+using RaftActors.Internal.Members.FsmCaller.Typed;
+
+namespace RaftActors.Internal.Operations.Bootstrap;
+
+/// <summary>Imports the file of a declared stream, between two runs of its node: the first has found that no other node holds it.</summary>
+internal sealed class MemberImport(ActorSystem system, StreamLink member, NodeEnvironment environment, ILoggingAdapter log)
+{
+    private static readonly TimeSpan LogInterval = TimeSpan.FromSeconds(5);
+
+    private readonly FileImport _import = member.Definition.Import!;
+    private TimeSpan _loggedAt = environment.Clock.Now;
+
+    public async Task RunAsync(CancellationToken cancellation)
+    {
+        StreamMembership founders = member.Definition.InitialMembership;
+        string folder = StoreFolder.PathOf(environment.StateDirectory!, member.Id, member.Self);
+        using FileBootstrap file = new(folder) { GivenVersion = _import.Version, OnProgress = Show };
+        await file.LoadAsync(Engine(), _import.Path, founders, cancellation).ConfigureAwait(false);
+        (string, string) plugins = (environment.JournalPlugin, environment.SnapshotPlugin);
+        await MemberBootstrap.ImportAsync(system, member.Id, member.Self, founders, member.Settings, plugins, file, cancellation)
+            .ConfigureAwait(false);
+        ImportLogLines.Imported(log, member.Id, member.Self, _import.Path, file.File.Tables, file.File.Rows, file.Version);
+    }
+
+    private IImportsFiles Engine()
+    {
+        IStateMachine machine = member.Definition.StateMachine();
+        try
+        {
+            ITypedMachine typed = (ITypedMachine)machine;
+            (int lowest, int highest) = (typed.Movable?.LastVersionInMemory + 1 ?? 0, machine.StateMachineVersion);
+            return _import.Version >= lowest && _import.Version <= highest
+                ? (IImportsFiles)typed.Store!.Machine
+                : throw new RaftActorsException(
+                    $"{_import.Path} is to be imported as version {_import.Version}, but the state machine allows {lowest} to {highest}");
+        }
+        finally
+        {
+            machine.OnShutdown();
+        }
+    }
+
+    private void Show(string activity)
+    {
+        string progress = member.Status.ImportProgress = $"importing {_import.Path}: {activity}";
+        if (environment.Clock.Now is var now && now - _loggedAt >= LogInterval)
+        {
+            _loggedAt = now;
+            ImportLogLines.Importing(log, member.Id, member.Self, progress);
+        }
+    }
+}

@@ -1,0 +1,210 @@
+using Akka.Actor;
+using RaftActors.Administration;
+using RaftActors.Internal.Configuration;
+using RaftActors.Internal.Diagnostics;
+using RaftActors.Internal.Network.Adapter;
+using RaftActors.Internal.Operations.State;
+
+namespace RaftActors.Internal.Operations.Nodes;
+
+/// <summary>Takes an operator's requests to a node, or on to the leader, and brings the answers back. Thread-safe.</summary>
+internal sealed class AdminChannel(ActorSystem system)
+{
+    private const int MaxHops = 3;
+
+    // The node waits as long as it was told; its answer needs a moment more.
+    private static readonly TimeSpan AnswerMargin = TimeSpan.FromSeconds(5);
+
+    private readonly LearnedNames _names = new();
+
+    public ActorSystem System => system;
+
+    /// <summary><see cref="SendAsync"/> waits at least this long for a silent node. Set it before the first request.</summary>
+    public TimeSpan MinWait { get; set; }
+
+    /// <summary>The longer of a built-in wait and <see cref="MinWait"/>.</summary>
+    public TimeSpan Extend(TimeSpan wait) => wait > MinWait ? wait : MinWait;
+
+    /// <inheritdoc cref="RaftAdmin.GetStatusAsync"/>
+    public async Task<IReadOnlyList<string>> GetStatusAsync(
+        string nodeAddress, string systemName, TimeSpan timeout, CancellationToken cancellationToken)
+    {
+        await ReachAsync(nodeAddress, systemName, timeout, "", cancellationToken).ConfigureAwait(false);
+        return await ReadPagesAsync(nodeAddress, systemName, AdminRequest.Status, timeout, cancellationToken).ConfigureAwait(false);
+    }
+
+    /// <summary>The status of one member; null if it does not answer at this address.</summary>
+    public async Task<MemberReport?> FindMemberAsync(
+        string nodeAddress, string systemName, StreamId stream, NodeId member, TimeSpan timeout, CancellationToken cancellationToken)
+    {
+        try
+        {
+            IReadOnlyList<string> lines = await GetStatusAsync(nodeAddress, systemName, timeout, cancellationToken).ConfigureAwait(false);
+            return lines.Select(OperatorJson.Read<MemberReport>)
+                .FirstOrDefault(r => (r.StreamId, r.NodeId) == (stream.Value, member.Value));
+        }
+        catch (NodeUnreachableException)
+        {
+            return null;
+        }
+    }
+
+    /// <summary>The status for whatever polls: the node computes no state hash, unless its release always does.</summary>
+    public async Task<IReadOnlyList<string>> ProbeAsync(
+        string nodeAddress, string systemName, TimeSpan timeout, CancellationToken cancellationToken)
+    {
+        await ReachAsync(nodeAddress, systemName, timeout, "", cancellationToken).ConfigureAwait(false);
+        try
+        {
+            return await ReadPagesAsync(nodeAddress, systemName, AdminRequest.Probe, timeout, cancellationToken).ConfigureAwait(false);
+        }
+        catch (NodeUnreachableException e) when (e.HasAnswered)
+        {
+            return await ReadPagesAsync(nodeAddress, systemName, AdminRequest.Status, timeout, cancellationToken).ConfigureAwait(false);
+        }
+    }
+
+    /// <summary>Asks one node. If it names a leader, it is asked to relay: the leader's address may mean nothing on this network.</summary>
+    public async Task<OperatorAnswer> AskAsync(
+        string nodeAddress, string systemName, string verb, TimeSpan timeout, CancellationToken cancellationToken)
+    {
+        string answer = await AskOnceAsync(nodeAddress, systemName, verb, timeout + AnswerMargin, cancellationToken).ConfigureAwait(false);
+        if (OperatorAnswer.Read(answer).Redirect is { } leader && leader != nodeAddress)
+        {
+            string relay = LeaderRelay.Request(verb, timeout);
+            AdminReply reply =
+                await SendAsync(nodeAddress, systemName, relay, timeout + (2 * AnswerMargin), cancellationToken).ConfigureAwait(false);
+            answer = LeaderRelay.AnswerOf(reply)
+                ?? await FollowLeaderAsync(leader, systemName, verb, timeout, cancellationToken).ConfigureAwait(false);
+        }
+
+        return OperatorAnswer.Read(answer);
+    }
+
+    /// <summary>Asks one node, and the leader directly when that node names it.</summary>
+    public async Task<string> FollowLeaderAsync(
+        string address, string systemName, string verb, TimeSpan timeout, CancellationToken cancellationToken)
+    {
+        for (int hop = 0; ; hop++)
+        {
+            string answer = await AskOnceAsync(address, systemName, verb, timeout + AnswerMargin, cancellationToken).ConfigureAwait(false);
+            if (OperatorAnswer.Read(answer).Redirect is not { } leader || leader == address || hop == MaxHops)
+            {
+                return answer;
+            }
+
+            // Every request that is redirected has its stream as the second word.
+            string stream = verb.Split(' ')[1];
+            string[] own = await AskIdentitiesAsync(address, systemName, stream, cancellationToken).ConfigureAwait(false);
+            await CheckLeaderAsync(leader, systemName, stream, own, cancellationToken).ConfigureAwait(false);
+            address = leader;
+        }
+    }
+
+    /// <summary>A member may still name a leader that has stopped, and whose address has passed to another cluster.</summary>
+    /// <exception cref="NodeUnreachableException">The node does not answer, or the stream has another identity there.</exception>
+    public async Task CheckLeaderAsync(string leader, string systemName, string stream, string[] own, CancellationToken token)
+    {
+        if (ClusterIdentities.Differ(own, await AskIdentitiesAsync(leader, systemName, stream, token).ConfigureAwait(false), stream))
+        {
+            throw new NodeUnreachableException(
+                $"{leader}, where the leader was, belongs to another cluster. The command was not sent. Repeat it when there is a leader.")
+            {
+                HasAnswered = true,
+            };
+        }
+    }
+
+    public async Task<string> AskOnceAsync(
+        string nodeAddress, string systemName, string verb, TimeSpan timeout, CancellationToken cancellationToken)
+    {
+        AdminReply reply = await SendAsync(nodeAddress, systemName, verb, timeout, cancellationToken).ConfigureAwait(false);
+        return LinesOf(AddressOf(nodeAddress, systemName), reply)[0];
+    }
+
+    /// <summary>Sends a request that may take long. Gives up as soon as the connection or the node is gone.</summary>
+    public async Task<AdminReply> SendAsync(
+        string nodeAddress, string systemName, string verb, TimeSpan timeout, CancellationToken cancellationToken)
+    {
+        TimeSpan toConnect = Extend(timeout < 2 * AnswerMargin ? timeout : 2 * AnswerMargin);
+        Address peer =
+            await ReachAsync(nodeAddress, systemName, toConnect, " The command was not sent.", cancellationToken).ConfigureAwait(false);
+        TaskCompletionSource<AdminReply> answer = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        system.ActorOf(AdminQuestion.Props(SupervisorAt(peer.ToString()), peer, verb, Extend(timeout), answer, MinWait));
+        return await answer.Task.WaitAsync(cancellationToken).ConfigureAwait(false);
+    }
+
+    /// <summary>Waits until the node answers, or throws with the cause followed by <paramref name="consequence"/>.</summary>
+    public async Task<Address> ReachAsync(
+        string nodeAddress, string systemName, TimeSpan timeout, string consequence, CancellationToken cancellationToken)
+    {
+        string address = AddressOf(nodeAddress, systemName);
+        if (!PeerAddress.IsValid(address))
+        {
+            throw new NodeUnreachableException(
+                $"'{nodeAddress}' is not the address of a node: it is host:port, or akka.tcp://system@host:port.");
+        }
+
+        Address own = ((ExtendedActorSystem)system).Provider.DefaultAddress;
+        Address peer = PeerAddress.Resolve(address, own);
+        string? problem = (own.Protocol, peer.Protocol) switch
+        {
+            ("akka.tcp", "akka.ssl.tcp") => $"{peer} requires TLS, which this side is not configured for.",
+            ("akka.ssl.tcp", "akka.tcp") => $"{peer} is an address without TLS, and this side uses TLS.",
+            _ => await NodeProbe.RunAsync(system, peer, timeout, _names).WaitAsync(cancellationToken).ConfigureAwait(false),
+        };
+        return problem is null ? peer : throw new NodeUnreachableException(problem + consequence);
+    }
+
+    /// <summary>See <see cref="StateRouter.Describe"/>. Empty for release 0.4.0 and earlier.</summary>
+    private async Task<string[]> AskIdentitiesAsync(string address, string systemName, string stream, CancellationToken token) =>
+        await SendAsync(address, systemName, $"{StateCalls.Verb} where {stream}", AnswerMargin, token).ConfigureAwait(false)
+            is { Accepted: true, Lines: [_, _, _, var identities, ..] } ? identities.Split(' ') : [];
+
+    private async Task<IReadOnlyList<string>> ReadPagesAsync(
+        string nodeAddress, string systemName, string verb, TimeSpan timeout, CancellationToken cancellationToken)
+    {
+        List<string> all = [];
+        StreamId? next = null;
+        do
+        {
+            string request = next is { } stream ? $"{verb} {stream}" : verb;
+            all.AddRange(await AskStatusAsync(nodeAddress, systemName, request, timeout, cancellationToken).ConfigureAwait(false));
+            next = StatusPages.TakeNext(all);
+        }
+        while (next is not null);
+        return all;
+    }
+
+    private async Task<IReadOnlyList<string>> AskStatusAsync(
+        string nodeAddress, string systemName, string verb, TimeSpan timeout, CancellationToken cancellationToken)
+    {
+        string address = AddressOf(nodeAddress, systemName);
+        try
+        {
+            AdminReply reply = await SupervisorAt(address)
+                .Ask<AdminReply>(new AdminRequest(verb), timeout, cancellationToken).ConfigureAwait(false);
+            return LinesOf(address, reply);
+        }
+        catch (AskTimeoutException e)
+        {
+            throw new NodeUnreachableException($"{address} did not answer within {timeout.TotalSeconds:0.#} s.", e);
+        }
+    }
+
+    /// <summary>Nodes speak the protocol that this one speaks: with TLS, addresses begin with akka.ssl.tcp.</summary>
+    private string AddressOf(string nodeAddress, string systemName)
+    {
+        string own = ((ExtendedActorSystem)system).Provider.DefaultAddress.Protocol;
+        string address = nodeAddress.Contains("://", StringComparison.Ordinal)
+            ? nodeAddress
+            : $"{(own == "akka" ? "akka.tcp" : own)}://{systemName}@{nodeAddress}";
+        return systemName == Endpoint.AnySystem ? _names.SpellingOf(address) : address;
+    }
+
+    public static IReadOnlyList<string> LinesOf(string address, AdminReply reply) =>
+        reply.Accepted ? reply.Lines
+        : throw new NodeUnreachableException($"{address} refused: {string.Join(" ", reply.Lines)}") { HasAnswered = true };
+
+    private ActorSelection SupervisorAt(string address) => system.ActorSelection($"{address}/user/raft");
+}

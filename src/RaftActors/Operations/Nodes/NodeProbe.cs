@@ -1,0 +1,102 @@
+using System.Globalization;
+using Akka.Actor;
+using Akka.Remote;
+using RaftActors.Internal.Network.Adapter;
+using RaftActors.Internal.Network.Remoting;
+
+namespace RaftActors.Internal.Operations.Nodes;
+
+/// <summary>
+/// Finds out whether a node's answers arrive before a request is sent to it, and why not. A request is thus never executed by a node
+/// that had no way to answer.
+/// </summary>
+internal sealed class NodeProbe(Address node, TimeSpan timeout, LearnedNames names, TaskCompletionSource<string?> result)
+    : UntypedActor, IWithTimers
+{
+    private static readonly TimeSpan RetryInterval = TimeSpan.FromMilliseconds(500);
+
+    private readonly AssociationTable? _table = TransportAdapter.Of(Context.System)?.Associations;
+    private readonly Endpoint _endpoint = Endpoint.Of(node);
+    private bool _foundNoActor;
+
+    private enum Signal
+    {
+        Retry,
+        Deadline,
+    }
+
+    public ITimerScheduler Timers { get; set; } = null!;
+
+    private Association? Connection => _table?.With(_endpoint).LastOrDefault();
+
+    /// <summary>Null if the node answers; otherwise a sentence that says why it does not.</summary>
+    public static Task<string?> RunAsync(ActorSystem system, Address node, TimeSpan timeout, LearnedNames names)
+    {
+        TaskCompletionSource<string?> result = new(TaskCreationOptions.RunContinuationsAsynchronously);
+#pragma warning disable AK1008 // Called from outside any actor.
+        system.ActorOf(Props.Create(() => new NodeProbe(node, timeout, names, result)));
+#pragma warning restore AK1008
+        return result.Task;
+    }
+
+    protected override void PreStart()
+    {
+        RemotingEvents.Subscribe(Context.System, Self);
+        Timers.StartSingleTimer(Signal.Deadline, Signal.Deadline, timeout);
+        Timers.StartPeriodicTimer(Signal.Retry, Signal.Retry, RetryInterval);
+        Self.Tell(Signal.Retry);
+    }
+
+    protected override void PostStop()
+    {
+        RemotingEvents.Unsubscribe(Context.System, Self);
+        result.TrySetResult($"This actor system ended before {node} answered.");
+    }
+
+    protected override void OnReceive(object message)
+    {
+        switch (message)
+        {
+            case ActorIdentity { Subject: { } subject }:
+                End(names.WhyForeign(node, subject.Path.Address.System));
+                break;
+            case var _ when Connection?.Origin is { } origin && origin.System != node.System && node.System != Endpoint.AnySystem:
+                End($"{node} did not answer: its actor system is named '{origin.System}', not '{node.System}'. "
+                    + $"Use that name (--system {origin.System}), or check the address.");
+                break;
+            case ActorIdentity:
+                // Not final: a node's port opens before its extension starts.
+                _foundNoActor = true;
+                break;
+            case AssociationErrorEvent error when error.RemoteAddress == node:
+                End($"{node} did not answer: {Cause(_table?.FailureOf(_endpoint) ?? error.Cause.GetBaseException().Message)}.");
+                break;
+            case Signal.Retry:
+                Context.ActorSelection($"{node}/user/raft").Tell(new Identify("probe"), Self);
+                break;
+            case Signal.Deadline:
+                End(string.Create(CultureInfo.InvariantCulture, $"{node} did not answer within {timeout.TotalSeconds:0.#} s{Silence()}."));
+                break;
+        }
+    }
+
+    // The transport's message starts with the address, which the sentence has already.
+    private static string Cause(string message) =>
+        (message.IndexOf("]: ", StringComparison.Ordinal) is > 0 and int at ? message[(at + 3)..] : message).TrimEnd('.');
+
+    private string Silence() => Connection switch
+    {
+        { Origin: null } => ": it accepts connections but sends no handshake, so it is frozen or not an Akka.NET node",
+        not null when _foundNoActor => ": its actor system does not run RaftActors, or is still starting",
+        not null => ": it is connected but silent, so it is overloaded or answers only by dialling back, as release 0.2.0 does",
+        _ when _table is null => "",
+        _ when _table.FailureOf(_endpoint) is { } failure => $": {Cause(failure)}",
+        _ => ": no connection was established, so the host is down or frozen, or a firewall drops the packets",
+    };
+
+    private void End(string? problem)
+    {
+        result.TrySetResult(problem);
+        Context.Stop(Self);
+    }
+}

@@ -1,0 +1,144 @@
+using System.Collections.Concurrent;
+using System.Globalization;
+using System.Text.Json;
+using Akka.Actor;
+using RaftActors.Administration;
+using RaftActors.Internal.Operations.Requests;
+
+namespace RaftActors.Internal.Operations.State;
+
+/// <summary>The reads and changes of states that operators are making through this node. Thread-safe.</summary>
+/// <remarks>
+/// The sender names its call. <c>state put CALL OFFSET BASE64</c> appends to its bytes, and <c>state run CALL JSON</c> starts the
+/// <see cref="StateRequest"/>. That and <c>state get CALL OFFSET</c> are answered with no line while it runs, and then with two: the
+/// <see cref="StateOutcome"/>, and the length of the answer, of which the reply's data is a piece. The last piece, <c>state end CALL</c> or
+/// silence ends the call. <c>state where STREAM</c> is for the <see cref="StateRouter"/>.
+/// </remarks>
+internal sealed class StateCalls(RaftStreams streams)
+{
+    public const string Verb = "state";
+
+    /// <summary>A request is answered within this time, with or without an outcome.</summary>
+    public static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(1);
+
+    /// <summary>A call is dropped after this time without a request, also if it is this node that was frozen.</summary>
+    public static readonly TimeSpan IdleTimeout = TimeSpan.FromSeconds(10);
+
+    private const int MaxOpen = 16;
+    private const int MaxRequestBytes = 64 << 20;
+
+    // Within the default frame of the asking side.
+    private const int PieceBytes = 120_000;
+    private const int ReplyBytes = 4096;
+    private const int MaxText = 600;
+
+    private static readonly AdminReply Accepted = new(true, []);
+
+    private readonly ConcurrentDictionary<string, Call> _open = new(StringComparer.Ordinal);
+
+    /// <summary>A refusal in words. That of an earlier release repeats the request, and so the data.</summary>
+    public static string Explain(string node, AdminReply refusal) => AdminVerbs.IsNotKnown(refusal)
+        ? $"{node} runs RaftActors 0.4.0 or earlier. Upgrade all nodes."
+        : $"{node} refused: {string.Join(' ', refusal.Lines)}";
+
+    /// <summary>Only the supervisor calls it, so the words of one call arrive one after the other.</summary>
+    public Task<AdminReply> RunAsync(string[] words, Address? sender) => words switch
+    {
+        ["where", .. var stream] => Task.FromResult(StateRouter.Describe(streams, string.Join(' ', stream))),
+        ["put", var id, var offset, var piece] => Task.FromResult(Put(id, offset, Convert.FromBase64String(piece))),
+        ["end", var id] => Task.FromResult(End(id)),
+        ["run" or "get", var id, ..] when !_open.ContainsKey(id) => Task.FromResult(Dropped()),
+        ["run", var id, .. var json] when _open.TryGetValue(id, out Call? call) => Start(id, call, string.Join(' ', json), sender),
+        ["get", var id, var offset] when _open.TryGetValue(id, out Call? call) && call.Outcome is not null
+            && int.TryParse(offset, NumberStyles.None, CultureInfo.InvariantCulture, out int at) => GetAsync(id, call, at),
+        _ => AdminVerbs.Malformed,
+    };
+
+    private static AdminReply Dropped() => new(false, ["it has restarted, or has dropped the request because its sender was silent"]);
+
+    private AdminReply Put(string id, string offset, byte[] piece)
+    {
+        if (offset == "0" && !_open.ContainsKey(id))
+        {
+            if (_open.Count >= MaxOpen)
+            {
+                return new(false, [$"{MaxOpen} requests of operators are running on it already. Try again later"]);
+            }
+
+            _open[id] = new Call(TimeProvider.System.CreateTimer(_ => End(id), null, IdleTimeout, Timeout.InfiniteTimeSpan));
+        }
+
+        if (!_open.TryGetValue(id, out Call? call) || call.Outcome is not null || offset != $"{call.Bytes.Length}")
+        {
+            return Dropped();
+        }
+
+        if (call.Bytes.Length + piece.Length > MaxRequestBytes)
+        {
+            End(id);
+            return new(false, [$"a request may have at most {MaxRequestBytes >> 20} MiB"]);
+        }
+
+        call.Idle.Change(IdleTimeout, Timeout.InfiniteTimeSpan);
+        call.Bytes.Write(piece);
+        return Accepted;
+    }
+
+    private Task<AdminReply> Start(string id, Call call, string json, Address? sender)
+    {
+        if (JsonSerializer.Deserialize<StateRequest>(json) is not { Stream: not null, Key: not null, Who: not null } request
+            || !Enum.IsDefined(request.Action) || (request.Action == StateAction.Change && StateRequest.DateOf(request.Key) is null))
+        {
+            return AdminVerbs.Malformed;
+        }
+
+        StateRouter router = new(streams, request with { Who = $"{Plain(request.Who)} through {AdminVerbs.Identify(streams, sender)}" });
+        call.Outcome ??= router.RunAsync(call.Bytes.GetBuffer().AsMemory(0, (int)call.Bytes.Length), call.Ending.Token);
+        return GetAsync(id, call, 0);
+
+        static string Plain(string text) => string.Concat(text.Take(MaxText).Select(c => char.IsControl(c) ? ' ' : c));
+    }
+
+    private async Task<AdminReply> GetAsync(string id, Call call, int at)
+    {
+        call.Idle.Change(IdleTimeout, Timeout.InfiniteTimeSpan);
+        Task waited = call.Outcome!.WaitAsync(MaxWait, CancellationToken.None);
+        await waited.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (!call.Outcome.IsCompleted)
+        {
+            return Accepted;
+        }
+
+        StateOutcome outcome = await call.Outcome.ConfigureAwait(false);
+        ReadOnlyMemory<byte> rest = outcome.Data[at..];
+        int piece = Math.Min(rest.Length, Math.Min(PieceBytes, streams.Environment.Transport.MaxFrameBytes - ReplyBytes));
+        if (piece == rest.Length)
+        {
+            End(id);
+        }
+
+        // SQLite's messages may quote a value of any length.
+        outcome = outcome.Text.Length > MaxText ? outcome with { Text = $"{outcome.Text[..MaxText]}..." } : outcome;
+        return new(true, [JsonSerializer.Serialize(outcome), $"{outcome.Data.Length}"]) { Data = rest[..piece] };
+    }
+
+    private AdminReply End(string id)
+    {
+        if (_open.TryRemove(id, out Call? call))
+        {
+            call.Idle.Dispose();
+            call.Ending.Cancel();
+        }
+
+        return Accepted;
+    }
+
+    private sealed record Call(ITimer Idle)
+    {
+        public MemoryStream Bytes { get; } = new();
+
+        public CancellationTokenSource Ending { get; } = new();
+
+        public Task<StateOutcome>? Outcome { get; set; }
+    }
+}

@@ -1,9 +1,0 @@
-using RaftActors.Internal.Streams;
-
-namespace RaftActors;
-
-// What the liveness check of RaftActors.Hosting reads.
-public sealed partial class RaftStreams
-{
-    internal Liveness Liveness { get; } = new();
-}
