@@ -1,13 +1,15 @@
 using System.Reflection;
 using System.Runtime.InteropServices;
 using System.Runtime.Loader;
+using System.Security.Cryptography;
+using System.Text;
 
 namespace RaftActors.Determinism.Substitutes;
 
 /// <summary>What a process can learn about its machine is the same in every run.</summary>
 [Replaces(typeof(Environment), typeof(GC), typeof(DriveInfo), typeof(AppDomain), typeof(MethodBase), typeof(PosixSignalRegistration),
-    "RaftActors.Threads.ThreadSignal", "RaftActors.Internal.Scheduling.FailoverWarmup", "RaftActors.Internal.Network.Remoting.SharedPort",
-    "RaftActors.Internal.Diagnostics.Resources.FileUsage")]
+    typeof(Module), "RaftActors.Threads.ThreadSignal", "RaftActors.Internal.Scheduling.FailoverWarmup",
+    "RaftActors.Internal.Network.Remoting.SharedPort", "RaftActors.Internal.Diagnostics.Resources.FileUsage")]
 public static class Surroundings
 {
     public static int ProcessorCount() => 2;
@@ -40,6 +42,9 @@ public static class Surroundings
     /// <summary>The runtime reads the code of state machines. It must not follow their calls into the substitutes.</summary>
     public static MethodBody? GetMethodBody(MethodBase method) =>
         method.Module == typeof(Surroundings).Module ? null : method.GetMethodBody();
+
+    /// <summary>Members send an identity of their binaries. It ignores the build, so that a refactoring keeps a seed's hash.</summary>
+    public static Guid ModuleVersionId(Module module) => new(SHA256.HashData(Encoding.UTF8.GetBytes(module.ScopeName)).AsSpan(0, 16));
 
     /// <summary>The sockets of the real machine do not compete for a simulated port.</summary>
     public static bool IsShared(int port) => false;
