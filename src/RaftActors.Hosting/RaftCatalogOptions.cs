@@ -31,7 +31,7 @@ public sealed class RaftCatalogOptions
 
     internal void Check(string name)
     {
-        const uint MaxFirstId = uint.MaxValue - CatalogState.IdCount;
+        const uint MaxFirstId = uint.MaxValue - CatalogKey.IdCount;
         Require(Replicas >= 1, nameof(Replicas), Replicas, "must be at least 1");
         Require(MaxStreams >= 1, nameof(MaxStreams), MaxStreams, "must be at least 1");
         Require(Timeout > TimeSpan.Zero && Timeout <= TimeSpan.FromDays(1), nameof(Timeout), Timeout, "must be positive, up to a day");

@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using System.Reflection;
 using Akka.Actor;
 using Akka.Configuration;
 using Akka.DependencyInjection;
@@ -8,6 +9,7 @@ using Akka.Hosting.Logging;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
+using RaftActors.Internal.Diagnostics;
 using AkkaLevel = Akka.Event.LogLevel;
 using LogLevel = Microsoft.Extensions.Logging.LogLevel;
 
@@ -126,6 +128,7 @@ internal sealed class HostLogger : StandardOutLogger
     // Our classes are internal and get renamed, so filters go by their area.
     private static string CategoryOf(Type source) =>
         source == typeof(DummyClassForStringSources) ? OfAkka
+        : source.GetCustomAttribute<LogCategoryAttribute>() is { } category ? category.Name
         : source.Namespace is { } area && (area == Ours || area.StartsWith($"{Ours}.", StringComparison.Ordinal))
             ? area.Replace(".Internal", string.Empty, StringComparison.Ordinal)
         : (source.IsGenericType ? source.GetGenericTypeDefinition() : source).FullName!.Split('`')[0].Replace('+', '.');

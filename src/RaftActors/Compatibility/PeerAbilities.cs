@@ -1,4 +1,3 @@
-using RaftActors.Internal.Members.Replicator;
 using RaftActors.Internal.Network.Compression;
 using RaftActors.Internal.Network.Frames;
 using RaftActors.Remoting;
@@ -24,5 +23,5 @@ internal readonly record struct PeerAbilities(bool TakesUnaddressed, bool ReadsC
         _ => this,
     };
 
-    public bool Takes(AppendToAll append) => append.IsCompressed ? ReadsCompressed : TakesUnaddressed;
+    public bool TakesShared(bool isCompressed) => isCompressed ? ReadsCompressed : TakesUnaddressed;
 }

@@ -7,6 +7,7 @@ using Akka.Configuration;
 using Akka.Configuration.Hocon;
 using RaftActors.Dispatch;
 using RaftActors.Internal.Configuration;
+using RaftActors.Internal.Configuration.Hocon;
 
 namespace RaftActors.Configuration;
 
@@ -16,7 +17,7 @@ namespace RaftActors.Configuration;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class RaftSettings
 {
-    internal const string Root = "raft-actors";
+    internal const string Root = ReferenceConf.Root;
 
     private readonly Config _streamDefaults;
     private readonly ConditionalWeakTable<Config, StreamSettings> _parsedOverrides = [];
@@ -144,8 +145,7 @@ public sealed class RaftSettings
     internal bool HoldsFinalization { get; }
 
     /// <summary>The defaults of every setting: the embedded reference.conf.</summary>
-    public static Config Reference() =>
-        ConfigurationFactory.FromResource("RaftActors.reference.conf", typeof(RaftSettings).Assembly);
+    public static Config Reference() => ReferenceConf.Load();
 
     /// <summary>
     /// The serializers of RaftActors, as configuration for a new actor system: <c>ActorSystem.Create(name,

@@ -1,13 +1,7 @@
 using System.Net;
-using Akka.Actor;
 using Akka.Configuration;
-using Akka.Event;
-using Akka.Remote;
 using Akka.Remote.Transport.DotNetty;
 using RaftActors.Internal.Configuration.Hocon;
-using RaftActors.Internal.Diagnostics.LogLines;
-using RaftActors.Internal.Network;
-using RaftActors.Internal.Network.Adapter;
 
 namespace RaftActors.Internal.Configuration;
 
@@ -57,35 +51,6 @@ internal static class TlsCheck
         Require(Text(config, $"{section}.ssl.trusted-authorities").Length > 0, $"{section}.ssl.trusted-authorities", "name a file");
     }
 
-    /// <summary>Checks a running system that is about to host members, and logs its warnings.</summary>
-    /// <exception cref="RaftConfigurationException">As <see cref="Check"/>, or rights are configured and cannot be enforced.</exception>
-    public static void CheckNode(ExtendedActorSystem system, RemoteSettings remoting)
-    {
-        Config config = system.Settings.Config;
-        string section = SectionOf(config);
-        NetworkLogLines log = new(Logging.GetLogger(system, typeof(TlsCheck)));
-        if (TransportAdapter.Of(system) is null)
-        {
-            Check(config);
-            Require(!config.HasPath($"{section}.ssl.rights"), $"{section}.applied-adapters", $"list {AdapterProvider.Name}");
-            if (remoting.UsePassiveConnections && remoting.Adapters.ContainsKey(AdapterProvider.Name))
-            {
-                log.AdapterMissing(section);
-            }
-        }
-
-        foreach ((string key, string meant, _) in NearMisses.Find(config, section))
-        {
-            log.NearMiss(key, meant);
-        }
-
-        DotNettySslSetup? setup = system.Settings.Setup.Get<DotNettySslSetup>() is { HasValue: true } given ? given.Value : null;
-        if (WhyUnsafe(config, setup) is { } problem)
-        {
-            log.Unsafe(problem);
-        }
-    }
-
     /// <summary>The most serious weakness of the settings; null if there is none.</summary>
     public static string? WhyUnsafe(Config config, DotNettySslSetup? setup)
     {
@@ -129,7 +94,7 @@ internal static class TlsCheck
 
     private static string Text(Config config, string key) => config.GetString(key, "") ?? "";
 
-    private static void Require(bool holds, string key, string what)
+    public static void Require(bool holds, string key, string what)
     {
         if (!holds)
         {

@@ -1,5 +1,4 @@
 using System.Text.Json.Serialization;
-using RaftActors.Internal.Operations.Nodes;
 
 namespace RaftActors.Internal.Diagnostics;
 
@@ -32,7 +31,7 @@ internal readonly record struct MembersReport(uint[]? Voters, uint[]? Outgoing, 
         RequiredGroups = [.. m.Quorum.RequiredGroups],
         Excluded = Ids(m.Recovery?.Excluded.Select(member => member.Id) ?? []),
         Groups = m.Members.Where(member => member.Group != 0).ToDictionary(member => member.Id.Value, member => member.Group),
-        Healing = m.Healing is { } healing ? new() { [healing.Id.Value] = MembershipWords.WordFor(healing.Kind) } : null,
+        Healing = m.Healing is { } healing ? new() { [healing.Id.Value] = MemberKinds.WordFor(healing.Kind) } : null,
     };
 
     public MemberKind KindOf(uint node) =>
@@ -40,7 +39,7 @@ internal readonly record struct MembersReport(uint[]? Voters, uint[]? Outgoing, 
 
     /// <summary>The same, but for a member that is being healed the kind that it gets back.</summary>
     public MemberKind IntendedKindOf(uint node) =>
-        Healing?.GetValueOrDefault(node) is { } kind ? MembershipWords.KindOf(kind) : KindOf(node);
+        Healing?.GetValueOrDefault(node) is { } kind ? MemberKinds.KindOf(kind) : KindOf(node);
 
     /// <summary>
     /// How many of these members may fail, whichever they are, while the stream can still elect a leader, commit and serve.

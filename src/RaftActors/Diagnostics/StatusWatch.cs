@@ -1,43 +1,30 @@
 using System.Collections.Concurrent;
-using RaftActors.Internal.Client.Requests;
-using RaftActors.Internal.Configuration;
-using RaftActors.Internal.Scheduling;
 
 namespace RaftActors.Internal.Diagnostics;
 
 /// <summary>
 /// The status of an actor system's streams for instruments that must answer at once. It is asked for in the background, and only while somebody listens; so the first reading after a listener came may be empty.
 /// </summary>
-internal sealed class StatusWatch
+internal sealed class StatusWatch(RaftStreams streams, Func<StreamStatus, WatchedMember?> describe, Task terminated)
 {
-    private const int SilentTimeouts = 4;
-
     private static readonly ConcurrentDictionary<StatusWatch, bool> All = new();
     private static readonly TimeSpan Pause = TimeSpan.FromSeconds(1);
 
     // Thousands of streams are looked at less often.
     private static readonly TimeSpan PauseForEach = TimeSpan.FromMilliseconds(1);
 
-    private readonly RaftStreams _streams;
-    private readonly Task _terminated;
+    private readonly RaftStreams _streams = streams;
     private volatile IReadOnlyList<WatchedMember> _latest = [];
     private int _running;
 
-    private StatusWatch(RaftStreams streams, Task terminated)
-    {
-        _streams = streams;
-        _terminated = terminated;
-    }
-
     /// <summary>Shows these streams to the instruments until their actor system ends.</summary>
-    public static void Begin(RaftStreams streams, Task terminated)
+    public void Begin()
     {
-        StatusWatch watch = new(streams, terminated);
-        All[watch] = true;
-        _ = terminated.ContinueWith(_ => All.TryRemove(watch, out bool _), TaskScheduler.Default);
+        All[this] = true;
+        _ = terminated.ContinueWith(_ => All.TryRemove(this, out bool _), TaskScheduler.Default);
         if (RaftMeter.NeedsStatus)
         {
-            watch.Wake();
+            Wake();
         }
     }
 
@@ -74,39 +61,17 @@ internal sealed class StatusWatch
         }
     }
 
-    /// <summary>Null for a member that has been stopped meanwhile.</summary>
-    private WatchedMember? Describe(StreamStatus status)
-    {
-        StreamContext member;
-        PublishedStatus published;
-        try
-        {
-            RaftStream stream = _streams.GetStream(status.Stream, status.Node);
-            (member, published) = (stream.Link, stream.Link.Status);
-        }
-        catch (StreamNotFoundException)
-        {
-            return null;
-        }
-
-        // The transport cannot tell: it knows nothing of a stream that has stopped on a running node. Quiesced peers are heard too.
-        RaftClock clock = _streams.Environment.Clock;
-        TimeSpan heardSince = clock.Now - (member.Settings.ElectionTimeoutMax * SilentTimeouts);
-        NodeId[] silent = [.. status.Peers.Select(p => p.Node).Where(peer => published.Peer(peer).HeardAt < heardSince)];
-        return new WatchedMember(member, status, clock.Date, silent) { Resources = _streams.Environment.Resources };
-    }
-
     private async Task RefreshAsync()
     {
         try
         {
-            while (RaftMeter.NeedsStatus && !_terminated.IsCompleted && All.ContainsKey(this))
+            while (RaftMeter.NeedsStatus && !terminated.IsCompleted && All.ContainsKey(this))
             {
                 Task<IReadOnlyList<StreamStatus>> status = _streams.ProbeAsync();
-                if (await Task.WhenAny(status, _terminated).ConfigureAwait(false) == status)
+                if (await Task.WhenAny(status, terminated).ConfigureAwait(false) == status)
                 {
-                    _latest = [.. (await status.ConfigureAwait(false)).Select(Describe).OfType<WatchedMember>()];
-                    await Task.WhenAny(Task.Delay(Pause + (PauseForEach * _latest.Count)), _terminated).ConfigureAwait(false);
+                    _latest = [.. (await status.ConfigureAwait(false)).Select(describe).OfType<WatchedMember>()];
+                    await Task.WhenAny(Task.Delay(Pause + (PauseForEach * _latest.Count)), terminated).ConfigureAwait(false);
                 }
             }
         }

@@ -1,6 +1,5 @@
 using System.Data.Common;
 using RaftActors.Disk;
-using RaftActors.Logs;
 using RaftActors.Storage;
 
 namespace RaftActors.Internal.Diagnostics;

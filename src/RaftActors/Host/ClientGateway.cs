@@ -4,6 +4,7 @@ using Akka.Event;
 using Akka.Remote;
 using RaftActors.Internal.Client.Requests;
 using RaftActors.Internal.Client.Sessions;
+using RaftActors.Internal.Diagnostics;
 using RaftActors.Internal.Diagnostics.LogLines;
 using RaftActors.Internal.Members;
 using RaftActors.Internal.Network.Frames;
@@ -16,6 +17,7 @@ namespace RaftActors.Internal.Host;
 /// <c>/user/raft/clients</c>: hands the requests in a <see cref="RequestBatch"/> to the members on this node, and returns the answers that
 /// are ready together in one frame for each client process. It keeps nothing about a client but its open queries and fragments.
 /// </summary>
+[LogCategory("RaftActors.Sessions")]
 internal sealed class ClientGateway : UntypedActor, IWithTimers
 {
     private const string NotHere = "the stream does not run on the node that was asked";
@@ -52,7 +54,7 @@ internal sealed class ClientGateway : UntypedActor, IWithTimers
         - _transfers.Values.Sum(static transfers => transfers.Bytes);
 
     public static Props Props(RaftStreams streams, NodeEnvironment environment) =>
-        ActorProps.Of(() => new ClientGateway(streams, environment)).WithDispatcher(NodeEnvironment.Consensus);
+        ActorProps.Of(() => new ClientGateway(streams, environment)).WithDispatcher(HoconNames.Consensus);
 
     protected override void PreStart() => Context.System.EventStream.Subscribe(Self, typeof(DisassociatedEvent));
 

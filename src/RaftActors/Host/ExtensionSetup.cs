@@ -9,7 +9,6 @@ using RaftActors.Internal.Diagnostics.Crashes;
 using RaftActors.Internal.Diagnostics.LogLines;
 using RaftActors.Internal.Members;
 using RaftActors.Internal.Members.FsmCaller.Typed;
-using RaftActors.Logs;
 using RaftActors.Remoting;
 using RaftActors.Threads;
 

@@ -12,9 +12,7 @@ using RaftActors.Internal.Members.Node;
 using RaftActors.Internal.Members.Replicator;
 using RaftActors.Internal.Network.Adapter;
 using RaftActors.Internal.Network.Frames;
-using RaftActors.Internal.Operations.Requests;
 using RaftActors.Internal.Scheduling;
-using RaftActors.Logs;
 using RaftActors.Remoting;
 using RaftActors.Storage;
 
@@ -24,10 +22,12 @@ namespace RaftActors.Internal.Host;
 /// <c>/user/raft</c>: the one place where frames of all streams arrive, and the parent of all streams. A frame is routed by the ids in its
 /// header; what is in it is checked by anyone who gets it.
 /// </summary>
+[LogCategory("RaftActors.Streams")]
 internal sealed class RaftSupervisor : UntypedActor
 {
     private readonly RaftStreams _streams;
     private readonly NodeEnvironment _environment;
+    private readonly IHostOperations _operations;
     private readonly ILoggingAdapter _log = Context.GetLogger();
     private readonly RateLimitedLog _badFrames;
     private readonly RateLimitedLog _unknown;
@@ -38,18 +38,19 @@ internal sealed class RaftSupervisor : UntypedActor
     private IActorRef? _finalizer;
     private DateTimeOffset _receivedAt;
 
-    public RaftSupervisor(RaftStreams streams, NodeEnvironment environment)
+    public RaftSupervisor(RaftStreams streams, NodeEnvironment environment, IHostOperations operations)
     {
         _streams = streams;
         _environment = environment;
+        _operations = operations;
         _badFrames = new RateLimitedLog(environment.Settings.Remoting.LogInterval);
         _unknown = new RateLimitedLog(environment.Settings.Remoting.LogInterval);
     }
 
     private TimeSpan Now => _environment.Clock.Now;
 
-    public static Props Props(RaftStreams streams, NodeEnvironment environment) =>
-        ActorProps.Of(() => new RaftSupervisor(streams, environment)).WithDispatcher(NodeEnvironment.Consensus);
+    public static Props Props(RaftStreams streams, NodeEnvironment environment, IHostOperations operations) =>
+        ActorProps.Of(() => new RaftSupervisor(streams, environment, operations)).WithDispatcher(HoconNames.Consensus);
 
     // A stream's actor handles what happens below it; when it crashes itself, nothing can be trusted any more.
     protected override SupervisorStrategy SupervisorStrategy() => new OneForOneStrategy(_ => Directive.Stop);
@@ -58,7 +59,7 @@ internal sealed class RaftSupervisor : UntypedActor
     {
         Dependencies.Preload();
         Context.ActorOf(ClientGateway.Props(_streams, _environment), RequestBatch.Recipient);
-        Context.ActorOf(Akka.Actor.Props.Empty.WithDispatcher(NodeEnvironment.Consensus), RequestBatch.Extensions);
+        Context.ActorOf(Akka.Actor.Props.Empty.WithDispatcher(HoconNames.Consensus), RequestBatch.Extensions);
         _streams.Builds.Finalizer = Self;
         _environment.Heartbeats = Context.ActorOf(HeartbeatActor.Props(_environment), "heartbeats");
         TransportAdapter.Of(Context.System)?.Heartbeats = _environment.Heartbeats;
@@ -125,7 +126,7 @@ internal sealed class RaftSupervisor : UntypedActor
                 (_finalizer ??= Context.ActorOf(FinalizerActor.Props(_streams, _environment), "finalizer")).Forward(message);
                 break;
             case AdminRequest request:
-                _ = AdminVerbs.RunAsync(_streams, request.Verb, Sender.Path.Address)
+                _ = _operations.ServeAsync(request.Verb, Sender.Path.Address)
                     .PipeTo(Sender, Self, failure: e => new AdminReply(false, [e.GetBaseException().Message]));
                 break;
             default:
@@ -299,7 +300,7 @@ internal sealed class RaftSupervisor : UntypedActor
         add.Link.Gate.IsShuttingDown = _streams.IsShuttingDown;
         Entry entry = new(add.Link, add.Started);
         string name = _entries.TryGetValue(add.Link.Id, out Entry? first) ? $"stream-{add.Link.Id}-{add.Link.Self}" : $"stream-{add.Link.Id}";
-        IActorRef stream = Context.ActorOf(StreamActor.Props(add.Link, _environment), name);
+        IActorRef stream = Context.ActorOf(StreamActor.Props(add.Link, _environment, _operations), name);
         Context.Watch(stream);
         add.Link.Gate.Stream = stream;
         if (first is null)

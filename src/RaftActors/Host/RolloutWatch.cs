@@ -6,7 +6,6 @@ using RaftActors.Internal.Configuration;
 using RaftActors.Internal.Diagnostics;
 using RaftActors.Internal.Diagnostics.LogLines;
 using RaftActors.Internal.Network.Adapter;
-using RaftActors.Internal.Operations.Nodes;
 using RaftActors.Internal.Scheduling;
 
 namespace RaftActors.Internal.Host;
@@ -17,7 +16,8 @@ namespace RaftActors.Internal.Host;
 /// next node. Thread-safe.
 /// </summary>
 /// <remarks>Silent peers prove nothing: a build that cannot reach its cluster must not pass its readiness check.</remarks>
-internal sealed class RolloutWatch(RaftStreams node)
+[LogCategory("RaftActors.Streams")]
+internal sealed class RolloutWatch(RaftStreams node, IHostOperations operations)
 {
     private static readonly TimeSpan MaxPause = TimeSpan.FromSeconds(30);
 
@@ -151,7 +151,7 @@ internal sealed class RolloutWatch(RaftStreams node)
             string address = $"{PeerAddress.Resolve(peer, system.Provider.DefaultAddress)}";
             lines = await probe.HasAsync(peer, "user/raft").ConfigureAwait(false) switch
             {
-                true => await new AdminChannel(system).ProbeAsync(address, system.Name, timeout, default).ConfigureAwait(false),
+                true => await operations.ProbeAsync(address, timeout).ConfigureAwait(false),
                 false => [],
                 null => null,
             };

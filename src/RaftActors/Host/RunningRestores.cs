@@ -1,6 +1,5 @@
 using System.Collections.Concurrent;
 using Akka.Actor;
-using RaftActors.Logs;
 
 namespace RaftActors.Internal.Host;
 

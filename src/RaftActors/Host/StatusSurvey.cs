@@ -1,11 +1,15 @@
 using RaftActors.Internal.Client.Requests;
+using RaftActors.Internal.Configuration;
 using RaftActors.Internal.Diagnostics;
+using RaftActors.Internal.Scheduling;
 
 namespace RaftActors.Internal.Host;
 
 /// <summary>Asks members for their status, and answers for those whose actors do not. One timer serves all of them.</summary>
 internal static class StatusSurvey
 {
+    private const int SilentTimeouts = 4;
+
     // Kubernetes gives a probe one second by default.
     private static readonly TimeSpan Step = TimeSpan.FromMilliseconds(400);
 
@@ -16,6 +20,28 @@ internal static class StatusSurvey
     /// <param name="isUrgent">A busy member's last status will do. Never for a decision that goes by its log or its role.</param>
     public static Task<StreamStatus[]> AskAsync(RaftStream[] streams, bool computesHash, bool isUrgent = false) =>
         Task.WhenAll(Request(streams, computesHash, isUrgent).Select(static request => request.Task));
+
+    /// <summary>Adds what the gauges need beside the status. Null for a member that has been stopped meanwhile.</summary>
+    public static WatchedMember? Describe(RaftStreams streams, StreamStatus status)
+    {
+        StreamContext member;
+        PublishedStatus published;
+        try
+        {
+            RaftStream stream = streams.GetStream(status.Stream, status.Node);
+            (member, published) = (stream.Link, stream.Link.Status);
+        }
+        catch (StreamNotFoundException)
+        {
+            return null;
+        }
+
+        // The transport cannot tell: it knows nothing of a stream that has stopped on a running node. Quiesced peers are heard too.
+        RaftClock clock = streams.Environment.Clock;
+        TimeSpan heardSince = clock.Now - (member.Settings.ElectionTimeoutMax * SilentTimeouts);
+        NodeId[] silent = [.. status.Peers.Select(p => p.Node).Where(peer => published.Peer(peer).HeardAt < heardSince)];
+        return new WatchedMember(member, status, clock.Date, silent) { Resources = streams.Environment.Resources };
+    }
 
     private static PendingStatus[] Request(RaftStream[] streams, bool computesHash, bool isUrgent)
     {

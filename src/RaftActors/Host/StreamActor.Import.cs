@@ -1,6 +1,5 @@
 using Akka.Actor;
 using RaftActors.Internal.Diagnostics;
-using RaftActors.Internal.Operations.Bootstrap;
 
 namespace RaftActors.Internal.Host;
 
@@ -12,8 +11,7 @@ internal sealed partial class StreamActor
     private void BeginImport()
     {
         _isImporting = _isNodeStarting = true;
-        MemberImport import = new(Context.System, _link, _environment, _log);
-        _ = Task.Run(() => import.RunAsync(_link.Gate.Finished), CancellationToken.None)
+        _ = Task.Run(() => _operations.ImportAsync(_link, _log), CancellationToken.None)
             .PipeTo(Self, Self, static () => new ImportEnded(null), static failure => new ImportEnded(failure));
     }
 

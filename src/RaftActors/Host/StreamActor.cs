@@ -9,7 +9,6 @@ using RaftActors.Internal.Members;
 using RaftActors.Internal.Members.FsmCaller;
 using RaftActors.Internal.Members.Node;
 using RaftActors.Internal.Scheduling;
-using RaftActors.Logs;
 
 namespace RaftActors.Internal.Host;
 
@@ -17,6 +16,7 @@ namespace RaftActors.Internal.Host;
 /// Supervises one stream: starts its node, restarts it with backoff after a crash or a shortage such as a full disk, and leaves it stopped
 /// after any other failure. Answers clients while there is no node.
 /// </summary>
+[LogCategory("RaftActors.Streams")]
 internal sealed partial class StreamActor : UntypedActor, IWithTimers
 {
     private static readonly object RestartKey = new();
@@ -24,6 +24,7 @@ internal sealed partial class StreamActor : UntypedActor, IWithTimers
 
     private readonly StreamLink _link;
     private readonly NodeEnvironment _environment;
+    private readonly IHostOperations _operations;
     private readonly Dictionary<(IActorRef Sender, ulong Id), ActorProposal> _cancellable = [];
     private readonly ClientTraces _traces = new();
     private readonly ILoggingAdapter _log;
@@ -42,11 +43,12 @@ internal sealed partial class StreamActor : UntypedActor, IWithTimers
     private bool _lacksFiles;
     private int? _maxRemoteBytes;
 
-    public StreamActor(StreamLink link, NodeEnvironment environment)
+    public StreamActor(StreamLink link, NodeEnvironment environment, IHostOperations operations)
     {
         _link = link;
         _log = StreamLog.Of(Context, link.Definition);
         _environment = environment;
+        _operations = operations;
     }
 
     public ITimerScheduler Timers { get; set; } = null!;
@@ -58,10 +60,10 @@ internal sealed partial class StreamActor : UntypedActor, IWithTimers
     private int MaxReplyBytes =>
         Sender.Path.Address.HasGlobalScope ? _maxRemoteBytes ??= PayloadLimits.FrameOf(Context.System) : int.MaxValue;
 
-    public static Props Props(StreamLink link, NodeEnvironment environment) =>
-        ActorProps.Of(() => new StreamActor(link, environment))
-            .WithDispatcher(NodeEnvironment.Consensus)
-            .WithMailbox(NodeEnvironment.TwoLanes);
+    public static Props Props(StreamLink link, NodeEnvironment environment, IHostOperations operations) =>
+        ActorProps.Of(() => new StreamActor(link, environment, operations))
+            .WithDispatcher(HoconNames.Consensus)
+            .WithMailbox(HoconNames.TwoLanes);
 
     // Never resumed, never restarted in place: a new node must begin with a new core, and its clients must know.
     protected override SupervisorStrategy SupervisorStrategy() => new OneForOneStrategy(cause =>

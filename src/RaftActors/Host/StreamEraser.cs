@@ -1,6 +1,4 @@
-using Akka.Actor;
 using Akka.Persistence;
-using RaftActors.Logs;
 
 namespace RaftActors.Internal.Host;
 

@@ -1,11 +1,12 @@
-using RaftActors.Internal.Host.Catalogs;
-
 namespace RaftActors.Internal.Members;
 
 /// <summary>A catalog, with the range of ids that it assigns.</summary>
 internal sealed record CatalogKey(string Name, uint First, uint Last)
 {
-    public static CatalogKey Of(string name, uint first) => new(name, first, first + (CatalogState.IdCount - 1));
+    /// <summary>The size of a catalog's range of stream ids.</summary>
+    public const uint IdCount = 1 << 24;
+
+    public static CatalogKey Of(string name, uint first) => new(name, first, first + (IdCount - 1));
 
     public bool Contains(StreamId id) => id.Value >= First && id.Value <= Last;
 

@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using RaftActors.Logs;
 
 namespace RaftActors.Internal.Members;
 

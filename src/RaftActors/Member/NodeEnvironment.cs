@@ -57,9 +57,4 @@ internal sealed record NodeEnvironment(
 
     /// <summary>Who looks at the cores; null, as in production, for nobody.</summary>
     public ICoreWatcher? Watcher { get; set; }
-
-    public const string Consensus = "raft-actors.dispatchers.consensus";
-    public const string TwoLanes = "raft-actors.mailboxes.two-lanes";
-
-    public const string Urgent = "raft-actors.mailboxes.urgent";
 }

@@ -62,7 +62,7 @@ public sealed class PlacementSpec
     public void Last_id_must_be_assigned_and_the_next_creation_refused()
     {
         Members(1, 1);
-        _state = _state with { NextId = CatalogState.IdCount };
+        _state = _state with { NextId = CatalogKey.IdCount };
         Do(new Create("last", 10, []));
 
         CommandRejectedException refusal = Assert.Throws<CommandRejectedException>(() => Do(new Create("more", 10, [])));

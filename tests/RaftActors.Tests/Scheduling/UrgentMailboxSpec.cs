@@ -7,13 +7,13 @@ namespace RaftActors.Tests.Scheduling;
 
 [Trait("Tier", "Quick")]
 public sealed class UrgentMailboxSpec() : Akka.TestKit.Xunit2.TestKit(
-    Akka.Configuration.ConfigurationFactory.ParseString($"{NodeEnvironment.Consensus}.max-threads = 1").WithFallback(RaftSettings.Reference()))
+    Akka.Configuration.ConfigurationFactory.ParseString($"{HoconNames.Consensus}.max-threads = 1").WithFallback(RaftSettings.Reference()))
 {
     [Fact]
     public void Its_actor_must_run_while_all_consensus_threads_are_busy()
     {
-        Props props = ActorProps.Of(() => new Runner()).WithDispatcher(NodeEnvironment.Consensus);
-        IActorRef urgent = Sys.ActorOf(props.WithMailbox(NodeEnvironment.Urgent));
+        Props props = ActorProps.Of(() => new Runner()).WithDispatcher(HoconNames.Consensus);
+        IActorRef urgent = Sys.ActorOf(props.WithMailbox(HoconNames.Urgent));
         TaskCompletionSource ran = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
         Sys.ActorOf(props).Tell(new Action(() =>

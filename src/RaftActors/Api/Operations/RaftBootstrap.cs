@@ -4,12 +4,10 @@ using RaftActors.Configuration;
 using RaftActors.Databases;
 using RaftActors.Internal.Configuration;
 using RaftActors.Internal.Host;
-using RaftActors.Internal.Members;
 using RaftActors.Internal.Members.FsmCaller.Typed;
 using RaftActors.Internal.Members.Log.Databases;
 using RaftActors.Internal.Operations.Bootstrap;
 using RaftActors.Internal.Scheduling;
-using RaftActors.Logs;
 
 namespace RaftActors;
 
@@ -134,7 +132,7 @@ public static class RaftBootstrap
         }
 
         // The streams of this actor system may come long after this.
-        system.ActorOf(DispatcherKeeper.Props(NodeEnvironment.Consensus));
+        system.ActorOf(DispatcherKeeper.Props(HoconNames.Consensus));
         return (databases.JournalPlugin, databases.SnapshotPlugin);
     }
 

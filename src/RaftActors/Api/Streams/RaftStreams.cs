@@ -19,6 +19,7 @@ using RaftActors.Internal.Network.Frames;
 using RaftActors.Internal.Network.Remoting;
 using RaftActors.Internal.Operations.Backup;
 using RaftActors.Internal.Operations.Purge;
+using RaftActors.Internal.Operations.Requests;
 using RaftActors.Internal.Operations.State;
 using RaftActors.Internal.Scheduling;
 using RaftActors.Remoting;
@@ -49,7 +50,8 @@ public sealed partial class RaftStreams : IExtension
     internal RaftStreams(ExtendedActorSystem system)
     {
         _system = system;
-        _rollout = new RolloutWatch(this);
+        HostOperations operations = new(this);
+        _rollout = new RolloutWatch(this, operations);
         _log = Logging.GetLogger(system, this);
         try
         {
@@ -92,12 +94,12 @@ public sealed partial class RaftStreams : IExtension
             Builds = LocalBuilds.Of(system);
             (Backups, States, Purges) = (new BackupRequests(system, this), new StateCalls(this), new PurgeRequests(this));
             Environment.AskSnapshotStore = Backups.Pins.Guard(Environment.AskSnapshotStore);
-            Supervisor = system.ActorOf(RaftSupervisor.Props(this, Environment), "raft");
+            Supervisor = system.ActorOf(RaftSupervisor.Props(this, Environment, operations), "raft");
             _transport.Start(Supervisor);
             CoordinatedShutdown shutdown = CoordinatedShutdown.Get(system);
             shutdown.AddTask(CoordinatedShutdown.PhaseBeforeServiceUnbind, "raft-streams-stop", StopFirstStreams);
             shutdown.AddTask(CoordinatedShutdown.PhaseBeforeActorSystemTerminate, "raft-streams-stop-last", StopLastStreams);
-            StatusWatch.Begin(this, system.WhenTerminated);
+            new StatusWatch(this, status => StatusSurvey.Describe(this, status), system.WhenTerminated).Begin();
             foreach (StreamDefinition definition in configured)
             {
                 StartConfigured(definition);

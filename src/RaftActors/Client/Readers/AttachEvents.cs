@@ -1,6 +1,4 @@
 using RaftActors.Features.Readers;
-using RaftActors.Internal.Members.Node.Readers;
-using RaftActors.Logs;
 
 namespace RaftActors.Internal.Client.Readers;
 
@@ -33,7 +31,7 @@ internal sealed record AttachEvents(PendingCommandPage Request, CommandPage Page
         foreach (CommandEvents events in all.After(Request.After.Value).TakeWhile(command => command.Index <= Page.Last.Value))
         {
             found[events.Index] = events;
-            if ((bytes += events.Length) >= CommandPages.PageBytes)
+            if ((bytes += events.Length) >= CommandPage.MaxBytes)
             {
                 last = new LogIndex(events.Index);
                 break;

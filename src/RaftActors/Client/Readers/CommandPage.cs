@@ -11,6 +11,9 @@ namespace RaftActors.Internal.Client.Readers;
 /// <param name="Ineffective">The entries among them that took no effect, ascending.</param>
 internal sealed record CommandPage(IReadOnlyList<EntryBatch> Batches, LogIndex First, LogIndex Last, List<long> Ineffective)
 {
+    /// <summary>A page ends with the entry that reaches this size.</summary>
+    public const int MaxBytes = 256 * 1024;
+
     /// <summary>The events by the index of their command; null if the stream has none, or they were not asked for.</summary>
     public Dictionary<long, CommandEvents>? Events { get; init; }
 

@@ -1,6 +1,5 @@
 using System.Buffers.Binary;
 using RaftActors.Features.Tables;
-using RaftActors.Internal.Members.Node.Readers;
 
 namespace RaftActors.Internal.Client.Readers;
 
@@ -39,7 +38,7 @@ internal sealed record PageReply(PageReply.PageStatus Status, LogIndex Index, in
     {
         if (outcome is PendingCommandPage.Found { Page: { GapEnd: null } page })
         {
-            PageReply whole = Whole(page, query.TakesEarlyEvents, Math.Min(maxBytes, CommandPages.PageBytes) - HeadSize);
+            PageReply whole = Whole(page, query.TakesEarlyEvents, Math.Min(maxBytes, CommandPage.MaxBytes) - HeadSize);
             if (!whole.IsLastPart(query.Offset, maxBytes))
             {
                 onSplit?.Invoke(whole);

@@ -6,8 +6,8 @@ using Akka.Remote;
 using RaftActors.Configuration;
 using RaftActors.Internal.Client.Requests;
 using RaftActors.Internal.Compatibility;
+using RaftActors.Internal.Diagnostics;
 using RaftActors.Internal.Diagnostics.LogLines;
-using RaftActors.Internal.Members;
 using RaftActors.Internal.Network.Frames;
 using RaftActors.Internal.Network.Remoting;
 using RaftActors.Internal.Scheduling;
@@ -23,6 +23,7 @@ namespace RaftActors.Internal.Client.Sessions;
 /// After each change of the connection, requests wait for a <see cref="NodeProbe"/>: only with a node's extensions can they have large
 /// results, run for longer than one attempt, or be cancelled.
 /// </remarks>
+[LogCategory("RaftActors.Sessions")]
 internal sealed class ClientLinks : UntypedActor, IWithTimers
 {
     private static readonly object Scan = new();
@@ -334,7 +335,7 @@ internal sealed class ClientLinks : UntypedActor, IWithTimers
         {
             try
             {
-                Props props = ActorProps.Of(() => new ClientLinks()).WithDispatcher(NodeEnvironment.Consensus);
+                Props props = ActorProps.Of(() => new ClientLinks()).WithDispatcher(HoconNames.Consensus);
                 return new Intake(system.SystemActorOf(props, "raft-client-links"));
             }
             catch (InvalidOperationException)

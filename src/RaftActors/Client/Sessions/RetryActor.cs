@@ -1,9 +1,7 @@
 using Akka.Actor;
 using RaftActors.Configuration;
 using RaftActors.Internal.Client.Retries;
-using RaftActors.Internal.Members;
 using RaftActors.Internal.Scheduling;
-using RaftActors.Logs;
 
 namespace RaftActors.Internal.Client.Sessions;
 
@@ -27,7 +25,7 @@ internal abstract class RetryActor(RetryHandle? handle) : UntypedActor, IWithTim
 
     /// <summary>Retries calls on one local member, through elections and restarts of its node.</summary>
     public static RetryHandle StartPinned(ActorSystem system, RaftStream stream) =>
-        RetryHandle.Start(system, handle => ActorProps.Of(() => new Pinned(stream, handle)).WithMailbox(NodeEnvironment.TwoLanes));
+        RetryHandle.Start(system, handle => ActorProps.Of(() => new Pinned(stream, handle)).WithMailbox(HoconNames.TwoLanes));
 
     protected sealed override void OnReceive(object message)
     {

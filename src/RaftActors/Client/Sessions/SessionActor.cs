@@ -3,7 +3,6 @@ using Akka.Event;
 using RaftActors.Configuration;
 using RaftActors.Internal.Client.Requests;
 using RaftActors.Internal.Client.Retries;
-using RaftActors.Internal.Members;
 using RaftActors.Internal.Scheduling;
 
 namespace RaftActors.Internal.Client.Sessions;
@@ -46,8 +45,8 @@ internal sealed class SessionActor : RetryActor
 
     public static Props Props(StreamLink link, RaftClock clock, PendingSession opening) =>
         ActorProps.Of(() => new SessionActor(link, clock, opening, new RetryHandle()))
-            .WithDispatcher(NodeEnvironment.Consensus)
-            .WithMailbox(NodeEnvironment.TwoLanes);
+            .WithDispatcher(HoconNames.Consensus)
+            .WithMailbox(HoconNames.TwoLanes);
 
     protected override void PreStart() => Control(
         _opening.Resume is { } old ? new KeepSessionAlive(old.SessionId) : new OpenSession(_opening.Options.Timeout), _opening.Deadline);

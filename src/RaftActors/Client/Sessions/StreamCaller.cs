@@ -137,7 +137,7 @@ internal sealed class StreamCaller(Type commands, StreamClientOptions options, O
 
     protected override void OnSubmit(Call call, TimeSpan now)
     {
-        if (!call.IsRead && Engine.Session is not null && Format.IsStale(now))
+        if (!call.IsRead && Engine.Session is not null && Format.Legacy.IsStale(now))
         {
             Array.ForEach(Engine.RetireSessions(), idle => Close(idle, now));
         }
@@ -152,7 +152,7 @@ internal sealed class StreamCaller(Type commands, StreamClientOptions options, O
         Call call = attempt.Call;
         Health.OnSent(call);
         ReadOnlyMemory<byte> data = call.UsesKey ? call.Keyed ??= WithKey(call.Data) : call.Data;
-        if (call.Kind == CallKind.Command && !call.UsesKey && Format.Adapt(ref data) is { } refusal)
+        if (call.Kind == CallKind.Command && !call.UsesKey && Format.Legacy.Adapt(ref data) is { } refusal)
         {
             OnAnswer(attempt, refusal);
         }
@@ -174,7 +174,7 @@ internal sealed class StreamCaller(Type commands, StreamClientOptions options, O
     {
         if (attempt.Call.Request is OpenSession && answer is ProposalCommitted grant && SessionGrant.Of(grant) is not null)
         {
-            Format.Learn(grant, Now);
+            Format.Legacy.Learn(grant, Now);
         }
 
         if (answer is not (ProposalCommitted or ReadCompleted))

@@ -3,7 +3,6 @@ using System.Reflection;
 using Akka.Configuration;
 using Akka.Configuration.Hocon;
 using Akka.Remote;
-using RaftActors.Configuration;
 
 namespace RaftActors.Internal.Configuration.Hocon;
 
@@ -113,7 +112,7 @@ internal sealed class KnownKeys
     private static KnownKeys Make(Config? defaults)
     {
         KnownKeys all = new();
-        Config reference = RaftSettings.Reference();
+        Config reference = ReferenceConf.Load();
         foreach (Config config in defaults is null ? [reference, Akkas.Value] : new[] { reference, Akkas.Value, defaults })
         {
             all.Add(config.Root.GetObject(), "");
@@ -123,7 +122,7 @@ internal sealed class KnownKeys
         KnownKeys persistence = all._keys["akka"].Below._keys["persistence"].Below;
         AddToPlugins(persistence._keys["journal"].Below, "akka.persistence.journal-plugin-fallback");
         AddToPlugins(persistence._keys["snapshot-store"].Below, "akka.persistence.snapshot-store-plugin-fallback");
-        AddToPlugins(all._keys[RaftSettings.Root].Below._keys["journal"].Below, "akka.persistence.journal-plugin-fallback");
+        AddToPlugins(all._keys[ReferenceConf.Root].Below._keys["journal"].Below, "akka.persistence.journal-plugin-fallback");
 
         KnownKeys element = new();
         element.Add(ConfigurationFactory.ParseString(Stream).Root.GetObject(), "");
@@ -131,7 +130,7 @@ internal sealed class KnownKeys
         KnownKeys members = element._keys["members"].Below;
         members._any = members._keys["any"].Below;
         members._keys.Clear();
-        all._keys[RaftSettings.Root].Below._keys["streams"].Below.Element = element;
+        all._keys[ReferenceConf.Root].Below._keys["streams"].Below.Element = element;
         return all;
     }
 

@@ -1,5 +1,4 @@
 using Akka.Event;
-using RaftActors.Logs;
 
 namespace RaftActors.Internal.Diagnostics.LogLines;
 

@@ -1,6 +1,5 @@
 using Akka.Actor;
 using Akka.Event;
-using RaftActors.Logs;
 
 namespace RaftActors.Internal.Diagnostics.LogLines;
 

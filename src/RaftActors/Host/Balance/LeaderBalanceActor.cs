@@ -1,6 +1,7 @@
 using Akka.Actor;
 using Akka.Event;
 using RaftActors.Internal.Client.Requests;
+using RaftActors.Internal.Diagnostics;
 using RaftActors.Internal.Diagnostics.LogLines;
 using RaftActors.Internal.Members;
 using RaftActors.Internal.Scheduling;
@@ -8,6 +9,7 @@ using RaftActors.Internal.Scheduling;
 namespace RaftActors.Internal.Host.Balance;
 
 /// <summary>Looks now and then whether this node leads too many streams (<see cref="LeaderBalance"/>).</summary>
+[LogCategory("RaftActors.Balance")]
 internal sealed class LeaderBalanceActor(RaftStreams streams, NodeEnvironment environment) : UntypedActor, IWithTimers
 {
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(5);
@@ -23,7 +25,7 @@ internal sealed class LeaderBalanceActor(RaftStreams streams, NodeEnvironment en
     public ITimerScheduler Timers { get; set; } = null!;
 
     public static Props Props(RaftStreams streams, NodeEnvironment environment) =>
-        ActorProps.Of(() => new LeaderBalanceActor(streams, environment)).WithDispatcher(NodeEnvironment.Consensus);
+        ActorProps.Of(() => new LeaderBalanceActor(streams, environment)).WithDispatcher(HoconNames.Consensus);
 
     protected override void PreStart() => Timers.StartPeriodicTimer(Look, Look, Interval);
 

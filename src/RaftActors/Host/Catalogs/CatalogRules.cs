@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using RaftActors.Internal.Members;
 using static RaftActors.Internal.Host.Catalogs.CatalogCommand;
 
 namespace RaftActors.Internal.Host.Catalogs;
@@ -61,10 +62,10 @@ internal static class CatalogRules
                 $"Stream '{create.Name}' was not created: the catalog has {state.Streams.Count} streams. Delete one, or raise MaxStreams.");
         }
 
-        if (state.NextId - state.FirstId >= CatalogState.IdCount)
+        if (state.NextId - state.FirstId >= CatalogKey.IdCount)
         {
             throw new CommandRejectedException(
-                $"Stream '{create.Name}' was not created: the catalog has used all its {CatalogState.IdCount} ids. Add another catalog.");
+                $"Stream '{create.Name}' was not created: the catalog has used all its {CatalogKey.IdCount} ids. Add another catalog.");
         }
 
         CatalogNode[] candidates = [.. state.Nodes.Values.Where(n => n.MayHold)];

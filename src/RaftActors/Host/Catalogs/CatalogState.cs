@@ -6,9 +6,6 @@ namespace RaftActors.Internal.Host.Catalogs;
 /// <summary>The replicated state of a catalog. Immutable, so any thread may read it.</summary>
 internal sealed record CatalogState
 {
-    /// <summary>The size of a catalog's range of stream ids.</summary>
-    public const uint IdCount = 1 << 24;
-
     public const int DefaultReplicas = 3;
 
     /// <summary>The log index of the last command.</summary>

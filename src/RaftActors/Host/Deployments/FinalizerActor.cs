@@ -2,6 +2,7 @@ using Akka.Actor;
 using Akka.Event;
 using RaftActors.Features;
 using RaftActors.Features.Deployments;
+using RaftActors.Internal.Diagnostics;
 using RaftActors.Internal.Diagnostics.LogLines;
 using RaftActors.Internal.Members;
 using RaftActors.Internal.Scheduling;
@@ -9,6 +10,7 @@ using RaftActors.Internal.Scheduling;
 namespace RaftActors.Internal.Host.Deployments;
 
 /// <summary>Runs this node's <see cref="Finalizer"/>, and carries out its effects.</summary>
+[LogCategory("RaftActors.Versions")]
 internal sealed class FinalizerActor : UntypedActor, IWithTimers
 {
     private readonly ILoggingAdapter _log = Context.GetLogger();
@@ -31,7 +33,7 @@ internal sealed class FinalizerActor : UntypedActor, IWithTimers
     public ITimerScheduler Timers { get; set; } = null!;
 
     public static Props Props(RaftStreams streams, NodeEnvironment environment) =>
-        ActorProps.Of(() => new FinalizerActor(streams, environment)).WithDispatcher(NodeEnvironment.Consensus);
+        ActorProps.Of(() => new FinalizerActor(streams, environment)).WithDispatcher(HoconNames.Consensus);
 
     protected override void OnReceive(object message)
     {

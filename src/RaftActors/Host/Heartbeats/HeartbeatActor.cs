@@ -1,6 +1,7 @@
 using Akka.Actor;
 using Akka.Event;
 using RaftActors.Internal.Client.Requests;
+using RaftActors.Internal.Diagnostics;
 using RaftActors.Internal.Diagnostics.LogLines;
 using RaftActors.Internal.Members;
 using RaftActors.Internal.Network.Frames;
@@ -13,6 +14,7 @@ namespace RaftActors.Internal.Host.Heartbeats;
 /// Sends and receives the node heartbeats: one to each other node, for all the streams that the two share. It speaks for quiesced members,
 /// and for active ones if two nodes share several streams. It does not queue behind the streams' work, so load sets off no elections.
 /// </summary>
+[LogCategory("RaftActors.Heartbeats")]
 internal sealed class HeartbeatActor(NodeEnvironment environment) : UntypedActor, IWithTimers
 {
     /// <summary>So many frames may be lost before a node counts as silent.</summary>
@@ -39,7 +41,7 @@ internal sealed class HeartbeatActor(NodeEnvironment environment) : UntypedActor
     private TimeSpan Now => environment.Clock.Now;
 
     public static Props Props(NodeEnvironment environment) =>
-        ActorProps.Of(() => new HeartbeatActor(environment)).WithDispatcher(NodeEnvironment.Consensus).WithMailbox(NodeEnvironment.Urgent);
+        ActorProps.Of(() => new HeartbeatActor(environment)).WithDispatcher(HoconNames.Consensus).WithMailbox(HoconNames.Urgent);
 
     protected override void OnReceive(object message)
     {

@@ -28,7 +28,7 @@ internal sealed class ElectionActor(ElectionState state, StreamSettings settings
     public static Props Props(StreamSettings settings, RaftClock clock, Func<FrozenDictionary<NodeId, IActorRef>> channels)
     {
         ElectionState state = new();
-        return ActorProps.Of(() => new ElectionActor(state, settings, clock, channels)).WithDispatcher(NodeEnvironment.Consensus);
+        return ActorProps.Of(() => new ElectionActor(state, settings, clock, channels)).WithDispatcher(HoconNames.Consensus);
     }
 
     protected override void PreStart()

@@ -10,6 +10,7 @@ namespace RaftActors.Internal.Members.FsmCaller;
 /// Stands for a <see cref="MachineMailbox"/> in the supervision tree, and holds its dispatcher. It runs no user code itself: Akka cannot
 /// stop an actor that is stuck in a message, nor any of its ancestors.
 /// </summary>
+[LogCategory("RaftActors.StateMachine")]
 internal sealed class FsmCallerActor(StreamLink link, NodeEnvironment environment, MachineMailbox mailbox) : UntypedActor
 {
     public static Props Props(StreamLink link, NodeEnvironment environment, MachineMailbox mailbox) =>

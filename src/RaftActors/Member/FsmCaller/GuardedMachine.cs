@@ -5,7 +5,6 @@ using RaftActors.Internal.Diagnostics.LogLines;
 using RaftActors.Internal.Members.FsmCaller.Stores;
 using RaftActors.Internal.Members.FsmCaller.Typed;
 using RaftActors.Internal.Values;
-using RaftActors.Logs;
 
 namespace RaftActors.Internal.Members.FsmCaller;
 

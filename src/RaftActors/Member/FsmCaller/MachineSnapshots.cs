@@ -8,7 +8,6 @@ using RaftActors.Internal.Members.FsmCaller.Typed;
 using RaftActors.Internal.Members.Log;
 using RaftActors.Internal.Members.Snapshots;
 using RaftActors.Internal.Values;
-using RaftActors.Logs;
 using RaftActors.Persistence;
 
 namespace RaftActors.Internal.Members.FsmCaller;

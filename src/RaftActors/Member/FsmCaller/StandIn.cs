@@ -7,7 +7,6 @@ using RaftActors.Internal.Members.FsmCaller.Inspection;
 using RaftActors.Internal.Members.FsmCaller.Stores;
 using RaftActors.Internal.Members.FsmCaller.Typed;
 using RaftActors.Internal.Values;
-using RaftActors.Logs;
 using RaftActors.Threads;
 
 namespace RaftActors.Internal.Members.FsmCaller;

@@ -2,7 +2,6 @@ using RaftActors.Features.Keys;
 using RaftActors.Features.Readers;
 using RaftActors.Internal.Client.Requests;
 using RaftActors.Internal.Members.FsmCaller.Stores;
-using RaftActors.Logs;
 using RaftActors.Threads;
 
 namespace RaftActors.Internal.Members.FsmCaller;

@@ -4,7 +4,6 @@ using RaftActors.Internal.Client.Requests;
 using RaftActors.Internal.Diagnostics.LogLines;
 using RaftActors.Internal.Members.FsmCaller.Typed;
 using RaftActors.Internal.Members.Snapshots;
-using RaftActors.Logs;
 using RaftActors.Persistence;
 
 namespace RaftActors.Internal.Members.FsmCaller;

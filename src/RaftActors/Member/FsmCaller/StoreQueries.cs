@@ -3,7 +3,6 @@ using RaftActors.Internal.Client.Requests;
 using RaftActors.Internal.Diagnostics.LogLines;
 using RaftActors.Internal.Members.FsmCaller.Inspection;
 using RaftActors.Internal.Members.FsmCaller.Stores;
-using RaftActors.Logs;
 
 namespace RaftActors.Internal.Members.FsmCaller;
 

@@ -4,7 +4,6 @@ using RaftActors.Internal.Diagnostics;
 using RaftActors.Internal.Members.FsmCaller.Inspection;
 using RaftActors.Internal.Members.FsmCaller.Stores;
 using RaftActors.Internal.Values;
-using RaftActors.Logs;
 
 namespace RaftActors.Internal.Members.FsmCaller;
 

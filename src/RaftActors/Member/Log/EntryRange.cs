@@ -1,5 +1,4 @@
 using Akka.Persistence;
-using RaftActors.Logs;
 using RaftActors.Persistence;
 
 namespace RaftActors.Internal.Members.Log;

@@ -18,7 +18,7 @@ internal sealed class JournalReader(IActorRef journal, string persistenceId, Tim
     private ReadPage? _request;
 
     public static Props Props(IActorRef journal, string persistenceId, TimeSpan timeout) =>
-        ActorProps.Of(() => new JournalReader(journal, persistenceId, timeout)).WithDispatcher(NodeEnvironment.Consensus);
+        ActorProps.Of(() => new JournalReader(journal, persistenceId, timeout)).WithDispatcher(HoconNames.Consensus);
 
     protected override void OnReceive(object message)
     {

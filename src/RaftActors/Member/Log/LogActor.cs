@@ -2,6 +2,7 @@ using Akka.Actor;
 using Akka.Persistence;
 using RaftActors.Configuration;
 using RaftActors.Internal.Client.Requests;
+using RaftActors.Internal.Diagnostics;
 using RaftActors.Internal.Diagnostics.LogLines;
 using RaftActors.Internal.Scheduling;
 
@@ -11,6 +12,7 @@ namespace RaftActors.Internal.Members.Log;
 /// The member's journal: recovers it, reads entries back, and persists the events of its <see cref="JournalTail"/>, unless the write-ahead
 /// log takes them from there itself.
 /// </summary>
+[LogCategory("RaftActors.Log")]
 internal sealed partial class LogActor : UntypedPersistentActor
 {
     private const string NoSnapshotStore = "akka.persistence.no-snapshot-store";
@@ -46,7 +48,7 @@ internal sealed partial class LogActor : UntypedPersistentActor
 
     public static Props Props(StreamId stream, NodeId node, NodeEnvironment environment, StreamSettings settings)
     {
-        return ActorProps.Of(Make).WithDispatcher(NodeEnvironment.Consensus);
+        return ActorProps.Of(Make).WithDispatcher(HoconNames.Consensus);
 
         LogActor Make() => new(stream, node, environment.JournalPlugin, environment.SnapshotPlugin, settings, environment.ReplayTurns)
         {

@@ -28,6 +28,7 @@ namespace RaftActors.Internal.Members.Node;
 /// What is kept beside the core is in plain classes, one for each concern; this actor gives them their messages and effects. A crash ends
 /// it: what it knew is rebuilt from the journal by a new one, and clients learn that the outcome is unknown.
 /// </remarks>
+[LogCategory("RaftActors.Node")]
 internal sealed class NodeActor : UntypedActor, IWithTimers, INode
 {
     // With stop-timeout it must fit into the 5 seconds that Akka's coordinated shutdown gives to a phase.
@@ -127,8 +128,8 @@ internal sealed class NodeActor : UntypedActor, IWithTimers, INode
 
     public static Props Props(StreamLink link, NodeEnvironment environment, MachineMailbox stateMachine) =>
         ActorProps.Of(() => new NodeActor(link, environment, stateMachine))
-            .WithDispatcher(NodeEnvironment.Consensus)
-            .WithMailbox(NodeEnvironment.TwoLanes);
+            .WithDispatcher(HoconNames.Consensus)
+            .WithMailbox(HoconNames.TwoLanes);
 
     /// <summary>
     /// The only way to change the core. Effects may lead to further inputs; those wait until the effects of this one are done.

@@ -11,12 +11,6 @@ internal sealed record BeginShutdown
 /// <summary>To a node, behind the requests that came before: answer what is open, step down, end.</summary>
 internal sealed record StopNode : IBehindClients;
 
-/// <summary>To a node itself, behind the requests that clients have made upon their answers.</summary>
-internal sealed record CommitsTellable : IBehindClients
-{
-    public static CommitsTellable Instance { get; } = new();
-}
-
 /// <summary>To a node itself: look for requests whose time is up.</summary>
 internal sealed record SweepRequests
 {
@@ -25,9 +19,3 @@ internal sealed record SweepRequests
 
 /// <summary>To a node itself: ending has taken too long.</summary>
 internal sealed record EndTimedOut;
-
-/// <summary>To a node itself: the log should be told the time.</summary>
-internal sealed record ClockDue
-{
-    public static ClockDue Instance { get; } = new();
-}

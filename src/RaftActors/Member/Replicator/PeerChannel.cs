@@ -68,7 +68,7 @@ internal sealed class PeerChannel : MinimalActorRef
     {
         PeerFrame? frame = message switch
         {
-            AppendToAll shared when bypass.Peer.Takes(shared) => shared.Frame,
+            AppendToAll shared when bypass.Peer.TakesShared(shared.IsCompressed) => shared.Frame,
             AppendEntries append when IsSmall(append) =>
                 PeerBody.Encode(append, _link.Id, _link.Self, _peer, _link.Status.Identity, bypass.Peer.ReadsCompressed),
             AppendEntriesReply reply =>

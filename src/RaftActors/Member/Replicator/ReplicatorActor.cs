@@ -20,6 +20,7 @@ namespace RaftActors.Internal.Members.Replicator;
 /// Speaks with one peer: encodes, splits and sends what the node says, and checks, reassembles and decodes what the peer says. Its state
 /// can be lost, because the protocol sends again. In steady replication its <see cref="PeerChannel"/> bypasses it.
 /// </summary>
+[LogCategory("RaftActors.Peers")]
 internal sealed class ReplicatorActor : UntypedActor, IWithTimers
 {
     private static readonly object FragmentsKey = new();
@@ -80,7 +81,7 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
     private int MaxPlainBytes => Math.Max(_settings.MaxAssembledBytes, _environment.MaxFrameBytes);
 
     public static Props Props(StreamLink link, Member peer, NodeEnvironment environment, PeerChannel channel) =>
-        ActorProps.Of(() => new ReplicatorActor(link, peer, environment, channel)).WithDispatcher(NodeEnvironment.Consensus);
+        ActorProps.Of(() => new ReplicatorActor(link, peer, environment, channel)).WithDispatcher(HoconNames.Consensus);
 
     protected override void PreStart()
     {
@@ -154,7 +155,7 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
                 Send(append, null);
                 break;
             case AppendToAll append:
-                Send(append.Append, _can.Takes(append) ? append.Frame : null);
+                Send(append.Append, _can.TakesShared(append.IsCompressed) ? append.Frame : null);
                 break;
             case AppendEntriesReply reply:
                 Send(PeerBody.EncodeTakesUnaddressed(reply, _link.Id, _link.Self, _peer, Identity, _run), FrameLane.Free);

@@ -2,12 +2,10 @@ using Akka.Actor;
 using Akka.Event;
 using RaftActors.Features.Messaging;
 using RaftActors.Features.Rebuilds;
-using RaftActors.Features.Tables;
 using RaftActors.Internal.Configuration;
 using RaftActors.Internal.Diagnostics;
 using RaftActors.Internal.Diagnostics.LogLines;
 using RaftActors.Internal.Scheduling;
-using RaftActors.Logs;
 using RaftActors.Persistence;
 
 namespace RaftActors.Internal.Members.Snapshots;
@@ -16,6 +14,7 @@ namespace RaftActors.Internal.Members.Snapshots;
 /// Everything about snapshots that takes time: completes those of this member, finds the one to start from, and sends and receives blocks.
 /// The core decides what counts; nothing here does. Never blocks: each access to the store is a task whose outcome comes back as a message.
 /// </summary>
+[LogCategory("RaftActors.Snapshots")]
 internal sealed class SnapshotActor(StreamContext member, RaftClock clock, Lazy<SnapshotStorage> storage) : UntypedActor, IWithTimers
 {
     private const int MaxTries = 5;
@@ -42,7 +41,7 @@ internal sealed class SnapshotActor(StreamContext member, RaftClock clock, Lazy<
     private bool IsStoreBusy => _incoming is { Busy: true } || _deleting;
 
     public static Props Props(StreamContext member, RaftClock clock, Lazy<SnapshotStorage> storage) =>
-        ActorProps.Of(() => new SnapshotActor(member, clock, storage)).WithDispatcher(NodeEnvironment.Consensus);
+        ActorProps.Of(() => new SnapshotActor(member, clock, storage)).WithDispatcher(HoconNames.Consensus);
 
     protected override void PostRestart(Exception reason)
     {

@@ -1,6 +1,5 @@
 using Akka.Actor;
 using RaftActors.Internal.Diagnostics;
-using RaftActors.Logs;
 using RaftActors.Persistence;
 
 namespace RaftActors.Internal.Members.Snapshots;

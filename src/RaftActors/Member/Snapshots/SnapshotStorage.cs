@@ -8,7 +8,6 @@ using RaftActors.Internal.Configuration;
 using RaftActors.Internal.Diagnostics;
 using RaftActors.Internal.Diagnostics.Resources;
 using RaftActors.Internal.Network.Compression;
-using RaftActors.Logs;
 using RaftActors.Persistence;
 
 namespace RaftActors.Internal.Members.Snapshots;

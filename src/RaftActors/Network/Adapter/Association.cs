@@ -6,7 +6,6 @@ using Akka.Remote;
 using Akka.Remote.Transport;
 using Akka.Serialization;
 using Google.Protobuf;
-using RaftActors.Logs;
 using RaftActors.Remoting;
 
 namespace RaftActors.Internal.Network.Adapter;

@@ -5,6 +5,7 @@ using Akka.Event;
 using Akka.Remote;
 using Akka.Remote.Transport;
 using RaftActors.Internal.Configuration;
+using RaftActors.Internal.Diagnostics;
 using RaftActors.Internal.Diagnostics.LogLines;
 
 namespace RaftActors.Internal.Network.Adapter;
@@ -13,6 +14,7 @@ namespace RaftActors.Internal.Network.Adapter;
 /// Sits between Akka.Remote and its TCP transport, and wraps each connection in an <see cref="Association"/>. It changes neither
 /// addresses nor bytes on the wire, so the peer needs no counterpart. docs/reference/transport.md explains what it is for.
 /// </summary>
+[LogCategory("RaftActors.Network")]
 internal sealed class TransportAdapter(Transport inner, ExtendedActorSystem system) : Transport
 {
     private const string FailureDetector = "akka.remote.transport-failure-detector";

@@ -48,7 +48,7 @@ public sealed class AkkaRemoteTransport : IPeerTransport
         _logFilter = PeerLogFilter.Of(system);
         if (system.Provider is IRemoteActorRefProvider remote)
         {
-            TlsCheck.CheckNode(system, remote.RemoteSettings);
+            TransportCheck.Run(system, remote.RemoteSettings);
             SharedPort.Refuse(config);
             DowningCheck.Check(system);
             _ = QuarantineWatch.Of(system);

@@ -3,6 +3,7 @@ using Akka.Actor;
 using Akka.Configuration;
 using Akka.Event;
 using RaftActors.Internal.Configuration.Hocon;
+using RaftActors.Internal.Diagnostics;
 using RaftActors.Internal.Diagnostics.LogLines;
 
 namespace RaftActors.Internal.Network.Remoting;
@@ -11,6 +12,7 @@ namespace RaftActors.Internal.Network.Remoting;
 /// Warns if Akka.Cluster may shut down the majority of the voters. Each of Akka's strategies can: all of them down both ends of one broken
 /// link, and every side of a partition that leaves no majority.
 /// </summary>
+[LogCategory("RaftActors.Configuration")]
 internal static class DowningCheck
 {
     private static readonly ConditionalWeakTable<ActorSystem, Config> Warned = [];

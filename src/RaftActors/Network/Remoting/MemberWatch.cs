@@ -18,6 +18,7 @@ namespace RaftActors.Internal.Network.Remoting;
 /// The event stream looks through all its subscribers for each new one, and tells each of them everything: thousands of channels would
 /// keep it busy for minutes.
 /// </remarks>
+[LogCategory("RaftActors.Wire")]
 internal sealed class MemberWatch : UntypedActor, IWithTimers
 {
     /// <summary>Between two lines about a member that stays away.</summary>

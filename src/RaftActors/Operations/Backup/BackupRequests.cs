@@ -3,7 +3,6 @@ using System.Globalization;
 using System.IO.Pipelines;
 using Akka.Actor;
 using RaftActors.Administration;
-using RaftActors.Logs;
 
 namespace RaftActors.Internal.Operations.Backup;
 

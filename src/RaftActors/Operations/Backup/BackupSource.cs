@@ -10,7 +10,6 @@ using RaftActors.Internal.Members;
 using RaftActors.Internal.Members.Node.Readers;
 using RaftActors.Internal.Members.Snapshots;
 using RaftActors.Internal.Scheduling;
-using RaftActors.Logs;
 using RaftActors.Persistence;
 
 namespace RaftActors.Internal.Operations.Backup;
@@ -19,6 +18,7 @@ namespace RaftActors.Internal.Operations.Backup;
 /// Produces the backup of streams that run on this node, one after the other. Each is a snapshot if the state machine gives one, and
 /// the committed entries that the snapshot does not cover: none, some or the whole log. A state on disk is always a copy.
 /// </summary>
+[LogCategory("RaftActors.Backup")]
 internal sealed class BackupSource(ActorSystem system, NodeEnvironment environment, SnapshotPins pins, RaftStream[] streams)
 {
     /// <summary>Each lasts <c>snapshot-timeout</c>, which a large state may need several times.</summary>

@@ -2,7 +2,6 @@ using System.IO.Pipelines;
 using Akka.Actor;
 using RaftActors.Internal.Members;
 using RaftActors.Internal.Scheduling;
-using RaftActors.Logs;
 
 namespace RaftActors.Internal.Operations.Backup;
 

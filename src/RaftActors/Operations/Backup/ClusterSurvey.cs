@@ -5,7 +5,6 @@ using RaftActors.Internal.Configuration;
 using RaftActors.Internal.Diagnostics;
 using RaftActors.Internal.Diagnostics.LogLines;
 using RaftActors.Internal.Operations.Nodes;
-using RaftActors.Logs;
 
 namespace RaftActors.Internal.Operations.Backup;
 

@@ -6,7 +6,6 @@ using RaftActors.Internal.Configuration;
 using RaftActors.Internal.Diagnostics;
 using RaftActors.Internal.Diagnostics.LogLines;
 using RaftActors.Internal.Host;
-using RaftActors.Internal.Members;
 using RaftActors.Internal.Members.Log.Databases;
 using RaftActors.Internal.Members.Snapshots;
 using RaftActors.Internal.Scheduling;
@@ -47,7 +46,7 @@ internal static class NodeRestore
             }
 
             // The streams of this actor system may start long after this.
-            system.ActorOf(DispatcherKeeper.Props(NodeEnvironment.Consensus));
+            system.ActorOf(DispatcherKeeper.Props(HoconNames.Consensus));
             ExtensionSetup.CheckReplayFilter(system, settings, log);
             await databases.PrepareAsync(token).ConfigureAwait(false);
             Dictionary<StreamId, StreamRestore> free = await FindFreeAsync(system, settings, node, streams, token).ConfigureAwait(false);

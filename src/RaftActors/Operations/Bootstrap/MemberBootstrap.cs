@@ -7,7 +7,6 @@ using RaftActors.Internal.Diagnostics.LogLines;
 using RaftActors.Internal.Members.FsmCaller.Stores;
 using RaftActors.Internal.Members.FsmCaller.Typed;
 using RaftActors.Internal.Members.Snapshots;
-using RaftActors.Logs;
 
 namespace RaftActors.Internal.Operations.Bootstrap;
 

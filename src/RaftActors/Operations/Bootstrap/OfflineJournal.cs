@@ -1,10 +1,8 @@
 using Akka.Actor;
 using RaftActors.Configuration;
-using RaftActors.Internal.Members;
 using RaftActors.Internal.Members.Log;
 using RaftActors.Internal.Members.Node;
 using RaftActors.Internal.Scheduling;
-using RaftActors.Logs;
 
 namespace RaftActors.Internal.Operations.Bootstrap;
 
@@ -27,8 +25,8 @@ internal sealed class OfflineJournal(Props log, Func<string, Exception?, Excepti
         Func<string, Exception?, Exception> error)
     {
         Props log = ActorProps.Of(() => new LogActor(id, node, plugins.Journal, plugins.Snapshots, settings, new()))
-            .WithDispatcher(NodeEnvironment.Consensus);
-        return ActorProps.Of(() => new OfflineJournal(log, error)).WithDispatcher(NodeEnvironment.Consensus);
+            .WithDispatcher(HoconNames.Consensus);
+        return ActorProps.Of(() => new OfflineJournal(log, error)).WithDispatcher(HoconNames.Consensus);
     }
 
     protected override SupervisorStrategy SupervisorStrategy() => new OneForOneStrategy(cause =>

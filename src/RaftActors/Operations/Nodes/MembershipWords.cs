@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
 using RaftActors.Internal.Configuration;
+using RaftActors.Internal.Diagnostics;
 
 namespace RaftActors.Internal.Operations.Nodes;
 
@@ -24,10 +25,11 @@ internal static class MembershipWords
         string words = change switch
         {
             MembershipChange.Add { Member: var m } =>
-                Words($"{Add} {stream} {m.Id.Value} {WordFor(m.Kind)} {m.Address} {m.Priority}{Place(m.Group == 0 ? null : m.Group)}"),
+                Words($"{Add} {stream} {m.Id.Value} {MemberKinds.WordFor(m.Kind)} {m.Address} {m.Priority}")
+                + Place(m.Group == 0 ? null : m.Group),
             MembershipChange.Remove remove => Words($"{Remove} {stream} {remove.Id.Value}"),
             MembershipChange.ChangeKind to =>
-                Words($"{ChangeKind} {stream} {to.Id.Value} {WordFor(to.Kind)} {Number(to.Priority)}{Place(to.Group)}"),
+                Words($"{ChangeKind} {stream} {to.Id.Value} {MemberKinds.WordFor(to.Kind)} {Number(to.Priority)}{Place(to.Group)}"),
             MembershipChange.Replace { Members: var all } => Words($"{Replace} {stream} {string.Join(',', all.Select(WordFor))}"),
             MembershipChange.ChangeQuorum { Quorum: { } rule } => Words($"{Quorum} {stream} {rule.Commit} {rule.Election} {Groups(rule)}"),
             _ => throw new ArgumentException($"A {change.GetType().Name} cannot be asked of another node.", nameof(change)),
@@ -71,15 +73,6 @@ internal static class MembershipWords
         return change is not null;
     }
 
-    public static string WordFor(MemberKind kind) => kind switch
-    {
-        MemberKind.Learner => "learner",
-        MemberKind.LogOnly => "log-only",
-        _ => "voter",
-    };
-
-    public static MemberKind KindOf(string? word) => Enum.GetValues<MemberKind>().FirstOrDefault(k => WordFor(k) == word, MemberKind.Voter);
-
     public static bool TryNode(string word, out NodeId node, bool allowNone = false)
     {
         bool isNumber = uint.TryParse(word, NumberStyles.None, CultureInfo.InvariantCulture, out uint id);
@@ -99,7 +92,7 @@ internal static class MembershipWords
     private static string Words(FormattableString words) => words.ToString(CultureInfo.InvariantCulture);
 
     private static string WordFor(Member member) =>
-        Words($"{member.Id.Value}:{WordFor(member.Kind)}:{member.Priority}:{member.Group}:{member.Address}");
+        Words($"{member.Id.Value}:{MemberKinds.WordFor(member.Kind)}:{member.Priority}:{member.Group}:{member.Address}");
 
     private static string Number(int? number) => number?.ToString(CultureInfo.InvariantCulture) ?? "-";
 
@@ -128,7 +121,7 @@ internal static class MembershipWords
         return true;
     }
 
-    private static bool TryKind(string word, out MemberKind kind) => WordFor(kind = KindOf(word)) == word;
+    private static bool TryKind(string word, out MemberKind kind) => MemberKinds.WordFor(kind = MemberKinds.KindOf(word)) == word;
 
     private static bool TryMembers(string word, out ImmutableArray<Member> members)
     {

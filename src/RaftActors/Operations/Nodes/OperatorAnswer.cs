@@ -83,8 +83,8 @@ internal sealed record OperatorAnswer(
 
     internal sealed record ListedMember(NodeId NodeId, string Kind, string Address, int Priority, int Group)
     {
-        public static ListedMember Of(Member m) => new(m.Id, MembershipWords.WordFor(m.Kind), m.Address, m.Priority, m.Group);
+        public static ListedMember Of(Member m) => new(m.Id, MemberKinds.WordFor(m.Kind), m.Address, m.Priority, m.Group);
 
-        public Member ToMember() => new(NodeId, MembershipWords.KindOf(Kind), Address) { Priority = Priority, Group = Group };
+        public Member ToMember() => new(NodeId, MemberKinds.KindOf(Kind), Address) { Priority = Priority, Group = Group };
     }
 }

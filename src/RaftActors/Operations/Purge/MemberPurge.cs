@@ -5,7 +5,6 @@ using RaftActors.Internal.Members.Node.Writes;
 using RaftActors.Internal.Members.Snapshots;
 using RaftActors.Internal.Operations.Backup;
 using RaftActors.Internal.Scheduling;
-using RaftActors.Logs;
 using Finding = RaftActors.Internal.Operations.Purge.PurgeReport.Finding;
 
 namespace RaftActors.Internal.Operations.Purge;

@@ -7,7 +7,6 @@ using RaftActors.Internal.Diagnostics.LogLines;
 using RaftActors.Internal.Network.Adapter;
 using RaftActors.Internal.Operations.Nodes;
 using RaftActors.Internal.Operations.Requests;
-using RaftActors.Logs;
 
 namespace RaftActors.Internal.Operations.Purge;
 

@@ -3,7 +3,6 @@ using System.Globalization;
 using System.Text.Json;
 using RaftActors.Administration;
 using RaftActors.Internal.Operations.Nodes;
-using RaftActors.Logs;
 
 namespace RaftActors.Internal.Operations.State;
 

@@ -3,10 +3,10 @@ using Akka.Actor;
 using Akka.Event;
 using RaftActors.Administration;
 using RaftActors.Internal.Configuration;
+using RaftActors.Internal.Diagnostics;
 using RaftActors.Internal.Diagnostics.LogLines;
 using RaftActors.Internal.Operations.Nodes;
 using RaftActors.Internal.Operations.Requests;
-using RaftActors.Logs;
 
 namespace RaftActors.Internal.Operations.State;
 
@@ -14,6 +14,7 @@ namespace RaftActors.Internal.Operations.State;
 /// Takes one <see cref="StateRequest"/> to a member that can serve it, on whichever node. A change goes to the leader, which alone may put
 /// it into the log. A preview holds up its member's commands, so it goes to a follower if there is one.
 /// </summary>
+[LogCategory("RaftActors.Administration")]
 internal sealed class StateRouter(RaftStreams node, StateRequest request)
 {
     private const string Leads = "leads";

@@ -63,7 +63,7 @@ public sealed class TwoLaneMailboxSpec : Akka.TestKit.Xunit2.TestKit
     private IActorRef Make(ManualResetEventSlim gate)
     {
         IActorRef test = TestActor;
-        return Sys.ActorOf(Props.Create(() => new Holding(test, gate)).WithMailbox(NodeEnvironment.TwoLanes).WithDispatcher("akka.actor.default-fork-join-dispatcher"));
+        return Sys.ActorOf(Props.Create(() => new Holding(test, gate)).WithMailbox(HoconNames.TwoLanes).WithDispatcher("akka.actor.default-fork-join-dispatcher"));
     }
 
     private sealed class Holding(IActorRef test, ManualResetEventSlim gate) : UntypedActor

@@ -1,7 +1,6 @@
 using System.Collections.Concurrent;
 using System.Reflection;
 using RaftActors.Internal.Client.Requests;
-using RaftActors.Logs;
 
 namespace RaftActors.Internal.Members.FsmCaller.Inspection;
 

@@ -2,7 +2,6 @@ using RaftActors.Features.Tables;
 using RaftActors.Internal.Client.Requests;
 using RaftActors.Internal.Diagnostics;
 using RaftActors.Internal.Diagnostics.Resources;
-using RaftActors.Logs;
 
 namespace RaftActors.Internal.Members.FsmCaller.Stores;
 

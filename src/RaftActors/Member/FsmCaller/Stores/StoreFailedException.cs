@@ -1,5 +1,3 @@
-using RaftActors.Logs;
-
 namespace RaftActors.Internal.Members.FsmCaller.Stores;
 
 /// <summary>A state machine's store has failed. That is this member's failure, whichever command met it.</summary>

@@ -1,6 +1,7 @@
 using System.Runtime;
 using Akka.Actor;
 using Akka.Event;
+using RaftActors.Internal.Diagnostics;
 using RaftActors.Internal.Diagnostics.LogLines;
 
 namespace RaftActors.Internal.Members.FsmCaller.Typed;
@@ -9,6 +10,7 @@ namespace RaftActors.Internal.Members.FsmCaller.Typed;
 /// Replacing records fragments a large state, and .NET then compacts it in a blocking collection: 0.9 s for a million records. No setting
 /// of the runtime prevents that, only <see cref="GCLatencyMode.SustainedLowLatency"/>. It still compacts when memory runs short.
 /// </summary>
+[LogCategory("RaftActors.TypedMachines")]
 internal static class GcPauses
 {
     private const string OptOut = "RaftActors.KeepGCLatencyMode";

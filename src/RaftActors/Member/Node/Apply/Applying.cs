@@ -1,6 +1,5 @@
 using RaftActors.Features.Migrations;
 using RaftActors.Internal.Members.FsmCaller;
-using RaftActors.Internal.Members.Node.Writes;
 
 namespace RaftActors.Internal.Members.Node.Apply;
 
@@ -8,7 +7,7 @@ namespace RaftActors.Internal.Members.Node.Apply;
 /// Committed entries on their way to the state machine, and how far it has come. The state machine's actor gets as much as a window allows,
 /// and asks for more by reporting what it has applied.
 /// </summary>
-internal sealed class Applying(int window, OpenProposals proposals)
+internal sealed class Applying(int window, IWaitingCallers proposals)
 {
     private readonly Queue<ApplyRun> _waiting = new();
     private readonly Queue<ApplyRun> _given = new();

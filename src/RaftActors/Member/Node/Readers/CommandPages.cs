@@ -16,8 +16,6 @@ internal sealed class CommandPages(
     INode node, Applying applying, MachineView machine, JournalReads journal, HeldLog held, MachineMailbox stateMachine,
     RaftClock clock)
 {
-    public const int PageBytes = 256 * 1024;
-
     private const int MaxBatchesFromMemory = 256;
 
     // The journal also serves the writes.
@@ -249,7 +247,7 @@ internal sealed class CommandPages(
         List<EntryBatch> batches = [];
         long bytes = 0;
         for (LogIndex next = request.After.Next;
-            next <= core.AppliedIndex && bytes < PageBytes && batches.Count < MaxBatchesFromMemory && core.BatchAt(next) is { } batch;
+            next <= core.AppliedIndex && bytes < CommandPage.MaxBytes && batches.Count < MaxBatchesFromMemory && core.BatchAt(next) is { } batch;
             next = batch.LastIndex.Next)
         {
             batches.Add(batch);
@@ -275,7 +273,7 @@ internal sealed class CommandPages(
         }
 
         _reading.Add(request);
-        journal.Read(request.After.Next, last, PageBytes, OnRead, OnFailed);
+        journal.Read(request.After.Next, last, CommandPage.MaxBytes, OnRead, OnFailed);
 
         void OnRead(IReadOnlyList<EntryBatch> batches)
         {

@@ -7,7 +7,6 @@ using RaftActors.Internal.Members.Node.Apply;
 using RaftActors.Internal.Members.Node.Compaction;
 using RaftActors.Internal.Members.Snapshots;
 using RaftActors.Internal.Scheduling;
-using RaftActors.Logs;
 
 namespace RaftActors.Internal.Members.Node.Readers;
 

@@ -1,3 +1,5 @@
+using RaftActors.Internal.Scheduling;
+
 namespace RaftActors.Internal.Members.Node.Writes;
 
 /// <summary>
@@ -51,4 +53,10 @@ internal sealed class CommitNotice(INode node)
         _isDue = false;
         node.Step(new RaftInput.TellCommits());
     }
+}
+
+/// <summary>To a node itself, behind the requests that clients have made upon their answers.</summary>
+internal sealed record CommitsTellable : IBehindClients
+{
+    public static CommitsTellable Instance { get; } = new();
 }

@@ -1,4 +1,5 @@
 using RaftActors.Internal.Client.Requests;
+using RaftActors.Internal.Members.Node.Apply;
 
 namespace RaftActors.Internal.Members.Node.Writes;
 
@@ -10,7 +11,7 @@ namespace RaftActors.Internal.Members.Node.Writes;
 /// Proposals in the log are held by the batch and let go with it, as soon as the state machine has answered all of them: thousands of
 /// answered requests that live on would be copied by each collection of the young generation.
 /// </remarks>
-internal sealed class OpenProposals
+internal sealed class OpenProposals : IWaitingCallers
 {
     private readonly Queue<PendingProposal> _arrived = new();
     private readonly Queue<PendingProposal> _leaderless = new();
@@ -153,8 +154,6 @@ internal sealed class OpenProposals
         }
     }
 
-    /// <summary>A batch of the log is committed up to this index.</summary>
-    /// <returns>Who waits for its entries, one each from its first index on; null when nobody does.</returns>
     public PendingProposal[]? Commit(EntryBatch batch, LogIndex to)
     {
         if (!_inLog.TryPeek(out ProposalBatch? waiting) || waiting.First != new EntryId(batch.Term, batch.FirstIndex))
@@ -188,8 +187,6 @@ internal sealed class OpenProposals
         }
     }
 
-    /// <summary>Searches committed entries for the tracked proposals that no leader has answered yet.</summary>
-    /// <returns>Those that were found, by their position in the batch; null for none.</returns>
     public IProposalResult?[]? Search(EntryBatch batch, LogIndex from, LogIndex to)
     {
         // The indexes that a new epoch skips belong to its first batch, and have no entries.

@@ -97,3 +97,9 @@ internal sealed class SessionTime(INode node, Func<bool>? isMigrating = null)
         node.Timers.StartSingleTimer(ClockKey, ClockDue.Instance, wait > least ? wait : least);
     }
 }
+
+/// <summary>To a node itself: the log should be told the time.</summary>
+internal sealed record ClockDue
+{
+    public static ClockDue Instance { get; } = new();
+}
