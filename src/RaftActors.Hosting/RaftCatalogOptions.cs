@@ -1,5 +1,6 @@
 using System.Globalization;
 using RaftActors.Internal.Host.Catalogs;
+using RaftActors.Internal.Members;
 
 namespace RaftActors.Hosting;
 

@@ -1,4 +1,5 @@
 using System.CommandLine;
+using RaftActors.Internal.Diagnostics;
 using RaftActors.Protocol;
 using static RaftActors.Internal.Operations.Nodes.MembershipWords;
 
@@ -24,7 +25,7 @@ internal static class MembersCommand
             parsed =>
                 Change(
                     new MembershipChange.Add(
-                        new Member(new NodeId(parsed.GetValue(id)), KindOf(parsed.GetValue(kind)), parsed.GetValue(address)!)
+                        new Member(new NodeId(parsed.GetValue(id)), MemberKinds.KindOf(parsed.GetValue(kind)), parsed.GetValue(address)!)
                         {
                             Priority = parsed.GetValue(priority),
                             Group = parsed.GetValue(group),
@@ -48,7 +49,7 @@ internal static class MembersCommand
         return new OperatorOptions(TimeoutSeconds).OrAllStreams().On(
             new Command("change", "Give a member another kind: promote a learner, demote a voter.") { id, kind, priority, group },
             parsed => Change(new MembershipChange.ChangeKind(
-                new NodeId(parsed.GetValue(id)), KindOf(parsed.GetValue(kind)), parsed.GetValue(priority), parsed.GetValue(group))));
+                new NodeId(parsed.GetValue(id)), MemberKinds.KindOf(parsed.GetValue(kind)), parsed.GetValue(priority), parsed.GetValue(group))));
     }
 
     private static Command Quorum()

@@ -1,7 +1,7 @@
 using System.Collections.Concurrent;
 using Akka.Actor;
 using Akka.Event;
-using RaftActors.Internal.Client.Requests;
+using RaftActors.Internal.Client.Published;
 using RaftActors.Internal.Configuration;
 using RaftActors.Internal.Diagnostics;
 using RaftActors.Internal.Diagnostics.LogLines;

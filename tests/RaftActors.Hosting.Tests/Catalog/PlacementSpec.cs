@@ -1,5 +1,6 @@
 using RaftActors.Hosting.Catalog;
 using RaftActors.Internal.Host.Catalogs;
+using RaftActors.Internal.Members;
 using RaftActors.Tests.Shared;
 using static RaftActors.Internal.Host.Catalogs.CatalogCommand;
 

@@ -11,9 +11,8 @@ internal static class CoverageCommand
     // A file counts for the first part that has its folder.
     private static readonly (string Name, string Folders)[] Parts =
     [
-        ("member", "RaftActors/Internal/(Compaction|Election|FeatureHosting|Health|Journaling|Log|MemberState|Node|Peers|Purging"
-            + "|Snapshots|StateMachine|Stores|TypedMachines|Versions)"),
-        ("client", "RaftActors/Internal/(Clients|Readers|Retries|Sessions)"),
+        ("member", "RaftActors/Member"),
+        ("client", "RaftActors/Client"),
         ("write-ahead log", @"RaftActors\.Journal"),
         ("replicated journal", @"RaftActors\.Persistence"),
         ("coordination of Akka.Cluster", @"RaftActors\.Coordination/(Downing|Joining|Readiness)"),

@@ -1,6 +1,6 @@
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using RaftActors.Coordination;
-using RaftActors.Internal.Client.Requests;
+using RaftActors.Internal.Members;
 using RaftActors.LifeCycle.Tests.Application;
 using RaftActors.LifeCycle.Tests.Model;
 

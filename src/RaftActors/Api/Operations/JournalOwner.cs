@@ -1,5 +1,5 @@
 using System.ComponentModel;
-using RaftActors.Internal.Client.Requests;
+using RaftActors.Internal.Members;
 
 namespace RaftActors;
 

@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
 using Akka.Actor;
-using RaftActors.Internal.Client.Requests;
+using RaftActors.Internal.Client.Published;
 using RaftActors.Internal.Members.Replicator;
 
 namespace RaftActors;

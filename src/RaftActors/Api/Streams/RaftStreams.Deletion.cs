@@ -1,6 +1,6 @@
 using Akka.Actor;
-using RaftActors.Internal.Client.Requests;
 using RaftActors.Internal.Host;
+using RaftActors.Internal.Members;
 using RaftActors.Internal.Members.FsmCaller.Stores;
 using RaftActors.Internal.Members.Snapshots;
 using RaftActors.Threads;

@@ -1,3 +1,5 @@
+using RaftActors.Internal.Client.Published;
+
 namespace RaftActors.Internal.Client.Requests;
 
 /// <summary>

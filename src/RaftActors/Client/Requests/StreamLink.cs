@@ -1,4 +1,5 @@
 using RaftActors.Configuration;
+using RaftActors.Internal.Client.Published;
 using RaftActors.Internal.Configuration;
 using RaftActors.Internal.Diagnostics.Resources;
 using RaftActors.Internal.Network.Adapter;

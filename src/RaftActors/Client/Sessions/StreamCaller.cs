@@ -3,6 +3,7 @@ using Akka.Actor;
 using Akka.Remote;
 using RaftActors.Features.Commands;
 using RaftActors.Internal.Client.Codecs;
+using RaftActors.Internal.Client.Published;
 using RaftActors.Internal.Client.Requests;
 using RaftActors.Internal.Client.Retries;
 using RaftActors.Internal.Configuration;

@@ -1,3 +1,4 @@
+using RaftActors.Internal.Client.Published;
 using RaftActors.Internal.Client.Requests;
 
 namespace RaftActors.Internal.Host.Balance;

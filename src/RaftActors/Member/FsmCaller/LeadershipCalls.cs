@@ -1,5 +1,5 @@
 using Akka.Event;
-using RaftActors.Internal.Client.Requests;
+using RaftActors.Internal.Client.Published;
 
 namespace RaftActors.Internal.Members.FsmCaller;
 

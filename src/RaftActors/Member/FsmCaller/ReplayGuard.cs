@@ -1,6 +1,6 @@
 using System.Runtime.CompilerServices;
 using RaftActors.Features.Machines;
-using RaftActors.Internal.Client.Requests;
+using RaftActors.Internal.Client.Published;
 using RaftActors.Internal.Diagnostics.Crashes;
 using RaftActors.Internal.Members.FsmCaller.Typed;
 using RaftActors.Internal.Values;

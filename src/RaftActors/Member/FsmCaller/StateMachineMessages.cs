@@ -1,4 +1,5 @@
 using RaftActors.Features.Machines;
+using RaftActors.Internal.Client.Published;
 using RaftActors.Internal.Client.Requests;
 using RaftActors.Internal.Members.FsmCaller.Typed;
 using RaftActors.Internal.Scheduling;

@@ -1,7 +1,6 @@
 using Akka.Actor;
 using Akka.Persistence;
 using RaftActors.Configuration;
-using RaftActors.Internal.Client.Requests;
 using RaftActors.Internal.Diagnostics;
 using RaftActors.Internal.Diagnostics.LogLines;
 using RaftActors.Internal.Scheduling;

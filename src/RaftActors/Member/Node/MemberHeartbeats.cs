@@ -1,5 +1,5 @@
 using Akka.Actor;
-using RaftActors.Internal.Client.Requests;
+using RaftActors.Internal.Client.Published;
 using RaftActors.Internal.Host.Heartbeats;
 using RaftActors.Internal.Members.Replicator;
 

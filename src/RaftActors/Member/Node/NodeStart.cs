@@ -1,7 +1,6 @@
 using Akka.Actor;
 using RaftActors.Features.Comparison;
 using RaftActors.Features.Machines;
-using RaftActors.Internal.Client.Requests;
 using RaftActors.Internal.Diagnostics.LogLines;
 using RaftActors.Internal.Members.FsmCaller;
 using RaftActors.Internal.Members.FsmCaller.Stores;

@@ -6,7 +6,7 @@ using RaftActors.Internal.Members.FsmCaller;
 using RaftActors.Internal.Members.Log;
 using RaftActors.Internal.Members.Node.Compaction;
 using RaftActors.Internal.Members.Node.FeatureHosting;
-using RaftActors.Internal.Members.Node.Storage;
+using RaftActors.Internal.Members.Node.Journaling;
 using RaftActors.Internal.Members.Snapshots;
 using RaftActors.Internal.Network.Compression;
 

@@ -1,6 +1,6 @@
 using RaftActors.Internal.Members.FsmCaller;
 using RaftActors.Internal.Members.Node.Compaction;
-using RaftActors.Internal.Members.Node.Storage;
+using RaftActors.Internal.Members.Node.Journaling;
 using RaftActors.Internal.Members.Snapshots;
 
 namespace RaftActors.Internal.Members.Node;

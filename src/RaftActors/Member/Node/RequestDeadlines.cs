@@ -1,6 +1,6 @@
 using RaftActors.Internal.Client.Requests;
 using RaftActors.Internal.Members.Node.Health;
-using RaftActors.Internal.Members.Node.Storage;
+using RaftActors.Internal.Members.Node.Journaling;
 using RaftActors.Internal.Members.Node.Writes;
 
 namespace RaftActors.Internal.Members.Node;

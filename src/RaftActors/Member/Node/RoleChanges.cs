@@ -1,7 +1,7 @@
 using Akka.Actor;
 using Akka.Event;
 using RaftActors.Features;
-using RaftActors.Internal.Client.Requests;
+using RaftActors.Internal.Client.Published;
 using RaftActors.Internal.Diagnostics;
 using RaftActors.Internal.Diagnostics.LogLines;
 using RaftActors.Internal.Members.FsmCaller;

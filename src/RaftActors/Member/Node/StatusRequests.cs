@@ -3,7 +3,7 @@ using RaftActors.Internal.Members.FsmCaller;
 using RaftActors.Internal.Members.Node.Apply;
 using RaftActors.Internal.Members.Node.FeatureHosting;
 using RaftActors.Internal.Members.Node.Health;
-using RaftActors.Internal.Members.Node.Storage;
+using RaftActors.Internal.Members.Node.Journaling;
 using RaftActors.Internal.Members.Node.Writes;
 using RaftActors.Internal.Members.Replicator;
 

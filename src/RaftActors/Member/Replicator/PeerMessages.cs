@@ -1,4 +1,4 @@
-using RaftActors.Internal.Client.Requests;
+using RaftActors.Internal.Client.Published;
 using RaftActors.Internal.Network.Frames;
 using RaftActors.Remoting;
 

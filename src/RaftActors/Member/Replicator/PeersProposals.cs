@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using RaftActors.Internal.Client.Published;
 using RaftActors.Internal.Client.Requests;
 using RaftActors.Internal.Network.Frames;
 

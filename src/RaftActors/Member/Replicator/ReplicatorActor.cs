@@ -4,6 +4,7 @@ using RaftActors.Configuration;
 using RaftActors.Features;
 using RaftActors.Features.Messaging;
 using RaftActors.Features.Rebuilds;
+using RaftActors.Internal.Client.Published;
 using RaftActors.Internal.Client.Requests;
 using RaftActors.Internal.Compatibility;
 using RaftActors.Internal.Diagnostics;

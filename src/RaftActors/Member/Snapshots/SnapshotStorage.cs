@@ -3,7 +3,6 @@ using Akka.Actor;
 using Akka.Persistence;
 using RaftActors.Configuration;
 using RaftActors.Features.Comparison;
-using RaftActors.Internal.Client.Requests;
 using RaftActors.Internal.Configuration;
 using RaftActors.Internal.Diagnostics;
 using RaftActors.Internal.Diagnostics.Resources;

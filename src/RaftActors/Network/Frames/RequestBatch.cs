@@ -2,6 +2,7 @@ using System.Buffers.Binary;
 using System.Diagnostics;
 using System.Diagnostics.CodeAnalysis;
 using Akka.Event;
+using RaftActors.Internal.Network.Frames;
 
 namespace RaftActors.Remoting;
 

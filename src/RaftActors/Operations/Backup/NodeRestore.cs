@@ -1,11 +1,11 @@
 using Akka.Actor;
 using Akka.Event;
 using RaftActors.Configuration;
-using RaftActors.Internal.Client.Requests;
 using RaftActors.Internal.Configuration;
 using RaftActors.Internal.Diagnostics;
 using RaftActors.Internal.Diagnostics.LogLines;
 using RaftActors.Internal.Host;
+using RaftActors.Internal.Members;
 using RaftActors.Internal.Members.Log.Databases;
 using RaftActors.Internal.Members.Snapshots;
 using RaftActors.Internal.Scheduling;

@@ -1,6 +1,5 @@
 using Akka.Actor;
 using Akka.Event;
-using RaftActors.Internal.Client.Requests;
 using RaftActors.Internal.Diagnostics.LogLines;
 using RaftActors.Internal.Members;
 using RaftActors.Internal.Members.FsmCaller.Stores;

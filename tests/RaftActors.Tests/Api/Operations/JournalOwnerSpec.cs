@@ -1,4 +1,4 @@
-using RaftActors.Internal.Client.Requests;
+using RaftActors.Internal.Members;
 
 namespace RaftActors.Tests.Api.Operations;
 

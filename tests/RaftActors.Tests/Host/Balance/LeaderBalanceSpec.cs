@@ -1,5 +1,6 @@
 using Akka.Configuration;
 using RaftActors.Configuration;
+using RaftActors.Internal.Client.Published;
 using RaftActors.Internal.Client.Requests;
 using RaftActors.Internal.Host.Balance;
 using RaftActors.Tests.Support;

@@ -1,3 +1,4 @@
+using RaftActors.Internal.Client.Published;
 using RaftActors.Internal.Client.Requests;
 using RaftActors.Internal.Members.Replicator;
 using RaftActors.Internal.Network.Frames;

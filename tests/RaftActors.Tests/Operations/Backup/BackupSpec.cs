@@ -1,7 +1,7 @@
 using System.Collections.Concurrent;
 using Akka.Actor;
 using RaftActors.Administration;
-using RaftActors.Internal.Client.Requests;
+using RaftActors.Internal.Members;
 using RaftActors.Internal.Members.Snapshots;
 using RaftActors.Internal.Operations.Backup;
 using RaftActors.Internal.Operations.Bootstrap;

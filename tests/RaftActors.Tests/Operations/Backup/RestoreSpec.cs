@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 using Akka.Actor;
 using Akka.Persistence;
 using Akka.Persistence.Journal;
-using RaftActors.Internal.Client.Requests;
+using RaftActors.Internal.Members;
 using RaftActors.Persistence;
 using RaftActors.Tests.Shared;
 using static RaftActors.Tests.Operations.Backup.BackupSite;

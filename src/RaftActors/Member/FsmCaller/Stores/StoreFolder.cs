@@ -1,7 +1,6 @@
 using Akka.Actor;
 using RaftActors.Configuration;
 using RaftActors.Disk;
-using RaftActors.Internal.Client.Requests;
 
 namespace RaftActors.Internal.Members.FsmCaller.Stores;
 

@@ -3,7 +3,6 @@ using Akka.Actor;
 using Akka.Event;
 using RaftActors.Configuration;
 using RaftActors.Databases;
-using RaftActors.Internal.Client.Requests;
 using RaftActors.Internal.Diagnostics;
 using RaftActors.Internal.Diagnostics.LogLines;
 

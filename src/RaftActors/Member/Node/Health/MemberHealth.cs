@@ -1,6 +1,6 @@
 using RaftActors.Internal.Diagnostics.LogLines;
 using RaftActors.Internal.Members.Node.Apply;
-using RaftActors.Internal.Members.Node.Storage;
+using RaftActors.Internal.Members.Node.Journaling;
 using RaftActors.Internal.Members.Replicator;
 using Finding = (RaftActors.StreamHealth Health, string? Why);
 

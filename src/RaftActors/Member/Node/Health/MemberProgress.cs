@@ -1,6 +1,7 @@
+using RaftActors.Internal.Client.Published;
 using RaftActors.Internal.Client.Requests;
 using RaftActors.Internal.Diagnostics;
-using RaftActors.Internal.Members.Node.Storage;
+using RaftActors.Internal.Members.Node.Journaling;
 
 namespace RaftActors.Internal.Members.Node.Health;
 

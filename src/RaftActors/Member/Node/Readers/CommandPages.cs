@@ -5,7 +5,7 @@ using RaftActors.Internal.Client.Requests;
 using RaftActors.Internal.Members.FsmCaller;
 using RaftActors.Internal.Members.Log;
 using RaftActors.Internal.Members.Node.Apply;
-using RaftActors.Internal.Members.Node.Storage;
+using RaftActors.Internal.Members.Node.Journaling;
 using RaftActors.Internal.Members.Replicator;
 using RaftActors.Internal.Scheduling;
 

@@ -1,6 +1,6 @@
 using RaftActors.Tests.Support;
 
-namespace RaftActors.Tests.Members.Node.Storage;
+namespace RaftActors.Tests.Members.Node.Journaling;
 
 /// <summary>With next to no log in memory: peers, state machines and readers of single entries are served from the journal.</summary>
 [Trait("Tier", "Quick")]

@@ -3,7 +3,7 @@ using RaftActors.Features.Migrations;
 using RaftActors.Internal.Configuration;
 using RaftActors.Remoting;
 
-namespace RaftActors.Internal.Client.Requests;
+namespace RaftActors.Internal.Client.Published;
 
 /// <summary>What a member's actors publish for other threads, and what has to outlive their restarts. Thread-safe.</summary>
 internal sealed class PublishedStatus(StreamContext stream)

@@ -1,6 +1,6 @@
 using System.Globalization;
 
-namespace RaftActors.Internal.Client.Requests;
+namespace RaftActors.Internal.Members;
 
 /// <summary>The names under which members' logs are stored in a journal.</summary>
 internal static class PersistenceIds

@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using RaftActors.Internal.Diagnostics;
 
-namespace RaftActors.Internal.Client.Requests;
+namespace RaftActors.Internal.Client.Published;
 
 /// <summary>Work outside a member's actors that degrades it when stuck, such as a durable reader. Thread-safe.</summary>
 internal sealed class WatchedWork

@@ -2,7 +2,7 @@ using RaftActors.TestKit;
 using RaftActors.Tests.Support;
 using static System.TimeSpan;
 
-namespace RaftActors.Tests.Members.Node.Storage;
+namespace RaftActors.Tests.Members.Node.Journaling;
 
 /// <summary>Leadership leaves a disk that is clearly slower than the others, and only such a disk.</summary>
 public sealed class SlowDiskSpec

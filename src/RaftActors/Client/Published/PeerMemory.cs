@@ -1,4 +1,4 @@
-namespace RaftActors.Internal.Client.Requests;
+namespace RaftActors.Internal.Client.Published;
 
 /// <summary>What outlives the actor that speaks with a peer: what the peer has sent already, and what waits for it.</summary>
 internal sealed class PeerMemory(long maxQueueBytes)

@@ -1,8 +1,7 @@
 using Akka.Actor;
 using RaftActors.Features.Answers;
-using RaftActors.Internal.Members.Node.Apply;
 
-namespace RaftActors.Internal.Members.Node;
+namespace RaftActors.Internal.Members.Node.Apply;
 
 /// <summary>
 /// Sends a leader <see cref="ApplyLags"/>. The check runs on the scheduler, so a stream that keeps up gets no message: with many streams,

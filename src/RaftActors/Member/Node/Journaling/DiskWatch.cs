@@ -1,4 +1,4 @@
-namespace RaftActors.Internal.Members.Node.Storage;
+namespace RaftActors.Internal.Members.Node.Journaling;
 
 /// <summary>
 /// What a member can tell about its disk while it runs: that it is slow, does not answer, or has forgotten what it had confirmed.

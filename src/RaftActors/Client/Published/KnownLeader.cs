@@ -1,4 +1,4 @@
-namespace RaftActors.Internal.Client.Requests;
+namespace RaftActors.Internal.Client.Published;
 
 /// <summary>The latest leader that a member has heard of, and since when on the member's clock.</summary>
 internal sealed record KnownLeader(NodeId Leader, TimeSpan Since, StreamMembership Membership)

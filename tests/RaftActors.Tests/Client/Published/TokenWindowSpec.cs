@@ -1,7 +1,7 @@
-using RaftActors.Internal.Client.Requests;
+using RaftActors.Internal.Client.Published;
 using Xunit;
 
-namespace RaftActors.Tests.Client.Requests;
+namespace RaftActors.Tests.Client.Published;
 
 /// <summary>The tokens by which a member recognizes what a peer sends twice.</summary>
 [Trait("Tier", "Quick")]

@@ -3,7 +3,7 @@ using RaftActors.Internal.Client.Requests;
 using RaftActors.Internal.Diagnostics.LogLines;
 using RaftActors.Internal.Members.Log;
 
-namespace RaftActors.Internal.Members.Node.Storage;
+namespace RaftActors.Internal.Members.Node.Journaling;
 
 /// <summary>
 /// Committed entries that are no longer in memory, read back from the journal: for slow peers and the state machine, as the core asks, and

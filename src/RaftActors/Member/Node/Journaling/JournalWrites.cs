@@ -2,7 +2,7 @@ using System.Diagnostics;
 using RaftActors.Internal.Diagnostics;
 using RaftActors.Internal.Members.Replicator;
 
-namespace RaftActors.Internal.Members.Node.Storage;
+namespace RaftActors.Internal.Members.Node.Journaling;
 
 /// <summary>What was given to the journal and is not known to be on disk.</summary>
 internal sealed class JournalWrites(INode node, EntryTraces traces)

@@ -2,7 +2,7 @@ using Akka.Actor;
 using Akka.Event;
 using RaftActors.Internal.Configuration;
 
-namespace RaftActors.Internal.Client.Requests;
+namespace RaftActors.Internal.Client.Published;
 
 /// <summary>
 /// The term in which a member leads with an up-to-date state. The node and the state machine's actor each report their part, so a state

@@ -6,7 +6,7 @@ using Akka.Persistence.TestKit;
 using RaftActors.Persistence;
 using RaftActors.Tests.Support;
 
-namespace RaftActors.Tests.Members.Node.Storage;
+namespace RaftActors.Tests.Members.Node.Journaling;
 
 /// <summary>A journal that fails or rejects: the node stops, says why, acknowledges nothing more, and a restart recovers.</summary>
 [Trait("Tier", "Quick")]

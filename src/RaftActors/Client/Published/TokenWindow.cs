@@ -1,4 +1,4 @@
-namespace RaftActors.Internal.Client.Requests;
+namespace RaftActors.Internal.Client.Published;
 
 /// <summary>Remembers the newest tokens of a peer, to recognize repetitions. Bounded. Thread-safe: an actor that ends may still be at work when its successor begins.</summary>
 /// <remarks>

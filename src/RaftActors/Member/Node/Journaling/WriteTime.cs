@@ -1,4 +1,4 @@
-namespace RaftActors.Internal.Members.Node.Storage;
+namespace RaftActors.Internal.Members.Node.Journaling;
 
 /// <summary>How long writes take, as a moving average: each new one counts for an eighth.</summary>
 internal sealed class WriteTime
