@@ -31,11 +31,10 @@ internal sealed class ResolverActor(RaftLocks locks, VoterWatch voters, TimeSpan
     private readonly Dictionary<Address, long> _undecidedAt = [];
     private readonly Dictionary<Address, (IReadOnlySet<Address> Missed, long At)> _reports = [];
     private readonly Dictionary<UniqueAddress, long> _excludedSince = [];
-    private readonly HashSet<Address> _announced = [];
+    private readonly VoterPresence _presence = new(voters.Configured);
     private ClusterEvent.CurrentClusterState _state = new();
     private IActorRef? _akka;
     private long _now;
-    private long? _voterlessSince;
     private long? _probingSince;
     private long? _removedSince;
     private long? _quarantinedSince;
@@ -121,23 +120,20 @@ internal sealed class ResolverActor(RaftLocks locks, VoterWatch voters, TimeSpan
         Decide(state);
     }
 
+    /// <summary>A voter announces itself. Any other node runs Akka's resolver while its cluster has no voter.</summary>
     private void LookForVoters(ClusterEvent.CurrentClusterState state)
     {
-        HashSet<Address> members = [.. state.Members.Select(member => member.Address)];
         if (locks.Settings.Voters.Count == 0)
         {
-            foreach (Address other in members.Where(address => address != Own && _now % (_stableTicks / 4) == 0))
+            if (_now % (_stableTicks / 4) == 0)
             {
-                At(other, Name).Tell(new ResolverMessage.Voter().Encode(), Self);
+                foreach (Address other in state.Members.Select(member => member.Address).Distinct().Where(address => address != Own))
+                {
+                    At(other, Name).Tell(new ResolverMessage.Voter().Encode(), Self);
+                }
             }
-
-            return;
         }
-
-        _announced.IntersectWith(members);
-        bool isVoterless = members.Count > 0 && _announced.Count == 0 && !members.Overlaps(voters.Configured.Addresses);
-        _voterlessSince = isVoterless ? _voterlessSince ?? _now : null;
-        if (_now - _voterlessSince >= _stableTicks)
+        else if (_presence.AbsentTicks([.. state.Members.Select(member => member.Address)], _now) >= _stableTicks)
         {
             _akka ??= Context.ActorOf(ofAkka);
         }
@@ -209,7 +205,7 @@ internal sealed class ResolverActor(RaftLocks locks, VoterWatch voters, TimeSpan
                 Sender.Tell(isRemoved ? new ResolverMessage.Removed(uid).Encode() : new ResolverMessage.Undecided().Encode(), Self);
                 break;
             case ResolverMessage.Voter:
-                _announced.Add(Sender.Path.Address);
+                _presence.OnAnnounced(Sender.Path.Address);
                 break;
             case ResolverMessage.Undecided when _probingSince is not null:
                 _undecidedAt[Sender.Path.Address] = _now;

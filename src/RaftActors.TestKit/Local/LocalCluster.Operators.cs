@@ -28,7 +28,7 @@ public sealed partial class LocalCluster
         LocalMember wiped = WithoutProcess(member);
         Note(member, "disk replaced by an empty one");
         wiped.Store.Wipe();
-        FolderImage.Delete(StateDirectoryOf(member));
+        Disk.HeldFiles.DeleteFolder(StateDirectoryOf(member));
         Mirror.Wiped(member);
         wiped.Joins = true;
         wiped.Membership = StreamMembership.Empty;

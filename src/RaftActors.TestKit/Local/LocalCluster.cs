@@ -118,7 +118,7 @@ public sealed partial class LocalCluster : IDisposable
             End(member);
         }
 
-        FolderImage.Delete(_stateRoot);
+        Disk.HeldFiles.DeleteFolder(_stateRoot);
     }
 
     /// <inheritdoc/>

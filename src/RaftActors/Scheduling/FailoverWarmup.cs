@@ -18,7 +18,11 @@ internal static class FailoverWarmup
     private const BindingFlags Declared =
         BindingFlags.DeclaredOnly | BindingFlags.Public | BindingFlags.NonPublic | BindingFlags.Instance | BindingFlags.Static;
 
-    private static readonly string[] Folders = ["Network", "Peers", "Election", "Heartbeats", "Clients", "Node"];
+    private static readonly string[] Folders =
+    [
+        "Network.Adapter", "Members.Replicator", "Members.Election", "Host.Heartbeats", "Client.Requests", "Members.Node",
+        "Members.Node.Writes",
+    ];
 
     // The compiler generates these for every record, and a failover calls hardly any.
     private static readonly string[] Boilerplate =

@@ -18,12 +18,10 @@ internal sealed record FolderImage(ImmutableDictionary<string, byte[]> Files)
         return new(files);
     }
 
-    public static void Delete(string folder) => HeldFiles.DeleteFolder(folder);
-
     /// <summary>Replaces whatever the folder holds.</summary>
     public void WriteTo(string folder)
     {
-        Delete(folder);
+        HeldFiles.DeleteFolder(folder);
         foreach ((string name, byte[] bytes) in Files)
         {
             FileInfo file = new(Path.Combine(folder, name));

@@ -37,21 +37,15 @@ internal sealed class RemoteWatch(
     public async Task<(TAnswer Answer, LogIndex Index)> QueryWithIndexAsync<TAnswer>(IQuery<TAnswer> query, CancellationToken cancellation)
     {
         ArgumentNullException.ThrowIfNull(query);
-        AwaitedCall<ReadAnswer> call = new(CallKind.Query, Codec.EncodeQuery(query)) { Deadline = Clock.Now + timeout, RunsHandler = true };
+        AwaitedCall<ReadAnswer> call = CallOf(Codec.EncodeQuery(query), isRepeatedOnTimeout: false);
         return TypedAnswers.WithIndex<TAnswer>(Codec, await Current.SendAsync(call, cancellation).ConfigureAwait(false));
     }
 
     public IAsyncEnumerable<AppliedCommand<TCommand>> SubscribeAsync<TCommand>(LogIndex after, CancellationToken cancellation) =>
         Current.FollowAsync<TCommand>(after, cancellation);
 
-    protected override Task<ReadAnswer> QueryAsync(ReadOnlyMemory<byte> query, CancellationToken cancellation) => SendAsync(
-        new AwaitedCall<ReadAnswer>(CallKind.Query, query)
-        {
-            Deadline = Clock.Now + timeout,
-            IsRepeatedOnTimeout = true,
-            RunsHandler = !query.Span.SequenceEqual(ObjectCodec.SchemaQuery.Span),
-        },
-        cancellation);
+    protected override Task<ReadAnswer> QueryAsync(ReadOnlyMemory<byte> query, CancellationToken cancellation) =>
+        SendAsync(CallOf(query, isRepeatedOnTimeout: true), cancellation);
 
     // If members refuse the request, as those of 0.3.0 do, the caller polls.
     protected override async Task ChangeAsync(LogIndex after, CancellationToken cancellation)
@@ -155,6 +149,13 @@ internal sealed class RemoteWatch(
 
         return null;
     }
+
+    private AwaitedCall<ReadAnswer> CallOf(ReadOnlyMemory<byte> query, bool isRepeatedOnTimeout) => new(CallKind.Query, query)
+    {
+        Deadline = Clock.Now + timeout,
+        IsRepeatedOnTimeout = isRepeatedOnTimeout,
+        RunsHandler = !query.Span.SequenceEqual(ObjectCodec.SchemaQuery.Span),
+    };
 
     private Task<ReadAnswer> SendAsync(PageQuery query, CancellationToken cancellation) => SendAsync(
         new AwaitedCall<ReadAnswer>(CallKind.Query, query.Encode())

@@ -137,17 +137,14 @@ internal sealed class SnapshotFetch(FetchSnapshot request, StreamContext member,
             _window.OnAnswered(answered.Sent, previous.Data.Length, now);
         }
 
-        TaskCompletionSource<StateBlock?> answer = Note(block).Answer;
-        _wanted = new Wanted(now, answer);
-        for (int end = Math.Min(previous?.Blocks ?? 1, block + _window.Size); _nextToAsk < end; _nextToAsk++)
+        for (int end = Math.Clamp(previous?.Blocks ?? 1, block + 1, block + _window.Size); _nextToAsk < end; _nextToAsk++)
         {
-            Note(_nextToAsk);
+            _asked[_nextToAsk] = new Asked(new(now, _nextToAsk - block + 1), new());
             Request(_nextToAsk);
         }
 
-        return answer.Task.WaitAsync(_cancelled.Token);
-
-        Asked Note(int number) => _asked.GetOrAdd(number, new Asked(new(now, number - block + 1), new()));
+        _wanted = new Wanted(now, _asked[block].Answer);
+        return _wanted.Answer.Task.WaitAsync(_cancelled.Token);
     }
 
     private void Request(int block) => actor.Tell(new SendBlockMessage(request.Source, new StateBlockWanted(Index, block)));

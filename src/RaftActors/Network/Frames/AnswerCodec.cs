@@ -12,6 +12,7 @@ namespace RaftActors.Internal.Network.Frames;
 internal static class AnswerCodec
 {
     private const uint NoText = uint.MaxValue;
+    private const int MaxTextLength = 8000;
 
     public static int Size(ProposalAnswer answer) => 1 + answer switch
     {
@@ -134,8 +135,10 @@ internal static class AnswerCodec
         return 4 + length;
     }
 
-    // A reason may quote an exception of any length, and Akka.Remote drops an answer that exceeds a frame. This fits into the smallest.
-    private static ReadOnlySpan<char> Shortened(ReadOnlySpan<char> text) => text[..Math.Min(text.Length, 8000)];
+    // A reason may quote an exception of any length, and Akka.Remote drops an answer that exceeds a frame. A character takes at most
+    // 3 bytes, and the smallest frame has 32,000.
+    private static ReadOnlySpan<char> Shortened(ReadOnlySpan<char> text) =>
+        text.Length <= MaxTextLength ? text : text[..(char.IsHighSurrogate(text[MaxTextLength - 1]) ? MaxTextLength - 1 : MaxTextLength)];
 
     internal static bool TryReadText(ReadOnlySpan<byte> span, out string? text, out int length)
     {

@@ -12,15 +12,16 @@ internal sealed class OutgoingFrames<TFrame>(FragmentWindow window, Action<TFram
 {
     public const int SizeClasses = 4;
 
+    private const int SmallBytes = 128 << 10, MediumBytes = 1 << 20, LargeBytes = 8 << 20;
+
     // They take turns, a fragment at a time. The first also has all lanes but FrameLane.BySize.
     private readonly Queue<Waiting>[] _queues =
         [.. Enumerable.Range(0, Math.Min(maxUnfinished, SizeClasses)).Select(static _ => new Queue<Waiting>())];
 
-    private int _waiting;
     private int _turn;
 
     /// <summary>Something waits until the peer has acknowledged fragments.</summary>
-    public bool AreWaiting => _waiting > 0;
+    public bool AreWaiting => Array.Exists(_queues, static queue => queue.Count > 0);
 
     /// <summary>Sends a whole frame as soon as it is its turn. True if that is now.</summary>
     /// <param name="frame">The frame.</param>
@@ -30,7 +31,6 @@ internal sealed class OutgoingFrames<TFrame>(FragmentWindow window, Action<TFram
     {
         if (MustWait(lane))
         {
-            _waiting++;
             _queues[0].Enqueue(new Waiting(Enumerable.Repeat(frame, 1).GetEnumerator(), AreFragments: false, lane, onDone));
             return false;
         }
@@ -43,8 +43,7 @@ internal sealed class OutgoingFrames<TFrame>(FragmentWindow window, Action<TFram
     /// <summary>The same for the fragments of a large frame. They are enumerated as the window opens.</summary>
     public void SendFragments(IEnumerable<TFrame> fragments, FrameLane lane, Action? onDone = null, int bytes = 0)
     {
-        int sizeClass = lane != FrameLane.BySize || bytes <= 128 << 10 ? 0 : bytes <= 1 << 20 ? 1 : bytes <= 8 << 20 ? 2 : 3;
-        _waiting++;
+        int sizeClass = lane != FrameLane.BySize || bytes <= SmallBytes ? 0 : bytes <= MediumBytes ? 1 : bytes <= LargeBytes ? 2 : 3;
         _queues[Math.Min(sizeClass, _queues.Length - 1)].Enqueue(new Waiting(fragments.GetEnumerator(), AreFragments: true, lane, onDone));
         SendWaiting();
     }
@@ -63,7 +62,7 @@ internal sealed class OutgoingFrames<TFrame>(FragmentWindow window, Action<TFram
         {
             while (queue.Count > 0)
             {
-                EndFirst(queue);
+                queue.Dequeue().OnDone?.Invoke();
             }
         }
 
@@ -84,7 +83,7 @@ internal sealed class OutgoingFrames<TFrame>(FragmentWindow window, Action<TFram
         {
             if (!first.Frames.MoveNext())
             {
-                EndFirst(queue);
+                queue.Dequeue().OnDone?.Invoke();
                 continue;
             }
 
@@ -95,12 +94,6 @@ internal sealed class OutgoingFrames<TFrame>(FragmentWindow window, Action<TFram
                 return;
             }
         }
-    }
-
-    private void EndFirst(Queue<Waiting> queue)
-    {
-        _waiting--;
-        queue.Dequeue().OnDone?.Invoke();
     }
 
     private bool MustWait(FrameLane lane)

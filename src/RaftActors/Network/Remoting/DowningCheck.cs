@@ -2,6 +2,7 @@ using System.Runtime.CompilerServices;
 using Akka.Actor;
 using Akka.Configuration;
 using Akka.Event;
+using RaftActors.Internal.Configuration;
 using RaftActors.Internal.Configuration.Hocon;
 using RaftActors.Internal.Diagnostics;
 using RaftActors.Internal.Diagnostics.LogLines;
@@ -20,8 +21,8 @@ internal static class DowningCheck
     /// <summary>Checks a client's system if the members may be in its cluster: its resolver can down them as well as theirs.</summary>
     public static void Check(ActorSystem system, IEnumerable<string> members)
     {
-        if (members.Any(member => !member.Contains("://", StringComparison.Ordinal)
-            || member.Contains($"://{system.Name}@", StringComparison.Ordinal)))
+        Address own = ((ExtendedActorSystem)system).Provider.DefaultAddress;
+        if (members.Any(member => PeerAddress.IsValid(member) && PeerAddress.Resolve(member, own).System == system.Name))
         {
             Check(system);
         }
