@@ -1,6 +1,9 @@
+using System.Reflection;
 using System.Text.Json.Nodes;
+using Akka.Actor;
 using Akka.Event;
 using RaftActors.Hosting.Tests.Catalog;
+using RaftActors.Internal.Diagnostics;
 using RaftActors.Tests.Shared;
 using RaftActors.Tests.Shared.Processes;
 using Xunit.Abstractions;
@@ -13,6 +16,27 @@ public sealed class HostLogSpec(ITestOutputHelper output)
 {
     // A slow disk, and what follows from it. These are right on a machine that pauses.
     private static readonly int[] OfSlowMachine = [34, 49];
+
+    // Applications name these in Logging:LogLevel.
+    [Fact]
+    public void The_categories_of_the_runtime_must_stay_as_they_were_released()
+    {
+        string[] released =
+        [
+            "Administration", "Backup", "Balance", "Configuration", "Heartbeats", "Log", "Network", "Node", "Peers", "Sessions",
+            "Snapshots", "StateMachine", "Streams", "TypedMachines", "Versions", "Wire",
+        ];
+        Type[] types = typeof(RaftStream).Assembly.GetTypes();
+
+        Assert.Equal(
+            released.Select(area => $"RaftActors.{area}"),
+            types.Select(type => type.GetCustomAttribute<LogCategoryAttribute>()?.Name).OfType<string>().Distinct().Order());
+        Assert.Empty(
+            from type in types
+            where type.IsSubclassOf(typeof(ActorBase)) && !type.IsDefined(typeof(LogCategoryAttribute))
+            where type.GetFields(BindingFlags.NonPublic | BindingFlags.Instance).Any(field => field.FieldType == typeof(ILoggingAdapter))
+            select type.Name);
+    }
 
     [Fact]
     public async Task Every_line_from_start_to_stop_must_go_through_ILogger()
