@@ -43,8 +43,13 @@ public static class Surroundings
     public static MethodBody? GetMethodBody(MethodBase method) =>
         method.Module == typeof(Surroundings).Module ? null : method.GetMethodBody();
 
-    /// <summary>Members send an identity of their binaries. It ignores the build, so that a refactoring keeps a seed's hash.</summary>
-    public static Guid ModuleVersionId(Module module) => new(SHA256.HashData(Encoding.UTF8.GetBytes(module.ScopeName)).AsSpan(0, 16));
+    /// <summary>
+    /// Members send an identity of their binaries. That of a file ignores its build, so that a refactoring keeps the hash of a seed. A
+    /// module that a test emits keeps its own, because it stands for another build.
+    /// </summary>
+    public static Guid ModuleVersionId(Module module) => module.Assembly.IsDynamic || module.Assembly.Location.Length == 0
+        ? module.ModuleVersionId
+        : new(SHA256.HashData(Encoding.UTF8.GetBytes(module.ScopeName)).AsSpan(0, 16));
 
     /// <summary>The sockets of the real machine do not compete for a simulated port.</summary>
     public static bool IsShared(int port) => false;
