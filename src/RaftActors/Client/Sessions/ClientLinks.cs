@@ -20,8 +20,8 @@ namespace RaftActors.Internal.Client.Sessions;
 /// <see cref="RequestBatch"/>, whatever their stream and client. It matches the answers, and reports silence; it never repeats anything.
 /// </summary>
 /// <remarks>
-/// After each change of the connection, requests wait for a <see cref="NodeProbe"/>: only with a node's extensions can they have large
-/// results, run for longer than one attempt, or be cancelled.
+/// After each change of the connection, requests wait for a <see cref="CapabilityProbe"/>: only with a node's extensions can they have
+/// large results, run for longer than one attempt, or be cancelled.
 /// </remarks>
 [LogCategory("RaftActors.Sessions")]
 internal sealed class ClientLinks : UntypedActor, IWithTimers
@@ -141,7 +141,7 @@ internal sealed class ClientLinks : UntypedActor, IWithTimers
         }
     }
 
-    private NodeProbe NewProbe(Address node) => new(Context, node, (_next += NodeProbe.Questions) - NodeProbe.Questions);
+    private CapabilityProbe NewProbe(Address node) => new(Context, node, (_next += CapabilityProbe.Questions) - CapabilityProbe.Questions);
 
     private long Open(RemoteAttempt attempt)
     {

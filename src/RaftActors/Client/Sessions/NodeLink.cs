@@ -36,7 +36,7 @@ internal sealed class NodeLink
     /// <summary>See <see cref="BatchedRequest.Link"/>.</summary>
     public required long Id { get; init; }
 
-    public required NodeProbe Probe { get; set; }
+    public required CapabilityProbe Probe { get; set; }
 
     public Transfers<RequestBatch> Transfers { get; }
 

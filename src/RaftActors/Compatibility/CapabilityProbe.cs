@@ -11,7 +11,7 @@ namespace RaftActors.Internal.Compatibility;
 /// <param name="context">That actor's.</param>
 /// <param name="node">The node.</param>
 /// <param name="firstQuestion">The first of <see cref="Questions"/> numbers that no other probe uses.</param>
-internal sealed class NodeProbe(IActorContext context, Address node, long firstQuestion)
+internal sealed class CapabilityProbe(IActorContext context, Address node, long firstQuestion)
 {
     public const int Questions = 4;
 
