@@ -1,4 +1,5 @@
 using System.CommandLine;
+using RaftActors.Internal.Operations.Backup;
 using RaftActors.Protocol;
 
 namespace RaftActors.Node.Commands;
@@ -83,9 +84,9 @@ internal sealed class BackupCommand
                     ? [await StreamOption.ResolveAsync(name, admin, node, system, timeout, interrupted.Token).ConfigureAwait(false)]
                     : null;
                 using BackupOutput output = new("backing up", "waiting for the node to prepare a stream, or for the disk");
-                IReadOnlyList<StreamBackup> written = await admin
-                    .DownloadBackupAsync(node, system, path, streams, timeout, output, output.ShowCopying, interrupted.Token)
-                    .ConfigureAwait(false);
+                var download = BackupDownload.From(admin.Channel, node, system, streams, timeout, output.ShowCopying);
+                IReadOnlyList<StreamBackup> written =
+                    await BackupFile.SaveAsync(path, download, output, interrupted.Token).ConfigureAwait(false);
                 await BackupOutput.WarnOfLogsAsync(written).ConfigureAwait(false);
                 return await BackupOutput.PrintAsync(written).ConfigureAwait(false);
             }

@@ -1,8 +1,7 @@
 using System.CommandLine;
-using System.Globalization;
 using RaftActors.Internal.Diagnostics;
+using RaftActors.Internal.Operations.Nodes;
 using RaftActors.Internal.Operations.Purge;
-using RaftActors.Internal.Operations.Requests;
 using RaftActors.Node.Watching;
 using Step = RaftActors.Internal.Operations.Purge.NodePurge.Step;
 
@@ -16,9 +15,9 @@ internal sealed class PurgeCommand(TargetNode target, string? stream, Cancellati
     private const string NotCovered = "Not covered: existing backups, and the results that open sessions store.";
 
     private readonly string _run = Guid.NewGuid().ToString("N");
-    private readonly SortedDictionary<uint, string> _addresses = [];
     private readonly Dictionary<uint, string> _failures = [];
     private readonly Dictionary<(uint Node, Step Step), PurgeReport> _reports = [];
+    private SortedDictionary<uint, string> _addresses = [];
 
     public static Command Create()
     {
@@ -32,17 +31,13 @@ internal sealed class PurgeCommand(TargetNode target, string? stream, Cancellati
 
     private async Task<int> RunAsync(bool isConfirmed)
     {
-        AdminReply nodes = await SendAsync($"{PurgeRequests.Verb} {PurgeRequests.Nodes}").ConfigureAwait(false);
+        AdminReply nodes = await target.SendAsync($"{PurgeRequests.Verb} {PurgeRequests.Nodes}", cancellation).ConfigureAwait(false);
         if (!nodes.Accepted)
         {
             return await ExitCode.FailAsync($"{target} cannot purge: {WhyRefused(nodes)}", ExitCode.Failure).ConfigureAwait(false);
         }
 
-        foreach (string[] words in nodes.Lines.Select(line => line.Split(' ', 2)))
-        {
-            _addresses.Add(uint.Parse(words[0], CultureInfo.InvariantCulture), words[1]);
-        }
-
+        _addresses = new(NodeDirectory.ReadReply(nodes));
         await TakeAsync(isConfirmed ? Step.Prepare : Step.Preview).ConfigureAwait(false);
         if (stream is not null && _failures.Count == 0 && _reports.Values.All(report => report.Streams == 0))
         {
@@ -62,12 +57,9 @@ internal sealed class PurgeCommand(TargetNode target, string? stream, Cancellati
         return await ShowAsync(isConfirmed).ConfigureAwait(false);
     }
 
-    private static string WhyRefused(AdminReply reply) => TerminalText.Short(AdminVerbs.IsNotKnown(reply)
+    private static string WhyRefused(AdminReply reply) => TerminalText.Short(AdminWords.IsNotKnown(reply)
         ? "it runs RaftActors 0.4.0 or earlier. Upgrade it first"
         : string.Join(' ', reply.Lines).TrimEnd('.'));
-
-    private Task<AdminReply> SendAsync(string request) =>
-        target.Admin.Channel.SendAsync(target.Address, target.System, request, target.Timeout, cancellation);
 
     /// <summary>Only the purge itself loads a node's disk, so the other steps run on all nodes at once.</summary>
     private async Task TakeAsync(Step step)
@@ -88,22 +80,22 @@ internal sealed class PurgeCommand(TargetNode target, string? stream, Cancellati
             }
         }
 
-        async Task<AdminReply> AwaitAsync(uint node)
+        Task<AdminReply> AwaitAsync(uint node)
         {
-            for (int polls = 1; ; polls++)
-            {
-                AdminReply reply = await SendAsync(PurgeRequests.Request(node, _run, step, stream)).ConfigureAwait(false);
-                if (!reply.Accepted || OperatorJson.Read<PurgeReport>(reply.Lines[0]) is not { IsRunning: true } progress)
-                {
-                    return reply;
-                }
+            int polls = 0;
+            return LongRequest.PollAsync(() => target.SendAsync(PurgeRequests.Request(node, _run, step, stream), cancellation), NoteAsync);
 
-                if (polls % 2 == 0)
+            async ValueTask<bool> NoteAsync(AdminReply reply)
+            {
+                PurgeReport progress = OperatorJson.Read<PurgeReport>(reply.Lines[0]);
+                if (progress.IsRunning && ++polls % 2 == 0)
                 {
                     string activity = step == Step.Purge ? "purged" : "checked";
                     string line = $"[{polls} s] node {node} has {activity} {progress.Done} of {progress.Streams} streams";
                     await Console.Error.WriteLineAsync(line).ConfigureAwait(false);
                 }
+
+                return !progress.IsRunning;
             }
         }
     }

@@ -47,8 +47,7 @@ internal sealed record TargetNode(RaftAdmin Admin, string Address, string System
     {
         TimeSpan wait = minWait > SurveyTimeout ? minWait : SurveyTimeout;
         AdminReply reply = await SendAsync(AdminVerbs.Addresses, cancellationToken).ConfigureAwait(false);
-        Dictionary<uint, string> addresses =
-            reply.Accepted ? reply.Lines.Select(l => l.Split(' ', 2)).ToDictionary(w => Number(w[0]), w => w[1]) : [];
+        Dictionary<uint, string> addresses = reply.Accepted ? NodeDirectory.ReadReply(reply) : [];
         MemberReport[] own =
             MemberReport.ReadAll(await Admin.Channel.ProbeAsync(Address, System, Timeout, cancellationToken).ConfigureAwait(false));
         MemberReport[]?[] reports = await Task.WhenAll(addresses.Select(n => AskAsync(n.Key, n.Value))).ConfigureAwait(false);
@@ -71,13 +70,13 @@ internal sealed record TargetNode(RaftAdmin Admin, string Address, string System
             }
         }
 
-        // Each node that is asked is a member of one of this node's streams.
-        bool IsForeign(MemberReport[] streams) => ClusterIdentities.Conflict(ClusterIdentities.Of(own), ClusterIdentities.Of(streams))
-            || (streams.All(s => s.HasIdentity) && !streams.IntersectBy(own.Select(s => s.StreamId), s => s.StreamId).Any());
+        // Each node that is asked is a member of one of this node's streams, so a node that runs none of them is foreign too.
+        bool IsForeign(MemberReport[] streams) => ClusterIdentities.IsForeign(ClusterIdentities.Of(own), ClusterIdentities.Of(streams))
+            ?? (streams.All(s => s.HasIdentity) && !streams.IntersectBy(own.Select(s => s.StreamId), s => s.StreamId).Any());
     }
 
-    private static uint Number(string word) => uint.Parse(word, CultureInfo.InvariantCulture);
-
-    private Task<AdminReply> SendAsync(string request, CancellationToken cancellationToken) =>
+    public Task<AdminReply> SendAsync(string request, CancellationToken cancellationToken) =>
         Admin.Channel.SendAsync(Address, System, request, Timeout, cancellationToken);
+
+    private static uint Number(string word) => uint.Parse(word, CultureInfo.InvariantCulture);
 }

@@ -98,14 +98,7 @@ public sealed partial class RaftAdmin
         return OperatorAnswerJson.Write(await node.TransferLeadershipAsync(target, timeout, cancellationToken).ConfigureAwait(false));
     }
 
-    /// <summary>Pauses replication to a member.</summary>
-    /// <param name="nodeAddress">Any node of the stream: <c>host:port</c>, or a full address with protocol and system name.</param>
-    /// <param name="systemName">The name of the nodes' ActorSystem, when an address does not say.</param>
-    /// <param name="stream">The stream.</param>
-    /// <param name="member">The member.</param>
-    /// <param name="duration">How long it gets no entries; zero resumes replication at once.</param>
-    /// <param name="timeout">How long to wait for the answer.</param>
-    /// <param name="cancellationToken">Cancels the operation.</param>
+    /// <summary>Pauses replication to a member for <paramref name="duration"/>. Zero resumes it at once.</summary>
     /// <inheritdoc cref="AddMemberAsync"/>
     [Obsolete(Typed)]
     public async Task<string> PauseReplicationAsync(
@@ -160,14 +153,8 @@ public sealed partial class RaftAdmin
     }
 
     /// <summary>Forces a recovery on the most up-to-date survivor. Acknowledged writes may be lost permanently.</summary>
-    /// <param name="survivors">Every member that is to remain in the stream, with its address.</param>
-    /// <param name="systemName">The name of the nodes' ActorSystem, when an address does not say.</param>
-    /// <param name="stream">The stream.</param>
-    /// <param name="timeout">How long to wait for each answer.</param>
-    /// <param name="on">The survivor to force it on; null for the most up-to-date one that answers.</param>
-    /// <param name="acceptShorterLog">True to proceed although another survivor has a more up-to-date log or a higher commit index.</param>
-    /// <param name="cancellationToken">Cancels the operation.</param>
-    /// <inheritdoc cref="AddMemberAsync"/>
+    /// <returns>A JSON object: <c>outcome</c> is done, refused or unknown; the other keys give details.</returns>
+    /// <inheritdoc cref="RecoverAsync"/>
     [Obsolete("Use RecoverAsync, whose answer has a type; OperatorAnswerJson writes it as this text.")]
     public async Task<string> ForceRecoveryAsync(
         IReadOnlyDictionary<NodeId, string> survivors,

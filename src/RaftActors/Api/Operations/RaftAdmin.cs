@@ -1,4 +1,3 @@
-using System.IO.Pipelines;
 using Akka.Actor;
 using RaftActors.Internal.Configuration;
 using RaftActors.Internal.Diagnostics;
@@ -75,11 +74,7 @@ public sealed partial class RaftAdmin
     }
 
     /// <summary>Asks the survivors of a stream how up to date their logs are. Changes nothing.</summary>
-    /// <param name="survivors">Every member that is to remain in the stream, with its address.</param>
-    /// <param name="systemName">The name of the nodes' ActorSystem, when an address does not say.</param>
-    /// <param name="stream">The stream.</param>
-    /// <param name="timeout">How long to wait for each answer.</param>
-    /// <param name="cancellationToken">Cancels the operation.</param>
+    /// <inheritdoc cref="RecoverAsync" path="/param"/>
     /// <exception cref="NodeUnreachableException">The survivors belong to different clusters.</exception>
     public async Task<RecoveryPlan> PlanRecoveryAsync(
         IReadOnlyDictionary<NodeId, string> survivors,
@@ -161,30 +156,11 @@ public sealed partial class RaftAdmin
         IEnumerable<StreamId>? streams = null,
         TimeSpan? timeout = null,
         IProgress<BackupProgress>? progress = null,
-        CancellationToken cancellationToken = default) =>
-        DownloadBackupAsync(nodeAddress, systemName, path, streams, timeout, progress, null, cancellationToken);
-
-    /// <summary><see cref="BackupAsync"/> with a listener for <see cref="BackupSource.OnCopying"/>.</summary>
-    internal Task<IReadOnlyList<StreamBackup>> DownloadBackupAsync(
-        string nodeAddress,
-        string systemName,
-        string path,
-        IEnumerable<StreamId>? streams,
-        TimeSpan? timeout,
-        IProgress<BackupProgress>? progress,
-        Action<string?>? onCopying,
-        CancellationToken cancellationToken)
+        CancellationToken cancellationToken = default)
     {
         ArgumentException.ThrowIfNullOrEmpty(nodeAddress);
         ArgumentException.ThrowIfNullOrEmpty(path);
-        StreamId[]? chosen = streams?.ToArray();
-        TimeSpan wait = timeout ?? BackupTimeout;
-        return BackupFile.SaveAsync(path, DownloadAsync, progress, cancellationToken);
-
-        async Task DownloadAsync(PipeWriter to, CancellationToken token)
-        {
-            Address node = await Channel.ReachAsync(nodeAddress, systemName, wait, "", token).ConfigureAwait(false);
-            await new BackupDownload(Channel.System, node, wait, onCopying).RunAsync(chosen, to, token).ConfigureAwait(false);
-        }
+        var download = BackupDownload.From(Channel, nodeAddress, systemName, streams?.ToArray(), timeout ?? BackupTimeout, onCopying: null);
+        return BackupFile.SaveAsync(path, download, progress, cancellationToken);
     }
 }

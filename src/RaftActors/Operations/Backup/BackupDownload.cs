@@ -3,6 +3,7 @@ using System.IO.Pipelines;
 using Akka.Actor;
 using RaftActors.Administration;
 using RaftActors.Internal.Diagnostics;
+using RaftActors.Internal.Operations.Nodes;
 
 namespace RaftActors.Internal.Operations.Backup;
 
@@ -18,12 +19,25 @@ internal sealed class BackupDownload(ActorSystem system, Address node, TimeSpan 
     private const int EnvelopeBytes = 4096;
 
     private readonly ActorSelection _supervisor = system.ActorSelection($"{node}/user/raft");
+    private readonly string _silence =
+        string.Create(CultureInfo.InvariantCulture, $"{node} has not answered for {timeout.TotalSeconds:0.#} s during the backup.");
+
+    /// <summary>A producer for <see cref="BackupFile.SaveAsync"/> that waits for the node to answer, and then downloads.</summary>
+    public static Func<PipeWriter, CancellationToken, Task> From(
+        AdminChannel channel, string address, string systemName, StreamId[]? streams, TimeSpan timeout, Action<string?>? onCopying) =>
+        async (to, token) =>
+        {
+            Address node = await channel.ReachAsync(address, systemName, timeout, "", token).ConfigureAwait(false);
+            await new BackupDownload(channel.System, node, timeout, onCopying).RunAsync(streams, to, token).ConfigureAwait(false);
+        };
 
     public async Task RunAsync(StreamId[]? streams, PipeWriter to, CancellationToken cancellationToken)
     {
-        AdminReply begun = await AskAsync(BackupRequests.Begin(streams), cancellationToken).ConfigureAwait(false);
-        if (streams is null && BackupRequests.KnowsNoCluster(begun))
+        AdminReply begun = await AskAsync($"backup begin {(streams is null ? "cluster" : string.Join(',', streams))}", cancellationToken)
+            .ConfigureAwait(false);
+        if (streams is null && IsUsage(begun, "allowed: backup begin all|STREAM"))
         {
+            // A node of release 0.3.0 backs up only its own streams.
             ClusterBackup cluster = new(system, node, timeout) { OnCopying = onCopying };
             await cluster.WriteAsync(to, cancellationToken).ConfigureAwait(false);
             return;
@@ -35,8 +49,8 @@ internal sealed class BackupDownload(ActorSystem system, Address node, TimeSpan 
     /// <summary>One stream by its name or id, wherever it runs. False if the node's release is 0.4.0 or earlier.</summary>
     public async Task<bool> TryRunNamedAsync(string stream, PipeWriter to, CancellationToken cancellationToken)
     {
-        AdminReply begun = await AskAsync(BackupRequests.BeginNamed(stream), cancellationToken).ConfigureAwait(false);
-        if (begun is { Accepted: false, Lines: [var usage] } && usage.StartsWith("allowed: ", StringComparison.Ordinal))
+        AdminReply begun = await AskAsync($"backup begin named {Uri.EscapeDataString(stream)}", cancellationToken).ConfigureAwait(false);
+        if (IsUsage(begun, "allowed: "))
         {
             return false;
         }
@@ -44,6 +58,9 @@ internal sealed class BackupDownload(ActorSystem system, Address node, TimeSpan 
         await ReceiveAsync(begun, to, cancellationToken).ConfigureAwait(false);
         return true;
     }
+
+    private static bool IsUsage(AdminReply reply, string start) =>
+        reply is { Accepted: false, Lines: [var usage] } && usage.StartsWith(start, StringComparison.Ordinal);
 
     private async Task ReceiveAsync(AdminReply begun, PipeWriter to, CancellationToken cancellationToken)
     {
@@ -56,9 +73,14 @@ internal sealed class BackupDownload(ActorSystem system, Address node, TimeSpan 
         }
 
         using CancellationTokenSource reading = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        (string read, long received) = ($"backup read {id} {ChunkBytes()}", 0);
         try
         {
-            await CopyAsync(BackupRequests.Read(id, ChunkBytes()), to, reading.Token).ConfigureAwait(false);
+            AdminReply last = await LongRequest.PollAsync(() => AskAsync(read, reading.Token), TakeAsync, Window).ConfigureAwait(false);
+            if (!last.Accepted)
+            {
+                throw new BackupException($"The backup failed on {node}. {string.Join(' ', last.Lines)}");
+            }
         }
         finally
         {
@@ -66,9 +88,21 @@ internal sealed class BackupDownload(ActorSystem system, Address node, TimeSpan 
             await reading.CancelAsync().ConfigureAwait(false);
 
             // Awaited, so that it leaves before a tool exits. If it is lost, the node drops the backup after its idle timeout.
-            Task ended = _supervisor.Ask<AdminReply>(
-                new AdminRequest(BackupRequests.End(id)), BackupRequests.MaxWait, CancellationToken.None);
+            Task ended = _supervisor.Ask<AdminReply>(new AdminRequest($"backup end {id}"), LongRequest.MaxWait, CancellationToken.None);
             await ended.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+
+        async ValueTask<bool> TakeAsync(AdminReply reply)
+        {
+            if (reply.Lines is not [var offset, var state, ..] || AdminWords.Number<long>(offset) != received)
+            {
+                throw new BackupException($"A part of the backup was lost on its way from {node}. Run the backup again.");
+            }
+
+            onCopying?.Invoke(reply.Lines is [_, _, { Length: > 0 } copying, ..] ? copying : null);
+            received += reply.Data.Length;
+            await to.WriteAsync(reply.Data, reading.Token).ConfigureAwait(false);
+            return state == BackupRequests.Last;
         }
     }
 
@@ -77,54 +111,8 @@ internal sealed class BackupDownload(ActorSystem system, Address node, TimeSpan 
         await AskAsync(AdminRequest.Status, cancellationToken).ConfigureAwait(false) is not { Accepted: true, Lines: [var first, ..] }
         || MemberReport.TryRead(first) is not { HasBackups: false };
 
-    private async Task CopyAsync(string read, PipeWriter to, CancellationToken cancellationToken)
-    {
-        Queue<Task<AdminReply>> inFlight = new();
-        long received = 0;
-        while (true)
-        {
-            while (inFlight.Count < Window)
-            {
-                inFlight.Enqueue(AskAsync(read, cancellationToken));
-            }
-
-            AdminReply reply = await inFlight.Dequeue().ConfigureAwait(false);
-            if (!reply.Accepted)
-            {
-                throw new BackupException($"The backup failed on {node}. {string.Join(' ', reply.Lines)}");
-            }
-
-            if (reply.Lines is not [var offset, var state, ..] || offset != received.ToString(CultureInfo.InvariantCulture))
-            {
-                throw new BackupException($"A part of the backup was lost on its way from {node}. Run the backup again.");
-            }
-
-            onCopying?.Invoke(reply.Lines is [_, _, { Length: > 0 } copying, ..] ? copying : null);
-            received += reply.Data.Length;
-            await to.WriteAsync(reply.Data, cancellationToken).ConfigureAwait(false);
-            if (state == BackupRequests.Last)
-            {
-                // They are answered at once. Abandoned, their answers would be logged as dead letters.
-                await ((Task)Task.WhenAll(inFlight)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-                return;
-            }
-        }
-    }
-
-    private async Task<AdminReply> AskAsync(string verb, CancellationToken cancellationToken)
-    {
-        try
-        {
-            TimeSpan wait = timeout + BackupRequests.MaxWait;
-            return await _supervisor.Ask<AdminReply>(new AdminRequest(verb), wait, cancellationToken).ConfigureAwait(false);
-        }
-        catch (AskTimeoutException e)
-        {
-            throw new NodeUnreachableException(
-                string.Create(CultureInfo.InvariantCulture, $"{node} has not answered for {timeout.TotalSeconds:0.#} s during the backup."),
-                e);
-        }
-    }
+    private Task<AdminReply> AskAsync(string verb, CancellationToken cancellationToken) =>
+        AdminChannel.FetchAsync(_supervisor, verb, timeout + LongRequest.MaxWait, _silence, cancellationToken);
 
     private int ChunkBytes()
     {

@@ -1,12 +1,12 @@
-using System.Collections.Concurrent;
 using System.Globalization;
 using System.IO.Pipelines;
 using Akka.Actor;
 using RaftActors.Administration;
+using RaftActors.Internal.Operations.Nodes;
 
 namespace RaftActors.Internal.Operations.Backup;
 
-/// <summary>The backups that operators are downloading from this node. Thread-safe.</summary>
+/// <summary>Serves the download of a backup from this node, as a <see cref="LongRequest"/>. Thread-safe.</summary>
 /// <remarks>
 /// <c>backup begin all|STREAM,..</c> is answered with an id. <c>backup read ID BYTES</c> is answered with the next bytes of the file as
 /// the reply's data, and two lines: their offset, and <c>more</c> or <c>last</c>. The data is empty while the node prepares a stream.
@@ -20,35 +20,15 @@ internal sealed class BackupRequests(ActorSystem system, RaftStreams streams)
     public const string Verb = "backup";
     public const string Last = "last";
 
-    /// <summary>A read is answered within this time, with or without data.</summary>
-    public static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(1);
-
     private const int MaxOpen = 4;
-    private const string All = "all";
-    private const string Cluster = "cluster";
-    private const string Named = "named";
 
     /// <summary>Room in a frame for the reply's own fields.</summary>
     private const int ReplyBytes = 256;
 
-    private readonly ConcurrentDictionary<string, OutgoingBackup> _open = new(StringComparer.Ordinal);
-
-    /// <summary>A backup that nobody reads for this long is dropped, because it keeps old snapshots from being deleted.</summary>
-    public TimeSpan IdleTimeout { get; set; } = TimeSpan.FromMinutes(1);
+    /// <summary>A backup that nobody reads is dropped, because it keeps old snapshots from being deleted.</summary>
+    public OpenRequests<OutgoingBackup> Downloads { get; } = new(system.Scheduler, MaxOpen, TimeSpan.FromMinutes(1));
 
     public SnapshotPins Pins { get; } = new();
-
-    public static string Begin(StreamId[]? chosen) => $"{Verb} begin {(chosen is null ? Cluster : string.Join(',', chosen))}";
-
-    public static string BeginNamed(string stream) => $"{Verb} begin {Named} {Uri.EscapeDataString(stream)}";
-
-    /// <summary>The refusal of release 0.3.0, whose nodes back up only their own streams.</summary>
-    public static bool KnowsNoCluster(AdminReply reply) =>
-        reply is { Accepted: false, Lines: [var usage] } && usage.StartsWith("allowed: backup begin all|STREAM", StringComparison.Ordinal);
-
-    public static string Read(string id, int bytes) => string.Create(CultureInfo.InvariantCulture, $"{Verb} read {id} {bytes}");
-
-    public static string End(string id) => $"{Verb} end {id}";
 
     /// <exception cref="BackupException">A stream does not run here, or there is none.</exception>
     public BackupSource Source(StreamId[] chosen, Action<string?>? onCopying = null)
@@ -67,76 +47,45 @@ internal sealed class BackupRequests(ActorSystem system, RaftStreams streams)
         {
             return words switch
             {
-                ["begin", All or Cluster] => Open(onCopying =>
-                    new ClusterBackup(system, streams) { MayHaveGaps = words[1] == Cluster, OnCopying = onCopying }.WriteAsync),
-                ["begin", Named, var name] => Open(onCopying => new ClusterBackup(system, streams)
-                {
-                    Only = Uri.UnescapeDataString(name),
-                    MayHaveGaps = false,
-                    OnCopying = onCopying,
-                }.WriteAsync),
+                ["begin", "all" or "cluster"] => OpenCluster(only: null, mayHaveGaps: words[1] == "cluster"),
+                ["begin", "named", var name] => OpenCluster(Uri.UnescapeDataString(name), mayHaveGaps: false),
                 ["begin", var list] when TryReadIds(list) is { } ids => Open(onCopying => Source(ids, onCopying).WriteAsync),
-                ["read", var id, var size] when int.TryParse(size, CultureInfo.InvariantCulture, out int bytes) && bytes > 0 =>
+                ["read", var id, var size] when AdminWords.Number<int>(size) is > 0 and int bytes =>
                     await ReadAsync(id, bytes).ConfigureAwait(false),
-                ["end", var id] => Close(id),
-                _ => new AdminReply(false, [$"allowed: {Verb} begin cluster|all|STREAM,..; {Verb} read ID BYTES; {Verb} end ID"]),
+                ["end", var id] => Downloads.Close(id),
+                _ => AdminWords.Refusal($"allowed: {Verb} begin cluster|all|STREAM,..; {Verb} read ID BYTES; {Verb} end ID"),
             };
         }
         catch (BackupException e)
         {
-            return new AdminReply(false, [e.FullMessage()]);
+            return AdminWords.Refusal(e.FullMessage());
         }
     }
 
     private static StreamId[]? TryReadIds(string list)
     {
-        List<StreamId> ids = [];
-        foreach (string word in list.Split(',', StringSplitOptions.RemoveEmptyEntries))
-        {
-            if (!uint.TryParse(word, NumberStyles.None, CultureInfo.InvariantCulture, out uint id))
-            {
-                return null;
-            }
-
-            ids.Add(new StreamId(id));
-        }
-
-        return [.. ids];
+        uint?[] ids = [.. list.Split(',', StringSplitOptions.RemoveEmptyEntries).Select(AdminWords.Number<uint>)];
+        return ids.Contains(null) ? null : [.. ids.Select(id => new StreamId(id!.Value))];
     }
 
-    // Only the supervisor's turn gets here, so the count cannot rise meanwhile.
+    private AdminReply OpenCluster(string? only, bool mayHaveGaps) =>
+        Open(onCopying => new ClusterBackup(system, streams) { Only = only, MayHaveGaps = mayHaveGaps, OnCopying = onCopying }.WriteAsync);
+
     private AdminReply Open(Func<Action<string?>, Func<PipeWriter, CancellationToken, Task>> create)
     {
-        if (_open.Count >= MaxOpen)
-        {
-            throw new BackupException($"{MaxOpen} backups are running on this node already. Try again later, or ask another node.");
-        }
-
         string id = Guid.NewGuid().ToString("N");
-        _open[id] = new OutgoingBackup(create, system.Scheduler, IdleTimeout, () => Close(id));
-        return new AdminReply(true, [id]);
+        return Downloads.Open(id, () => new OutgoingBackup(create)) is null
+            ? AdminWords.Refusal($"{MaxOpen} backups are running on this node already. Try again later, or ask another node.")
+            : new AdminReply(true, [id]);
     }
 
     private async Task<AdminReply> ReadAsync(string id, int bytes)
     {
-        if (!_open.TryGetValue(id, out OutgoingBackup? backup))
-        {
-            throw new BackupException("The node has restarted, or dropped the backup because nobody read it. Run the backup again.");
-        }
-
+        OutgoingBackup backup = Downloads.Find(id)
+            ?? throw new BackupException("The node has restarted, or dropped the backup because nobody read it. Run the backup again.");
         int limit = Math.Min(bytes, streams.Environment.Transport.MaxFrameBytes - ReplyBytes);
-        (long offset, byte[] data, bool isLast) = await backup.ReadAsync(limit, MaxWait).ConfigureAwait(false);
+        (long offset, byte[] data, bool isLast) = await backup.ReadAsync(limit).ConfigureAwait(false);
         string[] copying = data.Length == 0 && backup.Copying is { } text ? [text] : [];
         return new AdminReply(true, [offset.ToString(CultureInfo.InvariantCulture), isLast ? Last : "more", .. copying]) { Data = data };
-    }
-
-    private AdminReply Close(string id)
-    {
-        if (_open.TryRemove(id, out OutgoingBackup? backup))
-        {
-            backup.Dispose();
-        }
-
-        return new AdminReply(true, []);
     }
 }

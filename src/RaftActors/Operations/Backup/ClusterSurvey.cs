@@ -18,8 +18,8 @@ namespace RaftActors.Internal.Operations.Backup;
 /// <param name="timeout">How long a node may be silent.</param>
 internal sealed class ClusterSurvey(ActorSystem system, RaftStreams? local, Address first, TimeSpan timeout)
 {
-    private readonly Dictionary<NodeId, List<Address>> _addresses = [];
     private readonly HashSet<NodeId> _silent = [];
+    private NodeDirectory _directory = new([]);
     private Dictionary<StreamId, SurveyedReplica[]> _replicas = [];
 
     /// <summary>One replica of each stream that runs on a node that answers.</summary>
@@ -31,17 +31,9 @@ internal sealed class ClusterSurvey(ActorSystem system, RaftStreams? local, Addr
     /// <summary>Adds places to look for nodes, after those that are known. True if one of the nodes is new.</summary>
     public bool Learn(IEnumerable<Member> members)
     {
-        int known = _addresses.Count;
-        foreach (Member member in members.Where(m => first.HasGlobalScope && PeerAddress.IsValid(m.Address)))
-        {
-            _addresses.TryAdd(member.Id, []);
-            if (PeerAddress.Resolve(member.Address, first) is var address && !_addresses[member.Id].Contains(address))
-            {
-                _addresses[member.Id].Add(address);
-            }
-        }
-
-        return _addresses.Count > known;
+        int known = _directory.Nodes.Count();
+        _directory = new([.. _directory.Entries, .. members]);
+        return _directory.Nodes.Count() > known;
     }
 
     /// <exception cref="NodeUnreachableException">The node that a tool was given does not answer.</exception>
@@ -51,10 +43,11 @@ internal sealed class ClusterSurvey(ActorSystem system, RaftStreams? local, Addr
         SurveyedReplica[] own = await (local is null ? AskAsync(admin, first, cancellation) : AskSelfAsync(local, cancellation))
             .ConfigureAwait(false);
         NodeId self = local?.NodeId ?? own.FirstOrDefault()?.Node ?? NodeId.None;
-        NodeId[] peers = [.. _addresses.Keys.Where(id => id != self)];
+        ILookup<NodeId, Address> peers =
+            _directory.PeersOf(self).Where(_ => first.HasGlobalScope).ToLookup(m => m.Id, m => PeerAddress.Resolve(m.Address, first));
         (SurveyedReplica[] Replicas, string? Problem)[] answers =
-            await Task.WhenAll(peers.Select(id => AskAsync(admin, _addresses[id], own, cancellation))).ConfigureAwait(false);
-        foreach ((NodeId peer, (_, string? problem)) in peers.Zip(answers))
+            await Task.WhenAll(peers.Select(addresses => AskAsync(admin, addresses.Distinct(), own, cancellation))).ConfigureAwait(false);
+        foreach ((NodeId peer, (_, string? problem)) in peers.Select(addresses => addresses.Key).Zip(answers))
         {
             if (problem is not null && _silent.Add(peer))
             {
@@ -75,16 +68,12 @@ internal sealed class ClusterSurvey(ActorSystem system, RaftStreams? local, Addr
     private async Task<SurveyedReplica[]> AskSelfAsync(RaftStreams streams, CancellationToken cancellation)
     {
         IReadOnlyList<StreamStatus> all = await streams.ProbeAsync(cancellation).ConfigureAwait(false);
-
-        // As for a stream's own peers, the configured address comes before the one in the log.
-        Learn(streams.Settings.Nodes.Select(n => new Member(n.Key, MemberKind.Voter, n.Value)));
-        Learn(streams.All.Where(s => s.Definition.IsDeclared).SelectMany(s => s.Definition.Members));
-        Learn(all.SelectMany(s => s.Membership.Members).Distinct());
+        Learn(NodeDirectory.Of(streams, all.SelectMany(s => s.Membership.Members)).Entries);
         return [.. all.Select(s => new SurveyedReplica(MemberReport.Of(s), null))];
     }
 
     private async Task<(SurveyedReplica[], string?)> AskAsync(
-        AdminChannel admin, List<Address> addresses, SurveyedReplica[] own, CancellationToken cancellation)
+        AdminChannel admin, IEnumerable<Address> addresses, SurveyedReplica[] own, CancellationToken cancellation)
     {
         string? problem = null;
         foreach (Address address in addresses)
@@ -92,7 +81,7 @@ internal sealed class ClusterSurvey(ActorSystem system, RaftStreams? local, Addr
             try
             {
                 SurveyedReplica[] replicas = await AskAsync(admin, address, cancellation).ConfigureAwait(false);
-                if (!ClusterIdentities.Conflict(IdentitiesOf(own), IdentitiesOf(replicas)))
+                if (ClusterIdentities.IsForeign(IdentitiesOf(own), IdentitiesOf(replicas)) is not true)
                 {
                     return (replicas, null);
                 }

@@ -1,6 +1,6 @@
 using System.Buffers;
 using System.IO.Pipelines;
-using Akka.Actor;
+using RaftActors.Internal.Operations.Nodes;
 
 namespace RaftActors.Internal.Operations.Backup;
 
@@ -10,58 +10,35 @@ internal sealed class OutgoingBackup : IDisposable
     private readonly Lock _lock = new();
     private readonly CancellationTokenSource _stop = new();
     private readonly PipeReader _bytes;
-    private readonly ICancelable _idleCheck;
     private Task _lastRead = Task.CompletedTask;
     private long _offset;
     private volatile string? _copying;
-    private int _idleChecks;
-    private bool _isDisposed;
 
-    public OutgoingBackup(
-        Func<Action<string?>, Func<PipeWriter, CancellationToken, Task>> create, IScheduler scheduler, TimeSpan idleTimeout, Action onIdle)
-    {
-        const int ChecksPerTimeout = 4;
+    public OutgoingBackup(Func<Action<string?>, Func<PipeWriter, CancellationToken, Task>> create) =>
         _bytes = BackupPipe.Start(create(text => _copying = text), _stop.Token).Bytes;
-        _idleCheck = scheduler.Advanced.ScheduleRepeatedlyCancelable(idleTimeout / ChecksPerTimeout, idleTimeout / ChecksPerTimeout, () =>
-        {
-            if (Interlocked.Increment(ref _idleChecks) > ChecksPerTimeout)
-            {
-                onIdle();
-            }
-        });
-    }
 
     /// <summary>The latest text of <see cref="BackupSource.OnCopying"/>.</summary>
     public string? Copying => _copying;
 
-    /// <summary>The next bytes, or none if there are none within <paramref name="wait"/>. Reads are served in the order of calls.</summary>
+    /// <summary>The next bytes; none after <see cref="LongRequest.MaxWait"/>. Reads are served in the order of calls.</summary>
     /// <exception cref="BackupException">Producing the backup has failed.</exception>
-    public Task<(long Offset, byte[] Data, bool IsLast)> ReadAsync(int maxBytes, TimeSpan wait)
+    public Task<(long Offset, byte[] Data, bool IsLast)> ReadAsync(int maxBytes)
     {
         lock (_lock)
         {
-            if (_isDisposed)
-            {
-                throw new BackupException("The backup has ended.");
-            }
-
-            Volatile.Write(ref _idleChecks, 0);
-            Task<(long, byte[], bool)> read = ReadAfterAsync(_lastRead, maxBytes, wait);
+            Task<(long, byte[], bool)> read =
+                _stop.IsCancellationRequested ? throw new BackupException("The backup has ended.") : ReadAfterAsync(_lastRead, maxBytes);
             _lastRead = read;
             return read;
         }
     }
 
+    /// <summary>Stops the producer. <see cref="OpenRequests{T}"/> calls it once.</summary>
     public void Dispose()
     {
         lock (_lock)
         {
-            if (!_isDisposed)
-            {
-                _isDisposed = true;
-                _idleCheck.Cancel();
-                _ = StopAsync(_lastRead);
-            }
+            _ = StopAsync(_lastRead);
         }
     }
 
@@ -73,9 +50,9 @@ internal sealed class OutgoingBackup : IDisposable
         _stop.Dispose();
     }
 
-    private async Task<(long, byte[], bool)> ReadAfterAsync(Task previous, int maxBytes, TimeSpan wait)
+    private async Task<(long, byte[], bool)> ReadAfterAsync(Task previous, int maxBytes)
     {
-        using CancellationTokenSource late = new(wait);
+        using CancellationTokenSource late = new(LongRequest.MaxWait);
 
         // Yields, so that the bytes are not copied on the caller's consensus thread.
         await previous.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ForceYielding);

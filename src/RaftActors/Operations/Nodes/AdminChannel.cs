@@ -3,7 +3,6 @@ using RaftActors.Administration;
 using RaftActors.Internal.Configuration;
 using RaftActors.Internal.Diagnostics;
 using RaftActors.Internal.Network.Adapter;
-using RaftActors.Internal.Operations.State;
 
 namespace RaftActors.Internal.Operations.Nodes;
 
@@ -105,7 +104,8 @@ internal sealed class AdminChannel(ActorSystem system)
     /// <exception cref="NodeUnreachableException">The node does not answer, or the stream has another identity there.</exception>
     public async Task CheckLeaderAsync(string leader, string systemName, string stream, string[] own, CancellationToken token)
     {
-        if (ClusterIdentities.Differ(own, await AskIdentitiesAsync(leader, systemName, stream, token).ConfigureAwait(false), stream))
+        string[] theirs = await AskIdentitiesAsync(leader, systemName, stream, token).ConfigureAwait(false);
+        if (ClusterIdentities.IsForeign(own, theirs, id => id == stream) is true)
         {
             throw new NodeUnreachableException(
                 $"{leader}, where the leader was, belongs to another cluster. The command was not sent. Repeat it when there is a leader.")
@@ -130,8 +130,23 @@ internal sealed class AdminChannel(ActorSystem system)
         Address peer =
             await ReachAsync(nodeAddress, systemName, toConnect, " The command was not sent.", cancellationToken).ConfigureAwait(false);
         TaskCompletionSource<AdminReply> answer = new(TaskCreationOptions.RunContinuationsAsynchronously);
-        system.ActorOf(AdminQuestion.Props(SupervisorAt(peer.ToString()), peer, verb, Extend(timeout), answer, MinWait));
+        system.ActorOf(Props.Create(() => new AdminQuestion(SupervisorAt(peer.ToString()), peer, verb, Extend(timeout), answer, MinWait)));
         return await answer.Task.WaitAsync(cancellationToken).ConfigureAwait(false);
+    }
+
+    /// <summary>Sends a request that is answered promptly, to a node that has been reached already.</summary>
+    /// <exception cref="NodeUnreachableException">There was no reply in time. Its message is <paramref name="silence"/>.</exception>
+    public static async Task<AdminReply> FetchAsync(
+        ActorSelection supervisor, string verb, TimeSpan timeout, string silence, CancellationToken cancellationToken)
+    {
+        try
+        {
+            return await supervisor.Ask<AdminReply>(new AdminRequest(verb), timeout, cancellationToken).ConfigureAwait(false);
+        }
+        catch (AskTimeoutException e)
+        {
+            throw new NodeUnreachableException(silence, e);
+        }
     }
 
     /// <summary>Waits until the node answers, or throws with the cause followed by <paramref name="consequence"/>.</summary>
@@ -156,40 +171,26 @@ internal sealed class AdminChannel(ActorSystem system)
         return problem is null ? peer : throw new NodeUnreachableException(problem + consequence);
     }
 
-    /// <summary>See <see cref="StateRouter.Describe"/>. Empty for release 0.4.0 and earlier.</summary>
     private async Task<string[]> AskIdentitiesAsync(string address, string systemName, string stream, CancellationToken token) =>
-        await SendAsync(address, systemName, $"{StateCalls.Verb} where {stream}", AnswerMargin, token).ConfigureAwait(false)
-            is { Accepted: true, Lines: [_, _, _, var identities, ..] } ? identities.Split(' ') : [];
+        StreamPlace.Read(await SendAsync(address, systemName, StreamPlace.Request(stream), AnswerMargin, token).ConfigureAwait(false))
+            ?.Identities ?? [];
 
     private async Task<IReadOnlyList<string>> ReadPagesAsync(
         string nodeAddress, string systemName, string verb, TimeSpan timeout, CancellationToken cancellationToken)
     {
+        string address = AddressOf(nodeAddress, systemName);
+        string silence = $"{address} did not answer within {timeout.TotalSeconds:0.#} s.";
         List<string> all = [];
         StreamId? next = null;
         do
         {
             string request = next is { } stream ? $"{verb} {stream}" : verb;
-            all.AddRange(await AskStatusAsync(nodeAddress, systemName, request, timeout, cancellationToken).ConfigureAwait(false));
+            AdminReply page = await FetchAsync(SupervisorAt(address), request, timeout, silence, cancellationToken).ConfigureAwait(false);
+            all.AddRange(LinesOf(address, page));
             next = StatusPages.TakeNext(all);
         }
         while (next is not null);
         return all;
-    }
-
-    private async Task<IReadOnlyList<string>> AskStatusAsync(
-        string nodeAddress, string systemName, string verb, TimeSpan timeout, CancellationToken cancellationToken)
-    {
-        string address = AddressOf(nodeAddress, systemName);
-        try
-        {
-            AdminReply reply = await SupervisorAt(address)
-                .Ask<AdminReply>(new AdminRequest(verb), timeout, cancellationToken).ConfigureAwait(false);
-            return LinesOf(address, reply);
-        }
-        catch (AskTimeoutException e)
-        {
-            throw new NodeUnreachableException($"{address} did not answer within {timeout.TotalSeconds:0.#} s.", e);
-        }
     }
 
     /// <summary>Nodes speak the protocol that this one speaks: with TLS, addresses begin with akka.ssl.tcp.</summary>

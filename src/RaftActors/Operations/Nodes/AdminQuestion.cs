@@ -8,14 +8,14 @@ using RaftActors.Remoting;
 namespace RaftActors.Internal.Operations.Nodes;
 
 /// <summary>
-/// One request to a node, from the asking until there is an answer or nobody left to give one. What changes something may take a minute, and its answer is lost with the connection or with the node:
-/// the asker is told at once, not at the deadline.
+/// Sends one request to a node, and completes <c>answer</c> with the reply or a <see cref="NodeUnreachableException"/>. A change may take
+/// a minute, so it watches the node and the connection meanwhile, and fails as soon as either is lost, before the timeout.
 /// </summary>
 internal sealed class AdminQuestion(
     ActorSelection node, Address peer, string verb, TimeSpan timeout, TaskCompletionSource<AdminReply> answer, TimeSpan minWait)
     : UntypedActor, IWithTimers
 {
-    /// <summary>How long a node that is silent, although its connection stands, is believed to be there.</summary>
+    /// <summary>How long a connected node may be silent, unless <c>minWait</c> is longer.</summary>
     public static readonly TimeSpan LongestSilence = TimeSpan.FromSeconds(5);
 
     private const string Unknown = "the outcome is unknown: the command may have been executed";
@@ -28,17 +28,6 @@ internal sealed class AdminQuestion(
     private IActorRef _answering = ActorRefs.Nobody;
 
     public ITimerScheduler Timers { get; set; } = null!;
-
-    /// <param name="node">The actor that is asked.</param>
-    /// <param name="peer">The node that it is on.</param>
-    /// <param name="verb">The request.</param>
-    /// <param name="timeout">When to give up in any case.</param>
-    /// <param name="answer">Gets the reply, or the <see cref="NodeUnreachableException"/>.</param>
-    /// <param name="minWait">A silence of this length is tolerated, even beyond <see cref="LongestSilence"/>.</param>
-    public static Props Props(
-        ActorSelection node, Address peer, string verb, TimeSpan timeout, TaskCompletionSource<AdminReply> answer,
-        TimeSpan minWait = default) =>
-        Akka.Actor.Props.Create(() => new AdminQuestion(node, peer, verb, timeout, answer, minWait));
 
     protected override void PreStart()
     {

@@ -2,10 +2,13 @@ using RaftActors.Internal.Diagnostics;
 
 namespace RaftActors.Internal.Operations.Nodes;
 
-/// <summary>An address may have passed to another cluster with the same streams, such as the one that this was restored from.</summary>
+/// <summary>
+/// Tells whether a node belongs to this cluster, by the identities of its streams. Node ids and stream ids do not tell: an address may
+/// have passed to another cluster that has the same, such as one that was restored from this one's backup.
+/// </summary>
 internal static class ClusterIdentities
 {
-    /// <summary>As <c>ID:IDENTITY</c>: those of the node's declared streams, and of one more.</summary>
+    /// <summary>The identities of the node's declared streams, and of one more, each as <c>ID:IDENTITY</c>.</summary>
     public static string[] Of(RaftStreams node, RaftStream? also = null) => Of(node.All.Where(s => s.Definition.IsDeclared || s == also));
 
     public static string[] Of(IEnumerable<RaftStream> members) =>
@@ -15,15 +18,22 @@ internal static class ClusterIdentities
     public static string[] Of(IEnumerable<MemberReport> members) =>
         [.. members.Where(member => member.HasIdentity).Select(member => $"{member.StreamId}:{member.Identity}")];
 
-    /// <summary>Whether two nodes have streams with the same id, and none of those has one history.</summary>
-    public static bool Conflict(string[] own, string[] theirs) => !own.Intersect(theirs).Any() && Differ(own, theirs);
-
     /// <summary>
-    /// Whether a stream has two histories on these nodes: the given one, or any. They may share another all the same, because streams that
-    /// two clusters have imported from the same file have one identity.
+    /// Whether two nodes belong to different clusters. Null if no stream has an identity on both: the caller then has only the source of
+    /// the address to go by.
     /// </summary>
-    public static bool Differ(string[] own, string[] theirs, string? stream = null) =>
-        own.Except(theirs).Select(IdOf).Intersect(theirs.Select(IdOf)).Any(id => stream is null || id == stream);
+    /// <remarks>
+    /// An equal identity outweighs a different one, except that of a stream whose id <paramref name="isTarget"/> selects. The exception is
+    /// needed because two clusters that have imported a stream from the same file share its identity.
+    /// </remarks>
+    public static bool? IsForeign(string[] own, string[] theirs, Predicate<string>? isTarget = null)
+    {
+        string[] different = [.. own.Except(theirs).Select(IdOf).Intersect(theirs.Select(IdOf))];
+        return isTarget is not null && Array.Exists(different, isTarget) ? true
+            : own.Intersect(theirs).Any() ? false
+            : different.Length > 0 ? true
+            : null;
+    }
 
     /// <summary>For a command that takes a list of nodes, and would act on whichever of them answers first or is most up to date.</summary>
     /// <exception cref="NodeUnreachableException">These members of one stream have different histories.</exception>

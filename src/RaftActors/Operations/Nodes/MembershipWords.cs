@@ -75,16 +75,15 @@ internal static class MembershipWords
 
     public static bool TryNode(string word, out NodeId node, bool allowNone = false)
     {
-        bool isNumber = uint.TryParse(word, NumberStyles.None, CultureInfo.InvariantCulture, out uint id);
-        node = new NodeId(id);
-        return isNumber && (allowNone || !node.IsNone);
+        uint? id = AdminWords.Number<uint>(word);
+        node = new NodeId(id ?? 0);
+        return id is not null && (allowNone || !node.IsNone);
     }
 
     public static bool TryTime(string word, out TimeSpan time)
     {
-        bool isNumber = int.TryParse(word, NumberStyles.None, CultureInfo.InvariantCulture, out int milliseconds);
-        time = TimeSpan.FromMilliseconds(milliseconds);
-        return isNumber && milliseconds > 0;
+        time = TimeSpan.FromMilliseconds(AdminWords.Number<int>(word) ?? 0);
+        return time > TimeSpan.Zero;
     }
 
     public static int Milliseconds(TimeSpan timeout) => (int)Math.Clamp(timeout.TotalMilliseconds, 1, int.MaxValue);

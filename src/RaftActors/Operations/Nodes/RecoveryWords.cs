@@ -31,8 +31,7 @@ internal static class RecoveryWords
 
     public static bool TryReports(string word, out ImmutableArray<SurvivorReport> reports) => TryList(word, ReportOf, out reports);
 
-    public static bool TryNumbers(string word, out ImmutableArray<int> numbers) =>
-        TryList(word, item => NumberOf(item) is <= int.MaxValue and long number ? (int)number : null, out numbers);
+    public static bool TryNumbers(string word, out ImmutableArray<int> numbers) => TryList(word, AdminWords.Number<int>, out numbers);
 
     private static bool TryList<T>(string word, Func<string, T?> read, out ImmutableArray<T> list)
         where T : struct
@@ -42,9 +41,6 @@ internal static class RecoveryWords
         return list.Length == items.Length;
     }
 
-    private static long? NumberOf(string item) =>
-        long.TryParse(item, NumberStyles.None, CultureInfo.InvariantCulture, out long number) ? number : null;
-
     private static (NodeId Id, string Address)? PlaceOf(string item) =>
         item.Split('=', 2) is [var id, var address] && MembershipWords.TryNode(id, out NodeId node) && PeerAddress.IsValid(address)
             ? (node, address)
@@ -53,7 +49,7 @@ internal static class RecoveryWords
     private static SurvivorReport? ReportOf(string item)
     {
         bool readsGaps = item.EndsWith(ReadsGaps, StringComparison.Ordinal);
-        long?[] numbers = [.. (readsGaps ? item[..^ReadsGaps.Length] : item).Split(':').Select(NumberOf)];
+        long?[] numbers = [.. (readsGaps ? item[..^ReadsGaps.Length] : item).Split(':').Select(AdminWords.Number<long>)];
         return numbers is [long id, long lastTerm, long last, long commitTerm, long commit]
             ? new SurvivorReport(new NodeId((uint)id), EntryOf(lastTerm, last), EntryOf(commitTerm, commit)) { IsOlderRelease = !readsGaps }
             : null;

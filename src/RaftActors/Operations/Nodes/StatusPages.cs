@@ -1,9 +1,7 @@
-using System.Globalization;
 using System.Text;
 using System.Text.Json;
 using RaftActors.Administration;
 using RaftActors.Internal.Host;
-using RaftActors.Internal.Operations.Requests;
 
 namespace RaftActors.Internal.Operations.Nodes;
 
@@ -24,9 +22,9 @@ internal static class StatusPages
 
     /// <summary>The page that begins with the stream that the words name, or the first.</summary>
     public static Task<AdminReply> Read(RaftStreams streams, string[] words, bool withHashes) =>
-        words.Length < 2 && uint.TryParse(words.FirstOrDefault("0"), NumberStyles.None, CultureInfo.InvariantCulture, out uint first)
+        words.Length < 2 && AdminWords.Number<uint>(words.FirstOrDefault("0")) is { } first
             ? ReadAsync(streams, new StreamId(first), withHashes)
-            : AdminVerbs.Malformed;
+            : AdminWords.Malformed;
 
     private static async Task<AdminReply> ReadAsync(RaftStreams streams, StreamId first, bool withHashes)
     {

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using Akka.Actor;
 using Akka.Event;
 using RaftActors.Internal.Diagnostics.LogLines;
@@ -5,6 +6,7 @@ using RaftActors.Internal.Members;
 using RaftActors.Internal.Members.FsmCaller.Stores;
 using RaftActors.Internal.Members.Log.Databases;
 using RaftActors.Internal.Members.Snapshots;
+using RaftActors.Internal.Operations.Nodes;
 using Finding = RaftActors.Internal.Operations.Purge.PurgeReport.Finding;
 
 namespace RaftActors.Internal.Operations.Purge;
@@ -50,11 +52,11 @@ internal sealed class NodePurge(RaftStreams node, NodePurge.Step step, string on
         lock (_gate)
         {
             _nodes = [.. statuses.SelectMany(s => s.Membership.Members.Concat(s.Membership.Outgoing)).Select(m => m.Id.Value).Distinct()];
-            (_all, _members) = (all, Array.FindAll(all, s => only is "" || s.Definition.Name == only || $"{s.Id}" == only));
+            (_all, _members) = (all, only is "" ? all : [.. all.Where(AdminWords.StreamFilter(node, only))]);
             open = [.. _members.Where(member => !_done.ContainsKey(member))];
         }
 
-        Queue<RaftStream> queue = new(open);
+        ConcurrentQueue<RaftStream> queue = new(open);
         await Task.WhenAll(Enumerable.Range(0, MaxParallel).Select(_ => WorkAsync(queue))).ConfigureAwait(false);
         Finding[] ofNode = step == Step.Prepare ? [] : await PurgeSharedAsync(absent).ConfigureAwait(false);
         lock (_gate)
@@ -87,9 +89,9 @@ internal sealed class NodePurge(RaftStreams node, NodePurge.Step step, string on
     private static IEnumerable<string> FoldersIn(string? parent, string pattern) =>
         Directory.Exists(parent) ? Directory.GetDirectories(parent, pattern) : [];
 
-    private async Task WorkAsync(Queue<RaftStream> queue)
+    private async Task WorkAsync(ConcurrentQueue<RaftStream> queue)
     {
-        while (Next() is { } stream)
+        while (queue.TryDequeue(out RaftStream? stream))
         {
             MemberPurge member = new(stream, SnapshotStorage.Of(stream.Link, node.Environment, node.ActorSystem));
             Finding[] found = await (step switch
@@ -101,14 +103,6 @@ internal sealed class NodePurge(RaftStreams node, NodePurge.Step step, string on
             lock (_gate)
             {
                 _done[stream] = found;
-            }
-        }
-
-        RaftStream? Next()
-        {
-            lock (_gate)
-            {
-                return queue.TryDequeue(out RaftStream? next) ? next : null;
             }
         }
     }

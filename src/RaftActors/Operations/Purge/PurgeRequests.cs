@@ -6,11 +6,10 @@ using RaftActors.Internal.Diagnostics;
 using RaftActors.Internal.Diagnostics.LogLines;
 using RaftActors.Internal.Network.Adapter;
 using RaftActors.Internal.Operations.Nodes;
-using RaftActors.Internal.Operations.Requests;
 
 namespace RaftActors.Internal.Operations.Purge;
 
-/// <summary>An operator's requests about a purge. The tool leads it, through any one node. Thread-safe.</summary>
+/// <summary>Serves the steps of a purge, each as a <see cref="LongRequest"/>. The tool drives them through one node. Thread-safe.</summary>
 /// <remarks>
 /// <c>purge nodes</c> is answered with a line <c>NODE ADDRESS</c> for each node that this one knows, and <c>purge at NODE RUN STEP
 /// [STREAM]</c> with a <see cref="PurgeReport"/>, within a second. The request is repeated until that step has ended. It goes on to another
@@ -21,10 +20,12 @@ internal sealed class PurgeRequests(RaftStreams node)
     public const string Verb = "purge";
     public const string Nodes = "nodes";
 
-    private static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan NodeTimeout = TimeSpan.FromSeconds(10);
 
     private readonly Lock _gate = new();
+
+    // One step runs at a time. It is not among OpenRequests, because it cannot be cancelled and must not expire: the tool's second
+    // pass resumes it, however long the other nodes have taken.
     private (string Name, NodePurge Purge, Task Running)? _latest;
     private bool _isReported;
     private string? _loggedRun;
@@ -37,12 +38,12 @@ internal sealed class PurgeRequests(RaftStreams node)
         if (words is not [var way, var id, var run, var name, .. var stream] || way.Split(',') is not ["at" or "here", .. var identities]
             || !MembershipWords.TryNode(id, out NodeId at) || !Enum.TryParse(name, out NodePurge.Step step) || !Enum.IsDefined(step))
         {
-            return words is [Nodes] ? ListAsync() : AdminVerbs.Malformed;
+            return words is [Nodes] ? ListAsync() : AdminWords.Malformed;
         }
 
         if (way == "at" && step != NodePurge.Step.Preview && Interlocked.Exchange(ref _loggedRun, run) != run)
         {
-            PurgeLogLines.Requested(Logging.GetLogger(node.ActorSystem, typeof(RaftStreams)), AdminVerbs.Identify(node, sender));
+            PurgeLogLines.Requested(Logging.GetLogger(node.ActorSystem, typeof(RaftStreams)), AdminWords.Identify(node, sender));
         }
 
         bool isHere = at == node.NodeId || node.All.Any(member => member.NodeId == at);
@@ -50,47 +51,43 @@ internal sealed class PurgeRequests(RaftStreams node)
 
         async Task<AdminReply> RunHereAsync() =>
             way != "at" && !await IsOfThisClusterAsync(identities, sender).ConfigureAwait(false)
-                ? new AdminReply(false, ["its address is that of a node of another cluster"])
+                ? AdminWords.Refusal("its address is that of a node of another cluster")
             : isHere ? await PollAsync(run, step, string.Join(' ', stream)).ConfigureAwait(false)
-            : new AdminReply(false, [$"its address is that of node {node.NodeId}"]);
+            : AdminWords.Refusal($"its address is that of node {node.NodeId}");
     }
 
     /// <summary>
-    /// A purge covers all streams and cannot be undone, so it takes evidence: the forwarding node has no other history of any stream, and
-    /// it either shares a stream with this one or is among the nodes that this one knows. A node that has yet to join has no
-    /// history, and belongs to the cluster that its settings name.
+    /// Checks the node that has forwarded a step. Every stream is a target of a purge. If the identities do not tell, the sender must be
+    /// in this node's directory. A sender without identities has yet to join, and belongs to the cluster that its settings name.
     /// </summary>
     private async Task<bool> IsOfThisClusterAsync(string[] theirs, Address? sender)
     {
-        string[] own = ClusterIdentities.Of(node);
-        return theirs.Length == 0 || (!ClusterIdentities.Differ(own, theirs)
-            && (own.Intersect(theirs).Any() || (await FindNodesAsync().ConfigureAwait(false)).Values.Any(IsSender)));
+        bool? isForeign = ClusterIdentities.IsForeign(ClusterIdentities.Of(node), theirs, isTarget: _ => true);
+        return theirs is [] || isForeign is false
+            || (isForeign is null && (await FindNodesAsync().ConfigureAwait(false)).Nodes.Any(known => IsSender(known.Address)));
 
         bool IsSender(string address) => sender is not null && PeerAddress.IsValid(address)
             && Endpoint.Of(PeerAddress.Resolve(address, sender)) == Endpoint.Of(sender);
     }
 
-    private async Task<AdminReply> ListAsync() =>
-        new(true, [.. (await FindNodesAsync().ConfigureAwait(false)).Select(found => $"{found.Key} {found.Value}")]);
+    private async Task<AdminReply> ListAsync() => (await FindNodesAsync().ConfigureAwait(false)).ToReply();
 
-    /// <summary>An address in the log counts only if none is configured: it may have passed to a node of another cluster.</summary>
-    private async Task<Dictionary<NodeId, string>> FindNodesAsync() => node.Settings.Nodes.Select(n => (Id: n.Key, Address: n.Value))
-        .Concat((await AdminVerbs.MembersAsync(node).ConfigureAwait(false)).Select(m => (m.Id, m.Address)))
-        .DistinctBy(n => n.Id).ToDictionary();
+    private async Task<NodeDirectory> FindNodesAsync() =>
+        NodeDirectory.Of(node, await NodeDirectory.ReadMembersAsync(node).ConfigureAwait(false), withFounders: false);
 
     private async Task<AdminReply> ForwardAsync(NodeId to, string[] words)
     {
         string request = $"{Verb} {string.Join(',', ["here", .. ClusterIdentities.Of(node)])} {string.Join(' ', words)}";
         try
         {
-            return (await FindNodesAsync().ConfigureAwait(false)).TryGetValue(to, out string? address)
+            return (await FindNodesAsync().ConfigureAwait(false)).Nodes.FirstOrDefault(known => known.Id == to) is { } peer
                 ? await new AdminChannel(node.ActorSystem)
-                    .SendAsync(address, node.ActorSystem.Name, request, NodeTimeout, CancellationToken.None).ConfigureAwait(false)
-                : new AdminReply(false, [$"node {node.NodeId} does not know it any more"]);
+                    .SendAsync(peer.Address, node.ActorSystem.Name, request, NodeTimeout, CancellationToken.None).ConfigureAwait(false)
+                : AdminWords.Refusal($"node {node.NodeId} does not know it any more");
         }
         catch (NodeUnreachableException e)
         {
-            return new AdminReply(false, [e.FullMessage()]);
+            return AdminWords.Refusal(e.FullMessage());
         }
     }
 
@@ -100,7 +97,7 @@ internal sealed class PurgeRequests(RaftStreams node)
         (string Name, NodePurge Purge, Task Running) latest;
         lock (_gate)
         {
-            // That of another operator, or of a tool that was killed, ends first.
+            // A running step of another operator, or of a tool that was killed, has to end first.
             if (_latest is not { } previous || (previous.Running.IsCompleted && (previous.Name != name || _isReported)))
             {
                 NodePurge purge = _latest?.Name == name ? _latest.Value.Purge : new(node, step, stream);
@@ -110,8 +107,7 @@ internal sealed class PurgeRequests(RaftStreams node)
             latest = _latest.Value;
         }
 
-        await latest.Running.WaitAsync(MaxWait)
-            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await latest.Running.WaitAsync(LongRequest.MaxWait).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         bool hasEnded = latest.Name == name && latest.Running.IsCompleted;
         if (hasEnded)
         {

@@ -6,17 +6,18 @@ using RaftActors.Administration;
 using RaftActors.Internal.Diagnostics.Resources;
 using RaftActors.Internal.Host.Catalogs;
 using RaftActors.Internal.Members;
-using RaftActors.Internal.Network.Adapter;
 using RaftActors.Internal.Operations.Backup;
 using RaftActors.Internal.Operations.Nodes;
 using RaftActors.Internal.Operations.Purge;
 using RaftActors.Internal.Operations.State;
+using static RaftActors.Internal.Operations.Nodes.AdminWords;
 
 namespace RaftActors.Internal.Operations.Requests;
 
 /// <summary>
-/// All that an operator may ask of a node, each request as one line of words. <see cref="RemoteStreamOperator"/> writes the words. A
-/// member that cannot serve a request names the leader in its answer, and <see cref="AdminChannel"/> follows that.
+/// The table of all requests that an operator can send to a node, each a line of words, and their handlers. A new command is a new row;
+/// docs/internals/operations.md lists the other steps. <see cref="RemoteStreamOperator"/> writes the requests for a stream. A member that
+/// cannot serve one names the leader in its answer, and <see cref="AdminChannel"/> follows that.
 /// </summary>
 internal static class AdminVerbs
 {
@@ -61,118 +62,75 @@ internal static class AdminVerbs
 
     private const string WithQuorum = "[quorum=COMMIT/ELECTION/GROUP,..|-]";
 
-    /// <summary>What a handler returns for words that do not fit. The operator gets the usage in its place.</summary>
-    public static readonly Task<AdminReply> Malformed = Task.FromResult(new AdminReply(false, []));
-
     private static readonly Verb[] Table =
     [
-        new NodeVerb(AdminRequest.Status, "[STREAM]", (node, words) => StatusPages.Read(node, words, withHashes: true)) { IsOpen = true },
-        new NodeVerb(AdminRequest.Probe, "[STREAM]", (node, words) => StatusPages.Read(node, words, withHashes: false)) { IsOpen = true },
-        new NodeVerb(Addresses, "", (node, words) => words is [] ? AddressesAsync(node) : Malformed),
-        new NodeVerb(Catalogs, "", OnCatalogs),
-        new NodeVerb(Absent, "", OnAbsent),
-        new NodeVerb(Capacity, "FIRST_ID", OnCapacity) { IsOpen = true },
-        new NodeVerb(Readers, "STREAM_ID", OnReaders) { IsOpen = true },
-        new NodeVerb(Drain, "FIRST_ID ID", OnDrain),
-        new NodeVerb(FinalizeDeployment, "within MS", OnFinalize),
-        new NodeVerb(BackupRequests.Verb, "begin|read|end ..", (node, words) => node.Backups.RunAsync(words)),
-        new SenderVerb(StateCalls.Verb, "where|put|run|get|end ..", (node, words, sender) => node.States.RunAsync(words, sender)),
-        new SenderVerb(PurgeRequests.Verb, "nodes|at ID RUN STEP [STREAM]", (node, words, sender) => node.Purges.RunAsync(words, sender)),
-        new NodeVerb(LeaderRelay.Verb, "MS REQUEST", OnRelay),
+        OfNode(AdminRequest.Status, "[STREAM]", (node, words) => StatusPages.Read(node, words, withHashes: true), isOpen: true),
+        OfNode(AdminRequest.Probe, "[STREAM]", (node, words) => StatusPages.Read(node, words, withHashes: false), isOpen: true),
+        OfNode(Addresses, "", (node, words) => words is [] ? AddressesAsync(node) : Malformed),
+        OfNode(Catalogs, "", OnCatalogs),
+        OfNode(Absent, "", (node, words) => words is [] ? Task.FromResult(new AdminReply(true, node.Environment.Absent.Names)) : Malformed),
+        OfNode(Capacity, "FIRST_ID", OnCapacity, isOpen: true),
+        OfNode(Readers, "STREAM_ID", OnReaders, isOpen: true),
+        OfNode(Drain, "FIRST_ID ID", OnDrain),
+        OfNode(FinalizeDeployment, "within MS", OnFinalize),
+        OfNode(BackupRequests.Verb, "begin|read|end ..", (node, words) => node.Backups.RunAsync(words)),
+        new(StateCalls.Verb, "where|put|run|get|end ..", (node, words, sender) => node.States.RunAsync(words, sender)),
+        new(PurgeRequests.Verb, "nodes|at ID RUN STEP [STREAM]", (node, words, sender) => node.Purges.RunAsync(words, sender)),
+        OfNode(LeaderRelay.Verb, "MS REQUEST", OnRelay),
         Membership(MembershipWords.Add, $"ID KIND ADDRESS PRIORITY [GROUP] MS {WithQuorum}"),
         Membership(MembershipWords.Remove, $"ID MS {WithQuorum}"),
         Membership(MembershipWords.ChangeKind, $"ID KIND PRIORITY|- [GROUP|-] MS {WithQuorum}"),
         Membership(MembershipWords.Replace, $"ID:KIND:PRIORITY:GROUP:ADDRESS,.. MS {WithQuorum}"),
         Membership(MembershipWords.Quorum, "COMMIT ELECTION GROUP,..|- MS"),
-        new StreamVerb(Transfer, "ID|0 MS", OnTransfer),
-        new StreamVerb(Pause, "ID MS", OnPause),
-        new StreamVerb(ReadOnly, "on|off", OnReadOnly),
-        new StreamVerb(StepDown, "", (stream, words) => words is [] ? Say(stream.StepDownAsync()) : Malformed),
-        new StreamVerb(Elect, "", (stream, words) => words is [] ? Say(stream.TriggerElectionAsync()) : Malformed),
-        new StreamVerb(Snapshot, "", OnSnapshot),
-        new StreamVerb(Truncate, "INDEX", OnTruncate),
-        new StreamVerb(Tune, "JSON", OnTune),
-        new StreamVerb(Skip, "INDEX show|confirmed|all", OnSkip),
-        new StreamVerb(Rebuild, "MS", OnRebuild),
-        new StreamVerb(Recover, $"ID,.. ID:TERM:INDEX:TERM:INDEX,..|- strict|shorter [ID=ADDRESS,..] {LossAccepted}", OnRecover),
+        OfStream(Transfer, "ID|0 MS", OnTransfer),
+        OfStream(Pause, "ID MS", OnPause),
+        OfStream(ReadOnly, "on|off", OnReadOnly),
+        OfStream(StepDown, "", (stream, words) => words is [] ? Say(stream.StepDownAsync()) : Malformed),
+        OfStream(Elect, "", (stream, words) => words is [] ? Say(stream.TriggerElectionAsync()) : Malformed),
+        OfStream(Snapshot, "", (stream, words) => words is [] ? Say(stream.TakeSnapshotAsync(), OperatorAnswerJson.Write) : Malformed),
+        OfStream(Truncate, "INDEX", OnTruncate),
+        OfStream(Tune, "JSON", OnTune),
+        OfStream(Skip, "INDEX show|confirmed|all", OnSkip),
+        OfStream(Rebuild, "MS", OnRebuild),
+        OfStream(Recover, $"ID,.. ID:TERM:INDEX:TERM:INDEX,..|- strict|shorter [ID=ADDRESS,..] {LossAccepted}", OnRecover),
     ];
 
     private static string Usage => $"allowed: {string.Join("; ", Table.Select(verb => $"{verb.Name} {verb.Help}".TrimEnd()))}";
 
-    /// <summary>Does what the words say.</summary>
-    /// <param name="node">The streams of this node.</param>
-    /// <param name="request">The words, separated by single blanks.</param>
-    /// <param name="sender">Where they come from.</param>
+    /// <summary>Serves a request, whose words are separated by single blanks.</summary>
     public static async Task<AdminReply> RunAsync(RaftStreams node, string request, Address? sender = null)
     {
         string[] words = request.Split(' ');
         Verb? verb = Array.Find(Table, known => known.Name == words[0]);
         if (verb is not { IsOpen: true } && !node.Settings.AdministrationEnabled)
         {
-            return new AdminReply(false, ["administration is disabled on this node (raft-actors.administration.enabled)"]);
+            return Refusal("administration is disabled on this node (raft-actors.administration.enabled)");
         }
 
-        Task<AdminReply> reply = verb switch
-        {
-            NodeVerb ofNode => ofNode.Run(node, words[1..]),
-            SenderVerb ofSender => ofSender.Run(node, words[1..], sender),
-            StreamVerb ofStream when words is [_, var stream, .. var arguments] => RunOnStream(node, ofStream, stream, arguments),
-            _ => Malformed,
-        };
-        return reply == Malformed
-            ? new AdminReply(false, [$"the request '{request}' {NotKnown}; {Usage}"])
-            : await reply.ConfigureAwait(false);
+        Task<AdminReply> reply = verb?.Run(node, words[1..], sender) ?? Malformed;
+        return reply == Malformed ? Refusal($"the request '{request}' {NotKnown}; {Usage}") : await reply.ConfigureAwait(false);
     }
 
-    /// <summary>Releases up to 0.4.0 have a shorter form for a verb that they lack.</summary>
-    public static bool IsNotKnown(AdminReply reply) =>
-        reply is { Accepted: false, Lines: [var line] } && line.Contains("' is not known", StringComparison.Ordinal);
+    private static Verb OfNode(string name, string help, Func<RaftStreams, string[], Task<AdminReply>> run, bool isOpen = false) =>
+        new(name, help, (node, words, _) => run(node, words), isOpen);
 
-    /// <summary>The sender of a request, for the log: by its certificate's names if roles are set, and otherwise by its address.</summary>
-    public static string Identify(RaftStreams node, Address? sender) =>
-        sender?.Host is null ? "this process"
-        : TransportAdapter.Of(node.ActorSystem)?.Associations.With(Endpoint.Of(sender)) is [{ Certificate: { } names }, ..]
-            ? $"certificate [{names}]"
-        : $"{sender.Host}:{sender.Port}";
+    /// <summary>A request whose second word is the id of a stream. Its handler gets the words after that.</summary>
+    private static Verb OfStream(string name, string help, Func<RaftStream, string[], Task<AdminReply>> run) =>
+        new(name, $"STREAM {help}", (node, words, _) =>
+            words is not [var word, .. var arguments] || Number<uint>(word) is not { } id ? Malformed
+            : FindStream(node, word) is { } stream ? run(stream, arguments)
+            : Task.FromResult(Refusal($"stream {id} does not run on this node; here run: {LabelsOf(node)}")));
 
-    /// <summary>The members of the node's declared streams, and of one more.</summary>
-    public static async Task<Member[]> MembersAsync(RaftStreams node, RaftStream? also = null)
-    {
-        StreamStatus[] all =
-            await Task.WhenAll(node.All.Where(s => s.Definition.IsDeclared || s == also).Select(s => s.ProbeAsync())).ConfigureAwait(false);
-        IEnumerable<Member> members =
-            all.SelectMany(s => s.Membership.Members.Concat(s.Membership.Outgoing).Concat(s.Membership.Recovery?.Excluded ?? []));
-        return [.. members.DistinctBy(m => m.Id)];
-    }
-
-    private static Task<AdminReply> RunOnStream(RaftStreams node, StreamVerb verb, string word, string[] arguments)
-    {
-        if (!uint.TryParse(word, NumberStyles.None, CultureInfo.InvariantCulture, out uint id))
-        {
-            return Malformed;
-        }
-
-        // A name that consists of digits arrives as an id.
-        if (!node.TryGetStream(new StreamId(id), out RaftStream? stream)
-            && (stream = node.All.FirstOrDefault(s => s.Definition.Name == word)) is null)
-        {
-            string running = string.Join(", ", node.All.OrderBy(s => s.Id).Take(100).Select(s => s.Definition.Label));
-            return Task.FromResult(new AdminReply(false, [$"stream {id} does not run on this node; here run: {running}"]));
-        }
-
-        return verb.Run(stream, arguments);
-    }
+    private static string LabelsOf(RaftStreams node) =>
+        string.Join(", ", node.All.OrderBy(s => s.Id).Take(100).Select(s => s.Definition.Label));
 
     private static async Task<AdminReply> AddressesAsync(RaftStreams node) =>
-        new(true, [.. (await MembersAsync(node).ConfigureAwait(false)).Select(m => $"{m.Id} {m.Address}")]);
+        new NodeDirectory(await NodeDirectory.ReadMembersAsync(node).ConfigureAwait(false)).ToReply();
 
     private static Task<AdminReply> OnCatalogs(RaftStreams node, string[] words) =>
         words is [] && node.Environment.Catalogs.Keys is [_, ..] catalogs
             ? Task.FromResult(new AdminReply(true, [.. catalogs.Select(key => $"{key.First} {key.Last} {key.Name}")]))
             : Malformed;
-
-    private static Task<AdminReply> OnAbsent(RaftStreams node, string[] words) =>
-        words is [] ? Task.FromResult(new AdminReply(true, node.Environment.Absent.Names)) : Malformed;
 
     private static Task<AdminReply> OnCapacity(RaftStreams node, string[] words) =>
         words is [var first] && node.Environment.Catalogs.All.FirstOrDefault(c => $"{c.Key.First}" == first) is { } catalog
@@ -194,9 +152,7 @@ internal static class AdminVerbs
     }
 
     private static Task<AdminReply> OnReaders(RaftStreams node, string[] words) =>
-        words is [var word] && uint.TryParse(word, NumberStyles.None, CultureInfo.InvariantCulture, out uint id)
-            ? ReadersAsync(node, new StreamId(id))
-            : Malformed;
+        words is [var word] && Number<uint>(word) is { } id ? ReadersAsync(node, new StreamId(id)) : Malformed;
 
     private static async Task<AdminReply> ReadersAsync(RaftStreams node, StreamId id) => new(
         true,
@@ -218,11 +174,11 @@ internal static class AdminVerbs
             : Malformed;
 
     private static Task<AdminReply> OnRelay(RaftStreams node, string[] words) =>
-        words is [var wait, not LeaderRelay.Verb, ..] && TryDuration(wait, out TimeSpan timeout)
-            ? LeaderRelay.RunAsync(node.ActorSystem, string.Join(' ', words[1..]), timeout)
+        words is [var wait, not LeaderRelay.Verb, ..] && Number<int>(wait) is { } milliseconds
+            ? LeaderRelay.RunAsync(node.ActorSystem, string.Join(' ', words[1..]), TimeSpan.FromMilliseconds(milliseconds))
             : Malformed;
 
-    private static StreamVerb Membership(string name, string help) => new(name, help, (stream, words) =>
+    private static Verb Membership(string name, string help) => OfStream(name, help, (stream, words) =>
         MembershipWords.TryRead([name, $"{stream.Id}", .. words], out MembershipChange? change, out TimeSpan timeout)
             ? Say(stream.ChangeMembershipAsync(change, timeout), OperatorAnswerJson.Write)
             : Malformed);
@@ -234,23 +190,20 @@ internal static class AdminVerbs
             : Malformed;
 
     private static Task<AdminReply> OnPause(RaftStream stream, string[] words) =>
-        words is [var id, var time] && MembershipWords.TryNode(id, out NodeId member) && TryDuration(time, out TimeSpan duration)
-            ? Say(stream.PauseReplicationAsync(member, duration), OperatorAnswerJson.Write)
+        words is [var id, var time] && MembershipWords.TryNode(id, out NodeId member) && Number<int>(time) is { } milliseconds
+            ? Say(stream.PauseReplicationAsync(member, TimeSpan.FromMilliseconds(milliseconds)), OperatorAnswerJson.Write)
             : Malformed;
 
     private static Task<AdminReply> OnReadOnly(RaftStream stream, string[] words) =>
         words is ["on"] ? Say(stream.EnterReadOnlyModeAsync()) : words is ["off"] ? Say(stream.LeaveReadOnlyModeAsync()) : Malformed;
 
-    private static Task<AdminReply> OnSnapshot(RaftStream stream, string[] words) =>
-        words is [] ? Say(stream.TakeSnapshotAsync(), OperatorAnswerJson.Write) : Malformed;
-
     private static Task<AdminReply> OnTruncate(RaftStream stream, string[] words) =>
-        words is [var index] && long.TryParse(index, NumberStyles.None, CultureInfo.InvariantCulture, out long first)
+        words is [var index] && Number<long>(index) is { } first
             ? Say(stream.TruncateLogAsync(new LogIndex(first)), OperatorAnswerJson.Write)
             : Malformed;
 
     private static Task<AdminReply> OnTune(RaftStream stream, string[] words) =>
-        words is [var json] && TryTuning(json, out RaftTuning? tuning) ? Say(stream.TuneAsync(tuning!)) : Malformed;
+        words is [var json] && ReadTuning(json) is { } tuning ? Say(stream.TuneAsync(tuning)) : Malformed;
 
     private static Task<AdminReply> OnSkip(RaftStream stream, string[] words) =>
         words is not [var index, .. var how] || !long.TryParse(index, CultureInfo.InvariantCulture, out long entry) ? Malformed
@@ -286,39 +239,18 @@ internal static class AdminVerbs
         return new AdminReply(true, [OperatorAnswerJson.Done]);
     }
 
-    private static bool TryDuration(string word, out TimeSpan duration)
-    {
-        bool isNumber = int.TryParse(word, NumberStyles.None, CultureInfo.InvariantCulture, out int milliseconds);
-        duration = TimeSpan.FromMilliseconds(milliseconds);
-        return isNumber;
-    }
-
-    private static bool TryTuning(string json, out RaftTuning? tuning)
+    private static RaftTuning? ReadTuning(string json)
     {
         try
         {
-            tuning = JsonSerializer.Deserialize<RaftTuning>(json);
+            return JsonSerializer.Deserialize<RaftTuning>(json);
         }
         catch (JsonException)
         {
-            tuning = null;
+            return null;
         }
-
-        return tuning is not null;
     }
 
-    /// <summary>Its handler gets the words after the verb or the stream.</summary>
-    private abstract record Verb(string Name, string Help)
-    {
-        /// <summary>Allowed also when <c>raft-actors.administration.enabled</c> is off.</summary>
-        public bool IsOpen { get; init; }
-    }
-
-    private sealed record NodeVerb(string Name, string Help, Func<RaftStreams, string[], Task<AdminReply>> Run) : Verb(Name, Help);
-
-    private sealed record SenderVerb(string Name, string Help, Func<RaftStreams, string[], Address?, Task<AdminReply>> Run)
-        : Verb(Name, Help);
-
-    private sealed record StreamVerb(string Name, string Arguments, Func<RaftStream, string[], Task<AdminReply>> Run)
-        : Verb(Name, $"STREAM {Arguments}");
+    /// <summary>A row of the table. An open verb is allowed also when <c>raft-actors.administration.enabled</c> is off.</summary>
+    private sealed record Verb(string Name, string Help, Func<RaftStreams, string[], Address?, Task<AdminReply>> Run, bool IsOpen = false);
 }

@@ -2,42 +2,19 @@ using RaftActors.Internal.Operations.Nodes;
 
 namespace RaftActors.Internal.Operations.Requests;
 
-/// <summary>
-/// A stream through its member on this node. What only the leader can do, and this member does not lead, is asked of the leader.
-/// </summary>
-/// <param name="admin">Who asks the leader.</param>
-/// <param name="member">The member here.</param>
+/// <summary>Operates a stream through its member on this node, and sends a request on to the leader if that member names one.</summary>
 internal sealed class LeaderOrMemberOperator(RaftAdmin admin, RaftStream member) : IStreamOperator
 {
     public StreamId Id => member.Id;
 
-    public async Task<MembershipAnswer> ChangeMembershipAsync(
-        MembershipChange change, TimeSpan? timeout, CancellationToken cancellationToken)
-    {
-        MembershipAnswer answer = await member.ChangeMembershipAsync(change, timeout, cancellationToken).ConfigureAwait(false);
-        return answer is MembershipNotChanged { Refusal: ChangeRefusal.NotLeader, LeaderAddress: { } leader }
-            ? await (await AtAsync(leader, cancellationToken).ConfigureAwait(false))
-                .ChangeMembershipAsync(change, timeout, cancellationToken).ConfigureAwait(false)
-            : answer;
-    }
+    public Task<MembershipAnswer> ChangeMembershipAsync(MembershipChange change, TimeSpan? timeout, CancellationToken cancellationToken) =>
+        AskAsync(stream => stream.ChangeMembershipAsync(change, timeout, cancellationToken), cancellationToken);
 
-    public async Task<TransferAnswer> TransferLeadershipAsync(NodeId target, TimeSpan? timeout, CancellationToken cancellationToken)
-    {
-        TransferAnswer answer = await member.TransferLeadershipAsync(target, timeout, cancellationToken).ConfigureAwait(false);
-        return answer is LeadershipNotTransferred { Outcome: TransferOutcome.NotLeader, LeaderAddress: { } leader }
-            ? await (await AtAsync(leader, cancellationToken).ConfigureAwait(false))
-                .TransferLeadershipAsync(target, timeout, cancellationToken).ConfigureAwait(false)
-            : answer;
-    }
+    public Task<TransferAnswer> TransferLeadershipAsync(NodeId target, TimeSpan? timeout, CancellationToken cancellationToken) =>
+        AskAsync(stream => stream.TransferLeadershipAsync(target, timeout, cancellationToken), cancellationToken);
 
-    public async Task<PauseAnswer> PauseReplicationAsync(NodeId peer, TimeSpan duration, CancellationToken cancellationToken)
-    {
-        PauseAnswer answer = await member.PauseReplicationAsync(peer, duration, cancellationToken).ConfigureAwait(false);
-        return answer is ReplicationNotPaused { Outcome: PauseOutcome.NotLeader, LeaderAddress: { } leader }
-            ? await (await AtAsync(leader, cancellationToken).ConfigureAwait(false))
-                .PauseReplicationAsync(peer, duration, cancellationToken).ConfigureAwait(false)
-            : answer;
-    }
+    public Task<PauseAnswer> PauseReplicationAsync(NodeId peer, TimeSpan duration, CancellationToken cancellationToken) =>
+        AskAsync(stream => stream.PauseReplicationAsync(peer, duration, cancellationToken), cancellationToken);
 
     public Task<SnapshotAnswer> TakeSnapshotAsync(CancellationToken cancellationToken) => member.TakeSnapshotAsync(cancellationToken);
 
@@ -54,23 +31,30 @@ internal sealed class LeaderOrMemberOperator(RaftAdmin admin, RaftStream member)
 
     public Task StepDownAsync(CancellationToken cancellationToken) => member.StepDownAsync(cancellationToken);
 
-    public async Task<RepairAnswer> SkipEntryAsync(LogIndex index, bool confirm, CancellationToken cancellationToken)
-    {
-        RepairAnswer answer = await member.SkipEntryAsync(index, confirm, cancellationToken).ConfigureAwait(false);
-        return answer.LeaderAddress is { } leader
-            ? await (await AtAsync(leader, cancellationToken).ConfigureAwait(false))
-                .SkipEntryAsync(index, confirm, cancellationToken).ConfigureAwait(false)
-            : answer;
-    }
+    public Task<RepairAnswer> SkipEntryAsync(LogIndex index, bool confirm, CancellationToken cancellationToken) =>
+        AskAsync(stream => stream.SkipEntryAsync(index, confirm, cancellationToken), cancellationToken);
 
     public Task<RepairAnswer> RebuildAsync(TimeSpan? timeout, CancellationToken cancellationToken) =>
         member.RebuildAsync(timeout, cancellationToken);
 
-    private async Task<IStreamOperator> AtAsync(string leader, CancellationToken cancellationToken)
+    private static string? RedirectOf(object? answer) => answer switch
     {
+        MembershipNotChanged { Refusal: ChangeRefusal.NotLeader } refused => refused.LeaderAddress,
+        LeadershipNotTransferred { Outcome: TransferOutcome.NotLeader } refused => refused.LeaderAddress,
+        ReplicationNotPaused { Outcome: PauseOutcome.NotLeader } refused => refused.LeaderAddress,
+        _ => (answer as RepairAnswer)?.LeaderAddress,
+    };
+
+    private async Task<T> AskAsync<T>(Func<IStreamOperator, Task<T>> ask, CancellationToken token)
+    {
+        T answer = await ask(member).ConfigureAwait(false);
+        if (RedirectOf(answer) is not { } leader)
+        {
+            return answer;
+        }
+
         string system = admin.Channel.System.Name;
-        await admin.Channel.CheckLeaderAsync(leader, system, $"{Id}", ClusterIdentities.Of([member]), cancellationToken)
-            .ConfigureAwait(false);
-        return admin.OperatorAt(leader, system, Id);
+        await admin.Channel.CheckLeaderAsync(leader, system, $"{Id}", ClusterIdentities.Of([member]), token).ConfigureAwait(false);
+        return await ask(admin.OperatorAt(leader, system, Id)).ConfigureAwait(false);
     }
 }

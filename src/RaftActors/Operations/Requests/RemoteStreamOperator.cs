@@ -4,14 +4,7 @@ using RaftActors.Internal.Operations.Nodes;
 
 namespace RaftActors.Internal.Operations.Requests;
 
-/// <summary>
-/// A stream on another node, for operators: each request is a line of words (<see cref="AdminVerbs"/>), its answer a JSON object.
-/// </summary>
-/// <param name="channel">Who asks.</param>
-/// <param name="node">Where the node listens.</param>
-/// <param name="system">The name of its ActorSystem.</param>
-/// <param name="stream">The stream.</param>
-/// <param name="defaultTimeout">How long to wait for an answer in calls without a timeout of their own; null for the default.</param>
+/// <summary>Operates a stream on another node: each request is a line of words (<see cref="AdminVerbs"/>), its answer JSON.</summary>
 internal sealed class RemoteStreamOperator(
     AdminChannel channel, string node, string system, StreamId stream, TimeSpan? defaultTimeout) : IStreamOperator
 {

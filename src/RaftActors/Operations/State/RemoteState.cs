@@ -58,7 +58,7 @@ internal sealed class RemoteState(AdminChannel channel, string node, string syst
             }
 
             isRepeated = true;
-            await Task.Delay(StateCalls.MaxWait, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await Task.Delay(LongRequest.MaxWait, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
 
         return outcome.Kind is StateOutcomeKind.Done ? new(new LogIndex(outcome.Index), outcome.Text)
@@ -83,18 +83,45 @@ internal sealed class RemoteState(AdminChannel channel, string node, string syst
             }
         }
 
+        (byte[]? data, int received, int polls) = (null, 0, 0);
+        TimeSpan late = channel.System.Scheduler.MonotonicClock + TimeSpan.FromMilliseconds(request.Milliseconds) + Margin;
         try
         {
-            return await RunAsync(call, request, cancellationToken).ConfigureAwait(false);
+            AdminReply last = await LongRequest.PollAsync(PollAsync, reply => new(Take(reply))).ConfigureAwait(false);
+            return !last.Accepted ? new(StateOutcomeKind.Unknown, StateCalls.Explain(node, last))
+                : last.Lines is [var outcome, _, ..] ? JsonSerializer.Deserialize<StateOutcome>(outcome)! with { Data = data }
+                : new(StateOutcomeKind.Unknown, $"{node} has not finished in time.");
         }
-        catch (NodeUnreachableException) when (request.Action != StateAction.Change)
+        catch (NodeUnreachableException)
         {
-            throw new NodeUnreachableException($"{node} has stopped answering.");
+            string why = $"{node} has stopped answering.";
+            return request.Action == StateAction.Change ? new(StateOutcomeKind.Unknown, why) : throw new NodeUnreachableException(why);
         }
-        catch (Exception e) when (request.Action == StateAction.Change && e is NodeUnreachableException or OperationCanceledException)
+        catch (OperationCanceledException)
         {
-            string why = e is OperationCanceledException ? "It was interrupted." : $"{node} has stopped answering.";
-            return new(StateOutcomeKind.Unknown, why);
+            // Ends the call now. Otherwise the node would work on until its idle timeout.
+            Task ended = AskAsync($"end {call}", CancellationToken.None);
+            await ended.WaitAsync(Margin, CancellationToken.None).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            if (request.Action != StateAction.Change)
+            {
+                throw;
+            }
+
+            return new(StateOutcomeKind.Unknown, "It was interrupted.");
+        }
+
+        Task<AdminReply> PollAsync() =>
+            AskAsync(polls++ == 0 ? $"run {call} {JsonSerializer.Serialize(request)}" : $"get {call} {received}", cancellationToken);
+
+        bool Take(AdminReply reply)
+        {
+            if (reply.Lines is not [_, var length, ..])
+            {
+                return channel.System.Scheduler.MonotonicClock > late;
+            }
+
+            reply.Data.CopyTo((data ??= new byte[int.Parse(length, CultureInfo.InvariantCulture)]).AsMemory(received));
+            return (received += reply.Data.Length) == data.Length;
         }
     }
 
@@ -124,49 +151,11 @@ internal sealed class RemoteState(AdminChannel channel, string node, string syst
         }
     }
 
-    private async Task<StateOutcome> RunAsync(string call, StateRequest request, CancellationToken cancellationToken)
-    {
-        (byte[]? data, int at) = (null, 0);
-        TimeSpan late = channel.System.Scheduler.MonotonicClock + TimeSpan.FromMilliseconds(request.Milliseconds) + Margin;
-        try
-        {
-            for (string words = $"run {call} {JsonSerializer.Serialize(request)}"; ; words = $"get {call} {at}")
-            {
-                AdminReply reply = await AskAsync(words, cancellationToken).ConfigureAwait(false);
-                if (!reply.Accepted)
-                {
-                    return new(StateOutcomeKind.Unknown, StateCalls.Explain(node, reply));
-                }
-
-                if (reply.Lines is [] && channel.System.Scheduler.MonotonicClock > late)
-                {
-                    return new(StateOutcomeKind.Unknown, $"{node} has not finished in time.");
-                }
-
-                if (reply.Lines is [var outcome, var length, ..])
-                {
-                    reply.Data.CopyTo((data ??= new byte[int.Parse(length, CultureInfo.InvariantCulture)]).AsMemory(at));
-                    if ((at += reply.Data.Length) == data.Length)
-                    {
-                        return JsonSerializer.Deserialize<StateOutcome>(outcome)! with { Data = data };
-                    }
-                }
-            }
-        }
-        catch (OperationCanceledException)
-        {
-            // Without this, the node would notice a few seconds later.
-            Task ended = AskAsync($"end {call}", CancellationToken.None);
-            await ended.WaitAsync(Margin, CancellationToken.None).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            throw;
-        }
-    }
-
     private async Task<AdminReply> AskAsync(string words, CancellationToken cancellationToken)
     {
         long began = Stopwatch.GetTimestamp();
         AdminReply reply = await channel
-            .SendAsync(node, system, $"{StateCalls.Verb} {words}", StateCalls.MaxWait + Margin, cancellationToken).ConfigureAwait(false);
+            .SendAsync(node, system, $"{StateCalls.Verb} {words}", LongRequest.MaxWait + Margin, cancellationToken).ConfigureAwait(false);
 
         // The node's idle time spans the end of one step and the start of the next.
         if (Stopwatch.GetElapsedTime(began) >= StateCalls.IdleTimeout / 2)

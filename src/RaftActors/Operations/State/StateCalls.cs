@@ -1,27 +1,22 @@
-using System.Collections.Concurrent;
-using System.Globalization;
 using System.Text.Json;
 using Akka.Actor;
 using RaftActors.Administration;
-using RaftActors.Internal.Operations.Requests;
+using RaftActors.Internal.Operations.Nodes;
 
 namespace RaftActors.Internal.Operations.State;
 
-/// <summary>The reads and changes of states that operators are making through this node. Thread-safe.</summary>
+/// <summary>Serves operators' reads and changes of states through this node, each as a <see cref="LongRequest"/>. Thread-safe.</summary>
 /// <remarks>
 /// The sender names its call. <c>state put CALL OFFSET BASE64</c> appends to its bytes, and <c>state run CALL JSON</c> starts the
 /// <see cref="StateRequest"/>. That and <c>state get CALL OFFSET</c> are answered with no line while it runs, and then with two: the
 /// <see cref="StateOutcome"/>, and the length of the answer, of which the reply's data is a piece. The last piece, <c>state end CALL</c> or
-/// silence ends the call. <c>state where STREAM</c> is for the <see cref="StateRouter"/>.
+/// silence ends the call. <c>state where STREAM</c> is answered with a <see cref="StreamPlace"/>.
 /// </remarks>
 internal sealed class StateCalls(RaftStreams streams)
 {
     public const string Verb = "state";
 
-    /// <summary>A request is answered within this time, with or without an outcome.</summary>
-    public static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(1);
-
-    /// <summary>A call is dropped after this time without a request, also if it is this node that was frozen.</summary>
+    /// <summary>A call is dropped after this time without a request. Release 0.5.0 drops it also if it was frozen itself.</summary>
     public static readonly TimeSpan IdleTimeout = TimeSpan.FromSeconds(10);
 
     private const int MaxOpen = 16;
@@ -33,53 +28,46 @@ internal sealed class StateCalls(RaftStreams streams)
     private const int MaxText = 600;
 
     private static readonly AdminReply Accepted = new(true, []);
+    private static readonly AdminReply Dropped = new(false, ["it has restarted, or has dropped the request because its sender was silent"]);
 
-    private readonly ConcurrentDictionary<string, Call> _open = new(StringComparer.Ordinal);
+    private readonly OpenRequests<Call> _open = new(streams.ActorSystem.Scheduler, MaxOpen, IdleTimeout);
 
-    /// <summary>A refusal in words. That of an earlier release repeats the request, and so the data.</summary>
-    public static string Explain(string node, AdminReply refusal) => AdminVerbs.IsNotKnown(refusal)
+    /// <summary>Explains a refusal. That of an earlier release is not quoted, because it repeats the request with its data.</summary>
+    public static string Explain(string node, AdminReply refusal) => AdminWords.IsNotKnown(refusal)
         ? $"{node} runs RaftActors 0.4.0 or earlier. Upgrade all nodes."
         : $"{node} refused: {string.Join(' ', refusal.Lines)}";
 
     /// <summary>Only the supervisor calls it, so the words of one call arrive one after the other.</summary>
     public Task<AdminReply> RunAsync(string[] words, Address? sender) => words switch
     {
-        ["where", .. var stream] => Task.FromResult(StateRouter.Describe(streams, string.Join(' ', stream))),
+        ["where", .. var stream] => Task.FromResult(StreamPlace.Describe(streams, string.Join(' ', stream))),
         ["put", var id, var offset, var piece] => Task.FromResult(Put(id, offset, Convert.FromBase64String(piece))),
-        ["end", var id] => Task.FromResult(End(id)),
-        ["run" or "get", var id, ..] when !_open.ContainsKey(id) => Task.FromResult(Dropped()),
-        ["run", var id, .. var json] when _open.TryGetValue(id, out Call? call) => Start(id, call, string.Join(' ', json), sender),
-        ["get", var id, var offset] when _open.TryGetValue(id, out Call? call) && call.Outcome is not null
-            && int.TryParse(offset, NumberStyles.None, CultureInfo.InvariantCulture, out int at) => GetAsync(id, call, at),
-        _ => AdminVerbs.Malformed,
+        ["end", var id] => Task.FromResult(_open.Close(id)),
+        ["run" or "get", var id, ..] when _open.Find(id) is null => Task.FromResult(Dropped),
+        ["run", var id, .. var json] when _open.Find(id) is { } call => Start(id, call, string.Join(' ', json), sender),
+        ["get", var id, var offset] when _open.Find(id) is { Outcome: not null } call && AdminWords.Number<int>(offset) is { } at =>
+            GetAsync(id, call, at),
+        _ => AdminWords.Malformed,
     };
-
-    private static AdminReply Dropped() => new(false, ["it has restarted, or has dropped the request because its sender was silent"]);
 
     private AdminReply Put(string id, string offset, byte[] piece)
     {
-        if (offset == "0" && !_open.ContainsKey(id))
+        if (offset == "0" && (_open.Find(id) ?? _open.Open(id, () => new Call())) is null)
         {
-            if (_open.Count >= MaxOpen)
-            {
-                return new(false, [$"{MaxOpen} requests of operators are running on it already. Try again later"]);
-            }
-
-            _open[id] = new Call(TimeProvider.System.CreateTimer(_ => End(id), null, IdleTimeout, Timeout.InfiniteTimeSpan));
+            return AdminWords.Refusal($"{MaxOpen} requests of operators are running on it already. Try again later");
         }
 
-        if (!_open.TryGetValue(id, out Call? call) || call.Outcome is not null || offset != $"{call.Bytes.Length}")
+        if (_open.Find(id) is not { Outcome: null } call || offset != $"{call.Bytes.Length}")
         {
-            return Dropped();
+            return Dropped;
         }
 
         if (call.Bytes.Length + piece.Length > MaxRequestBytes)
         {
-            End(id);
-            return new(false, [$"a request may have at most {MaxRequestBytes >> 20} MiB"]);
+            _open.Close(id);
+            return AdminWords.Refusal($"a request may have at most {MaxRequestBytes >> 20} MiB");
         }
 
-        call.Idle.Change(IdleTimeout, Timeout.InfiniteTimeSpan);
         call.Bytes.Write(piece);
         return Accepted;
     }
@@ -89,10 +77,10 @@ internal sealed class StateCalls(RaftStreams streams)
         if (JsonSerializer.Deserialize<StateRequest>(json) is not { Stream: not null, Key: not null, Who: not null } request
             || !Enum.IsDefined(request.Action) || (request.Action == StateAction.Change && StateRequest.DateOf(request.Key) is null))
         {
-            return AdminVerbs.Malformed;
+            return AdminWords.Malformed;
         }
 
-        StateRouter router = new(streams, request with { Who = $"{Plain(request.Who)} through {AdminVerbs.Identify(streams, sender)}" });
+        StateRouter router = new(streams, request with { Who = $"{Plain(request.Who)} through {AdminWords.Identify(streams, sender)}" });
         call.Outcome ??= router.RunAsync(call.Bytes.GetBuffer().AsMemory(0, (int)call.Bytes.Length), call.Ending.Token);
         return GetAsync(id, call, 0);
 
@@ -101,8 +89,7 @@ internal sealed class StateCalls(RaftStreams streams)
 
     private async Task<AdminReply> GetAsync(string id, Call call, int at)
     {
-        call.Idle.Change(IdleTimeout, Timeout.InfiniteTimeSpan);
-        Task waited = call.Outcome!.WaitAsync(MaxWait, CancellationToken.None);
+        Task waited = call.Outcome!.WaitAsync(LongRequest.MaxWait, CancellationToken.None);
         await waited.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         if (!call.Outcome.IsCompleted)
         {
@@ -114,7 +101,7 @@ internal sealed class StateCalls(RaftStreams streams)
         int piece = Math.Min(rest.Length, Math.Min(PieceBytes, streams.Environment.Transport.MaxFrameBytes - ReplyBytes));
         if (piece == rest.Length)
         {
-            End(id);
+            _open.Close(id);
         }
 
         // SQLite's messages may quote a value of any length.
@@ -122,23 +109,15 @@ internal sealed class StateCalls(RaftStreams streams)
         return new(true, [JsonSerializer.Serialize(outcome), $"{outcome.Data.Length}"]) { Data = rest[..piece] };
     }
 
-    private AdminReply End(string id)
-    {
-        if (_open.TryRemove(id, out Call? call))
-        {
-            call.Idle.Dispose();
-            call.Ending.Cancel();
-        }
-
-        return Accepted;
-    }
-
-    private sealed record Call(ITimer Idle)
+    private sealed class Call : IDisposable
     {
         public MemoryStream Bytes { get; } = new();
 
         public CancellationTokenSource Ending { get; } = new();
 
         public Task<StateOutcome>? Outcome { get; set; }
+
+        // Asynchronously, so that the request's continuations do not run on the scheduler's thread.
+        public void Dispose() => _ = Ending.CancelAsync();
     }
 }

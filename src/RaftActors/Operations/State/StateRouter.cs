@@ -1,4 +1,3 @@
-using System.Globalization;
 using Akka.Actor;
 using Akka.Event;
 using RaftActors.Administration;
@@ -6,7 +5,6 @@ using RaftActors.Internal.Configuration;
 using RaftActors.Internal.Diagnostics;
 using RaftActors.Internal.Diagnostics.LogLines;
 using RaftActors.Internal.Operations.Nodes;
-using RaftActors.Internal.Operations.Requests;
 
 namespace RaftActors.Internal.Operations.State;
 
@@ -17,7 +15,6 @@ namespace RaftActors.Internal.Operations.State;
 [LogCategory("RaftActors.Administration")]
 internal sealed class StateRouter(RaftStreams node, StateRequest request)
 {
-    private const string Leads = "leads";
     private const int MaxListed = 10;
 
     private static readonly TimeSpan AskTimeout = TimeSpan.FromSeconds(3);
@@ -31,13 +28,9 @@ internal sealed class StateRouter(RaftStreams node, StateRequest request)
 
     private TimeSpan Left => _deadline - node.Environment.Clock.Now;
 
-    private bool IsChange => _request.Action == StateAction.Change;
+    private RaftStream? Local => AdminWords.FindStream(node, _request.Stream);
 
-    /// <summary>No line if the stream does not run here; otherwise its id, its label, whether this member leads, and identities.</summary>
-    public static AdminReply Describe(RaftStreams node, string stream) => new(true, Find(node, stream) is { } found
-        ? [$"{found.Id}", found.Definition.Label, found.LeadingTerm == Term.Zero ? "" : Leads,
-            string.Join(' ', ClusterIdentities.Of(node, found))]
-        : []);
+    private bool IsChange => _request.Action == StateAction.Change;
 
     public async Task<StateOutcome> RunAsync(ReadOnlyMemory<byte> bytes, CancellationToken ending)
     {
@@ -47,7 +40,7 @@ internal sealed class StateRouter(RaftStreams node, StateRequest request)
         }
 
         ILoggingAdapter log = Logging.GetLogger(node.ActorSystem, typeof(StateRouter));
-        OperatorLogLines.Requested(log, _request.Who, Find(node, _label)?.Definition.Label ?? _label.ReplaceLineEndings(" "), _request.Key);
+        OperatorLogLines.Requested(log, _request.Who, Local?.Definition.Label ?? _label.ReplaceLineEndings(" "), _request.Key);
         StateOutcome outcome = await RouteAsync(bytes, ending).ConfigureAwait(false);
         if (outcome.Kind == StateOutcomeKind.Done)
         {
@@ -62,19 +55,6 @@ internal sealed class StateRouter(RaftStreams node, StateRequest request)
         return outcome;
     }
 
-    private static RaftStream? Find(RaftStreams node, string stream) =>
-        uint.TryParse(stream, NumberStyles.None, CultureInfo.InvariantCulture, out uint id)
-        && node.TryGetStream(new StreamId(id), out RaftStream? found) ? found : node.All.FirstOrDefault(s => s.Definition.Name == stream);
-
-    private bool IsForeign(Place place)
-    {
-        string[] own = ClusterIdentities.Of(node, Find(node, _request.Stream));
-        string[] theirs = place.Lines[3].Split(' ');
-        return ClusterIdentities.Differ(own, theirs, place.Lines[0]) || (node.Settings.Nodes.Values.Contains(place.Address)
-            ? ClusterIdentities.Conflict(own, theirs)
-            : !own.Intersect(theirs).Any());
-    }
-
     private async Task<StateOutcome> RouteAsync(ReadOnlyMemory<byte> bytes, CancellationToken ending)
     {
         HashSet<string?> tried = [];
@@ -83,10 +63,10 @@ internal sealed class StateRouter(RaftStreams node, StateRequest request)
         while (Left > TimeSpan.Zero && !ending.IsCancellationRequested)
         {
             (Place? place, StateOutcome? refusal) = await ChooseAsync(tried).ConfigureAwait(false);
-            if (place is not null)
+            if (place is { Stream: { } found })
             {
-                // By id from now on: a tenant of the same name that is created meanwhile would not know the key.
-                (_request, _label) = (_request with { Stream = place.Lines[0] }, place.Lines[1]);
+                // Later attempts go by the id, because a tenant that is created meanwhile under the same name would not know the key.
+                (_request, _label) = (_request with { Stream = found.Id }, found.Label);
                 tried.Add(place.Address);
                 outcome = await AttemptAsync(place.Address, bytes, ending).ConfigureAwait(false);
                 isInDoubt |= IsChange && outcome.Kind == StateOutcomeKind.Unknown;
@@ -120,7 +100,7 @@ internal sealed class StateRouter(RaftStreams node, StateRequest request)
             return address is not null
                 ? await new RemoteState(new AdminChannel(node.ActorSystem), address, node.ActorSystem.Name, _request.Stream, left)
                     .SendAsync(relayed, bytes, ending).ConfigureAwait(false)
-                : Find(node, _request.Stream) is not { } member ? new(StateOutcomeKind.Unavailable, $"Stream {_label} has stopped.")
+                : Local is not { } member ? new(StateOutcomeKind.Unavailable, $"Stream {_label} has stopped.")
                 : IsChange ? await LocalState.ChangeAsync(member, _request, bytes, left).ConfigureAwait(false)
                 : await LocalState.ReadAsync(member, _request, bytes, left, ending).ConfigureAwait(false);
         }
@@ -130,20 +110,17 @@ internal sealed class StateRouter(RaftStreams node, StateRequest request)
         }
     }
 
-    /// <summary>The best member that has not been tried; or why there will be none; or neither, if waiting may help.</summary>
+    /// <summary>Returns the best untried member, or else a refusal if there will be none. Both are null if waiting may help.</summary>
     private async Task<(Place?, StateOutcome?)> ChooseAsync(HashSet<string?> tried)
     {
-        List<Place> places = [new(null, Describe(node, _request.Stream))];
+        List<Place> places = [new(null, StreamPlace.Describe(node, _request.Stream))];
         if (_request.IsRelayed || IsBest(places[0]))
         {
             return (places[0].HasStream ? places[0] : null, null);
         }
 
-        Member[] members = await AdminVerbs.MembersAsync(node, Find(node, _request.Stream)).ConfigureAwait(false);
-        IEnumerable<string> addresses = node.Settings.Nodes.Select(n => (Id: n.Key, Address: n.Value))
-            .Concat(members.Concat(node.All.Where(s => s.Definition.IsDeclared).SelectMany(s => s.Definition.Members))
-                .Select(m => (m.Id, m.Address)))
-            .Where(n => n.Id != node.Settings.NodeId && PeerAddress.IsValid(n.Address)).Select(n => n.Address).Distinct();
+        NodeDirectory directory = NodeDirectory.Of(node, await NodeDirectory.ReadMembersAsync(node, Local).ConfigureAwait(false));
+        IEnumerable<string> addresses = directory.PeersOf(node.Settings.NodeId).Select(m => m.Address).Distinct();
         await foreach (Task<Place> answer in Task.WhenEach(addresses.Select(AskAsync)).ConfigureAwait(false))
         {
             places.Add(await answer.ConfigureAwait(false));
@@ -160,7 +137,7 @@ internal sealed class StateRouter(RaftStreams node, StateRequest request)
 
         bool IsUntried(Place place) => place.HasStream && !tried.Contains(place.Address);
 
-        bool IsBest(Place place) => IsUntried(place) && (_request.Action == StateAction.Read || (place.Lines[2] == Leads) == IsChange);
+        bool IsBest(Place place) => IsUntried(place) && (_request.Action == StateAction.Read || place.Stream!.IsLeader == IsChange);
     }
 
     private StateOutcome NotFound(List<Place> places)
@@ -178,10 +155,13 @@ internal sealed class StateRouter(RaftStreams node, StateRequest request)
         ExtendedActorSystem system = node.ActorSystem;
         try
         {
-            AdminRequest question = new($"{StateCalls.Verb} where {_request.Stream}");
+            AdminRequest question = new(StreamPlace.Request(_request.Stream));
             ActorSelection other = system.ActorSelection($"{PeerAddress.Resolve(address, system.Provider.DefaultAddress)}/user/raft");
             Place place = new(address, await other.Ask<AdminReply>(question, AskTimeout).ConfigureAwait(false));
-            return place.HasStream && IsForeign(place) ? new(address, null) : place;
+            bool isForeign = place.Stream is { } found
+                && (ClusterIdentities.IsForeign(ClusterIdentities.Of(node, Local), found.Identities, id => id == found.Id)
+                    ?? !node.Settings.Nodes.ContainsValue(address));
+            return isForeign ? new(address, null) : place;
         }
         catch (AskTimeoutException)
         {
@@ -189,11 +169,11 @@ internal sealed class StateRouter(RaftStreams node, StateRequest request)
         }
     }
 
-    /// <summary>What a node has said about the stream; the address of this one is null.</summary>
+    /// <summary>A node's reply about the stream. The address is null for this node, and the reply for a silent or foreign one.</summary>
     private sealed record Place(string? Address, AdminReply? Reply)
     {
-        public bool HasStream => Reply is { Accepted: true, Lines.Count: >= 4 };
+        public StreamPlace? Stream { get; } = StreamPlace.Read(Reply);
 
-        public IReadOnlyList<string> Lines => Reply!.Lines;
+        public bool HasStream => Stream is not null;
     }
 }

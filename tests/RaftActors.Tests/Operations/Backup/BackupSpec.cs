@@ -164,22 +164,22 @@ public sealed class BackupSpec
             reply = await ReadSomeAsync(id, file);
         }
         while (reply.Lines[1] != BackupRequests.Last);
-        await AskAsync(BackupRequests.End(id));
+        await AskAsync($"backup end {id}");
         file.Position = 0;
         Assert.True(Assert.Single(await new BackupReader(file, "download", null).ReadToEndAsync(default)).LastIndex < newest);
         await Poll.UntilAsync(async () => await storage.NewestBelowAsync(newest) == LogIndex.Zero);
 
-        streams.Backups.IdleTimeout = TimeSpan.FromSeconds(2);
+        streams.Backups.Downloads.IdleTimeout = TimeSpan.FromSeconds(2);
         (id, file) = await BeginAsync();
         newest = await SnapshotTwiceAsync();
         await Poll.UntilAsync(async () => await storage.NewestBelowAsync(newest) == LogIndex.Zero);
-        Assert.Contains("nobody read it", (await AskAsync(BackupRequests.Read(id, 1))).Lines[0], StringComparison.Ordinal);
+        Assert.Contains("nobody read it", (await AskAsync($"backup read {id} 1")).Lines[0], StringComparison.Ordinal);
 
         Task<AdminReply> AskAsync(string verb) => streams.Supervisor.Ask<AdminReply>(new AdminRequest(verb));
 
         async Task<AdminReply> ReadSomeAsync(string backup, MemoryStream to)
         {
-            AdminReply part = await AskAsync(BackupRequests.Read(backup, 100_000));
+            AdminReply part = await AskAsync($"backup read {backup} 100000");
             Assert.True(part.Accepted, part.Lines[0]);
             to.Write(part.Data.Span);
             return part;
@@ -187,7 +187,7 @@ public sealed class BackupSpec
 
         async Task<(string, MemoryStream)> BeginAsync()
         {
-            (string backup, MemoryStream to) = ((await AskAsync(BackupRequests.Begin(null))).Lines[0], new MemoryStream());
+            (string backup, MemoryStream to) = ((await AskAsync("backup begin cluster")).Lines[0], new MemoryStream());
             await Poll.UntilAsync(() => ReadSomeAsync(backup, to), _ => to.Length > 1000);
             return (backup, to);
         }
@@ -214,10 +214,10 @@ public sealed class BackupSpec
         AdminReply[] begun = await Task.WhenAll(Enumerable.Range(0, 5).Select(_ => BeginAsync()));
 
         Assert.Contains("4 backups are running", Assert.Single(begun, r => !r.Accepted).Lines[0], StringComparison.Ordinal);
-        await node.Ask<AdminReply>(new AdminRequest(BackupRequests.End(begun[0].Lines[0])));
+        await node.Ask<AdminReply>(new AdminRequest($"backup end {begun[0].Lines[0]}"));
         Assert.True((await BeginAsync()).Accepted);
 
-        Task<AdminReply> BeginAsync() => node.Ask<AdminReply>(new AdminRequest(BackupRequests.Begin(null)));
+        Task<AdminReply> BeginAsync() => node.Ask<AdminReply>(new AdminRequest("backup begin cluster"));
     }
 
     [Fact]

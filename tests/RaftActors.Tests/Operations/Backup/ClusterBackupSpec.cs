@@ -118,7 +118,7 @@ public sealed class ClusterBackupSpec
         older.ActorOf(
             raft => raft.Receive<AdminRequest>((request, context) =>
             {
-                bool isNew = request.Verb == BackupRequests.Begin(null) || request.Verb == AdminRequest.Probe;
+                bool isNew = request.Verb == "backup begin cluster" || request.Verb == AdminRequest.Probe;
                 _ = (isNew ? Task.FromResult(refusal) : RaftStreams.Get(system).Supervisor.Ask<AdminReply>(request)).PipeTo(context.Sender);
             }),
             "raft");

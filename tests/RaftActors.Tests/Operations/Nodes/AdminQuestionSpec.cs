@@ -114,7 +114,8 @@ public sealed class AdminQuestionSpec : Akka.TestKit.Xunit2.TestKit
 
     private void Ask(ActorSelection node)
     {
-        _question = ActorOfAsTestActorRef<AdminQuestion>(AdminQuestion.Props(node, Peer, "verb", Timeout, _answer).WithDispatcher(CallingThreadDispatcher.Id));
+        Props question = Props.Create(() => new AdminQuestion(node, Peer, "verb", Timeout, _answer, TimeSpan.Zero));
+        _question = ActorOfAsTestActorRef<AdminQuestion>(question.WithDispatcher(CallingThreadDispatcher.Id));
         Watch(_question);
     }
 
