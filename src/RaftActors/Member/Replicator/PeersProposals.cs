@@ -87,11 +87,6 @@ internal sealed class PeersProposals(TokenWindow seen, int maxFrameBytes, int la
     /// <summary>The answers that share the next frame; null when there are none. <see cref="Sent"/> lets go of them.</summary>
     public List<(ulong Token, ProposalAnswer Answer)>? NextFrame()
     {
-        if (_answers.Count == 0)
-        {
-            return null;
-        }
-
         long bytes = 0;
         int count = 0;
         for (; count < _answers.Count; count++)
@@ -105,7 +100,7 @@ internal sealed class PeersProposals(TokenWindow seen, int maxFrameBytes, int la
             bytes += size;
         }
 
-        return _answers[..count];
+        return count == 0 ? null : _answers[..count];
     }
 
     public void Sent(int answers) => _answers.RemoveRange(0, answers);

@@ -150,7 +150,7 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
         switch (message)
         {
             case InboundFrame inbound:
-                Take(inbound.Frame, whole: false);
+                Receive(inbound.Frame);
                 break;
             case AppendEntries { Batches.Count: > 0 } append:
                 Send(append, null);
@@ -299,18 +299,29 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
         _connection.Send(frame);
     }
 
-    private void Take(PeerFrame frame, bool whole)
+    private void Receive(PeerFrame frame)
+    {
+        if (Take(frame, whole: false) is { } error)
+        {
+            _environment.Traffic.BadFrame();
+            if (_badFrames.MayWrite(Now, out long suppressed))
+            {
+                LogLines.BadFrame(_log, $"node {_peer} (stream {_link.Id})", error, suppressed);
+            }
+        }
+    }
+
+    /// <returns>What is wrong with the frame; null when nothing is. The methods for each type of frame return the same.</returns>
+    private string? Take(PeerFrame frame, bool whole)
     {
         if (!PeerFrameHeader.TryRead(frame.Bytes, out PeerFrameHeader header, out ReadOnlyMemory<byte> body, out string? error))
         {
-            Refuse(error);
-            return;
+            return error;
         }
 
         if (!header.IsBetween(_link.Id, _peer, _link.Self))
         {
-            Refuse($"it is from node {header.Source} to node {header.Destination} in stream {header.Stream}");
-            return;
+            return $"it is from node {header.Source} to node {header.Destination} in stream {header.Stream}";
         }
 
         if (!whole && !_connection.IsPeer(Sender))
@@ -322,15 +333,13 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
                 Context.Parent.Tell(new SpeaksFromElsewhere(_peer, address, identity.Incarnation, namesStream));
             }
 
-            Refuse($"it came from {Sender.Path.Address}, which is not where node {_peer} is");
-            return;
+            return $"it came from {Sender.Path.Address}, which is not where node {_peer} is";
         }
 
         if (IsOfApplication(header.Type) && header.Identity.Stream.IsAnotherThan(Identity.Stream))
         {
             // The core judges, and says, what the members themselves say to each other.
-            Refuse($"it belongs to another stream with this number, identity {header.Identity.Stream}; this one is {Identity.Stream}");
-            return;
+            return $"it belongs to another stream with this number, identity {header.Identity.Stream}; this one is {Identity.Stream}";
         }
 
         // Anyone who speaks can be reached, whatever the transport said before.
@@ -341,32 +350,23 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
         switch (header.Type)
         {
             case PeerFrameType.Traces:
-                TakeTraces(header, body.Span);
-                break;
+                return TakeTraces(header, body.Span);
             case var type when ProposalForwarder.Handles(type):
-                if (_forwarder.Take(header, body, Now) is { } wrong)
-                {
-                    Refuse(wrong);
-                }
-
-                break;
+                return _forwarder.Take(header, body, Now);
             case PeerFrameType.Replica when ReplicaBody.TryDecode(body, out ReplicaMessage? said):
                 Context.Parent.Tell(said is StateBlockWanted or StateBlock
                     ? new BlockMessageReceived(_peer, said)
                     : new ReplicaEnvelope(_peer, header.Term, said));
-                break;
+                return null;
             case PeerFrameType.UserMessage:
-                TakeUserMessage(body);
-                break;
+                return TakeUserMessage(body);
             case PeerFrameType.Fragment when !whole:
-                TakeFragment(body);
-                break;
+                return TakeFragment(body);
             case PeerFrameType.Compressed:
-                TakeCompressed(body);
-                break;
+                return TakeCompressed(body);
             case PeerFrameType.FragmentReceived:
                 OnFragmentReceived();
-                break;
+                return null;
             case PeerFrameType.UnknownStream:
                 _forwarder.OnPeerStopped();
                 if (_lack.Lasts(Now) && _lacking.MayWrite(Now, out long suppressed))
@@ -374,71 +374,68 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
                     LogLines.PeerLacksStream(_log, _link.Id, _link.Self, _peer, suppressed);
                 }
 
-                break;
+                return null;
             default:
-                if (PeerBody.TryDecode(header, body, out PeerMessage? message, out error, MaxPlainBytes))
-                {
-                    if (message is ReadIndexReply reply && _forwarder.TakeProbeReply(reply))
-                    {
-                        break;
-                    }
-
-                    _can = _can.After(message, body.Span);
-                    Context.Parent.Tell(header.ToInput(message));
-                    if (message is AppendEntriesReply { Accepted: true } && _peerRun != (header.Term, PeerBody.RunOf(body.Span)))
-                    {
-                        _peerRun = (header.Term, PeerBody.RunOf(body.Span));
-                        Context.Parent.Tell(new PeerSeen(_peer, IsOld: _peerRun.Run == 0));
-                    }
-                }
-                else
-                {
-                    Refuse(error);
-                }
-
-                break;
+                return TakeMessage(header, body);
         }
     }
 
     private static bool IsOfApplication(PeerFrameType type) =>
         ProposalForwarder.Handles(type) || type is PeerFrameType.UserMessage or PeerFrameType.Traces or PeerFrameType.Replica;
 
-    private void TakeFragment(ReadOnlyMemory<byte> body)
+    private string? TakeMessage(in PeerFrameHeader header, ReadOnlyMemory<byte> body)
+    {
+        if (!PeerBody.TryDecode(header, body, out PeerMessage? message, out string? error, MaxPlainBytes))
+        {
+            return error;
+        }
+
+        if (message is not ReadIndexReply reply || !_forwarder.TakeProbeReply(reply))
+        {
+            _can = _can.After(message, body.Span);
+            Context.Parent.Tell(header.ToInput(message));
+        }
+
+        if (message is AppendEntriesReply { Accepted: true } && _peerRun != (header.Term, PeerBody.RunOf(body.Span)))
+        {
+            _peerRun = (header.Term, PeerBody.RunOf(body.Span));
+            Context.Parent.Tell(new PeerSeen(_peer, IsOld: _peerRun.Run == 0));
+        }
+
+        return null;
+    }
+
+    private string? TakeFragment(ReadOnlyMemory<byte> body)
     {
         if (!_assembler.TryAdd(body.Span, out byte[]? complete, out string? error))
         {
-            Refuse(error);
-            return;
+            return error;
         }
 
         _link.Status.FragmentAt = Now;
         Transmit(Fragments.Acknowledge(body.Span, _link.Id, _link.Self, _peer));
-        if (complete is not null)
-        {
-            Take(new PeerFrame(complete), whole: true);
-        }
+        return complete is null ? null : Take(new PeerFrame(complete), whole: true);
     }
 
-    private void TakeCompressed(ReadOnlyMemory<byte> body)
+    private string? TakeCompressed(ReadOnlyMemory<byte> body)
     {
-        if (FramePacking.TryUnpack(body.Span, MaxPlainBytes, out PeerFrame? frame, out string? error))
+        if (!FramePacking.TryUnpack(body.Span, MaxPlainBytes, out PeerFrame? frame, out string? error))
         {
-            _can = _can with { ReadsCompressed = true };
-            Take(frame, whole: true);
+            return error;
         }
-        else
-        {
-            Refuse(error);
-        }
+
+        _can = _can with { ReadsCompressed = true };
+        return Take(frame, whole: true);
     }
 
-    private void TakeTraces(in PeerFrameHeader header, ReadOnlySpan<byte> body)
+    private string? TakeTraces(in PeerFrameHeader header, ReadOnlySpan<byte> body)
     {
         if (!TraceBody.TryDecode(body, out TracedWrite[]? writes, out string? error))
         {
-            Refuse(error);
+            return error;
         }
-        else if (header.Accepted)
+
+        if (header.Accepted)
         {
             Context.Parent.Tell(new TracedEntries(header.Term, writes));
         }
@@ -446,15 +443,18 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
         {
             _forwarder.Expect(writes);
         }
+
+        return null;
     }
 
-    private void TakeUserMessage(ReadOnlyMemory<byte> body)
+    private string? TakeUserMessage(ReadOnlyMemory<byte> body)
     {
         if (!UserMessageBody.TryDecode(body, out ulong token, out ReadOnlyMemory<byte> data, out string? error))
         {
-            Refuse(error);
+            return error;
         }
-        else if (_memory.Messages.Add(token))
+
+        if (_memory.Messages.Add(token))
         {
             ByteBudget room = _memory.Incoming;
             if (room.TryReserve(data.Length))
@@ -466,14 +466,7 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
                 _environment.Traffic.DroppedUserMessage();
             }
         }
-    }
 
-    private void Refuse(string error)
-    {
-        _environment.Traffic.BadFrame();
-        if (_badFrames.MayWrite(Now, out long suppressed))
-        {
-            LogLines.BadFrame(_log, $"node {_peer} (stream {_link.Id})", error, suppressed);
-        }
+        return null;
     }
 }
