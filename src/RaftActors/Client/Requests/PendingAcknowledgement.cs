@@ -6,6 +6,4 @@ internal abstract class PendingAcknowledgement : PendingRequest<Akka.Done>
     public void Done() => Answer(Akka.Done.Instance);
 
     public override void Abandon(string reason, RefusalCode code) => Done();
-
-    public override void TimeOut() => Done();
 }

@@ -61,8 +61,6 @@ internal sealed class PendingEntryRead(LogIndex index) : PendingRequest<Committe
     public LogIndex Index { get; } = index;
 
     public override void Abandon(string reason, RefusalCode code) => Answer(new CommittedEntryUnavailable(reason));
-
-    public override void TimeOut() => Answer(new CommittedEntryUnavailable("the request timed out"));
 }
 
 /// <summary>Asks a leader to step down.</summary>

@@ -7,8 +7,6 @@ internal sealed class PendingStoreSurvey : PendingRequest<PendingStoreSurvey.Fou
 {
     public override void Abandon(string reason, RefusalCode code) => Answer(null);
 
-    public override void TimeOut() => Answer(null);
-
     /// <param name="IsDeleting">Acknowledged deletions are still being carried out.</param>
     /// <param name="HasOtherEngine">The store's files cannot be purged.</param>
     /// <param name="HasKeys">There are idempotency keys, expired or not.</param>
@@ -52,8 +50,6 @@ internal sealed class PendingLogSurvey : PendingRequest<PendingLogSurvey.Found?>
     public bool Prunes { get; init; }
 
     public override void Abandon(string reason, RefusalCode code) => Answer(null);
-
-    public override void TimeOut() => Answer(null);
 
     /// <param name="Base">The log starts after this index.</param>
     /// <param name="IsRecorded">The journal has been told to delete the entries up to there.</param>

@@ -20,5 +20,7 @@ internal abstract class PendingRequest<TAnswer> : ClientRequest
         }
     }
 
+    public override void TimeOut() => Abandon("the request timed out", RefusalCode.Stopping);
+
     public override void Overload(string reason) => Abandon(reason, RefusalCode.Stopping);
 }

@@ -15,6 +15,4 @@ internal sealed class PendingSnapshot : PendingRequest<SnapshotAnswer>
     public Action<long>? OnCopied { get; init; }
 
     public override void Abandon(string reason, RefusalCode code) => Answer(new SnapshotFailed(reason));
-
-    public override void TimeOut() => Answer(new SnapshotFailed("the request timed out"));
 }

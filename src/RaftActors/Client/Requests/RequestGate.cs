@@ -15,8 +15,6 @@ internal sealed class RequestGate(StreamContext context)
     private readonly CancellationTokenSource _finished = new();
     private volatile NodeRun? _run;
     private volatile StreamEnd? _end;
-    private volatile bool _isStopping;
-    private volatile bool _isShuttingDown;
     private volatile bool _awaitsResources;
     private string? _whyFinished;
     private int _open;
@@ -56,18 +54,10 @@ internal sealed class RequestGate(StreamContext context)
     public bool HasRun => _run is not null;
 
     /// <summary>No node will run again. The actors may stay for long: they end only when the state machine has returned.</summary>
-    public bool IsStopping
-    {
-        get => _isStopping;
-        set => _isStopping = value;
-    }
+    public bool IsStopping { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
 
     /// <summary>The member will stop soon. It still serves requests, but is not ready, avoids leading, and limits subscriptions.</summary>
-    public bool IsShuttingDown
-    {
-        get => _isShuttingDown;
-        set => _isShuttingDown = value;
-    }
+    public bool IsShuttingDown { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
 
     /// <summary>Cancelled when no new request can succeed any more: the stream is being stopped, or has failed for good.</summary>
     public CancellationToken Finished => _finished.Token;
@@ -184,8 +174,6 @@ internal sealed class RequestGate(StreamContext context)
 
     private sealed class NodeRun(IActorRef node, FrozenDictionary<NodeId, IActorRef> channels)
     {
-        private volatile bool _closed;
-
         public IActorRef Node { get; } = node;
 
         public FrozenDictionary<NodeId, IActorRef> Channels { get; } = channels;
@@ -194,11 +182,7 @@ internal sealed class RequestGate(StreamContext context)
 
         public RefusalCode Code { get; set; } = RequestGate.Closed.Code;
 
-        public bool Closed
-        {
-            get => _closed;
-            set => _closed = value;
-        }
+        public bool Closed { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
     }
 
     private sealed record StreamEnd(string Reason, RefusalCode Code);
