@@ -72,7 +72,7 @@ public sealed class UnwatchedWritesSpec : IDisposable
             PooledProposal proposal = _link.Gate.Proposals.Take();
             proposal.Begin(_data, ProposeOptions.Default);
             ValueTask<ProposalOutcome> outcome = proposal.Outcome;
-            Assert.True(_link.Gate.TryCount(proposal) && proposal.TryTake());
+            Assert.True(_link.Gate.TryCount(proposal) && proposal.State.TryAppend());
             long began = RaftMeter.BeginJournalWrite();
             RaftMeter.JournalWritten(_link, began);
             proposal.ReleaseData();

@@ -8,27 +8,16 @@ namespace RaftActors.Internal.Client.Requests;
 /// piece for each of them would cost more than their writes; when the code of one takes its time there, another thread goes on with the
 /// rest.
 /// </summary>
-internal sealed class ClientAnswers : IGuest
+internal sealed class ClientAnswers(ClientRequest[] requests, int from, int end, ClientThreads threads) : IGuest
 {
     // So long may a client take when there are many.
     private static readonly TimeSpan Each = TimeSpan.FromMicroseconds(10);
 
-    private readonly ClientRequest[] _requests;
-    private readonly int _end;
-    private readonly ClientThreads _threads;
-    private int _next;
+    private int _next = from;
 
-    private ClientAnswers(ClientRequest[] requests, int from, int end, ClientThreads threads)
-    {
-        _requests = requests;
-        _next = from;
-        _end = end;
-        _threads = threads;
-    }
+    public Pace Pace => threads.Pace;
 
-    public Pace Pace => _threads.Pace;
-
-    public TimeSpan Allowance => (_end - _next) * Each;
+    public TimeSpan Allowance => (end - _next) * Each;
 
     /// <summary>Tells clients that what they proposed is committed and applied.</summary>
     /// <param name="batch">All proposals of a batch.</param>
@@ -42,19 +31,13 @@ internal sealed class ClientAnswers : IGuest
         bool areHere = threads.Choose();
 
         // Of those that go on at once, one may be another proposal already when the rest is answered.
-        bool together = (areHere || end - from > 1) && !AnyGoesOnAtOnce(batch.AsSpan(from..end));
+        bool together = (areHere || end - from > 1) && Array.FindIndex(batch, from, end - from, static p => p.ContinuesInline) < 0;
         bool anyLater = false;
         for (int i = from; i < end; i++)
         {
-            if (together && batch[i].IsAwaited)
-            {
-                batch[i].CommitForLater(first + i, term);
-                anyLater = true;
-            }
-            else
-            {
-                batch[i].Commit(first + i, term);
-            }
+            bool isLater = together && batch[i].IsAwaited;
+            batch[i].Commit(first + i, term, isLater);
+            anyLater |= isLater;
         }
 
         if (anyLater)
@@ -87,7 +70,7 @@ internal sealed class ClientAnswers : IGuest
     /// <summary>On the thread pool.</summary>
     public void Execute()
     {
-        if (Volatile.Read(ref _next) + 1 < _end)
+        if (Volatile.Read(ref _next) + 1 < end)
         {
             Offload();
         }
@@ -106,27 +89,14 @@ internal sealed class ClientAnswers : IGuest
     private void GiveRest()
     {
         ExecutionContext? own = ExecutionContext.Capture();
-        while (Interlocked.Increment(ref _next) - 1 is var i && i < _end)
+        while (Interlocked.Increment(ref _next) - 1 is var i && i < end)
         {
-            _requests[i].DeliverLater();
+            requests[i].DeliverLater();
             if (own is not null)
             {
                 // Nothing that a client has set for its own code (AsyncLocal) reaches the next one.
                 ExecutionContext.Restore(own);
             }
         }
-    }
-
-    private static bool AnyGoesOnAtOnce(ReadOnlySpan<PendingProposal> proposals)
-    {
-        foreach (PendingProposal proposal in proposals)
-        {
-            if (proposal.ContinuesInline)
-            {
-                return true;
-            }
-        }
-
-        return false;
     }
 }

@@ -1,19 +1,19 @@
 namespace RaftActors.Internal.Client.Requests;
 
-/// <summary>A proposal on its way to a leader, or in its hands. That leader is this member itself if it has lost its term since.</summary>
+/// <summary>One attempt of a proposal with a leader, which is this member itself if that has lost its leadership since.</summary>
 internal sealed class ForwardedToLeader(PendingProposal proposal, NodeId to, TimeSpan now) : IProposalResult
 {
-    public static OutcomeUnknown Unanswered { get; } = new("the request timed out while the leader had it");
+    private ReadOnlyMemory<byte>? _result;
 
     public PendingProposal Proposal { get; } = proposal;
 
     public NodeId To { get; } = to;
 
-    /// <summary>When it was last known to be in the leader's hands, or sent there.</summary>
+    /// <summary>When the proposal was sent, or the leader last confirmed that it has it.</summary>
     public TimeSpan KnownAt { get; set; } = now;
 
-    /// <summary>When the leader was asked about it. What has waited long already is asked about soon, since it is given up early.</summary>
-    public TimeSpan AskedAt { get; set; } = proposal.StalledSince ?? now;
+    /// <summary>When the leader was last asked about it. A stalled proposal is asked about sooner, because it is given up sooner.</summary>
+    public TimeSpan AskedAt { get; set; } = proposal.State.StalledSince ?? now;
 
     /// <summary>The number of the inquiry that named it last.</summary>
     public long AskedIn { get; set; }
@@ -27,19 +27,16 @@ internal sealed class ForwardedToLeader(PendingProposal proposal, NodeId to, Tim
     /// <summary>Its entry, if it has one, comes after this index.</summary>
     public LogIndex After { get; init; }
 
-    /// <summary>The leader has given it up, and does not append it any more.</summary>
-    public bool IsFenced { get; set; }
-
     /// <summary>The number of the first barrier that is proposed after its outcome came into doubt; 0 before.</summary>
     public long Barrier { get; set; }
 
-    /// <summary>Its entry, if this member has seen that committed.</summary>
-    public EntryId? Entry { get; set; }
+    /// <summary>The proposal's entry, once this member has found it.</summary>
+    public EntryId Entry { get; set; }
 
-    /// <summary>The reply of this member's state machine. Valid once that has reported the entry as applied.</summary>
-    public ReadOnlyMemory<byte>? Result { get; private set; }
+    /// <summary>The answer of this member's state machine. Its thread writes the result, so read this only after a barrier.</summary>
+    public ProposalCommitted? Applied => _result is { } result ? new(Entry.Index, Entry.Term, result) : null;
 
     public int Life => 0;
 
-    public void SetResult(ReadOnlyMemory<byte> result, int life) => Result = result;
+    public void SetResult(ReadOnlyMemory<byte> result, int life) => _result = result;
 }

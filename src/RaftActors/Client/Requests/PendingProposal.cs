@@ -4,18 +4,18 @@ using RaftActors.Internal.Diagnostics;
 
 namespace RaftActors.Internal.Client.Requests;
 
-/// <summary>A proposal and the client that waits for its outcome.</summary>
+/// <summary>A proposal, its <see cref="State"/>, and the delivery of its answer to the client.</summary>
 internal abstract class PendingProposal(ReadOnlyMemory<byte> data, ulong key, Term expectedTerm, bool forward) : ClientRequest, IProposalResult
 {
-    private const int Queued = 0;
-    private const int Taken = 1;
-    private const int Withdrawn = 2;
-
+    protected static readonly ProposalRefused Cancelled = new(RefusalCode.Cancelled, "it was cancelled before it was proposed");
     private static readonly TimeSpan ProlongBy = TimeSpan.FromMilliseconds(200);
 
-    private int _place;
-    private volatile bool _cancelled;
-    private volatile bool _isCommitted;
+    private ProposalState _state;
+
+    // Set when the state machine's thread has claimed the answer.
+    private volatile bool _isApplied;
+
+    // For an answer that DeliverLater gives: the first is set until that call, and the second from then on.
     private bool _isDue;
     private bool _isDeliveredLater;
     private ProposalMeasure? _measure;
@@ -23,13 +23,15 @@ internal abstract class PendingProposal(ReadOnlyMemory<byte> data, ulong key, Te
     private LogIndex _index;
     private Term _term;
 
+    public ref ProposalState State => ref _state;
+
     public ReadOnlyMemory<byte> Data { get; set; } = data;
 
-    public ulong Key { get; private set; } = key;
+    public ulong Key { get; protected set; } = key;
 
-    public Term ExpectedTerm { get; private set; } = expectedTerm;
+    public Term ExpectedTerm { get; protected set; } = expectedTerm;
 
-    public bool Forward { get; private set; } = forward;
+    public bool Forward { get; protected set; } = forward;
 
     /// <summary>What kind of entry it becomes: a user's, or one about sessions.</summary>
     public EntryKind Kind { get; init; }
@@ -43,77 +45,55 @@ internal abstract class PendingProposal(ReadOnlyMemory<byte> data, ulong key, Te
     /// <summary>The client session, and the number of the command within it; 0 without one.</summary>
     public SessionSerial Session { get; set; }
 
-    /// <summary>The span that writes of it belong to; nothing when it is not traced.</summary>
+    /// <summary>The parent span of the proposal's log writes; default if it is not traced.</summary>
     public virtual ActivityContext Trace => _measure?.Trace ?? default;
 
-    /// <summary>What it is a part of, where the thread that hands it over does not know that.</summary>
+    /// <summary>The caller's span, if that is not the current one on the submitting thread.</summary>
     protected virtual ActivityContext Caller => default;
 
-    /// <summary>Grows each time that it is used again.</summary>
+    /// <summary>Counts how often a pooled proposal has been reused.</summary>
     public virtual int Life => 0;
 
-    /// <summary>The state machine has answered it, and it never waited anywhere but in its batch: nobody holds it longer than the batch.</summary>
-    public bool WentStraight => _isCommitted && StalledSince is null && !ConcernsSession;
+    /// <summary>The state machine has answered the proposal, and only its batch has ever held it, so it may be reused.</summary>
+    public bool WentStraight => _isApplied && _state.StalledSince is null && !ConcernsSession;
 
     public bool ConcernsSession => Kind == EntryKind.Session || Session.Session != 0;
 
-    /// <summary>The state machine has answered it, so the answer is given on the state machine's thread. Nobody else has the right to have clients' code run on his.</summary>
-    protected bool MayContinueInline => _isCommitted && (ContinuesInline || _isDeliveredLater);
+    /// <summary>The client's continuation may run on the thread that delivers the answer. That is never the node's actor.</summary>
+    protected bool MayContinueInline => _isApplied && (ContinuesInline || _isDeliveredLater);
 
-    /// <summary>Its client wishes to go on before the state machine does.</summary>
-    public bool ContinuesInline { get; private set; }
-
-    /// <summary>
-    /// The member can recognize its entry in the log. So it finds out the outcome when a leader fails, and proposes it again if it was
-    /// lost, until the client's time is up.
-    /// </summary>
-    public bool IsTracked { get; set; }
+    /// <summary>The client has asked to continue on the state machine's thread, before the next entry is applied.</summary>
+    public bool ContinuesInline { get; protected set; }
 
     /// <summary>Its position in the order of arrival at this member.</summary>
     public long Order { get; set; }
 
-    /// <summary>Why the outcome of a tracked proposal is open. The client is told this if it cannot be found out.</summary>
-    public ProposalAnswer? Doubt { get; set; }
-
-    /// <summary>Since when it has been without a log to go into.</summary>
-    public TimeSpan? StalledSince { get; set; }
-
-    /// <summary>True from before the proposal reaches a log or a leader. From then on only a certain answer may say that it was not accepted.</summary>
-    public bool MayBeInLog => Volatile.Read(ref _place) == Taken;
-
-    /// <summary>To be called before the proposal goes into a log or to a leader. False when it was cancelled: then it must not go anywhere.</summary>
-    public bool TryTake() => Interlocked.CompareExchange(ref _place, Taken, Queued) != Withdrawn;
-
-    /// <summary>It is certain that no log has it. A cancellation that came too late before is in time now.</summary>
-    public void PutBack()
-    {
-        Doubt = null;
-        if (Interlocked.CompareExchange(ref _place, Queued, Taken) == Taken && _cancelled)
-        {
-            Cancel();
-        }
-    }
-
-    /// <summary>Takes the proposal back if it waits in a queue. From any thread. True when it certainly has not been proposed and will not be; false when it takes its course.</summary>
+    /// <summary>Cancels the proposal, from any thread. True if it is withdrawn; false if it may be in a log.</summary>
     public bool Cancel()
     {
-        _cancelled = true;
-        int before = Interlocked.CompareExchange(ref _place, Withdrawn, Queued);
-        if (before == Queued)
+        _state.Cancel();
+        return AnswerIfWithdrawn();
+    }
+
+    /// <summary>Tells the client if its cancellation has taken effect. A late one does when the proposal returns from a leader.</summary>
+    public bool AnswerIfWithdrawn()
+    {
+        bool isWithdrawn = _state.Phase == ProposalPhase.Withdrawn;
+        if (isWithdrawn)
         {
-            Answer(new ProposalRefused(RefusalCode.Cancelled, "it was cancelled before it was proposed"));
+            Answer(Cancelled);
         }
 
-        return before != Taken;
+        return isWithdrawn;
     }
 
     /// <summary>
-    /// Its deadline has passed, but its entry or its result may be in the fragments that the member still exchanges. Another attempt would
-    /// only queue up behind those, so this one gets more time. Only while the leader that has it still leads.
+    /// Extends a deadline that has passed while the member exchanges fragments, which may hold this entry or its result. Another attempt
+    /// would only queue up behind them.
     /// </summary>
     public bool TryProlong(StreamLink link, TimeSpan now)
     {
-        if (now >= RunDeadline || !MayBeInLog || Deadline != ClientDeadline
+        if (now >= RunDeadline || !_state.MayBeInLog || Deadline != ClientDeadline
             || !(now - link.Status.FragmentAt < link.Settings.ElectionTimeoutMin))
         {
             return false;
@@ -124,54 +104,44 @@ internal abstract class PendingProposal(ReadOnlyMemory<byte> data, ulong key, Te
         return true;
     }
 
-    /// <summary>The log has its own copy of the bytes. Only for the actor that read them: they are not guarded.</summary>
+    /// <summary>Drops the bytes once the log has its own copy. Only the node's actor may call this.</summary>
     public virtual void ReleaseData() => Data = default;
 
     public ProposedEntry ToEntry() => new(Kind, Data, Key, Session.Session, Session.Serial);
 
     public virtual void SetResult(ReadOnlyMemory<byte> result, int life) => _result = result;
 
-    /// <summary>It is committed and applied; what the state machine replied goes along.</summary>
-    public void Commit(LogIndex index, Term term)
+    /// <summary>Answers that the entry is committed and applied, with the state machine's reply.</summary>
+    /// <remarks>With <paramref name="isLater"/>, it counts as answered now, and <see cref="DeliverLater"/> tells the client.</remarks>
+    public void Commit(LogIndex index, Term term, bool isLater = false)
     {
         if (Claim())
         {
-            _isCommitted = true;
+            (_index, _term, _isDue, _isApplied) = (index, term, isLater, true);
             _measure?.Committed();
             NoteAnswer(null);
-            DeliverResult(index, term);
+            if (!isLater)
+            {
+                DeliverResult();
+            }
         }
     }
 
     /// <summary>Like <see cref="Commit"/>, but the client never continues on this thread, and the proposal is not used again.</summary>
     public void CommitFromNode(LogIndex index, Term term) => Answer(new ProposalCommitted(index, term, _result));
 
-    /// <summary>A commit in two steps: from now on it counts as answered, and <see cref="DeliverLater"/> tells the client.</summary>
-    public void CommitForLater(LogIndex index, Term term)
-    {
-        if (Claim())
-        {
-            _index = index;
-            _term = term;
-            _isDue = true;
-            _isCommitted = true;
-            _measure?.Committed();
-            NoteAnswer(null);
-        }
-    }
-
     public override void DeliverLater()
     {
         if (_isDue)
         {
-            // Before: when the client goes on, this may be another proposal already.
+            // The flags are set first, because the continuation may reuse this instance.
             _isDue = false;
             _isDeliveredLater = true;
-            DeliverResult(_index, _term);
+            DeliverResult();
         }
     }
 
-    /// <summary>The node does not hold it any more.</summary>
+    /// <summary>Called when the node no longer holds a proposal that <see cref="WentStraight"/>.</summary>
     public virtual void LetGo()
     {
     }
@@ -186,11 +156,9 @@ internal abstract class PendingProposal(ReadOnlyMemory<byte> data, ulong key, Te
         }
     }
 
-    public override void Abandon(string reason, RefusalCode code) =>
-        Answer(MayBeInLog ? new OutcomeUnknown(reason) : new ProposalRefused(code, reason));
+    public override void Abandon(string reason, RefusalCode code) => Answer(_state.AtStop(reason, code));
 
-    public override void TimeOut() =>
-        Answer(MayBeInLog ? Doubt ?? new OutcomeUnknown("the request timed out") : new NotLeader(NodeId.None, null));
+    public override void TimeOut() => Answer(_state.AtTimeout(new NotLeader(NodeId.None, null)));
 
     public override void Overload(string reason) => Answer(new Overloaded(reason));
 
@@ -205,7 +173,7 @@ internal abstract class PendingProposal(ReadOnlyMemory<byte> data, ulong key, Te
 
     protected override FailureStreak? StreakIn(CallOutcomes outcomes) => outcomes.Writes;
 
-    /// <summary>It was prolonged.</summary>
+    /// <summary>Called when the deadline was extended.</summary>
     protected virtual void OnStillRunning()
     {
     }
@@ -216,7 +184,7 @@ internal abstract class PendingProposal(ReadOnlyMemory<byte> data, ulong key, Te
         ? PayloadLimits.OfResult(PayloadLimits.ExceedsMessage("result", result.Length, MaxMessageBytes))
         : null;
 
-    private void DeliverResult(LogIndex index, Term term)
+    private void DeliverResult()
     {
         if (RefusalOf(_result) is { } refusal)
         {
@@ -224,34 +192,20 @@ internal abstract class PendingProposal(ReadOnlyMemory<byte> data, ulong key, Te
         }
         else
         {
-            DeliverCommitted(index, term, _result);
+            DeliverCommitted(_index, _term, _result);
         }
     }
 
-    /// <summary>Makes it a new proposal.</summary>
-    protected void Rearm(ReadOnlyMemory<byte> data, ProposeOptions options)
-    {
-        Data = data;
-        Key = options.Key;
-        ExpectedTerm = options.ExpectedTerm;
-        Forward = options.Forward;
-        Session = options.Session;
-        ContinuesInline = options.ContinueInline;
-    }
-
-    /// <summary>Nothing of its last use is left.</summary>
+    /// <summary>Resets a pooled proposal for its next use.</summary>
     protected override void Forget()
     {
         base.Forget();
         _measure = null;
-        Doubt = null;
+        _state = default;
         Data = default;
         _result = default;
-        _isCommitted = false;
+        _isApplied = false;
         _isDeliveredLater = false;
-        ContinuesInline = false;
-        _cancelled = false;
-        Volatile.Write(ref _place, Queued);
     }
 
     // Keep-alives that succeed must not hide that commands fail. A proposer that forbids forwarding expects to be redirected.
@@ -262,7 +216,7 @@ internal abstract class PendingProposal(ReadOnlyMemory<byte> data, ulong key, Te
 /// <summary>Proposed through a <see cref="RaftStream"/> of this process, with a copy of the client's bytes.</summary>
 internal abstract class CopiedProposal() : PendingProposal(default, 0, Term.Zero, forward: true)
 {
-    // Back to the pool when the log has its own. When the proposal takes another course it is left to the garbage collector.
+    // Returned to the pool when the log has its own copy. On any other path it is left to the garbage collector.
     private byte[]? _rented;
 
     public override void ReleaseData()
@@ -274,30 +228,29 @@ internal abstract class CopiedProposal() : PendingProposal(default, 0, Term.Zero
         }
     }
 
-    /// <summary>Makes it a new proposal, of a copy of these bytes, unless they are one that nobody else holds.</summary>
+    /// <summary>Sets the content of a new proposal. Copies the bytes, unless they already are a copy that nobody else holds.</summary>
     public void Begin(ReadOnlyMemory<byte> data, ProposeOptions options, bool isCopy = false)
     {
-        if (isCopy)
+        if (!isCopy)
         {
-            Rearm(data, options);
-            return;
+            _rented = ClientBytes.Rent(data.Length);
+            data.Span.CopyTo(_rented);
+            data = _rented.AsMemory(0, data.Length);
         }
 
-        byte[] copy = ClientBytes.Rent(data.Length);
-        data.Span.CopyTo(copy);
-        _rented = copy;
-        Rearm(copy.AsMemory(0, data.Length), options);
+        (Data, Key, ExpectedTerm, Session) = (data, options.Key, options.ExpectedTerm, options.Session);
+        (Forward, ContinuesInline) = (options.Forward, options.ContinueInline);
     }
 }
 
-/// <summary>The hot path: no ask, no temporary actor.</summary>
+/// <summary>A proposal whose client awaits a task in this process, without an ask or a temporary actor.</summary>
 internal sealed class LocalProposal : CopiedProposal
 {
     private readonly ClientTask<ProposalAnswer> _client;
 
     /// <param name="data">The bytes.</param>
     /// <param name="options">What goes along.</param>
-    /// <param name="together">The client may go on together with others, on a thread of consensus.</param>
+    /// <param name="together">The client's continuation may run with those of its batch, on a consensus thread.</param>
     public LocalProposal(ReadOnlyMemory<byte> data, ProposeOptions options, bool together = false)
         : this(options, together) => Begin(data, options);
 
@@ -314,24 +267,14 @@ internal sealed class LocalProposal : CopiedProposal
 
     public async Task<ProposalAnswer> WaitAsync(CancellationToken cancellationToken)
     {
-        // At once, on the thread that cancels: each moment that the proposal stays in the queue it may be taken.
+        // Withdraws the proposal at once, on the cancelling thread, because the node may take it from the queue at any moment.
         CancellationTokenRegistration registration = cancellationToken.UnsafeRegister(static p => ((LocalProposal)p!).Cancel(), this);
-        ProposalAnswer answer;
-        try
-        {
-            answer = await Task.WaitAsync(cancellationToken).ConfigureAwait(false);
-        }
-        catch (OperationCanceledException)
-        {
-            throw new ProposalCanceledException(Cancel(), cancellationToken);
-        }
-        finally
-        {
-            registration.Unregister();
-        }
-
+        Task<ProposalAnswer> waiting = Task.WaitAsync(cancellationToken);
+        await ((Task)waiting).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        registration.Unregister();
+        ProposalAnswer answer = waiting.IsCanceled ? Cancelled : await waiting.ConfigureAwait(false);
         return answer is ProposalRefused { Code: RefusalCode.Cancelled }
-            ? throw new ProposalCanceledException(isCertainlyNotProposed: true, cancellationToken)
+            ? throw new ProposalCanceledException(isCertainlyNotProposed: Cancel(), cancellationToken)
             : answer;
     }
 
@@ -356,7 +299,7 @@ internal sealed class ActorProposal(Propose propose, IActorRef replyTo, IActorRe
     }
 }
 
-/// <summary>Forwarded by a peer. Never forwarded again: two members with different views must not play ball.</summary>
+/// <summary>A proposal that a peer has forwarded. It is never forwarded again, or two members could pass it back and forth.</summary>
 internal sealed class PeerProposal(
     ReadOnlyMemory<byte> data, ulong key, Term expectedTerm, ulong token, IActorRef channel, ActivityContext trace)
     : PendingProposal(data, key, expectedTerm, forward: false)
@@ -368,7 +311,7 @@ internal sealed class PeerProposal(
 
     protected override void Deliver(ProposalAnswer answer)
     {
-        if (ProposalChain.IsReturned(answer))
+        if (ProposalState.IsReturned(answer, isTracked: true))
         {
             Chain?.Break();
         }

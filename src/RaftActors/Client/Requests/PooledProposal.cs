@@ -92,9 +92,10 @@ internal sealed class PooledProposal(ProposalPool pool) : CopiedProposal, IValue
 
     public override void LetGo() => Done(NodeDone);
 
-    protected override void Deliver(ProposalAnswer answer) => Deliver(new ProposalOutcome(answer));
+    protected override void Deliver(ProposalAnswer answer) => Complete(new ProposalOutcome(answer), MayContinueInline);
 
-    protected override void DeliverCommitted(LogIndex index, Term term, ReadOnlyMemory<byte> result) => Deliver(new ProposalOutcome(index, term, result));
+    protected override void DeliverCommitted(LogIndex index, Term term, ReadOnlyMemory<byte> result) =>
+        Complete(new ProposalOutcome(index, term, result), MayContinueInline);
 
     private void OnCancelled()
     {
@@ -103,9 +104,6 @@ internal sealed class PooledProposal(ProposalPool pool) : CopiedProposal, IValue
             Complete(new ProposalOutcome(NotAwaited), inline: false);
         }
     }
-
-    // Continuations must not run on the thread that carries consensus, but for those that were made for it.
-    private void Deliver(in ProposalOutcome outcome) => Complete(outcome, MayContinueInline);
 
     private void Complete(in ProposalOutcome outcome, bool inline)
     {

@@ -68,7 +68,7 @@ public sealed class PooledProposalSpec
         Assert.Equal((!isTaken, source.Token), (e.IsCertainlyNotProposed, e.CancellationToken));
 
         // One that the log has stays open, and counts against the limit, until it is applied.
-        Assert.Equal((!isTaken, isTaken), (proposal.IsAnswered, proposal.TryTake()));
+        Assert.Equal((!isTaken, isTaken), (proposal.IsAnswered, proposal.State.Phase != ProposalPhase.Withdrawn));
         Finish(proposal);
         Assert.Equal(0, _pool.Kept);
     }
@@ -84,7 +84,8 @@ public sealed class PooledProposalSpec
         Assert.Equal("one"u8.ToArray(), Assert.IsType<ProposalCommitted>(await answer).Result.ToArray());
 
         Assert.Same(proposal, Begin());
-        Assert.Equal((0UL, Term.Zero, true, false, false), (proposal.Key, proposal.ExpectedTerm, proposal.Forward, proposal.IsAnswered, proposal.MayBeInLog));
+        Assert.Equal((0UL, Term.Zero, true, false), (proposal.Key, proposal.ExpectedTerm, proposal.Forward, proposal.IsAnswered));
+        Assert.Equal(default, proposal.State);
         ValueTask<ProposalAnswer> second = proposal.Task;
         Apply(proposal);
         Assert.True(Assert.IsType<ProposalCommitted>(await second).Result.IsEmpty);
@@ -134,6 +135,11 @@ public sealed class PooledProposalSpec
         PooledProposal other = Begin();
         PooledProposal straight = Begin();
         ValueTask<ProposalAnswer>[] answers = [other.Task, straight.Task];
+        if (course == "put aside")
+        {
+            _open.AwaitLeader(other, TimeSpan.Zero);
+        }
+
         PendingProposal[] batch = Take(straight, other);
         switch (course)
         {
@@ -142,9 +148,6 @@ public sealed class PooledProposalSpec
                 break;
             case "abandoned":
                 other.Abandon("gone", RefusalCode.Stopping);
-                break;
-            default:
-                _open.AwaitLeader(other, TimeSpan.Zero);
                 break;
         }
 
@@ -330,7 +333,7 @@ public sealed class PooledProposalSpec
     private PendingProposal[] Take(params PooledProposal[] proposals)
     {
         PendingProposal[] batch = [.. proposals];
-        Assert.All(batch, p => Assert.True(p.TryTake()));
+        Assert.All(batch, p => Assert.True(p.State.TryAppend()));
         _open.Propose(batch);
         _open.Accept(new EntryId(First, One), TimeSpan.Zero);
         EntryBatch entries = EntryBatch.Create(First, One, [.. batch.Select(_ => new ProposedEntry(EntryKind.Normal, new byte[1]))]);

@@ -24,6 +24,8 @@ internal sealed class CommandGate(INode node, FeatureHost features, MachineView 
 
     public bool IsTyped => machine.Typed is not null;
 
+    private Action<PendingProposal> Converter => field ??= Convert;
+
     private CommandForms Forms => field ??= new(node, machine.Codec!, () => features.Admission.TrustsPeers(_heardAt));
 
     /// <summary>Prepares the proposals that have arrived. False when they have to stay queued, in order, for a moment.</summary>
@@ -42,7 +44,7 @@ internal sealed class CommandGate(INode node, FeatureHost features, MachineView 
             Forms.Begin(features.Admission.Rules);
             if (intake == Intake.Convert)
             {
-                Convert(open);
+                open.SweepArrived(Converter);
             }
         }
 
@@ -89,22 +91,12 @@ internal sealed class CommandGate(INode node, FeatureHost features, MachineView 
     private ProposalRefused? WhyNotAgain(PendingProposal proposal) =>
         features.Admission.WhyNotAgain(proposal.Data) is { } failure ? new ProposalRefused(RefusalCode.CommandFailed, failure) : null;
 
-    private void Convert(OpenProposals open)
+    private void Convert(PendingProposal proposal)
     {
-        for (int left = open.Arrived; left > 0; left--)
+        if (proposal is { IsOfOperator: false, Kind: EntryKind.Normal }
+            && (Forms.IsLegacy ? WhyNot(proposal) ?? Forms.ToLegacy(proposal) : Forms.ToFinalized(proposal)) is { } refusal)
         {
-            PendingProposal proposal = open.TakeArrived();
-            if (proposal is { IsAnswered: false, IsOfOperator: false, Kind: EntryKind.Normal } && Convert(proposal) is { } refusal)
-            {
-                proposal.Answer(refusal);
-            }
-            else
-            {
-                open.Add(proposal);
-            }
+            proposal.Answer(refusal);
         }
     }
-
-    private ProposalRefused? Convert(PendingProposal proposal) =>
-        Forms.IsLegacy ? WhyNot(proposal) ?? Forms.ToLegacy(proposal) : Forms.ToFinalized(proposal);
 }

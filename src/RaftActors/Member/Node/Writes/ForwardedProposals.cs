@@ -6,12 +6,12 @@ using RaftActors.Internal.Network.Frames;
 namespace RaftActors.Internal.Members.Node.Writes;
 
 /// <summary>
-/// Proposals that another member has, because it leads. Frames with proposals, or with their answers, can get lost while all else goes
-/// well: so the leader is asked about what it has not answered for a while.
+/// Sends proposals to another member that leads, and takes its answers. A frame with proposals or answers can be lost while the
+/// connection lives, so the leader is asked about those that it has not answered for a while.
 /// </summary>
 internal sealed class ForwardedProposals(INode node, OpenProposals open, MemberChannels channels, ulong firstToken)
 {
-    // A process that stood still for long must not take its own silence for the leader's.
+    // A leader counts as silent only after this many inquiries, because this process itself may have been paused.
     private const int EnoughQuestions = 2;
 
     // Tokens meet in the log, so they must differ between members even if those share a random seed.
@@ -33,9 +33,9 @@ internal sealed class ForwardedProposals(INode node, OpenProposals open, MemberC
     public bool IsLeaderRefusing => _refusedIn == node.Core.Term;
 
     /// <summary>Those whose outcome only the leader can tell.</summary>
-    private IEnumerable<ForwardedToLeader> Untracked => open.Forwarded.Values.Where(static sent => !sent.Proposal.IsTracked);
+    private IEnumerable<ForwardedToLeader> Untracked => open.Forwarded.Values.Where(static sent => !sent.Proposal.State.IsTracked);
 
-    /// <summary>No tracked proposal is left that could be overtaken.</summary>
+    /// <summary>Starts a new chain. Called when no tracked proposal is left that later ones could overtake.</summary>
     public void Resume() => (_chainTerm, _chainEnd, _isChainBroken) = (node.Core.Term, null, false);
 
     /// <summary>Sends everything that has arrived to the leader.</summary>
@@ -56,15 +56,16 @@ internal sealed class ForwardedProposals(INode node, OpenProposals open, MemberC
             }
 
             bool isFull = bytes + proposal.Data.Length > node.Link.Settings.MaxBatchBytes;
-            if (frame.Count > 0 && (isFull || frame[0].ConcernsSession != proposal.ConcernsSession || isTracked != proposal.IsTracked))
+            if (frame.Count > 0
+                && (isFull || frame[0].ConcernsSession != proposal.ConcernsSession || isTracked != proposal.State.IsTracked))
             {
                 Send(channel, frame, isTracked);
                 (frame, bytes) = ([], 0);
             }
 
-            if (proposal.TryTake())
+            if (proposal.State.TryForward())
             {
-                isTracked = proposal.IsTracked;
+                isTracked = proposal.State.IsTracked;
                 open.Forwarded.Add(++_token, new ForwardedToLeader(proposal, leader, now) { Term = term, After = committed });
                 (ulong key, Term expected) = isTracked ? (_token, term) : (proposal.Key, proposal.ExpectedTerm);
                 ForwardedProposal forwarded = new(_token, key, expected, proposal.ClientDeadline - now, proposal.Data)
@@ -85,8 +86,8 @@ internal sealed class ForwardedProposals(INode node, OpenProposals open, MemberC
     }
 
     /// <summary>Passes the leader's answers on. A tracked proposal whose result the leader does not know stays open.</summary>
-    /// <returns>What that member did not take, because it does not lead or is stopping: in no log, so another may get it.</returns>
-    public IReadOnlyList<PendingProposal> OnAnswers(ForwardedAnswers answers)
+    /// <returns>The proposals that the leader has returned. They are in no log, and need another attempt.</returns>
+    public List<PendingProposal> OnAnswers(ForwardedAnswers answers)
     {
         if (answers.Inquiry is { } inquiry)
         {
@@ -101,29 +102,23 @@ internal sealed class ForwardedProposals(INode node, OpenProposals open, MemberC
                 continue;
             }
 
-            // A leader of release 0.4.0 that has restarted may refuse the repetition of a frame that it has committed.
-            bool isContradicted = forwarded.Entry is not null && answer is NotLeader or Overloaded or ProposalRefused
+            bool isTracked = proposal.State.IsTracked;
+            if (proposal.State.OnLeaderAnswer(answer, answers.IsFenced))
             {
-                Code: not RefusalCode.SessionResultForgotten,
-            };
-            if (proposal.IsTracked && (isContradicted || answer is OutcomeUnknown or CommittedNotApplied))
-            {
-                open.Forwarded.Add(token, forwarded);
-                forwarded.IsFenced |= proposal.Doubt is null && answers.IsFenced;
-                proposal.Doubt ??= isContradicted ? new OutcomeUnknown("it is committed, but its leader has restarted") : answer;
-                _isChainBroken = true;
+                _refusedIn = null;
+                open.CommittedOrder = Math.Max(open.CommittedOrder, isTracked && answer is ProposalCommitted ? proposal.Order : 0);
+                proposal.Answer(answer);
             }
-            else if (ProposalChain.IsReturned(answer, proposal.IsTracked))
+            else if (proposal.State.HasDoubt)
             {
-                _isChainBroken |= proposal.IsTracked;
-                _refusedIn = forwarded.Term;
-                returned.Add(proposal);
+                _isChainBroken = true;
+                open.Forwarded.Add(token, forwarded);
             }
             else
             {
-                _refusedIn = null;
-                open.CommittedOrder = Math.Max(open.CommittedOrder, proposal.IsTracked && answer is ProposalCommitted ? proposal.Order : 0);
-                proposal.Answer(answer);
+                _isChainBroken |= isTracked;
+                _refusedIn = forwarded.Term;
+                returned.Add(proposal);
             }
         }
 
@@ -136,9 +131,7 @@ internal sealed class ForwardedProposals(INode node, OpenProposals open, MemberC
         _isChainBroken = true;
     }
 
-    /// <summary>
-    /// A member that cannot be reached may never answer: its proposals wait two more elections, not the whole of their time.
-    /// </summary>
+    /// <summary>Limits the wait of untracked proposals to two more elections, because their leader may never answer.</summary>
     public void OnUnreachable(NodeId peer)
     {
         TimeSpan latest = node.Now + node.Link.Settings.LongestSilence;
@@ -148,7 +141,7 @@ internal sealed class ForwardedProposals(INode node, OpenProposals open, MemberC
         }
     }
 
-    /// <summary>What an earlier leader has not answered waits one more election, and not at all when it is cut off.</summary>
+    /// <summary>Limits the wait for an earlier leader's answers to one more election, or ends it if that leader is unreachable.</summary>
     public void OnNewLeader(NodeId leader)
     {
         TimeSpan now = node.Now;
@@ -159,9 +152,7 @@ internal sealed class ForwardedProposals(INode node, OpenProposals open, MemberC
         }
     }
 
-    /// <summary>
-    /// Asks the leaders about what they have not answered for a while. If nothing is heard of one at all, the outcome is unknown.
-    /// </summary>
+    /// <summary>Asks the leaders about overdue answers, and gives up the untracked proposals of a leader that stays silent.</summary>
     public void Sweep()
     {
         if (open.Forwarded.Count == 0)
@@ -175,50 +166,28 @@ internal sealed class ForwardedProposals(INode node, OpenProposals open, MemberC
 
         // Everything waits for the tracked proposals of a broken chain, of which some were probably lost.
         TimeSpan waitIfTracked = _isChainBroken ? node.Link.Settings.HeartbeatInterval : wait;
-        Dictionary<NodeId, List<ulong>> questions = [];
+        List<(NodeId To, ulong Token)> questions = [];
         foreach ((ulong token, ForwardedToLeader forwarded) in open.Forwarded)
         {
-            bool isTracked = forwarded.Proposal.IsTracked;
-            bool hasSameLeader = forwarded.To == node.Core.Leader && forwarded.Term == node.Core.Term;
-            if (now >= forwarded.Proposal.Deadline && !(hasSameLeader && forwarded.Proposal.TryProlong(node.Link, now)))
+            PendingProposal proposal = forwarded.Proposal;
+            bool isTracked = proposal.State.IsTracked;
+            if (!isTracked && now - forwarded.KnownAt >= limit && forwarded.Asked >= EnoughQuestions)
             {
-                forwarded.Proposal.Answer(forwarded.Proposal.Doubt ?? ForwardedToLeader.Unanswered);
+                proposal.Answer(new OutcomeUnknown($"member {forwarded.To} received it as leader and has not responded since"));
             }
-            else if (!isTracked && now - forwarded.KnownAt >= limit && forwarded.Asked >= EnoughQuestions)
-            {
-                forwarded.Proposal.Answer(new OutcomeUnknown($"member {forwarded.To} received it as leader and has not responded since"));
-            }
-
-            if (forwarded.Proposal.IsAnswered)
-            {
-                open.Forwarded.Remove(token);
-            }
-            else if (forwarded.Proposal.Doubt is null && now - forwarded.AskedAt >= (isTracked ? waitIfTracked : wait))
+            else if (!proposal.IsAnswered && !proposal.State.HasDoubt && now - forwarded.AskedAt >= (isTracked ? waitIfTracked : wait))
             {
                 forwarded.AskedAt = now;
                 forwarded.AskedIn = _inquiry + 1;
                 forwarded.Asked++;
-                if (!questions.TryGetValue(forwarded.To, out List<ulong>? tokens))
-                {
-                    questions.Add(forwarded.To, tokens = []);
-                }
-
-                tokens.Add(token);
+                questions.Add((forwarded.To, token));
             }
         }
 
-        if (questions.Count == 0)
+        _inquiry += questions.Count > 0 ? 1 : 0;
+        foreach (IGrouping<NodeId, ulong> tokens in questions.GroupBy(static q => q.To, static q => q.Token))
         {
-            return;
-        }
-
-        _inquiry++;
-        foreach ((NodeId to, List<ulong> tokens) in questions)
-        {
-            if (channels.Actors.TryGetValue(to, out IActorRef? channel))
-            {
-                channel.Tell(new AskAboutForwarded(tokens, _inquiry));
-            }
+            channels.Actors.GetValueOrDefault(tokens.Key)?.Tell(new AskAboutForwarded([.. tokens], _inquiry));
         }
     }
 
@@ -234,7 +203,7 @@ internal sealed class ForwardedProposals(INode node, OpenProposals open, MemberC
         channel.Tell(new ForwardToPeer(frame, node.Core.Term, frame[0].ConcernsSession, link));
     }
 
-    /// <summary>The reply to an inquiry names what is not known there; the rest is in good hands.</summary>
+    /// <summary>Notes that the leader has the proposals of an inquiry. The reply's answers name those that it does not have.</summary>
     private void OnInquiryAnswered(NodeId peer, long inquiry)
     {
         foreach (ForwardedToLeader forwarded in open.Forwarded.Values)

@@ -16,9 +16,6 @@ namespace RaftActors.Internal.Members.Node.Writes;
 internal sealed class InDoubtProposals(
     INode node, OpenProposals open, Proposals proposals, Applying applying, FeatureHost features, IActorRef self)
 {
-    private static readonly OutcomeUnknown Replaced = new("the leader was replaced before it answered");
-    private static readonly NotLeader Overtaken = new(NodeId.None, null) { Reason = "it was lost, and a later command is committed" };
-
     private LogBarrier? _barrier;
     private long _barriers;
     private (long Number, LogIndex Applied) _passed;
@@ -26,10 +23,10 @@ internal sealed class InDoubtProposals(
     private (Term, NodeId, EntryId, int)? _reviewed;
     private bool _hasDoubts;
 
-    /// <summary>Something has changed that <see cref="Review"/> cannot see cheaply, such as the time or a leader's answer.</summary>
+    /// <summary>Makes <see cref="Review"/> look again, after a change that it cannot see cheaply: the time, or a leader's answer.</summary>
     public void Invalidate() => _reviewed = null;
 
-    /// <summary>Settles what can be settled. Cheap unless there are doubts, and news about them.</summary>
+    /// <summary>Settles the proposals in doubt as far as the log allows. Cheap unless there are some, and something has changed.</summary>
     /// <returns>True if the proposals that had to wait may go now.</returns>
     public bool Review()
     {
@@ -45,7 +42,7 @@ internal sealed class InDoubtProposals(
         _hasDoubts = false;
         foreach ((ulong token, ForwardedToLeader sent) in open.Forwarded)
         {
-            bool isInDoubt = sent.Term < node.Core.Term || sent.Proposal.Doubt is not null;
+            bool isInDoubt = sent.Term < node.Core.Term || sent.Proposal.State.HasDoubt;
             if (sent.Proposal.IsAnswered || (isInDoubt && TrySettle(sent)))
             {
                 open.Forwarded.Remove(token);
@@ -53,8 +50,8 @@ internal sealed class InDoubtProposals(
             }
 
             _hasDoubts |= isInDoubt;
-            mayBeOvertaken |= sent.Proposal.IsTracked && sent.Entry is null;
-            if (isInDoubt && sent.Proposal.IsTracked)
+            mayBeOvertaken |= sent.Proposal.State.IsTracked && !sent.Proposal.State.IsFound;
+            if (isInDoubt && sent.Proposal.State.IsTracked)
             {
                 sent.Barrier = sent.Barrier == 0 ? _barriers + 1 : sent.Barrier;
                 bool isLater = sent.Barrier > _passed.Number && sent.Proposal.Deadline > barrierUntil;
@@ -80,46 +77,34 @@ internal sealed class InDoubtProposals(
 
     private (Term, NodeId, EntryId, int) News() => (node.Core.Term, node.Core.Leader, open.Searched, open.Forwarded.Count);
 
+    /// <summary>Shows the proposal's state what the log says, and carries out its decision. False if it is still undecided.</summary>
     private bool TrySettle(ForwardedToLeader sent)
     {
         PendingProposal proposal = sent.Proposal;
         bool isTermOver = sent.Term < open.Searched.Term;
         bool isPastBarrier = sent.Barrier != 0 && sent.Barrier <= _passed.Number;
-        ProposalAnswer unknown = proposal.Doubt ?? Replaced;
-        if (!proposal.IsTracked)
+        LogEvidence log = new(
+            isTermOver,
+            isPastBarrier,
+            IsSearched: open.HasSearched(sent.After, isTermOver ? open.Searched.Index : _passed.Applied),
+            IsOvertaken: proposal.Order <= open.CommittedOrder,
+            CanFindOut(),
+            features.HasLateSkip,
+            isPastBarrier ? sent.Applied : null);
+        if (proposal.State.Settle(log, proposal.ConcernsSession) is { } answer)
         {
-            // Its client can repeat it safely, which is faster than to wait for a leader that may be frozen.
-            if (isTermOver && proposal.ConcernsSession)
-            {
-                proposal.Answer(unknown);
-            }
+            proposal.Answer(answer);
         }
-        else if (sent.Entry is null && (isTermOver || isPastBarrier))
+        else if (!proposal.State.MayBeInLog)
         {
-            bool isLost = isTermOver
-                ? open.HasSearched(sent.After, open.Searched.Index)
-                : sent.IsFenced && open.HasSearched(sent.After, _passed.Applied);
-            if (isLost && proposal.Order > open.CommittedOrder)
-            {
-                proposal.RestoreDeadline();
-                proposals.Retry(proposal);
-                return true;
-            }
-
-            proposal.Answer(isLost ? Overtaken : unknown);
+            proposal.RestoreDeadline();
+            proposals.Retry(proposal);
+            return true;
         }
-        else if (!CanFindOut())
+        else if (proposal.State.IsTracked && !log.CanFindOut)
         {
             // Only the leader's answer can help. A former leader gets one more election for it.
             proposal.ShortenDeadline(node.Now + node.Link.Settings.ElectionTimeoutMax);
-            if (proposal.Doubt is not null)
-            {
-                proposal.Answer(unknown);
-            }
-        }
-        else if (sent.Entry is { } entry && isPastBarrier && !features.HasLateSkip)
-        {
-            proposal.Answer(sent.Result is { } result ? new ProposalCommitted(entry.Index, entry.Term, result) : unknown);
         }
 
         return proposal.IsAnswered;

@@ -14,10 +14,8 @@ internal sealed class LogBarrier(StreamLink link, TimeSpan deadline, Action onOv
     // Closing a session that does not exist changes nothing. Every release takes it, also in read-only mode and on a full disk.
     private static readonly byte[] Harmless = SessionControl.Close(ulong.MaxValue).Encode();
 
-    private volatile bool _isOver;
-
     /// <summary>Set on any thread, before the callback.</summary>
-    public bool IsOver => _isOver;
+    public bool IsOver { get => Volatile.Read(ref field); private set => Volatile.Write(ref field, value); }
 
     /// <summary>How far the member had applied at the end; null if the barrier has failed.</summary>
     public LogIndex? Applied { get; private set; }
@@ -44,7 +42,7 @@ internal sealed class LogBarrier(StreamLink link, TimeSpan deadline, Action onOv
     private void End(LogIndex? applied)
     {
         Applied = applied;
-        _isOver = true;
+        IsOver = true;
         onOver();
     }
 

@@ -4,8 +4,8 @@ using RaftActors.Internal.Members.Node.Apply;
 namespace RaftActors.Internal.Members.Node.Writes;
 
 /// <summary>
-/// Every proposal that a node has taken and nobody has answered. Each is in one place, which says how far it has come: arrived, waiting for
-/// a leader, with another leader, being proposed, in the log, or committed. Belongs to one actor.
+/// Holds a node's unanswered proposals, each in one collection: arrived, waiting for a leader, with another leader, being proposed, in
+/// the log, or committed. The collections keep the order and find the callers of an entry. Belongs to one actor.
 /// </summary>
 /// <remarks>
 /// Proposals in the log are held by the batch and let go with it, as soon as the state machine has answered all of them: thousands of
@@ -25,7 +25,7 @@ internal sealed class OpenProposals : IWaitingCallers
     private LogIndex _missedUpTo;
     private bool _hasStalled;
 
-    /// <summary>Nothing is left, but perhaps answered proposals that no sweep has met yet are.</summary>
+    /// <summary>No proposal is held. Answered proposals count until a sweep has dropped them.</summary>
     public bool IsEmpty =>
         _arrived.Count == 0 && _leaderless.Count == 0 && _forwarded.Count == 0 && Batches == 0 && _proposing is null;
 
@@ -72,7 +72,7 @@ internal sealed class OpenProposals : IWaitingCallers
         return null;
     }
 
-    /// <summary>Takes it out. Anyone who does has to put it in another place, or answer it.</summary>
+    /// <summary>Removes the oldest arrived proposal. The caller must put it into another collection, or answer it.</summary>
     public PendingProposal TakeArrived()
     {
         PendingProposal proposal = _arrived.Dequeue();
@@ -80,10 +80,10 @@ internal sealed class OpenProposals : IWaitingCallers
         return proposal;
     }
 
-    /// <summary>No log has it, and nobody is known who would take it.</summary>
+    /// <summary>Queues a proposal until a leader is known.</summary>
     public void AwaitLeader(PendingProposal proposal, TimeSpan now)
     {
-        proposal.StalledSince ??= now;
+        proposal.State.Stall(now);
         _leaderless.Enqueue(proposal);
     }
 
@@ -109,7 +109,7 @@ internal sealed class OpenProposals : IWaitingCallers
         _proposing = batch;
     }
 
-    /// <summary>They are in the log, from this entry on.</summary>
+    /// <summary>The core has appended the proposed batch, from this entry on.</summary>
     public void Accept(EntryId first, TimeSpan now)
     {
         if (_proposing is not { } batch)
@@ -120,18 +120,18 @@ internal sealed class OpenProposals : IWaitingCallers
         _proposing = null;
         foreach (PendingProposal proposal in batch)
         {
-            if (!proposal.IsTracked)
+            if (!proposal.State.IsTracked)
             {
                 proposal.ReleaseData();
             }
 
-            _hasStalled |= proposal.StalledSince is not null;
+            _hasStalled |= proposal.State.StalledSince is not null;
         }
 
         _inLog.Enqueue(new ProposalBatch(first, batch, now));
     }
 
-    /// <summary>They are certainly not in the log. Each needs another place, or an answer.</summary>
+    /// <summary>Removes the batch that the core has refused. The caller must queue or answer each of its proposals.</summary>
     public PendingProposal[] Refuse()
     {
         PendingProposal[] batch = _proposing ?? [];
@@ -139,7 +139,7 @@ internal sealed class OpenProposals : IWaitingCallers
         return batch;
     }
 
-    /// <summary>The log makes progress: what waited long to get into it has its client's time again.</summary>
+    /// <summary>Restores the clients' deadlines of stalled proposals that are in the log. Called when entries are committed.</summary>
     public void RestoreDeadline()
     {
         if (!_hasStalled)
@@ -171,17 +171,21 @@ internal sealed class OpenProposals : IWaitingCallers
     }
 
     /// <summary>
-    /// A batch is applied to its end. It is let go when it is the oldest, with all in front of it that are answered. Its proposals can be
-    /// used again if the state machine has answered all of them: before, somebody may still go through the whole batch.
+    /// Drops an applied batch, and the older ones, as far as they are answered. Its proposals are reused only if the state machine has
+    /// answered all of them, because otherwise another thread may still iterate over the batch.
     /// </summary>
     public void Applied(PendingProposal[] batch)
     {
-        while (_committed.TryPeek(out PendingProposal[]? oldest) && AreAnswered(oldest))
+        // Proposals are answered in the order of the log, so a search from the end usually stops at once.
+        while (_committed.TryPeek(out PendingProposal[]? oldest) && Array.FindLast(oldest, static p => !p.IsAnswered) is null)
         {
-            _committed.Dequeue();
-            if (ReferenceEquals(oldest, batch))
+            if (ReferenceEquals(_committed.Dequeue(), batch))
             {
-                Release(batch);
+                if (Array.TrueForAll(batch, static p => p.WentStraight))
+                {
+                    Array.ForEach(batch, static p => p.LetGo());
+                }
+
                 return;
             }
         }
@@ -208,6 +212,7 @@ internal sealed class OpenProposals : IWaitingCallers
         {
             if (entry.Id.Index >= from && entry.Id.Index <= to && Find(entry) is { } sent)
             {
+                sent.Proposal.State.OnFound();
                 sent.Entry = entry.Id;
                 CommittedOrder = Math.Max(CommittedOrder, sent.Proposal.Order);
                 (found ??= new IProposalResult?[batch.Count])[entry.Id.Index - batch.FirstIndex] = sent;
@@ -221,8 +226,8 @@ internal sealed class OpenProposals : IWaitingCallers
     public bool HasSearched(LogIndex after, LogIndex upTo) => _missedUpTo <= after && Searched.Index >= upTo;
 
     /// <summary>Sessions need not wait for this member's state machine: a retry gets the same result from any leader.</summary>
-    public void ReleaseCommittedOfSessions(string reason) =>
-        AnswerAll([.. _committed.SelectMany(static batch => batch).Where(static p => p.ConcernsSession)], new OutcomeUnknown(reason));
+    public void ReleaseCommittedOfSessions(string reason) => Array.ForEach(
+        [.. _committed.SelectMany(static batch => batch).Where(static p => p.ConcernsSession)], p => p.Answer(new OutcomeUnknown(reason)));
 
     /// <summary>This member no longer leads. Tracked proposals in its log are from now on like those that another leader has.</summary>
     /// <param name="self">This member.</param>
@@ -271,13 +276,13 @@ internal sealed class OpenProposals : IWaitingCallers
     }
 
     /// <summary>
-    /// Shows every proposal that is not answered to <paramref name="look"/>, then lets go of what is answered. Those that another leader
-    /// has are not shown: their deadlines depend on that leader.
+    /// Shows each unanswered proposal to <paramref name="look"/>, then drops the answered ones. Forwarded proposals are not shown, because
+    /// their deadlines depend on their leader.
     /// </summary>
-    public void Sweep(Action<ClientRequest> look)
+    public void Sweep(Action<PendingProposal> look)
     {
-        Keep(_arrived, look);
-        Keep(_leaderless, look);
+        SweepArrived(look);
+        Keep(_leaderless, look, IsOpen);
         foreach ((ulong token, ForwardedToLeader forwarded) in _forwarded)
         {
             if (forwarded.Proposal.IsAnswered)
@@ -286,29 +291,25 @@ internal sealed class OpenProposals : IWaitingCallers
             }
         }
 
-        for (int i = _inLog.Count; i > 0; i--)
-        {
-            ProposalBatch batch = _inLog.Dequeue();
-            if (IsOpen(batch.Waiters, look))
-            {
-                _inLog.Enqueue(batch);
-            }
-        }
-
-        for (int i = _committed.Count; i > 0; i--)
-        {
-            PendingProposal[] batch = _committed.Dequeue();
-            if (IsOpen(batch, look))
-            {
-                _committed.Enqueue(batch);
-            }
-        }
-
-        ArrivedBytes = _arrived.Sum(static p => (long)p.Data.Length);
+        Keep(_inLog, look, static (batch, look) => IsOpen(batch.Waiters, look));
+        Keep(_committed, look, IsOpen);
     }
 
-    /// <summary>Lets go of everything; each proposal is shown once before.</summary>
-    public void Clear(Action<ClientRequest> look)
+    /// <summary>Does that for the arrived proposals alone, in their order. <paramref name="look"/> may replace their data.</summary>
+    public void SweepArrived(Action<PendingProposal> look)
+    {
+        for (int left = _arrived.Count; left > 0; left--)
+        {
+            PendingProposal proposal = TakeArrived();
+            if (IsOpen(proposal, look))
+            {
+                Add(proposal);
+            }
+        }
+    }
+
+    /// <summary>Drops all proposals, and shows each of them to <paramref name="look"/>.</summary>
+    public void Clear(Action<PendingProposal> look)
     {
         PendingProposal[] all =
         [
@@ -323,7 +324,7 @@ internal sealed class OpenProposals : IWaitingCallers
         _inLog.Clear();
         _committed.Clear();
         ArrivedBytes = 0;
-        Array.ForEach(all, look.Invoke);
+        Array.ForEach(all, look);
     }
 
     private void ForgetOwnBefore(Term term)
@@ -342,34 +343,30 @@ internal sealed class OpenProposals : IWaitingCallers
         }
 
         ForwardedToLeader? sent = entry.Key == 0 ? null : _forwarded.GetValueOrDefault(entry.Key);
-        return sent is { Proposal.IsTracked: true } && sent.Term == entry.Id.Term ? sent : null;
+        return sent?.Term == entry.Id.Term && sent.Proposal.State.IsTracked ? sent : null;
     }
 
     private static void Doubt(PendingProposal proposal, OutcomeUnknown unknown)
     {
-        if (proposal.IsTracked)
-        {
-            proposal.Doubt = unknown;
-        }
-        else
+        if (!proposal.State.TryDoubt(unknown))
         {
             proposal.Answer(unknown);
         }
     }
 
-    private static void Keep(Queue<PendingProposal> queue, Action<ClientRequest> look)
+    private static void Keep<T>(Queue<T> queue, Action<PendingProposal> look, Func<T, Action<PendingProposal>, bool> isOpen)
     {
         for (int i = queue.Count; i > 0; i--)
         {
-            PendingProposal proposal = queue.Dequeue();
-            if (IsOpen(proposal, look))
+            T next = queue.Dequeue();
+            if (isOpen(next, look))
             {
-                queue.Enqueue(proposal);
+                queue.Enqueue(next);
             }
         }
     }
 
-    private static bool IsOpen(PendingProposal proposal, Action<ClientRequest> look)
+    private static bool IsOpen(PendingProposal proposal, Action<PendingProposal> look)
     {
         if (!proposal.IsAnswered)
         {
@@ -379,7 +376,7 @@ internal sealed class OpenProposals : IWaitingCallers
         return !proposal.IsAnswered;
     }
 
-    private static bool IsOpen(PendingProposal[] batch, Action<ClientRequest> look)
+    private static bool IsOpen(PendingProposal[] batch, Action<PendingProposal> look)
     {
         bool isOpen = false;
         foreach (PendingProposal proposal in batch)
@@ -390,33 +387,6 @@ internal sealed class OpenProposals : IWaitingCallers
         return isOpen;
     }
 
-    private static void AnswerAll(PendingProposal[] proposals, ProposalAnswer answer)
-    {
-        foreach (PendingProposal proposal in proposals)
-        {
-            proposal.Answer(answer);
-        }
-    }
-
-    private static void Release(PendingProposal[] batch)
-    {
-        if (Array.TrueForAll(batch, static p => p.WentStraight))
-        {
-            Array.ForEach(batch, static p => p.LetGo());
-        }
-    }
-
-    // They are answered in the order of the log: mostly the last alone tells that there is nothing to do.
-    private static bool AreAnswered(PendingProposal[] batch)
-    {
-        for (int i = batch.Length - 1; i >= 0; i--)
-        {
-            if (!batch[i].IsAnswered)
-            {
-                return false;
-            }
-        }
-
-        return true;
-    }
+    /// <summary>A batch in this leader's log that is not committed yet, with one proposal for each entry.</summary>
+    private sealed record ProposalBatch(EntryId First, PendingProposal[] Waiters, TimeSpan Since);
 }

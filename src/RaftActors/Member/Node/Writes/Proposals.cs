@@ -6,8 +6,8 @@ using RaftActors.Internal.Members.Replicator;
 namespace RaftActors.Internal.Members.Node.Writes;
 
 /// <summary>
-/// What becomes of clients' proposals: into the log when this member leads, to the leader when another does, aside until somebody leads.
-/// Where each of them is stands in <see cref="OpenProposals"/>.
+/// Routes clients' proposals: into the log if this member leads, to the leader if another does, or into a queue until one is known.
+/// <see cref="OpenProposals"/> holds them, and each one's <see cref="ProposalState"/> decides what may happen to it.
 /// </summary>
 /// <param name="node">The node.</param>
 /// <param name="open">Where each proposal is.</param>
@@ -42,7 +42,7 @@ internal sealed class Proposals(
 
     private readonly List<PendingProposal> _batch = [];
 
-    // Used again and again: the core has the bytes in a batch when it returns. Anyone who watches the core may keep them.
+    // Reused for every batch, because the core copies the entries. Null if a watcher of the core may keep the list.
     private readonly List<ProposedEntry>? _entries = isWatched ? null : [];
     private TimeSpan _committedAt;
     private long _order;
@@ -61,13 +61,14 @@ internal sealed class Proposals(
     {
         // Typed state machines never see an entry's key, so a token can take its place. A session or an expected term is the client's
         // own way to deal with a change of leader.
-        proposal.IsTracked = gate?.IsTyped == true && proposal is { Key: 0, Forward: true, ConcernsSession: false, ExpectedTerm.Value: 0 };
+        proposal.State.IsTracked = gate?.IsTyped == true
+            && proposal is { Key: 0, Forward: true, ConcernsSession: false, ExpectedTerm.Value: 0 };
         proposal.Order = ++_order;
         open.Add(proposal);
         return open.Arrived >= node.Link.Settings.MaxBatchEntries || open.ArrivedBytes >= node.Link.Settings.MaxBatchBytes;
     }
 
-    /// <summary>Brings everything that has arrived on its way.</summary>
+    /// <summary>Appends, forwards or queues the proposals that have arrived.</summary>
     public void Flush()
     {
         if (gate?.Admit(open) == false)
@@ -122,7 +123,8 @@ internal sealed class Proposals(
 
         foreach (PendingProposal proposal in open.Refuse())
         {
-            proposal.PutBack();
+            proposal.State.OnRefused();
+            proposal.AnswerIfWithdrawn();
             switch (refused.Refusal)
             {
                 case ProposalRefusal.Overloaded:
@@ -147,42 +149,35 @@ internal sealed class Proposals(
         open.RestoreDeadline();
     }
 
-    public void OnForwardedAnswers(ForwardedAnswers answers)
-    {
-        foreach (PendingProposal returned in forwarded.OnAnswers(answers))
-        {
-            Retry(returned);
-        }
-    }
+    public void OnForwardedAnswers(ForwardedAnswers answers) => forwarded.OnAnswers(answers).ForEach(Retry);
 
-    /// <summary>It was given to a leader, and is certainly in no log. It waits for another try, ahead of those that came after it.</summary>
+    /// <summary>Queues a proposal that has returned from a leader for another attempt, ahead of those that arrived after it.</summary>
     public void Retry(PendingProposal proposal)
     {
-        proposal.PutBack();
-        proposal.StalledSince ??= node.Now;
+        proposal.AnswerIfWithdrawn();
+        proposal.State.Stall(node.Now);
         AwaitLeader(proposal);
     }
 
-    /// <summary>What has arrived before still counts; what waits for a leader is refused.</summary>
+    /// <summary>Appends or forwards the proposals that have arrived, and refuses those that would have to wait.</summary>
     public void Stop()
     {
         IsStopping = true;
         Flush();
         open.RetryLeaderless();
-        while (open.PeekArrived() is { } proposal)
-        {
-            open.TakeArrived();
-            proposal.Abandon("the stream is being stopped", RefusalCode.Stopping);
-        }
+        open.SweepArrived(static proposal => proposal.Abandon("the stream is being stopped", RefusalCode.Stopping));
     }
 
-    /// <summary>
-    /// Answers those whose time is up, and those that wait for something that does not come. The others get another try where that is safe.
-    /// </summary>
+    /// <summary>Answers the proposals that are overdue or wait in vain, and retries those that wait for a leader.</summary>
     public void Sweep()
     {
+        foreach (ForwardedToLeader sent in open.Forwarded.Values)
+        {
+            TimeOutWhenDue(sent.Proposal, mayProlong: sent.To == node.Core.Leader && sent.Term == node.Core.Term);
+        }
+
         forwarded.Sweep();
-        open.Sweep(TimeOutWhenDue);
+        open.Sweep(proposal => TimeOutWhenDue(proposal, mayProlong: true));
         AnswerWhereNothingCommits();
         if (!node.Core.Leader.IsNone)
         {
@@ -226,7 +221,7 @@ internal sealed class Proposals(
             {
                 next.Answer(refusal);
             }
-            else if (next.TryTake())
+            else if (next.State.TryAppend())
             {
                 _batch.Add(next);
                 ProposedEntry entry = sessions.Stamp(next.ToEntry());
@@ -258,7 +253,7 @@ internal sealed class Proposals(
         for (int left = open.Arrived; left > 0; left--)
         {
             PendingProposal proposal = open.TakeArrived();
-            if (proposal.IsTracked)
+            if (proposal.State.IsTracked)
             {
                 AwaitLeader(proposal);
             }
@@ -289,7 +284,7 @@ internal sealed class Proposals(
         && SessionControl.TryDecode(proposal.Data.Span, out SessionControl? control)
         && control.Operation != SessionOperation.Open;
 
-    /// <summary>It is certainly in no log: it may wait for the next leader.</summary>
+    /// <summary>Queues a waiting proposal until a leader is known, or redirects its caller if it may not wait.</summary>
     private void AwaitLeader(PendingProposal proposal)
     {
         if (proposal.IsAnswered)
@@ -299,7 +294,7 @@ internal sealed class Proposals(
 
         // Tracked proposals that are retried, or only wait for their turn, are limited by max-open-requests.
         bool hasRoom = open.Leaderless < node.Link.Settings.MaxWaitingForLeader
-            || (proposal.IsTracked && (proposal.StalledSince is not null || !node.Core.Leader.IsNone));
+            || (proposal.State.IsTracked && (proposal.State.StalledSince is not null || !node.Core.Leader.IsNone));
         if (!proposal.Forward || IsStopping || !hasRoom
             || (MembershipText.WhyItTakesNoPart(node.Core) ?? MembershipText.WhyNotDeployed(node.Core, node.Link)) is not null)
         {
@@ -308,41 +303,27 @@ internal sealed class Proposals(
         }
 
         open.AwaitLeader(proposal, node.Now);
-        if (!proposal.IsTracked)
+        if (!proposal.State.IsTracked)
         {
-            proposal.ShortenDeadline(proposal.StalledSince!.Value + node.Link.Settings.LongestSilence);
+            proposal.ShortenDeadline(proposal.State.StalledSince!.Value + node.Link.Settings.LongestSilence);
         }
     }
 
-    private void TimeOutWhenDue(ClientRequest request)
+    private void TimeOutWhenDue(PendingProposal proposal, bool mayProlong)
     {
         // Early enough for the answer to reach a caller on another node, who could otherwise not be sure.
-        if (gate?.AwaitsMigration == true && request is PendingProposal { MayBeInLog: false } held
-            && node.Now >= held.Deadline - (node.Link.Settings.ElectionTimeoutMin / 2))
+        if (gate?.AwaitsMigration == true && !proposal.State.MayBeInLog
+            && node.Now >= proposal.Deadline - (node.Link.Settings.ElectionTimeoutMin / 2))
         {
-            held.Answer(MigratingAnswer);
-            return;
+            proposal.Answer(MigratingAnswer);
         }
-
-        if (node.Now < request.Deadline || (request is PendingProposal slow && slow.TryProlong(node.Link, node.Now)))
+        else if (node.Now >= proposal.Deadline && !(mayProlong && proposal.TryProlong(node.Link, node.Now)))
         {
-            return;
-        }
-
-        if (request is PendingProposal { MayBeInLog: false } proposal)
-        {
-            proposal.Answer(channels.WhoLeads());
-        }
-        else
-        {
-            request.TimeOut();
+            proposal.Answer(proposal.State.AtTimeout(channels.WhoLeads()));
         }
     }
 
-    /// <summary>
-    /// The others hear this leader and yet nothing is committed: their disks do not answer, say. The entries stay in the log; the clients
-    /// learn that they need not wait.
-    /// </summary>
+    /// <summary>Ends the callers' wait when this leader commits nothing for long, as when its followers' disks hang.</summary>
     private void AnswerWhereNothingCommits()
     {
         TimeSpan before = node.Now - node.Link.Settings.LongestSilence + (node.Link.Settings.ElectionTimeoutMax / 4);

@@ -72,13 +72,14 @@ public sealed class CancellationSpec
     public async Task Proposal_that_was_taken_must_not_be_cancelled_until_it_is_certain_that_no_log_has_it()
     {
         LocalProposal proposal = new(default, ProposeOptions.Default);
-        Assert.True(proposal.TryTake());
+        Assert.True(proposal.State.TryAppend());
         Assert.False(proposal.Cancel());
         Assert.False(proposal.Task.IsCompleted);
 
-        proposal.PutBack();
+        proposal.State.OnRefused();
+        Assert.True(proposal.AnswerIfWithdrawn());
 
-        Assert.False(proposal.TryTake());
+        Assert.False(proposal.State.TryAppend());
         Assert.Equal(RefusalCode.Cancelled, Assert.IsType<ProposalRefused>(await proposal.Task).Code);
     }
 

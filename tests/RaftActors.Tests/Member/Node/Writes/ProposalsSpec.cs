@@ -89,7 +89,7 @@ public sealed class ProposalsSpec : IChannelHost
         _proposals.OnForwardedAnswers(new ForwardedAnswers(new NodeId(2), [(sent.Token, new NotLeader(NodeId.None, null))]));
         Assert.Equal((1, 0), (_open.Leaderless, _open.Forwarded.Count));
         Assert.False(proposal.IsAnswered);
-        Assert.False(proposal.MayBeInLog);
+        Assert.Equal(ProposalPhase.Waiting, proposal.State.Phase);
     }
 
     [Fact]
