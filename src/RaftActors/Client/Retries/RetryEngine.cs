@@ -426,7 +426,7 @@ internal sealed class RetryEngine(RetryPolicy policy, MemberRotation? members)
         }
 
         // The local member learns of the next leader first, while another might send the call to the one that is frozen.
-        if (ReferenceEquals(answer, ForwardedToLeader.Unanswered) && attempt.Member!.Equals(rotation.Local))
+        if (ReferenceEquals(answer, ProposalState.Unanswered) && attempt.Member!.Equals(rotation.Local))
         {
             return mayHop;
         }

@@ -282,7 +282,7 @@ public sealed class RetryEngineSpec
         Submit(CallKind.IdempotentCommand);
         Attempt first = Next();
 
-        Answer(first, ForwardedToLeader.Unanswered, first.Timeout);
+        Answer(first, ProposalState.Unanswered, first.Timeout);
 
         Assert.Equal(A, Next().Member);
     }
