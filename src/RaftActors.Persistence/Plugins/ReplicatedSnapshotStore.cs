@@ -12,7 +12,6 @@ namespace RaftActors.Persistence.Plugins;
 internal sealed class ReplicatedSnapshotStore(Config config) : SnapshotStore
 {
     private readonly PluginClient _plugin = new(Context, config);
-    private readonly OpenRecoveries _recoveries = OpenRecoveries.Of(Context.System);
     private readonly ConditionalWeakTable<SnapshotMetadata, object?> _failedSaves = [];
 
     private JournalClient Client => _plugin.Journal;
@@ -43,7 +42,7 @@ internal sealed class ReplicatedSnapshotStore(Config config) : SnapshotStore
             }
         }
 
-        _recoveries.Add(actor, range, found?.Metadata.SequenceNr ?? 0);
+        OpenRecoveries.Add(actor, range, found?.Metadata.SequenceNr ?? 0);
         return found!;
     }
 
