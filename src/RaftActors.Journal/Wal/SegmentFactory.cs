@@ -175,7 +175,7 @@ internal sealed class SegmentFactory(IFileSystem files, string directory, WalSet
     }
 
     /// <summary>Keeps the dropped segment's file for new use, or deletes it.</summary>
-    public void Recycle(Segment segment, bool mayKeep = true)
+    public void Recycle(Segment segment, bool mayKeep)
     {
         segment.File.Dispose();
         bool isScarce = AffordableCapacity() < settings.SegmentSize;
