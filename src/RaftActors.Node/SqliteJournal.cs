@@ -12,13 +12,16 @@ namespace RaftActors.Node;
 /// </summary>
 internal static class SqliteJournal
 {
+    private static readonly string[] Sections = ["akka.persistence.journal.sql", "akka.persistence.snapshot-store.sql"];
+
     /// <exception cref="DatabaseUnusableException">A file cannot be used; says which and why.</exception>
     public static async Task PrepareAsync(Config config, NodeId node, CancellationToken cancellationToken)
     {
-        foreach ((string plugin, string connection) in SqlPlugins.Of(config, "SQLite"))
+        IEnumerable<SqlPlugin> plugins = Sections.Select(section => SqlPlugin.Find(config, section, defaultKey: "")).OfType<SqlPlugin>();
+        foreach (SqlPlugin plugin in plugins.Where(static p => p.IsSqlite).DistinctBy(static p => p.Connection))
         {
             // SQLite's calls block; they belong on a pool thread.
-            await Task.Run(() => Prepare(plugin, connection, node), cancellationToken).ConfigureAwait(false);
+            await Task.Run(() => Prepare(plugin.Path, plugin.Connection, node), cancellationToken).ConfigureAwait(false);
         }
     }
 

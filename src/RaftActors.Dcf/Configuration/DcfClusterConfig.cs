@@ -1,5 +1,5 @@
 using System.Collections.Immutable;
-using RaftActors.Internal.Configuration.Hocon;
+using RaftActors.Internal.Configuration.Files;
 using RaftActors.Protocol;
 
 namespace RaftActors.Dcf;
@@ -58,7 +58,7 @@ public sealed class DcfClusterConfig
         string full = Path.GetFullPath(path);
         try
         {
-            return Parse(await TextFile.ReadAsync(full, MaxBytes, cancellationToken).ConfigureAwait(false));
+            return Parse((await TextFile.ReadAsync(full, MaxBytes, cancellationToken).ConfigureAwait(false)).ReplaceLineEndings("\n"));
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {

@@ -1,8 +1,10 @@
+using System.Text;
 using System.Text.Json;
 using Akka.Configuration;
 using Microsoft.Extensions.Configuration;
 using RaftActors.Configuration;
 using RaftActors.Hosting;
+using RaftActors.Internal.Configuration.Files;
 
 namespace RaftActors.Node.Commands;
 
@@ -10,6 +12,7 @@ namespace RaftActors.Node.Commands;
 internal static class AppSettingsFile
 {
     private const string Section = "Raft";
+    private const int MaxBytes = 16 << 20;
 
     /// <summary>
     /// Reads the file as the application does: the file of its environment and <c>Raft__*</c> variables override it. Relative paths under
@@ -18,7 +21,7 @@ internal static class AppSettingsFile
     /// <returns>Null for a HOCON file, including one in JSON syntax.</returns>
     /// <exception cref="HoconFileException">The file cannot be read or has no such section.</exception>
     /// <exception cref="RaftConfigurationException">A key is unknown, or a value has the wrong form.</exception>
-    public static RaftNodeOptions? TryRead(string path)
+    public static async Task<RaftNodeOptions?> TryReadAsync(string path, CancellationToken cancellationToken)
     {
         if (!path.EndsWith(".json", StringComparison.OrdinalIgnoreCase))
         {
@@ -27,7 +30,7 @@ internal static class AppSettingsFile
 
         string file = Path.GetFullPath(path);
         using ConfigurationManager settings = new();
-        Add(settings, file);
+        await AddAsync(settings, file, cancellationToken).ConfigureAwait(false);
         if (!settings.GetSection(Section).Exists() && settings.GetChildren().Any(c => c.Key.Split('.')[0] is "akka" or "raft-actors"))
         {
             return null;
@@ -37,7 +40,7 @@ internal static class AppSettingsFile
             ?? Environment.GetEnvironmentVariable("ASPNETCORE_ENVIRONMENT") ?? "Production";
         if (Path.ChangeExtension(file, $"{environment}.json") is var overrides && File.Exists(overrides))
         {
-            Add(settings, overrides);
+            await AddAsync(settings, overrides, cancellationToken).ConfigureAwait(false);
         }
 
         settings.AddEnvironmentVariables();
@@ -63,12 +66,12 @@ internal static class AppSettingsFile
     private static string? Beside(string file, string? path) =>
         path is not null && Path.Combine(Path.GetDirectoryName(file)!, path) is var beside && File.Exists(beside) ? beside : path;
 
-    private static void Add(ConfigurationManager settings, string file)
+    private static async Task AddAsync(ConfigurationManager settings, string file, CancellationToken cancellationToken)
     {
         try
         {
-            using FileStream stream = File.OpenRead(file);
-            settings.AddJsonStream(stream);
+            string text = await TextFile.ReadAsync(file, MaxBytes, cancellationToken).ConfigureAwait(false);
+            settings.AddJsonStream(new MemoryStream(Encoding.UTF8.GetBytes(text)));
         }
         catch (JsonException e)
         {

@@ -1,6 +1,4 @@
 using System.CommandLine;
-using System.Globalization;
-using Akka.Actor;
 using Akka.Configuration;
 using RaftActors.Node.Watching;
 
@@ -31,11 +29,7 @@ internal sealed class AskedNodesOptions
     }
 
     /// <summary>Finds the nodes and lets the command ask them. Gives its exit code, or that of what is wrong with the nodes.</summary>
-    public Task<int> AskAsync(ParseResult parsed, Func<AskedNodes, Task<int>> ask, CancellationToken cancellationToken) =>
-        AskAsync(parsed, (nodes, _) => ask(nodes), cancellationToken);
-
-    /// <summary>The same for a command that needs the actor system too.</summary>
-    public async Task<int> AskAsync(ParseResult parsed, Func<AskedNodes, ActorSystem, Task<int>> ask, CancellationToken cancellationToken)
+    public async Task<int> AskAsync(ParseResult parsed, Func<AskedNodes, Task<int>> ask, CancellationToken cancellationToken)
     {
         string[] nodes = parsed.GetValue(_nodes) ?? [];
         if (await AskingSystem.LoadAsync(parsed.GetValue(_config), cancellationToken).ConfigureAwait(false) is not { } config)
@@ -57,11 +51,12 @@ internal sealed class AskedNodesOptions
                 ExitCode.Usage).ConfigureAwait(false);
         }
 
-        if (addresses.Find(a => !IsAddress(a)) is { } wrong)
+        // The option has checked its own values, so this one is from the file.
+        if (addresses.Find(a => !OptionRules.IsAddress(a)) is { } wrong)
         {
             return await ExitCode.FailAsync(
                 $"'{wrong}' is not the address of a node. It is host:port, with a port from 1 to 65535, or akka.tcp://system@host:port.",
-                nodes.Length > 0 ? ExitCode.Usage : ExitCode.Configuration).ConfigureAwait(false);
+                ExitCode.Configuration).ConfigureAwait(false);
         }
 
         string system = parsed.GetValue(_system)!;
@@ -69,18 +64,8 @@ internal sealed class AskedNodesOptions
         return await AskingSystem.AskAsync(
             config,
             OptionRules.GivenTimeout(parsed, _timeout),
-            (admin, own) => ask(new AskedNodes(admin, addresses, system, timeout), own),
+            admin => ask(new AskedNodes(admin, addresses, system, timeout)),
             cancellationToken).ConfigureAwait(false);
-    }
-
-    private static bool IsAddress(string text)
-    {
-        int colon = text.LastIndexOf(':');
-        return colon > 0
-            && ushort.TryParse(text.AsSpan(colon + 1), NumberStyles.None, CultureInfo.InvariantCulture, out ushort port) && port > 0
-            && (text.Contains("://", StringComparison.Ordinal)
-                ? Uri.TryCreate(text, UriKind.Absolute, out _)
-                : Uri.CheckHostName(text[..colon]) != UriHostNameType.Unknown);
     }
 
     private static IEnumerable<string> NodesOf(Config config) =>

@@ -3,7 +3,6 @@ using Akka.Configuration;
 using RaftActors.Configuration;
 using RaftActors.Internal.Operations.Nodes;
 using RaftActors.Internal.Operations.State;
-using RaftActors.Node.Watching;
 using RaftActors.Transport;
 
 namespace RaftActors.Node.Commands;
@@ -19,7 +18,8 @@ internal static class AskingSystem
         try
         {
             Config config = path is null ? ConfigurationFactory.Empty
-                : AppSettingsFile.TryRead(path) is { } options ? AppSettingsFile.ForAsking(options)
+                : await AppSettingsFile.TryReadAsync(path, cancellationToken).ConfigureAwait(false) is { } options
+                    ? AppSettingsFile.ForAsking(options)
                 : await NodeSettings.LoadAsync(path, cancellationToken).ConfigureAwait(false);
             RemotingCheck.Check(config);
             return config;
@@ -33,12 +33,8 @@ internal static class AskingSystem
 
     /// <summary>Asks, and gives the exit code: that of the question, or 7 when a node did not answer.</summary>
     /// <remarks>A silent node is awaited for at least <paramref name="minWait"/>; see <see cref="OptionRules.GivenTimeout"/>.</remarks>
-    public static Task<int> AskAsync(Config file, TimeSpan minWait, Func<RaftAdmin, Task<int>> ask, CancellationToken cancellationToken) =>
-        AskAsync(file, minWait, (admin, _) => ask(admin), cancellationToken);
-
-    /// <summary>The same for a command that needs the actor system too.</summary>
     public static async Task<int> AskAsync(
-        Config file, TimeSpan minWait, Func<RaftAdmin, ActorSystem, Task<int>> ask, CancellationToken cancellationToken)
+        Config file, TimeSpan minWait, Func<RaftAdmin, Task<int>> ask, CancellationToken cancellationToken)
     {
         ActorSystem created;
         try
@@ -62,7 +58,7 @@ internal static class AskingSystem
         int code;
         try
         {
-            code = await ask(new RaftAdmin(system) { Channel = { MinWait = minWait } }, system).ConfigureAwait(false);
+            code = await ask(new RaftAdmin(system) { Channel = { MinWait = minWait } }).ConfigureAwait(false);
         }
         catch (NodeUnreachableException e)
         {

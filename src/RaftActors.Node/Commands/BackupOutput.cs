@@ -1,50 +1,33 @@
-using System.Diagnostics;
-using System.Globalization;
-using System.Text.Json.Nodes;
 using RaftActors.Internal.Diagnostics;
-using RaftActors.Node.Watching;
 
 namespace RaftActors.Node.Commands;
 
 /// <summary>What <c>backup</c> and <c>restore</c> print: progress on standard error, and the result as JSON on standard output.</summary>
-internal sealed class BackupOutput : IProgress<BackupProgress>, IDisposable
+/// <param name="activity">What is done to a stream, such as "restoring".</param>
+/// <param name="waiting">What happens before and between the streams.</param>
+internal sealed class BackupOutput(string activity, string waiting) : ProgressLines, IProgress<BackupProgress>
 {
     private const double MiB = 1 << 20;
 
-    private static readonly TimeSpan Interval = TimeSpan.FromSeconds(2);
-
-    private readonly long _started = Stopwatch.GetTimestamp();
-    private readonly string _activity;
-    private readonly string _waiting;
-    private readonly Timer _timer;
     private volatile BackupProgress? _latest;
     private volatile string? _copying;
-
-    /// <param name="activity">What is done to a stream, such as "restoring".</param>
-    /// <param name="waiting">What happens before and between the streams.</param>
-    public BackupOutput(string activity, string waiting)
-    {
-        (_activity, _waiting) = (activity, waiting);
-        _timer = new Timer(_ => Console.Error.WriteLine(Describe(_latest)), null, Interval, Interval);
-    }
 
     /// <summary>One line for each stream.</summary>
     public static async Task<int> PrintAsync(IEnumerable<StreamBackup> streams)
     {
         foreach (StreamBackup stream in streams)
         {
-            JsonObject line = new()
+            await Console.Out.WriteLineAsync(OperatorJson.Write(new
             {
-                ["outcome"] = "done",
-                ["stream_id"] = stream.Id.Value,
-                ["stream"] = stream.Name,
-                ["last_index"] = stream.LastIndex.Value,
-                ["snapshot_index"] = stream.SnapshotIndex.Value,
-                ["effective_version"] = stream.EffectiveVersion,
-                ["taken_at"] = stream.TakenAt.UtcDateTime,
-                ["bytes"] = stream.Bytes,
-            };
-            await Console.Out.WriteLineAsync(line.ToJsonString()).ConfigureAwait(false);
+                Outcome = "done",
+                StreamId = stream.Id,
+                Stream = stream.Name,
+                stream.LastIndex,
+                stream.SnapshotIndex,
+                stream.EffectiveVersion,
+                TakenAt = stream.TakenAt.UtcDateTime,
+                stream.Bytes,
+            })).ConfigureAwait(false);
         }
 
         return ExitCode.Ok;
@@ -80,21 +63,15 @@ internal sealed class BackupOutput : IProgress<BackupProgress>, IDisposable
     /// <summary>What a node says while it copies a state on disk; null when none does.</summary>
     public void ShowCopying(string? text) => _copying = text;
 
-    public void Dispose() => _timer.Dispose();
-
-    private string Describe(BackupProgress? progress)
+    protected override string Describe()
     {
-        string state = _waiting;
         if (_copying is { } copying)
         {
-            state = TerminalText.Short(copying);
-        }
-        else if (progress is (var stream, var done) && done < stream.Bytes)
-        {
-            string name = TerminalText.Short(stream.Name ?? stream.Id.ToString());
-            state = string.Create(CultureInfo.InvariantCulture, $"{_activity} stream {name}: {done / MiB:0} of {stream.Bytes / MiB:0} MiB");
+            return TerminalText.Short(copying);
         }
 
-        return string.Create(CultureInfo.InvariantCulture, $"[{Stopwatch.GetElapsedTime(_started).TotalSeconds:0} s] {state}");
+        return _latest is (var stream, var done) && done < stream.Bytes
+            ? $"{activity} stream {TerminalText.Short(stream.Name ?? stream.Id.ToString())}: {done / MiB:0} of {stream.Bytes / MiB:0} MiB"
+            : waiting;
     }
 }

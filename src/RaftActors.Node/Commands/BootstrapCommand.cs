@@ -88,9 +88,7 @@ internal static class BootstrapCommand
 
     private static void CheckDurable(Config config)
     {
-        string chosen = config.GetString("raft-actors.journal.plugin", string.Empty);
-        string plugin = chosen.Length > 0 ? chosen : config.GetString("akka.persistence.journal.plugin", string.Empty);
-        if (plugin is "" or "akka.persistence.journal.inmem")
+        if (PluginSettings.Journal(config) is "" or "akka.persistence.journal.inmem")
         {
             throw new ConfigFileException("The journal of this node is in memory (akka.persistence.journal.plugin): what is prepared would be gone when this program ends.");
         }

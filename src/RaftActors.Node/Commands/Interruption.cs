@@ -3,7 +3,7 @@ using Akka.Configuration;
 
 namespace RaftActors.Node.Commands;
 
-/// <summary>Turns SIGINT and SIGTERM into a cancellation, so that a command can remove its partial files.</summary>
+/// <summary>Turns SIGINT and SIGTERM into a cancellation, so that a command can clean up before it ends.</summary>
 internal sealed class Interruption : IDisposable
 {
     private readonly CancellationTokenSource _source;
@@ -20,6 +20,9 @@ internal sealed class Interruption : IDisposable
     /// <summary>Keeps the command's actor system from reacting to the signals too.</summary>
     public static Config OwnSignals { get; } = ConfigurationFactory.ParseString("akka.coordinated-shutdown.run-by-clr-shutdown-hook = off");
 
+    /// <summary>True if a second signal ends the process. By default it is ignored.</summary>
+    public bool EndsOnSecondSignal { get; init; }
+
     public CancellationToken Token => _source.Token;
 
     public void Dispose()
@@ -31,7 +34,7 @@ internal sealed class Interruption : IDisposable
 
     private void Cancel(PosixSignalContext context)
     {
-        context.Cancel = true;
+        context.Cancel = !(EndsOnSecondSignal && _source.IsCancellationRequested);
         _source.Cancel();
     }
 }

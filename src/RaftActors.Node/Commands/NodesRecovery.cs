@@ -16,16 +16,15 @@ internal sealed class NodesRecovery(TargetNode node)
             await node.SurveyAsync(node.Admin.Channel.MinWait, token).ConfigureAwait(false);
         if (gone.Except(outage.Down).ToArray() is [_, ..] wrong)
         {
-            await Console.Error.WriteLineAsync($"raftactors: {Outage.Nodes(wrong)}: running, or not known to {node}. Nothing was changed.")
-                .ConfigureAwait(false);
-            return ExitCode.Failure;
+            string problem = $"{Outage.Nodes(wrong)}: running, or not known to {node}. Nothing was changed.";
+            return await ExitCode.FailAsync(problem, ExitCode.Failure).ConfigureAwait(false);
         }
 
         MemberReport[] streams = outage.Recoverable(gone);
         string[] remaining = outage.WhyNotRecoverable(gone);
         List<string> lines =
         [
-            .. streams.Select(s => $"{Watching.TerminalText.Short(s.Name)} continues on {Outage.Nodes(outage.SurvivorsOf(s))}"),
+            .. streams.Select(s => $"{TerminalText.Short(s.Name)} continues on {Outage.Nodes(outage.SurvivorsOf(s))}"),
             .. remaining,
         ];
 

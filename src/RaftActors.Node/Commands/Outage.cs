@@ -1,5 +1,4 @@
 using RaftActors.Internal.Diagnostics;
-using RaftActors.Node.Watching;
 
 namespace RaftActors.Node.Commands;
 

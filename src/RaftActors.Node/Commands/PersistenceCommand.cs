@@ -1,5 +1,4 @@
 using System.CommandLine;
-using System.Text.Json.Nodes;
 using Akka.Actor;
 using Akka.Configuration;
 using RaftActors.Configuration;
@@ -92,16 +91,16 @@ internal sealed class PersistenceCommand
                 .ConfigureAwait(false);
         }
 
-        return await _nodes.AskAsync(parsed, (nodes, system) => ExplainAsync(CopyAsync(parsed, settings, nodes, system)), cancellationToken)
+        return await _nodes.AskAsync(parsed, nodes => ExplainAsync(CopyAsync(parsed, settings, nodes)), cancellationToken)
             .ConfigureAwait(false);
     }
 
-    private static async Task<int> ExplainAsync(Task<JsonObject> copy)
+    private static async Task<int> ExplainAsync(Task<string> copy)
     {
         const string Resume = "Run the command again to resume.";
         try
         {
-            await Console.Out.WriteLineAsync((await copy.ConfigureAwait(false)).ToJsonString()).ConfigureAwait(false);
+            await Console.Out.WriteLineAsync(await copy.ConfigureAwait(false)).ConfigureAwait(false);
             return ExitCode.Ok;
         }
         catch (Exception e) when (e is not NodeUnreachableException)
@@ -120,8 +119,9 @@ internal sealed class PersistenceCommand
         }
     }
 
-    private async Task<JsonObject> CopyAsync(ParseResult parsed, SqlSettings settings, AskedNodes nodes, ActorSystem system)
+    private async Task<string> CopyAsync(ParseResult parsed, SqlSettings settings, AskedNodes nodes)
     {
+        ActorSystem system = nodes.Admin.Channel.System;
         using MigrationProgress progress = new();
         RaftSide raft = await RaftSide.ConnectAsync((ExtendedActorSystem)system, nodes, parsed.GetValue(_stream)!).ConfigureAwait(false);
         SqlSide sql = await SqlSide.OpenAsync(settings, system, isDestination: _verb == Verb.Export).ConfigureAwait(false);

@@ -104,7 +104,7 @@ internal static class RestoreCommand
 
     private static async Task<Config> ReadAsync(string path, uint? nodeId, string? dataPath, CancellationToken cancellationToken)
     {
-        if (AppSettingsFile.TryRead(path) is not { } options)
+        if (await AppSettingsFile.TryReadAsync(path, cancellationToken).ConfigureAwait(false) is not { } options)
         {
             return dataPath is null
                 ? await NodeCommand.LoadAsync(path, nodeId, cancellationToken).ConfigureAwait(false)

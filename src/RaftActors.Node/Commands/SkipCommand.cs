@@ -1,6 +1,5 @@
 using System.CommandLine;
 using RaftActors.Internal.Operations.Requests;
-using RaftActors.Node.Watching;
 using RaftActors.Protocol;
 
 namespace RaftActors.Node.Commands;

@@ -1,9 +1,7 @@
 using System.CommandLine;
 using System.Globalization;
-using System.Runtime.InteropServices;
 using RaftActors.Internal.Operations.State;
 using RaftActors.Node.Queries;
-using RaftActors.Node.Watching;
 using RaftActors.Sqlite.Operators;
 
 namespace RaftActors.Node.Commands;
@@ -20,8 +18,7 @@ internal sealed class SqlCommand
     private readonly Option<string> _stream = StreamOption.Create(description: "The stream's name or id; CATALOG/NAME for a tenant.");
     private readonly Option<string?> _file = new("--file") { Description = "Read the statements from this file." };
     private readonly Option<string[]> _parameters = new("--param") { Description = "NAME=TEXT, the value of @NAME. May be repeated." };
-    private readonly Option<bool> _json = new("--json") { Description = "Print JSON, which is the default if the output is redirected." };
-    private readonly Option<bool> _table = new("--table") { Description = "Print a table, which is the default in a terminal." };
+    private readonly FormatOptions _format = new();
     private readonly Option<string?> _confirm = new("--confirm")
     {
         Description = "The words that the preview of a change prints. Without them nothing is changed.",
@@ -52,7 +49,7 @@ internal sealed class SqlCommand
     {
         Command command = new("sql", "Query a state in SQLite, or correct it through the log after a preview.")
         {
-            _text, _stream, _file, _parameters, _json, _table, _confirm, _retry,
+            _text, _stream, _file, _parameters, _format.Json, _format.Table, _confirm, _retry,
         };
         command.Validators.Add(result =>
         {
@@ -63,7 +60,7 @@ internal sealed class SqlCommand
             // SQL would take a misspelt option for a comment.
             string? problem = text?.StartsWith('-') == true && !text.Contains('\n', StringComparison.Ordinal) ? $"{text} is not an option."
                 : text is not null && result.GetResult(_file) is not null ? "Give the statements either as an argument or with --file."
-                : result.GetValue(_json) && result.GetValue(_table) ? "Give either --json or --table."
+                : result.GetValue(_format.Json) && result.GetValue(_format.Table) ? "Give either --json or --table."
                 : names.Contains("") || names.Distinct().Count() < names.Length ? "--param must be NAME=TEXT, once for each name."
                 : key is not null && (StateRequest.DateOf(key) is null || result.GetResult(_confirm) is null)
                     ? "--retry takes the key that an earlier run has printed, with the same statements and --confirm."
@@ -79,10 +76,10 @@ internal sealed class SqlCommand
 
     private async Task<int> RunAsync(ParseResult parsed, TargetNode node, CancellationToken token)
     {
-        string text;
+        (string? text, string? file) = (parsed.GetValue(_text), parsed.GetValue(_file));
         try
         {
-            text = await ReadTextAsync(parsed, token).ConfigureAwait(false);
+            text ??= file is not null || Console.IsInputRedirected ? await SqlInput.ReadAsync(file, token).ConfigureAwait(false) : null;
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or InvalidDataException or ArgumentException)
         {
@@ -96,12 +93,7 @@ internal sealed class SqlCommand
         }
 
         // The first Ctrl+C ends the work on the node too, or prints the key of a change. A second one ends the process.
-        using CancellationTokenSource interrupted = CancellationTokenSource.CreateLinkedTokenSource(token);
-        using PosixSignalRegistration signal = PosixSignalRegistration.Create(PosixSignal.SIGINT, context =>
-        {
-            context.Cancel = !interrupted.IsCancellationRequested;
-            interrupted.Cancel();
-        });
+        using Interruption interrupted = new(token) { EndsOnSecondSignal = true };
         try
         {
             IEnumerable<string[]> parameters = (parsed.GetValue(_parameters) ?? []).Select(p => p.Split('=', 2));
@@ -123,14 +115,14 @@ internal sealed class SqlCommand
     private async Task<int> RunAsync(ParseResult parsed, RemoteState state, SqlRequest request, CancellationToken token)
     {
         (string stream, string? key) = (parsed.GetValue(_stream)!, parsed.GetValue(_retry));
-        bool asJson = parsed.GetValue(_json) || (Console.IsOutputRedirected && !parsed.GetValue(_table));
+        bool asJson = _format.IsJson(parsed);
         (long Min, long Max)? allowed = Allowed(parsed.GetValue(_confirm), stream);
         if (key is null)
         {
             SqlAnswer answer = new(await state.ReadAsync(request.Encode(), token).ConfigureAwait(false));
             if (!answer.IsChange)
             {
-                await SqlOutput.WriteAsync(Console.Out, answer, asJson, token).ConfigureAwait(false);
+                await SqlOutput.PrintAsync(answer, asJson, token).ConfigureAwait(false);
                 return ExitCode.Ok;
             }
 
@@ -139,12 +131,12 @@ internal sealed class SqlCommand
             long rows = RowsIn(answer.Summary);
             if (!(rows >= allowed?.Min && rows <= allowed?.Max))
             {
-                await SqlOutput.WriteAsync(Console.Out, answer, asJson, token).ConfigureAwait(false);
+                await SqlOutput.PrintAsync(answer, asJson, token).ConfigureAwait(false);
                 await Console.Error.WriteLineAsync($"""
                     This would change {TerminalText.Clean(answer.Summary)}.
                     Nothing was changed. To apply it, add: --confirm "{TerminalText.Clean(Words(rows, stream))}"
                     """).ConfigureAwait(false);
-                return await ReportAsync(asJson, "unconfirmed", "", answer.Summary, ExitCode.Failure).ConfigureAwait(false);
+                return await ReportAsync(ExitCode.Failure, answer.Summary, ("outcome", "unconfirmed")).ConfigureAwait(false);
             }
         }
 
@@ -161,28 +153,13 @@ internal sealed class SqlCommand
             await Console.Out.WriteLineAsync(line).ConfigureAwait(false);
         }
 
-        return await ReportAsync(asJson, "done", $"\"index\": {change.Index}, ", change.Summary, ExitCode.Ok).ConfigureAwait(false);
+        return await ReportAsync(ExitCode.Ok, change.Summary, ("outcome", "done"), ("index", change.Index.Value)).ConfigureAwait(false);
 
-        static async Task<int> ReportAsync(bool asJson, string outcome, string index, string summary, int code)
+        async Task<int> ReportAsync(int code, string summary, params (string, object?)[] first)
         {
-            string json = $"{{\"outcome\": \"{outcome}\", {index}\"rows\": {RowsIn(summary)}, \"summary\": {SqlOutput.Quote(summary)}}}";
+            string json = JsonLine.Spaced.Of([.. first, ("rows", RowsIn(summary)), ("summary", summary)]);
             await Console.Out.WriteAsync(asJson ? json + Environment.NewLine : "").ConfigureAwait(false);
             return code;
-        }
-    }
-
-    private async Task<string> ReadTextAsync(ParseResult parsed, CancellationToken token)
-    {
-        (string? text, string? file) = (parsed.GetValue(_text), parsed.GetValue(_file));
-        if (text is not null || (file is null && !Console.IsInputRedirected))
-        {
-            return text ?? "";
-        }
-
-        Stream source = file is null ? Console.OpenStandardInput() : File.OpenRead(file);
-        await using (source.ConfigureAwait(false))
-        {
-            return await SqlInput.ReadAsync(source, file ?? "Standard input", token).ConfigureAwait(false);
         }
     }
 }

@@ -3,7 +3,6 @@ using System.IO.Pipelines;
 using Akka.Actor;
 using RaftActors.Internal.Diagnostics;
 using RaftActors.Internal.Operations.Backup;
-using RaftActors.Node.Watching;
 using RaftActors.Protocol;
 using RaftActors.Sqlite.Plain;
 

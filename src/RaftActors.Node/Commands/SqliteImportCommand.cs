@@ -7,7 +7,6 @@ using RaftActors.Internal.Diagnostics;
 using RaftActors.Internal.Members.FsmCaller.Stores;
 using RaftActors.Internal.Operations.Backup;
 using RaftActors.Internal.Operations.Bootstrap;
-using RaftActors.Node.Watching;
 using RaftActors.Protocol;
 using RaftActors.Sqlite.Plain;
 

@@ -12,15 +12,15 @@ internal static class StatusCommand
             "status",
             "Ask every node: a table on a terminal, elsewhere one JSON object per stream and node on one line. Exit code 7 when a node does not answer.");
         AskedNodesOptions nodes = new(command);
-        Option<bool> json = new("--json") { Description = "Print JSON on a terminal too." };
+        FormatOptions format = new();
         Option<bool> watch = new("--watch") { Description = "Keep the table up to date until Ctrl+C." };
         Option<string> stream = StreamOption.Create(required: false, "Show only the stream with this name or id.");
         command.Add(stream);
-        command.Add(json);
+        command.Add(format.Json);
         command.Add(watch);
         command.Validators.Add(r =>
         {
-            if (r.GetValue(watch) && (r.GetValue(json) || Console.IsOutputRedirected))
+            if (r.GetValue(watch) && (r.GetValue(format.Json) || Console.IsOutputRedirected))
             {
                 r.AddError("--watch shows a table on a terminal; for JSON, ask as often as you need it.");
             }
@@ -28,7 +28,7 @@ internal static class StatusCommand
         command.SetAction((parsed, cancellationToken) =>
         {
             Func<AskedNodes, CancellationToken, Task<int>> show =
-                parsed.GetValue(json) || Console.IsOutputRedirected ? PrintAsync
+                format.IsJson(parsed) ? PrintAsync
                 : parsed.GetValue(watch) ? StatusScreen.WatchAsync
                 : StatusScreen.ShowAsync;
             return nodes.AskAsync(parsed, asked => show(asked with { Stream = parsed.GetValue(stream) }, cancellationToken), cancellationToken);

@@ -1,7 +1,6 @@
 using System.CommandLine;
 using System.Globalization;
 using RaftActors.Internal.Diagnostics;
-using RaftActors.Node.Watching;
 using RaftActors.Protocol;
 
 namespace RaftActors.Node.Commands;

@@ -1,4 +1,4 @@
-using System.Text.Json.Nodes;
+using RaftActors.Internal.Diagnostics;
 using RaftActors.Persistence.Format;
 
 namespace RaftActors.Node.Migration;
@@ -6,6 +6,7 @@ namespace RaftActors.Node.Migration;
 /// <summary>
 /// Makes one journal equal to another. Its only state is the destination, which is marked from before the first write until it is verified.
 /// Every step adds what is missing there, so one procedure begins a copy, resumes it, and catches up with a source that has changed.
+/// The result of each procedure is a line of JSON.
 /// </summary>
 internal sealed class JournalCopy(IJournalSide source, IJournalSide destination, MigrationProgress progress)
 {
@@ -16,7 +17,7 @@ internal sealed class JournalCopy(IJournalSide source, IJournalSide destination,
     private long _copied;
 
     /// <summary>Copies the rest from a source that is no longer in use, verifies all, and removes the mark.</summary>
-    public async Task<JsonObject> FinishAsync()
+    public async Task<string> FinishAsync()
     {
         long head = await source.ReadHeadAsync().ConfigureAwait(false);
         long last = await source.ReadLastOffsetAsync().ConfigureAwait(false);
@@ -50,7 +51,7 @@ internal sealed class JournalCopy(IJournalSide source, IJournalSide destination,
     }
 
     /// <summary>Copies what a source that is in use has so far, and leaves the mark.</summary>
-    public async Task<JsonObject> CatchUpAsync()
+    public async Task<string> CatchUpAsync()
     {
         long last = await source.ReadLastOffsetAsync().ConfigureAwait(false);
         if (!await BeginAsync().ConfigureAwait(false))
@@ -63,11 +64,11 @@ internal sealed class JournalCopy(IJournalSide source, IJournalSide destination,
         progress.Begin("waiting for the writes that were in progress at the start");
         await committed.ConfigureAwait(false);
         await CopyEventsAsync(last).ConfigureAwait(false);
-        return new JsonObject { ["outcome"] = "unfinished", ["copied_events"] = _copied, ["offset"] = last };
+        return OperatorJson.Write(new { Outcome = "unfinished", CopiedEvents = _copied, Offset = last });
     }
 
     /// <summary>Changes nothing.</summary>
-    public async Task<JsonObject> VerifyAsync()
+    public async Task<string> VerifyAsync()
     {
         Verification verification = new(source, destination, progress);
         if (await verification.RunAsync().ConfigureAwait(false) is { } difference)
@@ -112,7 +113,7 @@ internal sealed class JournalCopy(IJournalSide source, IJournalSide destination,
     }
 
     /// <summary>The data are either those of an earlier run that succeeded, or somebody else's.</summary>
-    private async Task<JsonObject> ConfirmAsync()
+    private async Task<string> ConfirmAsync()
     {
         Verification verification = new(source, destination, progress);
         return await verification.RunAsync().ConfigureAwait(false) is { } difference
@@ -228,12 +229,6 @@ internal sealed class JournalCopy(IJournalSide source, IJournalSide destination,
             side.ReadSnapshotsAsync().ItemsAsync().Select(SetDifference.EntryOf);
     }
 
-    private JsonObject ResultOf(Verification verification) => new()
-    {
-        ["outcome"] = "done",
-        ["copied_events"] = _copied,
-        ["events"] = verification.Events,
-        ["persistence_ids"] = verification.Ids,
-        ["snapshots"] = verification.Snapshots,
-    };
+    private string ResultOf(Verification found) =>
+        OperatorJson.Write(new { Outcome = "done", CopiedEvents = _copied, found.Events, PersistenceIds = found.Ids, found.Snapshots });
 }

@@ -1,18 +1,11 @@
-using System.Diagnostics;
 using System.Globalization;
 
 namespace RaftActors.Node.Migration;
 
-/// <summary>A line on standard error every two seconds, as <c>backup</c> prints them.</summary>
-internal sealed class MigrationProgress : IDisposable
+/// <summary>The progress of the <c>persistence</c> commands: the current step, and how many items it has handled.</summary>
+internal sealed class MigrationProgress : ProgressLines
 {
-    private static readonly TimeSpan Interval = TimeSpan.FromSeconds(2);
-
-    private readonly long _started = Stopwatch.GetTimestamp();
-    private readonly Timer _timer;
     private volatile Step _step = new("connecting", 0);
-
-    public MigrationProgress() => _timer = new Timer(_ => Console.Error.WriteLine(Describe(_step)), null, Interval, Interval);
 
     /// <param name="activity">Such as "copying events".</param>
     /// <param name="lastOffset">Where it ends, if it goes by offsets.</param>
@@ -25,13 +18,11 @@ internal sealed class MigrationProgress : IDisposable
         Volatile.Write(ref step.Offset, offset);
     }
 
-    public void Dispose() => _timer.Dispose();
-
-    private string Describe(Step step)
+    protected override string Describe()
     {
-        CultureInfo plain = CultureInfo.InvariantCulture;
+        (Step step, CultureInfo plain) = (_step, CultureInfo.InvariantCulture);
         (long count, long offset) = (Volatile.Read(ref step.Count), Volatile.Read(ref step.Offset));
-        return string.Create(plain, $"[{Stopwatch.GetElapsedTime(_started).TotalSeconds:0} s] {step.Activity}")
+        return step.Activity
             + (count > 0 ? string.Create(plain, $": {count:N0}") : "")
             + (offset > 0 ? string.Create(plain, $", at offset {offset:N0} of {step.LastOffset:N0}") : "");
     }

@@ -1,6 +1,5 @@
 using System.CommandLine;
 using RaftActors.Node.Migration;
-using RaftActors.Node.Watching;
 using RaftActors.Persistence.Format;
 
 namespace RaftActors.Node.Records;
@@ -21,8 +20,8 @@ internal static class IdsCommand
         Option<string?> prefix = RecordOptions.Text("--prefix", "Only the IDs that begin with this text.");
         Option<Rank?> top = new("--top") { Description = "Only those with the most events, or bytes of events and snapshots." };
         Option<long?> limit = RecordOptions.Number("--limit", $"At most this many. With --top, {DefaultRanks} by default.", least: 1);
-        Command command = new("ids", "List persistence IDs in order, or rank them.") { prefix, top, limit };
-        Listing.Options output = new(command);
+        FormatOptions format = new();
+        Command command = new("ids", "List persistence IDs in order, or rank them.") { prefix, top, limit, format.Json, format.Table };
         return JournalTarget.On(command, async (parsed, journal) =>
         {
             bool withBytes = parsed.GetValue(top) == Rank.Bytes;
@@ -32,7 +31,7 @@ internal static class IdsCommand
                 ? ids.Take(count)
                 : (await RankAsync(ids, count, withBytes).ConfigureAwait(false)).ToAsyncEnumerable();
             string[] bytes = withBytes ? ["BYTES"] : [];
-            using Listing listing = output.Open(parsed, ["EVENTS", "HIGHEST", "DELETED TO", "SNAPSHOTS", .. bytes, "ID"]);
+            using Listing listing = new(["EVENTS", "HIGHEST", "DELETED TO", "SNAPSHOTS", .. bytes, "ID"], format.IsJson(parsed));
             await foreach (IdUsage usage in ids.ConfigureAwait(false))
             {
                 Print(listing, usage, withBytes);
@@ -66,7 +65,7 @@ internal static class IdsCommand
         if (listing.Json is not { } json)
         {
             string[] bytes = withBytes ? [$"{usage.Bytes}"] : [];
-            listing.Add([$"{usage.Events}", $"{highest}", $"{deletedTo}", $"{usage.Snapshots}", .. bytes, TerminalText.Escape(id)]);
+            listing.Add([$"{usage.Events}", $"{highest}", $"{deletedTo}", $"{usage.Snapshots}", .. bytes, id]);
             return;
         }
 
@@ -74,6 +73,6 @@ internal static class IdsCommand
         [
             ("id", id), ("events", usage.Events), ("highest", highest), ("deleted_to", deletedTo), ("snapshots", usage.Snapshots),
         ];
-        json.WriteLine(JsonLine.Of(withBytes ? [.. fields, ("bytes", usage.Bytes)] : fields));
+        json.WriteLine(JsonLine.Compact.Of(withBytes ? [.. fields, ("bytes", usage.Bytes)] : fields));
     }
 }

@@ -1,32 +1,23 @@
+extern alias Runtime;
+
 using System.Text;
 using System.Text.Json;
+using RaftActors.Internal.Configuration.Files;
 using RaftActors.Node.Migration;
+using Runtime::RaftActors.Disk;
 
 namespace RaftActors.Node.Records;
 
-/// <summary>A payload in a file, where somebody edits it.</summary>
+/// <summary>Saves the payload of a record to a file for editing, and reads it back.</summary>
 internal static class PayloadFile
 {
-    private static readonly Encoding[] Encodings =
-    [
-        new UTF8Encoding(encoderShouldEmitUTF8Identifier: true, throwOnInvalidBytes: true),
-        new UnicodeEncoding(bigEndian: false, byteOrderMark: true, throwOnInvalidBytes: true),
-        new UnicodeEncoding(bigEndian: true, byteOrderMark: true, throwOnInvalidBytes: true),
-    ];
-
-    /// <summary>Only its owner can read the file. An existing one may hold somebody's edits, and is left alone.</summary>
+    /// <summary>Creates a file that only its owner can read. An existing one is left alone, because it may hold edits.</summary>
     public static async Task SaveAsync(string path, byte[] bytes)
     {
-        FileStreamOptions options = new() { Mode = FileMode.CreateNew, Access = FileAccess.Write };
-        if (!OperatingSystem.IsWindows())
-        {
-            options.UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite;
-        }
-
         bool isCreated = false;
         try
         {
-            FileStream file = new(path, options);
+            FileStream file = OwnerOnly.Open(path, FileMode.CreateNew, FileAccess.Write, FileShare.Read);
             isCreated = true;
             await using (file.ConfigureAwait(false))
             {
@@ -48,23 +39,8 @@ internal static class PayloadFile
     {
         try
         {
-            FileStream file = File.OpenRead(path);
-            await using (file.ConfigureAwait(false))
-            {
-                // A pipe or a device has no length.
-                long length = file.CanSeek ? file.Length : 0;
-                using MemoryStream bytes = new(length <= maxBytes ? (int)length : 0);
-                byte[] chunk = new byte[1 << 16];
-                while (length <= maxBytes && await file.ReadAsync(chunk).ConfigureAwait(false) is > 0 and var count)
-                {
-                    length = Math.Max(length, bytes.Length + count);
-                    await bytes.WriteAsync(chunk.AsMemory(0, length <= maxBytes ? count : 0)).ConfigureAwait(false);
-                }
-
-                return length > maxBytes ? throw new MigrationException($"'{path}' is too large: the limit is {maxBytes >> 20} MiB.")
-                    : bytes.Length == bytes.Capacity ? bytes.GetBuffer()
-                    : bytes.ToArray();
-            }
+            return await TextFile.ReadBytesAsync(File.OpenRead(path), maxBytes, CancellationToken.None).ConfigureAwait(false)
+                ?? throw new MigrationException($"'{path}' is too large: the limit is {maxBytes >> 20} MiB.");
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or ArgumentException)
         {
@@ -72,21 +48,28 @@ internal static class PayloadFile
         }
     }
 
-    /// <summary>Undoes what editors do to text and the old payload does not have. Any other bytes stay as they are.</summary>
+    /// <summary>Undoes the encoding and line ends that an editor has added to a text. Binary data stays as it is.</summary>
     /// <param name="bytes">The file.</param>
     /// <param name="old">The payload that it replaces.</param>
     /// <param name="notes">Gets a sentence for each change.</param>
     public static byte[] Restore(byte[] bytes, byte[] old, List<string> notes)
     {
         List<string> undone = [];
-        if (Array.Find(Encodings, e => bytes.AsSpan().StartsWith(e.Preamble) && !old.AsSpan().StartsWith(e.Preamble)) is { } encoding
-            && TryConvert(bytes, encoding) is { } converted)
+        (Encoding encoding, int mark) = TextFile.EncodingOf(bytes);
+        (bool isOldText, bool isNewMark) = (IsPlainText(old), !old.AsSpan().StartsWith(bytes.AsSpan(0, mark)));
+        if (isNewMark && (encoding is UTF8Encoding || (encoding is UnicodeEncoding && isOldText))
+            && TryConvert(bytes, encoding, mark) is { } converted)
         {
             bytes = converted;
             undone.Add("in UTF-8 without a byte order mark");
         }
+        else if (encoding is not UTF8Encoding && (isOldText || isNewMark) && TryConvert(bytes, encoding, mark) is not null)
+        {
+            // Binary numbers can look like UTF-16 or UTF-32, so only UTF-16 that has a mark and replaces a text is converted.
+            notes.Add($"Warning: the file looks like {encoding.WebName}, but is stored as it is. If it is text, save it as UTF-8.");
+        }
 
-        if (IsPlainText(old) && IsPlainText(bytes))
+        if (isOldText && IsPlainText(bytes))
         {
             if (!old.Contains((byte)'\r') && bytes.AsSpan().IndexOf("\r\n"u8) >= 0)
             {
@@ -127,12 +110,11 @@ internal static class PayloadFile
         }
     }
 
-    private static byte[]? TryConvert(byte[] bytes, Encoding encoding)
+    private static byte[]? TryConvert(byte[] bytes, Encoding encoding, int mark)
     {
         try
         {
-            int mark = encoding.Preamble.Length;
-            byte[] text = Encoding.Convert(encoding, Encodings[0], bytes, mark, bytes.Length - mark);
+            byte[] text = Encoding.Convert(encoding, Encoding.UTF8, bytes, mark, bytes.Length - mark);
             return IsPlainText(text) ? text : null;
         }
         catch (DecoderFallbackException)

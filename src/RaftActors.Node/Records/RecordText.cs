@@ -2,13 +2,11 @@ using System.Buffers;
 using System.Globalization;
 using System.Text;
 using System.Text.Unicode;
-using RaftActors.Node.Queries;
-using RaftActors.Node.Watching;
 using RaftActors.Persistence.Format;
 
 namespace RaftActors.Node.Records;
 
-/// <summary>Events and snapshots for people and for scripts. A payload is text if it is UTF-8 without a NUL.</summary>
+/// <summary>Formats events and snapshots as rows, details and JSON. A payload is text if it is UTF-8 without a NUL.</summary>
 internal static class RecordText
 {
     private const int BytesInCell = 120;
@@ -23,11 +21,9 @@ internal static class RecordText
     public static string[] Row(JournalRecord record, byte[] bytes) =>
     [
         $"{record.Number}",
-        .. record.Event is { } e
-            ? [$"{record.Offset}", TimeOf(record), TagsOf(e), TerminalText.Escape(e.WriterGuid)]
-            : (string[])[TimeOf(record)],
+        .. record.Event is { } e ? [$"{record.Offset}", TimeOf(record), TagsOf(e), e.WriterGuid] : (string[])[TimeOf(record)],
         $"{SerializerOf(record)}",
-        TerminalText.Escape(record.Payload.Manifest),
+        record.Payload.Manifest,
         $"{record.Payload.Content.Length}",
         Excerpt(record, bytes, 0, BytesInCell),
     ];
@@ -37,20 +33,20 @@ internal static class RecordText
     {
         (string Name, object? Value)[] fields =
         [
-            ("id", TerminalText.Escape(record.Id)),
+            ("id", record.Id),
             (record.Kind, record.Number),
             ("offset", record.Event is null ? null : record.Offset),
             ("time", TimeOf(record)),
             ("tags", record.Event is { } e ? TagsOf(e) : null),
-            ("writer", record.Event is null ? null : TerminalText.Escape(record.Event.WriterGuid)),
+            ("writer", record.Event?.WriterGuid),
             ("serializer", SerializerOf(record) ?? (object)"none: the manifest names the type"),
-            ("manifest", TerminalText.Escape(record.Payload.Manifest)),
-            ("adapter manifest", record.Event?.AdapterManifest is [_, ..] manifest ? TerminalText.Escape(manifest) : null),
+            ("manifest", record.Payload.Manifest),
+            ("adapter manifest", record.Event?.AdapterManifest is [_, ..] manifest ? manifest : null),
             ("bytes", record.Payload.Content.Length),
             ("payload", Excerpt(record, bytes, from, count)),
         ];
-        return string.Join(
-            Environment.NewLine, fields.Where(f => f.Value is not null).Select(f => $"  {f.Name,-18}{f.Value}".TrimEnd(' ')));
+        return string.Join(Environment.NewLine, fields.Where(f => f.Value is not null)
+            .Select(f => TerminalText.Escape($"  {f.Name,-18}{f.Value}").TrimEnd(' ')));
     }
 
     /// <summary>One line, with the whole payload.</summary>
@@ -60,7 +56,7 @@ internal static class RecordText
             ? [("offset", record.Offset), ("tags", e.Tags), ("writer", e.WriterGuid), ("adapter_manifest", e.AdapterManifest)]
             : [];
         bool isText = IsText(bytes, isCut: false);
-        to.Write(JsonLine.Of(
+        to.Write(JsonLine.Compact.Of(
         [
             ("id", record.Id), (record.Kind, record.Number), ("time", TimeOf(record)), .. ofEvent, ("serializer", SerializerOf(record)),
             ("manifest", record.Payload.Manifest), ("bytes", bytes.Length), (isText ? "text" : "base64", ""),
@@ -72,7 +68,7 @@ internal static class RecordText
             end = Math.Min(at + BytesInChunk, bytes.Length);
             end = isText ? StartOfLetter(bytes, end) : end;
             to.Write(isText
-                ? SqlOutput.Quote(Encoding.UTF8.GetString(bytes, at, end - at))[1..^1]
+                ? JsonLine.Quote(Encoding.UTF8.GetString(bytes, at, end - at))[1..^1]
                 : Convert.ToBase64String(bytes, at, end - at));
         }
 
@@ -86,7 +82,7 @@ internal static class RecordText
         (from, end) = isText ? (StartOfLetter(bytes, from), StartOfLetter(bytes, end)) : (from, end);
         ReadOnlySpan<byte> shown = bytes.AsSpan(from..end);
         return (isText ? "" : "hex ") + (from > 0 ? "…" : "")
-            + (isText ? TerminalText.Escape(Encoding.UTF8.GetString(shown)) : Convert.ToHexString(shown))
+            + (isText ? Encoding.UTF8.GetString(shown) : Convert.ToHexString(shown))
             + (end < record.Payload.Content.Length ? "…" : "");
     }
 
@@ -108,7 +104,7 @@ internal static class RecordText
     private static int? SerializerOf(JournalRecord record) =>
         record.Payload.SerializerId == Payload.ByType ? null : record.Payload.SerializerId;
 
-    private static string TagsOf(EventRecord record) => TerminalText.Escape(string.Join(',', record.Tags));
+    private static string TagsOf(EventRecord record) => string.Join(',', record.Tags);
 
     // An imported row may have any number there.
     private static string TimeOf(JournalRecord record) => record.Ticks >= 0 && record.Ticks <= DateTime.MaxValue.Ticks

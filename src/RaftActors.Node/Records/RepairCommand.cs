@@ -2,7 +2,6 @@ using System.CommandLine;
 using System.Security.Cryptography;
 using RaftActors.Internal.Operations.State;
 using RaftActors.Node.Migration;
-using RaftActors.Node.Watching;
 using RaftActors.Persistence.Client;
 using RaftActors.Persistence.Format;
 
@@ -54,7 +53,7 @@ internal sealed class RepairCommand
 
     private static async Task<int> AnswerAsync(int code, params (string Name, object? Value)[] answer)
     {
-        await Console.Out.WriteLineAsync(JsonLine.Of(answer)).ConfigureAwait(false);
+        await Console.Out.WriteLineAsync(JsonLine.Compact.Of(answer)).ConfigureAwait(false);
         return code;
     }
 

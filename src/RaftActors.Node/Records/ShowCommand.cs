@@ -1,6 +1,5 @@
 using System.CommandLine;
 using RaftActors.Node.Migration;
-using RaftActors.Node.Watching;
 using RaftActors.Persistence.Format;
 
 namespace RaftActors.Node.Records;
@@ -15,8 +14,8 @@ internal static class ShowCommand
             : new("snapshots", "Show the snapshots of a persistence ID.");
         RecordOptions records = new(command, hasEvents: ofEvents, hasSnapshots: !ofEvents);
         Option<string?> save = new("--save") { Description = "Write the payload of one record to this new file, for editing." };
-        command.Add(save);
-        Listing.Options output = new(command);
+        FormatOptions format = new();
+        Array.ForEach<Option>([save, format.Json, format.Table], command.Options.Add);
         return JournalTarget.On(command, async (parsed, journal) =>
         {
             if (parsed.GetValue(save) is { } path)
@@ -28,7 +27,7 @@ internal static class ShowCommand
             }
 
             bool isEmpty = true;
-            using (Listing listing = output.Open(parsed, RecordText.Header(ofEvents)))
+            using (Listing listing = new(RecordText.Header(ofEvents), format.IsJson(parsed)))
             {
                 await foreach (JournalRecord record in records.Read(parsed, journal).ConfigureAwait(false))
                 {

@@ -34,9 +34,8 @@ internal static class ClusterPage
             }
             catch (Exception e) when (e is IOException or SocketException)
             {
-                await Console.Error.WriteLineAsync($"raftactors: the page cannot be served at {address}: {StorageTrouble.Say(e)}")
+                return await ExitCode.FailAsync($"the page cannot be served at {address}: {StorageTrouble.Say(e)}", ExitCode.Address)
                     .ConfigureAwait(false);
-                return ExitCode.Address;
             }
 
             await Console.Out.WriteLineAsync($"The page is at http://{address}/ until Ctrl+C.").ConfigureAwait(false);

@@ -1,4 +1,4 @@
-using System.Runtime.InteropServices;
+using RaftActors.Node.Commands;
 using Spectre.Console;
 
 namespace RaftActors.Node.Watching;
@@ -23,9 +23,7 @@ internal static class StatusScreen
     public static async Task<int> WatchAsync(AskedNodes nodes, CancellationToken cancellationToken)
     {
         // The terminal needs its cursor back, so the program ends by itself.
-        using CancellationTokenSource ended = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        using PosixSignalRegistration interrupt = PosixSignalRegistration.Create(PosixSignal.SIGINT, End);
-        using PosixSignalRegistration terminate = PosixSignalRegistration.Create(PosixSignal.SIGTERM, End);
+        using Interruption ended = new(cancellationToken);
         ClusterWatch watch = new(nodes);
         Task asking = watch.RunAsync(ended.Token);
         await AnsiConsole.Live(Text.Empty).Cropping(VerticalOverflowCropping.Bottom).StartAsync(async screen =>
@@ -39,12 +37,6 @@ internal static class StatusScreen
         }).ConfigureAwait(false);
         await asking.ConfigureAwait(false);
         return CodeOf(watch.Latest);
-
-        void End(PosixSignalContext context)
-        {
-            context.Cancel = true;
-            ended.Cancel();
-        }
     }
 
     private static int CodeOf(IEnumerable<NodeAnswer> answers) => answers.Any(a => a.IsSilent) ? ExitCode.Unreachable : ExitCode.Ok;

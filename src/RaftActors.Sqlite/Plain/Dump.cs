@@ -12,17 +12,6 @@ internal sealed class Dump(Database db, CommandFunctions functions, ImportProble
 {
     private const int StatementsBetweenReports = 1000;
 
-    /// <summary>The encoding and the length of the byte order mark, going by the start of a file. Null if that is no text.</summary>
-    public static (Encoding Encoding, int Mark)? EncodingOf(ReadOnlySpan<byte> start) => start switch
-    {
-        [0xEF, 0xBB, 0xBF, ..] => (Encoding.UTF8, 3),
-        [0xFF, 0xFE, not 0, ..] => (new UnicodeEncoding(false, false, true), 2),
-        [0xFE, 0xFF, ..] => (new UnicodeEncoding(true, false, true), 2),
-        [not 0, 0, not 0, 0, not 0, 0, ..] => (new UnicodeEncoding(false, false, true), 0),
-        [0, not 0, 0, not 0, 0, not 0, ..] => (new UnicodeEncoding(true, false, true), 0),
-        _ => start.ContainsAnyInRange((byte)0, (byte)8) ? null : (Encoding.UTF8, 0),
-    };
-
     public void Run(Stream file, Encoding encoding, FileWork work)
     {
         FileWork.Unprotect(db);
@@ -47,7 +36,8 @@ internal sealed class Dump(Database db, CommandFunctions functions, ImportProble
         }
         catch (DecoderFallbackException)
         {
-            throw problems.Last($"after line {reader.Line}: the file is not valid UTF-16. It may be truncated");
+            throw problems.Last($"after line {reader.Line}: the file is not valid UTF-{(encoding is UTF32Encoding ? 32 : 16)}. "
+                + "It may be truncated, encrypted or compressed");
         }
 
         if (db.IsInTransaction)

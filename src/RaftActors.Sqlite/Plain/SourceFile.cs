@@ -1,5 +1,6 @@
 using System.Text;
 using RaftActors.Disk;
+using RaftActors.Internal.Configuration.Files;
 using RaftActors.Sqlite.Native;
 using RaftActors.Sqlite.Sql;
 
@@ -42,8 +43,13 @@ internal sealed class SourceFile
             : throw _problems.Last("It is not a regular file. Save the data in a file first");
         if (!start.StartsWith("SQLite format 3\0"u8))
         {
-            (Encoding encoding, int mark) = Dump.EncodingOf(start) ?? throw _problems.Last(
-                "It is neither a SQLite database nor SQL text. If it is encrypted or compressed, decrypt or unpack it first");
+            (Encoding encoding, int mark) = TextFile.EncodingOf(start);
+            if (mark == 0 && TextFile.Decode(start).AsSpan().ContainsAnyInRange('\0', '\b'))
+            {
+                throw _problems.Last(
+                    "It is neither a SQLite database nor SQL text. If it is encrypted or compressed, decrypt or unpack it first");
+            }
+
             file.Position = mark;
             using Database db = work.Open(temporary, Database.ReadWrite | Database.Create, out CommandFunctions functions);
             new Dump(db, functions, _problems, mustRepeat).Run(file, encoding, work);

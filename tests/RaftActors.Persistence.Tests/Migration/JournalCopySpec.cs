@@ -1,6 +1,7 @@
 extern alias Node;
 
 using System.Runtime.CompilerServices;
+using System.Text.Json.Nodes;
 using Akka.Configuration;
 using Microsoft.Data.Sqlite;
 using RaftActors.Internal.Operations.Nodes;
@@ -75,7 +76,7 @@ public sealed class JournalCopySpec : IAsyncLifetime, IDisposable
 
         Assert.Contains(
             "\"events\":2102,\"persistence_ids\":4203,\"snapshots\":2102",
-            (await new JournalCopy(_sql, back, _progress).VerifyAsync()).ToJsonString(),
+            await new JournalCopy(_sql, back, _progress).VerifyAsync(),
             StringComparison.Ordinal);
     }
 
@@ -160,7 +161,7 @@ public sealed class JournalCopySpec : IAsyncLifetime, IDisposable
         await file.OpenAsync();
         await using SqliteCommand end = new("SELECT ordering FROM journal WHERE ordering > 1 ORDER BY ordering LIMIT 1 OFFSET 9999", file);
         Assert.Equal(10_002L, await end.ExecuteScalarAsync());
-        Assert.Equal(3, (long)(await new JournalCopy(_sql, back, _progress).VerifyAsync())["persistence_ids"]!);
+        Assert.Equal(3, (long)JsonNode.Parse(await new JournalCopy(_sql, back, _progress).VerifyAsync())!["persistence_ids"]!);
     }
 
     [Fact]
@@ -169,8 +170,8 @@ public sealed class JournalCopySpec : IAsyncLifetime, IDisposable
         await ChangeAsync("INSERT INTO tags (ordering_id, tag, persistence_id, sequence_nr) VALUES (2, hex(zeroblob(5000)), 'b', 1)");
         await FailsAsync("Cannot import event 1 of 'b' at offset 2. Its tags and manifests may have", Import());
         await ChangeAsync("DELETE FROM tags WHERE ordering_id = 2");
-        Assert.Equal(2, (long)(await Import().FinishAsync())["copied_events"]!);
-        Assert.Equal(0, (long)(await Import().FinishAsync())["copied_events"]!);
+        Assert.Equal(2, (long)JsonNode.Parse(await Import().FinishAsync())!["copied_events"]!);
+        Assert.Equal(0, (long)JsonNode.Parse(await Import().FinishAsync())!["copied_events"]!);
 
         // Each is found before those above it.
         await DiffersAsync("UPDATE snapshot SET created = created + 1", "snapshot 1 of 'c' differs");

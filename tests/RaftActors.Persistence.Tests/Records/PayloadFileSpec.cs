@@ -22,6 +22,8 @@ public sealed class PayloadFileSpec
     [InlineData("0801", "08020D0A")]
     [InlineData("61", "FFFE0100")]
     [InlineData("61", "FFFE00D8")]
+    [InlineData("0801", "41004200")]
+    [InlineData("0801", "00410042")]
     [InlineData("EFBBBF610D0A", "EFBBBF620D0A")]
     public void Binary_payloads_and_what_the_old_one_had_must_stay(string old, string file)
     {
@@ -29,6 +31,19 @@ public sealed class PayloadFileSpec
 
         Assert.Equal(file, Convert.ToHexString(PayloadFile.Restore(Convert.FromHexString(file), Convert.FromHexString(old), notes)));
         Assert.Empty(notes);
+    }
+
+    [Theory]
+    [InlineData("7B7D", "7B007D00")]
+    [InlineData("7B7D", "007B007D")]
+    [InlineData("7B7D", "FFFE00007B000000")]
+    [InlineData("00000001", "FFFE0430")]
+    public void What_may_be_text_or_binary_must_stay_with_a_warning(string old, string file)
+    {
+        List<string> notes = [];
+
+        Assert.Equal(file, Convert.ToHexString(PayloadFile.Restore(Convert.FromHexString(file), Convert.FromHexString(old), notes)));
+        Assert.Contains("save it as UTF-8", Assert.Single(notes), StringComparison.Ordinal);
     }
 
     [Fact]

@@ -112,6 +112,11 @@ public sealed class RepairCommandSpec
         Assert.Equal([Text, Text, Text, "/wA="], new[] { events[0]["id"], events[0]["tags"]![0], events[0]["text"], events[1]["base64"] }
             .Select(value => (string?)value));
         Assert.Equal(["b", Text], results[1].Lines.Select(line => (string?)JsonNode.Parse(line)!["id"]));
+        Assert.Equal(
+            """{"id":"b","events":1,"highest":1,"deleted_to":0,"snapshots":0,"bytes":1000}""", results[1].Lines.First());
+        Assert.Equal(
+            ["EVENTS  HIGHEST  DELETED TO  SNAPSHOTS  ID", """2       2        0           1          a\u001B[2J\u009B\u202E\n"é\\"""],
+            results[2].Lines);
     }
 
     [Fact]

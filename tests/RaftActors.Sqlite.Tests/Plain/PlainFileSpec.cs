@@ -135,6 +135,8 @@ public sealed class PlainFileSpec : IDisposable
     [InlineData("CREATE TABLE t (x);\nINSERT INTO t VALUES (random());", "line 2: this statement, or a default")]
     [InlineData("CREATE TABLE t (x COLLATE de);\nINSERT INTO t VALUES (1);\nCREATE TABLE _raft (x);", "1: no such coll|3: table _raft")]
     [InlineData("\u0081\u0001encrypted\0", "encrypted")]
+    [InlineData("\0\u0001\0\0Standard Jet DB", "neither a SQLite database nor SQL text")]
+    [InlineData("x\0\u0081\u00DC\u0081\u00DC", "encrypted")]
     [InlineData("SQLite format 3\0 and nothing else", "damaged")]
     public void Bad_file_must_be_refused_with_its_name_and_line(string content, string expected)
     {

@@ -1,4 +1,5 @@
 using RaftActors.Configuration;
+using RaftActors.Internal.Configuration.Files;
 
 namespace RaftActors.Internal.Configuration.Hocon;
 
@@ -41,7 +42,7 @@ internal sealed class HoconLoader(CancellationToken cancellationToken)
 
     private async Task<SectionNode> ReadAsync(string path, string[] from)
     {
-        string text = await TextFile.ReadAsync(path, _bytesLeft, cancellationToken).ConfigureAwait(false);
+        string text = (await TextFile.ReadAsync(path, _bytesLeft, cancellationToken).ConfigureAwait(false)).ReplaceLineEndings("\n");
         _bytesLeft -= text.Length;
         SectionNode document = HoconParser.Parse(new HoconSource(path, text));
         foreach (Statement include in Includes(document))

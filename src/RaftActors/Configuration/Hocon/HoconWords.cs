@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Text;
 using RaftActors.Configuration;
+using RaftActors.Internal.Configuration.Files;
 
 namespace RaftActors.Internal.Configuration.Hocon;
 

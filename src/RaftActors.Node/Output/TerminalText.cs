@@ -1,16 +1,16 @@
 using System.Globalization;
 using System.Text;
 
-namespace RaftActors.Node.Watching;
+namespace RaftActors.Node.Output;
 
 /// <summary>
-/// Names and reasons come from users and from nodes. What would steer a terminal, or turn the direction of its text, does not reach it.
+/// Makes text from users and nodes safe to print: it removes the characters that control a terminal or change the direction of text.
 /// </summary>
 internal static class TerminalText
 {
     private const int Longest = 400;
 
-    /// <summary>The text on one line, with a sign in the place of what is not shown as it is.</summary>
+    /// <summary>Replaces each such character, including line breaks, with U+FFFD.</summary>
     public static string Clean(string text)
     {
         StringBuilder clean = new(text.Length);
@@ -22,10 +22,10 @@ internal static class TerminalText
         return clean.ToString();
     }
 
-    /// <summary>The same, and no longer than a cell of a table can be.</summary>
+    /// <summary>Like <see cref="Clean"/>, and truncates a long text.</summary>
     public static string Short(string text) => Clean(text.Length <= Longest ? text : string.Concat(text.AsSpan(0, Longest), "…"));
 
-    /// <summary>Stored text on one line, without loss: a backslash, and what is not shown as it is, get the escapes of JSON.</summary>
+    /// <summary>Writes such characters and backslashes as JSON escapes, so that stored text is shown without loss.</summary>
     public static string Escape(string text)
     {
         if (!text.AsSpan().ContainsAnyExceptInRange(' ', '~') && !text.Contains('\\', StringComparison.Ordinal))
