@@ -22,12 +22,15 @@ internal static class PluginSettings
     /// <exception cref="RaftConfigurationException">There is no such plugin.</exception>
     public static string Journal(Config config) => Plugin(config, "raft-actors.journal.plugin", "akka.persistence.journal.plugin");
 
+    public static string Snapshots(Config config) =>
+        Plugin(config, "raft-actors.journal.snapshot-plugin", "akka.persistence.snapshot-store.plugin");
+
     /// <exception cref="RaftConfigurationException">A setting is wrong; says which, its value, and what is allowed.</exception>
     /// <exception cref="WalFilesException">A folder cannot be written.</exception>
     public static void Check(Config config)
     {
         string journal = Journal(config);
-        string snapshots = Plugin(config, "raft-actors.journal.snapshot-plugin", "akka.persistence.snapshot-store.plugin");
+        string snapshots = Snapshots(config);
         if (journal == RaftJournal.JournalPluginId)
         {
             CheckFolder(journal + ".directory", Read(config, journal, section => WalSettings.From(section).Directory));

@@ -123,9 +123,8 @@ internal sealed class SqliteImportCommand : IImportsFiles
         (string name, string path) = (parsed.GetValue(_stream)!, Path.GetFullPath(parsed.GetValue(_from)!));
         StreamId id = IdOf(name, settings);
         StreamMembership founders = FoundersOf(id, name, parsed.GetValue(_members), settings);
-        string states = settings.StateDirectory.Length > 0 ? settings.StateDirectory
-            : config.GetString("raft-actors.snapshot-store.file.directory", null)
-                ?? throw new ConfigFileException("A state on disk needs a folder. Set raft-actors.state-directory.");
+        string states = StoreFolder.RootOf(config, settings, PluginSettings.Snapshots(config))
+            ?? throw new ConfigFileException("A state on disk needs a folder. Set raft-actors.state-directory.");
         using BackupOutput output = new("importing", "reading the file");
         using FileBootstrap file = new(StoreFolder.PathOf(states, id, settings.NodeId))
         {

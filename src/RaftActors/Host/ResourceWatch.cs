@@ -40,7 +40,7 @@ internal sealed class ResourceWatch(ActorSystem system, NodeEnvironment environm
         string journal = JournalInventory.PluginOf(config, environment.Settings);
         _resources.Watch(VolumeOf("journal", JournalInventory.IsWal(config, journal) ? config.GetString($"{journal}.directory") : null));
         string store = environment.SnapshotPlugin is { Length: > 0 } own ? own : config.GetString(SqlPlugin.SnapshotStoreKey, "");
-        _resources.Snapshots = VolumeOf("snapshots", StoreFolder.OfSnapshots(system, store), isNeededForWrites: false);
+        _resources.Snapshots = VolumeOf("snapshots", StoreFolder.OfSnapshots(system.Settings.Config, store), isNeededForWrites: false);
         _resources.Watch(_resources.Snapshots);
         _resources.States = VolumeOf("state", environment.StateDirectory);
         _resources.Files = OpenFiles.OfProcess;

@@ -85,7 +85,7 @@ public sealed partial class RaftStreams : IExtension
                 _databases.JournalPlugin,
                 _databases.SnapshotPlugin)
             {
-                StateDirectory = StoreFolder.RootOf(system, Settings, _databases.SnapshotPlugin),
+                StateDirectory = StoreFolder.RootOf(system.Settings.Config, Settings, _databases.SnapshotPlugin),
                 Absent = system.Settings.Setup.Get<AbsentStreams>().GetOrElse(new()),
                 Journal = new(() => JournalAccesses.Of(system, Settings, _databases.JournalPlugin)),
             };

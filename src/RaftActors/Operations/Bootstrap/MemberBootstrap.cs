@@ -138,7 +138,7 @@ internal sealed class MemberBootstrap(
 
     private async Task SaveAsync(CancellationToken cancellation)
     {
-        string? states = StoreFolder.RootOf(system, new RaftSettings(system.Settings.Config), plugins.Snapshots);
+        string? states = StoreFolder.RootOf(system.Settings.Config, new RaftSettings(system.Settings.Config), plugins.Snapshots);
         IActorRef store = Akka.Persistence.Persistence.Instance.Apply(system).SnapshotStoreFor(plugins.Snapshots);
         SnapshotStorage storage = new(store, SnapshotStorage.IdOf(PersistenceIds.Of(options.Id, options.NodeId)), stream.SnapshotTimeout);
         LogIndex present = await storage.NewestBelowAsync(SnapshotStorage.Highest).ConfigureAwait(false);

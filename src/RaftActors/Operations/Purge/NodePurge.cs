@@ -132,7 +132,7 @@ internal sealed class NodePurge(RaftStreams node, NodePurge.Step step, string on
             found.Add(new("the write-ahead log", failure));
         }
 
-        if (StoreFolder.OfSnapshots(system, node.Environment.SnapshotPlugin) is null)
+        if (StoreFolder.OfSnapshots(system.Settings.Config, node.Environment.SnapshotPlugin) is null)
         {
             found.Add(new("the snapshot store", "old snapshots get deleted, and their bytes are up to its plugin") { IsOutOfReach = true });
         }

@@ -1,4 +1,4 @@
-using Akka.Actor;
+using Akka.Configuration;
 using RaftActors.Configuration;
 using RaftActors.Disk;
 
@@ -27,12 +27,12 @@ internal sealed class StoreFolder(string path) : IDisposable
     private string Mark => Path.Combine(path, "unusable");
 
     /// <summary>Where the members of a node keep their state; null if no folder is known to be durable.</summary>
-    public static string? RootOf(ActorSystem system, RaftSettings settings, string snapshotPlugin) =>
-        settings.StateDirectory.Length > 0 ? settings.StateDirectory : OfSnapshots(system, snapshotPlugin);
+    public static string? RootOf(Config config, RaftSettings settings, string snapshotPlugin) =>
+        settings.StateDirectory.Length > 0 ? settings.StateDirectory : OfSnapshots(config, snapshotPlugin);
 
     /// <summary>The folder of the file snapshot store; null with any other.</summary>
-    public static string? OfSnapshots(ActorSystem system, string snapshotPlugin) =>
-        snapshotPlugin == FileSnapshots ? system.Settings.Config.GetString($"{FileSnapshots}.directory", null) : null;
+    public static string? OfSnapshots(Config config, string snapshotPlugin) =>
+        snapshotPlugin == FileSnapshots ? config.GetString($"{FileSnapshots}.directory", null) : null;
 
     public static string PathOf(string root, StreamId stream, NodeId node) =>
         Path.GetFullPath(Path.Combine(root, $"{PersistenceIds.Of(stream, node)}-state"));
