@@ -1,29 +1,63 @@
-using System.Runtime.CompilerServices;
 using Akka.Actor;
 using RaftActors.Persistence.Format;
 
 namespace RaftActors.Persistence.Plugins;
 
 /// <summary>
-/// The recoveries that have loaded their snapshot, or found none, and have not begun their replay. Akka tells only the snapshot store
-/// which snapshots an actor accepts, and the journal needs that to judge a deletion in between. Thread-safe.
+/// The recoveries on this node that have loaded their snapshot, or found none, and have not begun their replay. Akka tells only the
+/// snapshot store which snapshots an actor accepts, and the journal needs that to judge a deletion in between. Thread-safe.
 /// </summary>
-internal static class OpenRecoveries
+/// <param name="concurrentRecoveries">Akka's limit.</param>
+internal sealed class OpenRecoveries(int concurrentRecoveries) : IExtension
 {
-    // An actor has one recovery at a time. The keys are weak, because no replay follows if the actor stops or has another journal.
-    private static readonly ConditionalWeakTable<IActorRef, Load> Loads = [];
+    // No replay follows a load if the actor stops, or has another journal.
+    private const int MaxAbandoned = 10_000;
 
-    /// <summary>Records the result of a load, in place of the actor's previous one.</summary>
-    /// <param name="actor">The recovering actor. Actors that share a persistence ID may accept different snapshots.</param>
-    /// <param name="accepted">The snapshots that the actor has asked for.</param>
-    /// <param name="loaded">The sequence number of the snapshot that it got; 0 for none.</param>
-    public static void Add(IActorRef actor, SnapshotRange accepted, long loaded) => Loads.AddOrUpdate(actor, new Load(accepted, loaded));
+    private readonly Lock _gate = new();
+    private readonly List<(IActorRef Actor, long Loaded, SnapshotRange Newer)> _open = [];
+
+    public static OpenRecoveries Of(ActorSystem system) => system.WithExtension<OpenRecoveries, Provider>();
+
+    /// <param name="actor">Who recovers. Actors that share a persistence ID may accept different snapshots.</param>
+    /// <param name="accepted">What the actor has asked for.</param>
+    /// <param name="loaded">The number of its snapshot; 0 for none.</param>
+    public void Add(IActorRef actor, SnapshotRange accepted, long loaded)
+    {
+        if (loaded >= accepted.MaxSequenceNr)
+        {
+            return;
+        }
+
+        lock (_gate)
+        {
+            _open.Add((actor, loaded, accepted with { MinSequenceNr = Math.Max(accepted.MinSequenceNr, loaded + 1) }));
+            if (_open.Count - MaxAbandoned > concurrentRecoveries)
+            {
+                _open.RemoveAt(0);
+            }
+        }
+    }
 
     /// <summary>Removes a recovery, and returns the snapshots that it would have preferred; null if there can be none.</summary>
-    public static SnapshotRange? Take(IActorRef actor, string id, long loaded) =>
-        Loads.Remove(actor, out Load? load) && (load.Accepted.Id, load.Loaded) == (id, loaded) && loaded < load.Accepted.MaxSequenceNr
-            ? load.Accepted with { MinSequenceNr = Math.Max(load.Accepted.MinSequenceNr, loaded + 1) }
-            : null;
+    public SnapshotRange? Take(IActorRef actor, string id, long loaded)
+    {
+        lock (_gate)
+        {
+            int index = _open.FindLastIndex(open => open.Loaded == loaded && open.Newer.Id == id && open.Actor.Equals(actor));
+            if (index < 0)
+            {
+                return null;
+            }
 
-    private sealed record Load(SnapshotRange Accepted, long Loaded);
+            SnapshotRange newer = _open[index].Newer;
+            _open.RemoveAt(index);
+            return newer;
+        }
+    }
+
+    private sealed class Provider : ExtensionIdProvider<OpenRecoveries>
+    {
+        public override OpenRecoveries CreateExtension(ExtendedActorSystem system) =>
+            new(system.Settings.Config.GetInt("akka.persistence.max-concurrent-recoveries"));
+    }
 }

@@ -15,6 +15,7 @@ internal sealed class ReplicatedJournal(Config config) : AsyncWriteJournal
     private const int MinEventsToShare = 200;
 
     private readonly PluginClient _plugin = new(Context, config);
+    private readonly OpenRecoveries _recoveries = OpenRecoveries.Of(Context.System);
     private readonly ActorSystem _system = Context.System;
     private readonly string _pluginId = Context.Self.Path.Name;
 
@@ -103,7 +104,7 @@ internal sealed class ReplicatedJournal(Config config) : AsyncWriteJournal
             return base.AroundReceive(receive, message);
         }
 
-        _newerSnapshots.Value = OpenRecoveries.Take(replay.PersistentActor, replay.PersistenceId, replay.FromSequenceNr - 1);
+        _newerSnapshots.Value = _recoveries.Take(replay.PersistentActor, replay.PersistenceId, replay.FromSequenceNr - 1);
         try
         {
             return base.AroundReceive(receive, message);

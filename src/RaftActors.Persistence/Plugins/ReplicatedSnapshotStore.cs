@@ -12,6 +12,7 @@ namespace RaftActors.Persistence.Plugins;
 internal sealed class ReplicatedSnapshotStore(Config config) : SnapshotStore
 {
     private readonly PluginClient _plugin = new(Context, config);
+    private readonly OpenRecoveries _recoveries = OpenRecoveries.Of(Context.System);
     private readonly ConditionalWeakTable<SnapshotMetadata, object?> _failedSaves = [];
 
     private JournalClient Client => _plugin.Journal;
@@ -42,7 +43,7 @@ internal sealed class ReplicatedSnapshotStore(Config config) : SnapshotStore
             }
         }
 
-        OpenRecoveries.Add(actor, range, found?.Metadata.SequenceNr ?? 0);
+        _recoveries.Add(actor, range, found?.Metadata.SequenceNr ?? 0);
         return found!;
     }
 
