@@ -2,6 +2,7 @@ using RaftActors.Features.Rebuilds;
 using RaftActors.Internal.Client.Requests;
 using RaftActors.Internal.Diagnostics.LogLines;
 using RaftActors.Internal.Members.Node;
+using RaftActors.Internal.Scheduling;
 
 namespace RaftActors.Internal.Host;
 
@@ -20,7 +21,7 @@ internal sealed partial class StreamActor
     private TimeSpan _rebuildBegan;
     private TimeSpan _rebuildPauseEnds;
 
-    /// <summary>Rebuilds that recur may take a tenth of the leader's time.</summary>
+    /// <summary>Schedules a rebuild. One that may recur waits for the pause after the last, because each costs the leader a copy.</summary>
     private void OnStateLost(StateLost lost) =>
         ScheduleRebuild(lost.MayRecur && _rebuildPauseEnds > Now ? _rebuildPauseEnds - Now : _link.Settings.HeartbeatInterval);
 
@@ -29,7 +30,7 @@ internal sealed partial class StreamActor
     private void CancelRebuild()
     {
         Timers.Cancel(RebuildKey);
-        _rebuildPauseEnds = _rebuild is null ? _rebuildPauseEnds : Now + MinRebuildPause + (9 * (Now - _rebuildBegan));
+        _rebuildPauseEnds = _rebuild is null ? _rebuildPauseEnds : Now + Backoff.AfterAttempt(Now - _rebuildBegan, MinRebuildPause);
         (_rebuild, _rebuildBackoff) = (null, TimeSpan.Zero);
     }
 

@@ -29,7 +29,6 @@ internal sealed class SnapshotSchedule(
     ILogHolder holder)
 {
     private static readonly object IntervalKey = new();
-    private static readonly object RetryKey = new();
 
     private readonly List<PendingSnapshot> _requests = [];
     private readonly SnapshotThresholds _thresholds = new(node, applying, machine, randomness);
@@ -42,7 +41,6 @@ internal sealed class SnapshotSchedule(
     private LogIndex _recorded;
     private LogIndex _keptFrom;
     private LogIndex _underWay;
-    private TimeSpan _notBefore;
     private TimeSpan _begunAt;
     private SnapshotCaptured? _captured;
     private bool _isTaking;
@@ -183,7 +181,7 @@ internal sealed class SnapshotSchedule(
         long since = node.Core.CountEntries(Newest, node.Core.AppliedIndex);
         _thresholds.WarnOfLongLog(since);
         if (since > 0 && (IsNewestUnusable || _isMoveUnsaved || applying.SnapshotMismatch is not null || _thresholds.IsDue(since))
-            && node.Now >= _notBefore && _export is not { IsNew: true })
+            && !_trouble.IsPaused && _export is not { IsNew: true })
         {
             Begin();
         }
@@ -244,7 +242,7 @@ internal sealed class SnapshotSchedule(
                 Begin();
                 break;
             case SnapshotRetry:
-                _notBefore = TimeSpan.Zero;
+                _trouble.EndPause();
                 TakeWhenDue();
                 break;
             case BlockMessageReceived received when node.Core.Membership.Find(received.From) is not null || received.Message is StateBlock:
@@ -346,7 +344,8 @@ internal sealed class SnapshotSchedule(
     /// <summary>The snapshot of the state in memory is only in the way now, so the next one is due at once.</summary>
     private void OnMoved()
     {
-        (_export, _isUnsupported, _notBefore) = (new StoreExport(node, applying), false, TimeSpan.Zero);
+        (_export, _isUnsupported) = (new StoreExport(node, applying), false);
+        _trouble.EndPause();
         (_isMoveUnsaved, applying.SnapshotMismatch) = (_loading.Count == 0, null);
         if (_loading.Count > 0)
         {
@@ -487,15 +486,7 @@ internal sealed class SnapshotSchedule(
 
     private void OnNotTaken(SnapshotNotTaken notTaken)
     {
-        if (notTaken is { Never: false, Cause: not (null or NotFinalizedException or SnapshotMismatchException) })
-        {
-            _trouble.OnFailed(notTaken, _export is { IsWriting: true }, node.Now - _begunAt);
-        }
-        else
-        {
-            _trouble.Forget(_export is { IsWriting: true });
-        }
-
+        _trouble.OnNotTaken(notTaken, _export is { IsWriting: true }, node.Now - _begunAt);
         End(new SnapshotFailed(notTaken.Reason) { IsNothingNew = notTaken is { Cause: null, Never: false } });
         _isUnsupported |= notTaken.Never;
         if (notTaken.Cause is SnapshotMismatchException mismatch)
@@ -503,19 +494,7 @@ internal sealed class SnapshotSchedule(
             applying.SnapshotMismatch = $"no snapshot is taken and the log is kept: {mismatch.Message}";
         }
 
-        // A state that does not read back rarely heals soon, and each attempt stalls the state machine. A finalization ends the wait.
-        TimeSpan wait = notTaken.Cause is SnapshotMismatchException or NotFinalizedException
-            ? Settings.SnapshotTimeout
-            : Settings.SnapshotRetryInterval;
-        _notBefore = node.Now + wait;
-        if (notTaken.Never)
-        {
-            return;
-        }
-
-        // Nothing need be applied any more that would lead to the next attempt.
-        node.Timers.StartSingleTimer(RetryKey, new SnapshotRetry(), wait);
-        if (notTaken.Cause is { } cause and not NotFinalizedException)
+        if (notTaken is { Never: false, Cause: { } cause and not NotFinalizedException })
         {
             LogLines.SnapshotNotTaken(node.Log, cause, node.Link.Id, node.Link.Self, notTaken.Reason);
         }

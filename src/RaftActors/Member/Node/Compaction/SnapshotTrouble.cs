@@ -1,19 +1,28 @@
+using RaftActors.Internal.Client.Codecs;
 using RaftActors.Internal.Diagnostics;
 using RaftActors.Internal.Members.Snapshots;
+using RaftActors.Internal.Scheduling;
 
 namespace RaftActors.Internal.Members.Node.Compaction;
 
-/// <summary>Whether a member's snapshots, and the copies of its state on disk, get done. No caller notices if they do not.</summary>
+/// <summary>
+/// Tracks snapshots, and copies of a state on disk, that fail or hang. It reports them for the member's health, since no caller notices
+/// them, and decides when to retry: after a short pause if a snapshot is due anyway, and otherwise after a long one.
+/// </summary>
 internal sealed class SnapshotTrouble(INode node)
 {
-    private const int PauseForEachSecond = 10;
-
     private static readonly TimeSpan MinPause = TimeSpan.FromSeconds(30);
 
     private readonly Backlog _written = new();
     private SnapshotCaptured? _writing;
     private Failure? _ofSnapshot;
     private Failure? _ofCopy;
+    private TimeSpan _pausedUntil;
+
+    /// <summary>A snapshot that is due has to wait, because the last attempt has just failed.</summary>
+    public bool IsPaused => node.Now < _pausedUntil;
+
+    public void EndPause() => _pausedUntil = TimeSpan.Zero;
 
     public void OnWriting(SnapshotCaptured captured)
     {
@@ -21,11 +30,28 @@ internal sealed class SnapshotTrouble(INode node)
         NoteWritten();
     }
 
-    public void OnFailed(SnapshotNotTaken notTaken, bool isCopy, TimeSpan took)
+    public void OnNotTaken(SnapshotNotTaken notTaken, bool isCopy, TimeSpan took)
     {
-        ref Failure? failure = ref isCopy ? ref _ofCopy : ref _ofSnapshot;
-        TimeSpan retryAt = node.Now + MinPause + (took * PauseForEachSecond);
-        failure = new Failure(notTaken.Reason, failure?.Since ?? node.Now, retryAt, StorageTrouble.IsShortage(notTaken.Cause));
+        // A state that does not read back rarely heals soon, and each attempt stalls the state machine. A finalization ends the pause.
+        bool isLasting = notTaken.Cause is SnapshotMismatchException or NotFinalizedException;
+        if (notTaken is { Never: false, Cause: not null } && !isLasting)
+        {
+            ref Failure? failure = ref isCopy ? ref _ofCopy : ref _ofSnapshot;
+            TimeSpan retryAt = node.Now + Backoff.AfterAttempt(took, MinPause);
+            failure = new Failure(notTaken.Reason, failure?.Since ?? node.Now, retryAt, StorageTrouble.IsShortage(notTaken.Cause));
+        }
+        else
+        {
+            Forget(isCopy);
+        }
+
+        TimeSpan pause = isLasting ? node.Link.Settings.SnapshotTimeout : node.Link.Settings.SnapshotRetryInterval;
+        _pausedUntil = node.Now + pause;
+        if (!notTaken.Never)
+        {
+            // The retry needs a timer, because no further entry may be applied that would trigger it.
+            node.Timers.StartSingleTimer(this, new SnapshotRetry(), pause);
+        }
     }
 
     public void OnEnded(SnapshotAnswer answer, bool isCopy)
@@ -38,10 +64,10 @@ internal sealed class SnapshotTrouble(INode node)
         }
     }
 
-    /// <summary>There is nothing to repeat: it is not needed any more, or has a cause with a health of its own.</summary>
+    /// <summary>Forgets a failure that needs no retry: the snapshot is obsolete, or another health finding reports the cause.</summary>
     public void Forget(bool copies) => (_ofSnapshot, _ofCopy) = (null, copies ? null : _ofCopy);
 
-    /// <summary>Only another attempt shows that a failure is over, and nobody may ask for one.</summary>
+    /// <summary>True if a failed attempt is to be repeated although none is due. Only a success ends the health finding.</summary>
     public bool IsRetryDue(out bool isCopy)
     {
         // A copy that nobody needs must not fill the disk again.

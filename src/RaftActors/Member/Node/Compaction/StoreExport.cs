@@ -2,6 +2,7 @@ using RaftActors.Internal.Client.Requests;
 using RaftActors.Internal.Diagnostics.LogLines;
 using RaftActors.Internal.Members.Node.Apply;
 using RaftActors.Internal.Members.Snapshots;
+using RaftActors.Internal.Scheduling;
 
 namespace RaftActors.Internal.Members.Node.Compaction;
 
@@ -126,8 +127,8 @@ internal sealed class StoreExport(INode node, Applying applying)
         }
         else
         {
-            // An attempt may have filled the disk, or pinned the store for long. Such attempts get a tenth of the time.
-            _notBefore = node.Now + node.Link.Settings.SnapshotRetryInterval + (took * 10);
+            // An attempt may have filled the disk, or pinned the store for long.
+            _notBefore = node.Now + Backoff.AfterAttempt(took, node.Link.Settings.SnapshotRetryInterval);
         }
 
         AnswerAll(answer);

@@ -66,6 +66,53 @@ public sealed class SnapshotPaceSpec
         Assert.Contains("load", back.Machine.Calls);
     }
 
+    [Theory]
+    [InlineData(0, 30)]
+    [InlineData(5, 80)]
+    public void Failed_snapshot_that_is_not_due_must_be_retried_after_30_s_and_ten_times_its_duration(int tookSeconds, int pauseSeconds)
+    {
+        TaskCompletionSource gate = new();
+        using VirtualCluster cluster = new(NoThresholds, members: 1);
+        VirtualNode node = cluster.Nodes.Single();
+        node.Write("one");
+        node.Machine.SaveGate = gate.Task;
+        Task<SnapshotAnswer> snapshot = node.Stream.TakeSnapshotAsync();
+        cluster.Advance(TimeSpan.FromSeconds(tookSeconds));
+        gate.SetException(new InvalidOperationException("told to fail"));
+        Assert.IsType<SnapshotFailed>(cluster.Wait(snapshot));
+        node.Machine.SaveGate = Task.CompletedTask;
+
+        // The stream is quiesced by then, so the status is what makes it review its snapshots.
+        cluster.Advance(TimeSpan.FromSeconds(pauseSeconds - 1));
+        node.Status();
+        cluster.Advance(TimeSpan.FromSeconds(0.5));
+        Assert.Equal(1, node.Machine.Saves);
+        cluster.Advance(TimeSpan.FromSeconds(1));
+        node.Status();
+        cluster.Advance(TimeSpan.FromSeconds(0.5));
+        Assert.Equal(2, node.Machine.Saves);
+        node.Until(s => s.SnapshotIndex == s.AppliedIndex && s.Health == StreamHealth.Healthy);
+    }
+
+    [Fact]
+    public void Failed_snapshot_that_is_due_must_be_retried_after_the_retry_interval_and_not_for_each_write()
+    {
+        using VirtualCluster cluster = new($"{NoReserve}, snapshot-every-entries = 5, snapshot-retry-interval = 10s", members: 1);
+        VirtualNode node = cluster.Nodes.Single();
+        node.Machine.SaveGate = Task.FromException(new InvalidOperationException("told to fail"));
+        for (int i = 0; i < 30; i++)
+        {
+            node.Write($"w{i}");
+        }
+
+        node.Machine.SaveGate = Task.CompletedTask;
+        cluster.Advance(TimeSpan.FromSeconds(8));
+        Assert.Equal(1, node.Machine.Saves);
+        cluster.Advance(TimeSpan.FromSeconds(3));
+        Assert.Equal(2, node.Machine.Saves);
+        node.Until(s => s.SnapshotIndex == s.AppliedIndex);
+    }
+
     [Fact]
     public void Crash_of_the_snapshot_actor_must_end_the_attempt_with_an_answer_and_not_hinder_the_next()
     {
