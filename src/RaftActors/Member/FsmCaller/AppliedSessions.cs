@@ -26,16 +26,7 @@ internal sealed class AppliedSessions(IActorRef node, ResultCache cache, ICoreWa
 
     public void Complete(SessionPass pass, ApplyRun run, StreamTables? tables)
     {
-        pass.Complete(run);
-        if (tables is not null)
-        {
-            pass.NoteWithheld(run, tables.Get<ReaderTable>().Ineffective);
-        }
-
-        if (watcher is not null)
-        {
-            pass.Show(run, watcher);
-        }
+        pass.Complete(run, tables?.Get<ReaderTable>().Ineffective, watcher);
 
         // Most commands change neither.
         _hasNews |= _reported.LogTime != Table.LogTime || _reported.NextClock != Table.NextClock;

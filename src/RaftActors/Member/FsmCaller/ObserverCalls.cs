@@ -6,13 +6,31 @@ using RaftActors.Internal.Diagnostics.LogLines;
 namespace RaftActors.Internal.Members.FsmCaller;
 
 /// <summary>Calls the stream's observer, if it has one. What that throws is logged and changes nothing.</summary>
-/// <remarks>All instances of the state machine share the observer, so one that was abandoned gets no further than this.</remarks>
+/// <remarks>All instances of the state machine share the observer, so an abandoned instance must not call it.</remarks>
 internal sealed class ObserverCalls(StreamDefinition definition, ILoggingAdapter log, ITimeProvider clock, CallbackWatch calls)
 {
-    // It is told of every entry, and may throw each time.
+    // The log is rate-limited because the observer is told of every entry, and may throw each time.
     private readonly RateLimitedLog _failures = new(TimeSpan.FromSeconds(10));
 
-    public void Call(Action<IStreamObserver> call)
+    public void Call(Action<IStreamObserver> call) => Call(call, static (observer, action) => action(observer));
+
+    /// <summary>Tells the observer of each entry.</summary>
+    /// <param name="entries">What was applied.</param>
+    /// <param name="isOwn">This member leads and has proposed them.</param>
+    public void OnApplied(CommittedEntries entries, bool isOwn)
+    {
+        if (definition.Observer is null)
+        {
+            return;
+        }
+
+        foreach (CommittedEntry entry in entries)
+        {
+            Call(entry, isOwn ? static (o, own) => o.OnLeaderWriteCompleted(own) : static (o, other) => o.OnFollowerCommitted(other));
+        }
+    }
+
+    private void Call<T>(T argument, Action<IStreamObserver, T> call)
     {
         calls.ThrowIfAbandoned();
         if (definition.Observer is not { } observer)
@@ -22,53 +40,16 @@ internal sealed class ObserverCalls(StreamDefinition definition, ILoggingAdapter
 
         try
         {
-            call(observer);
+            call(observer, argument);
         }
         catch (Exception e)
         {
-            OnFailed(e);
+            if (_failures.MayWrite(clock.MonotonicClock, out long suppressed))
+            {
+                LogLines.ObserverFailed(log, e, definition.Id, definition.NodeId, suppressed);
+            }
         }
 
         calls.ThrowIfAbandoned();
-    }
-
-    /// <summary>Tells of each entry.</summary>
-    /// <param name="entries">What was applied.</param>
-    /// <param name="isOwn">This member leads and has proposed them.</param>
-    public void OnApplied(CommittedEntries entries, bool isOwn)
-    {
-        if (definition.Observer is not { } observer)
-        {
-            return;
-        }
-
-        foreach (CommittedEntry entry in entries)
-        {
-            try
-            {
-                if (isOwn)
-                {
-                    observer.OnLeaderWriteCompleted(entry);
-                }
-                else
-                {
-                    observer.OnFollowerCommitted(entry);
-                }
-            }
-            catch (Exception e)
-            {
-                OnFailed(e);
-            }
-
-            calls.ThrowIfAbandoned();
-        }
-    }
-
-    private void OnFailed(Exception e)
-    {
-        if (_failures.MayWrite(clock.MonotonicClock, out long suppressed))
-        {
-            LogLines.ObserverFailed(log, e, definition.Id, definition.NodeId, suppressed);
-        }
     }
 }

@@ -4,28 +4,17 @@ using RaftActors.Internal.Client.Requests;
 namespace RaftActors.Internal.Members.FsmCaller;
 
 /// <summary>
-/// What sessions make of one run of committed entries: which of them the state machine is to see, where its replies go, and what those who wait are told. Made before the run is applied,
-/// completed after it.
+/// The session table's decisions about one run of committed entries: which commands the state machine gets, where its replies go, and
+/// what the other callers are told. It is begun before the run is applied, and completed afterwards.
 /// </summary>
-internal sealed class SessionPass
+internal sealed class SessionPass(SessionTable table, ResultCache.Part forgotten, int batchSize)
 {
-    private readonly SessionTable _table;
-    private readonly ResultCache.Part _forgotten;
-    private readonly SessionVerdict?[] _verdicts;
-    private readonly IProposalResult?[] _replies;
-    private readonly bool[] _skipped;
+    private readonly SessionVerdict?[] _verdicts = new SessionVerdict?[batchSize];
+    private readonly IProposalResult?[] _replies = new IProposalResult?[batchSize];
+    private readonly bool[] _skipped = new bool[batchSize];
 
     // By position in the batch: the answers to entries that the state machine did not get. Mostly null.
     private ProposalAnswer?[]? _unapplied;
-
-    private SessionPass(SessionTable table, ResultCache.Part forgotten, ApplyRun run)
-    {
-        _table = table;
-        _forgotten = forgotten;
-        _verdicts = new SessionVerdict?[run.Batch.Count];
-        _replies = new IProposalResult?[run.Batch.Count];
-        _skipped = new bool[run.Batch.Count];
-    }
 
     /// <summary>True when <paramref name="entry"/> has to do with a session.</summary>
     public static bool Concerns(in LogEntry entry) => entry.Kind == EntryKind.Session || (entry.Kind == EntryKind.Normal && entry.SessionId != 0);
@@ -34,7 +23,7 @@ internal sealed class SessionPass
     /// <exception cref="RaftActorsException">An entry about sessions that this version cannot read: going on would make the members differ.</exception>
     public static SessionPass Begin(SessionTable table, ResultCache.Part forgotten, ApplyRun run, bool allowsCurrentFormat)
     {
-        SessionPass pass = new(table, forgotten, run);
+        SessionPass pass = new(table, forgotten, run.Batch.Count);
         foreach (LogEntry entry in run.Batch)
         {
             if (entry.Id.Index < run.From || entry.Id.Index > run.To)
@@ -60,22 +49,17 @@ internal sealed class SessionPass
         return pass;
     }
 
-    /// <summary>What the state machine gets of <paramref name="run"/>, this one or a beginning of it; null when nothing.</summary>
+    /// <summary>The commands that the state machine gets of this run, or of a part of it; null if there are none.</summary>
     public CommittedEntries? Admitted(ApplyRun run, int users)
     {
-        int skipped = 0;
-        for (LogIndex index = run.From; index <= run.To; index = index.Next)
-        {
-            skipped += _skipped[index - run.Batch.FirstIndex] ? 1 : 0;
-        }
-
+        int skipped = _skipped.AsSpan((int)(run.From - run.Batch.FirstIndex), run.Entries).Count(true);
         return users == skipped
             ? null
             : new CommittedEntries(run.Batch, run.From, run.To, users - skipped, _replies, run.Batch.FirstIndex, skipped == 0 ? null : _skipped);
     }
 
-    /// <summary><paramref name="run"/>, this one or a part of it, is applied: the table keeps the results.</summary>
-    public void Complete(ApplyRun run)
+    /// <summary>Stores the results of an applied run, or of a part of it, and notes the commands that the sessions have withheld.</summary>
+    public void Complete(ApplyRun run, IneffectiveEntries? ineffective = null, ICoreWatcher? watcher = null)
     {
         for (LogIndex index = run.From; index <= run.To; index = index.Next)
         {
@@ -87,12 +71,19 @@ internal sealed class SessionPass
 
             if (verdict.Decision == SessionDecision.Apply)
             {
-                _table.Complete(verdict.Result!, ((Reply)_replies[at]!).Result);
+                table.Complete(verdict.Result!, ((Reply)_replies[at]!).Result);
             }
             else if (run.Waiters is not null && Answer(verdict) is { } answer)
             {
                 (_unapplied ??= new ProposalAnswer?[run.Batch.Count])[at] = answer;
             }
+
+            if (_skipped[at] && ineffective is not null)
+            {
+                ineffective.Add(index);
+            }
+
+            watcher?.OnSession(run.Batch[index], verdict);
         }
     }
 
@@ -104,30 +95,6 @@ internal sealed class SessionPass
             if (_unapplied[index - run.Batch.FirstIndex] is { } answer)
             {
                 run.Waiters![index - run.Batch.FirstIndex].Answer(answer);
-            }
-        }
-    }
-
-    /// <summary>Notes the commands of <paramref name="run"/> that the state machine did not get.</summary>
-    public void NoteWithheld(ApplyRun run, IneffectiveEntries ineffective)
-    {
-        for (LogIndex index = run.From; index <= run.To; index = index.Next)
-        {
-            if (_skipped[index - run.Batch.FirstIndex])
-            {
-                ineffective.Add(index);
-            }
-        }
-    }
-
-    /// <summary>Shows what was decided about <paramref name="run"/>, which is applied.</summary>
-    public void Show(ApplyRun run, ICoreWatcher watcher)
-    {
-        for (LogIndex index = run.From; index <= run.To; index = index.Next)
-        {
-            if (_verdicts[index - run.Batch.FirstIndex] is { } verdict)
-            {
-                watcher.OnSession(run.Batch[index], verdict);
             }
         }
     }
@@ -144,8 +111,8 @@ internal sealed class SessionPass
         _ => null,
     };
 
-    private ProposalAnswer AnswerAgain(RememberedResult first) => (first.IsForgotten ? _forgotten.Find(first.Id) : first.Result) is { } result
-        ? new ProposalCommitted(first.Id.Index, first.Id.Term, result)
+    private ProposalAnswer AnswerAgain(RememberedResult first) => (first.IsForgotten ? forgotten.Find(first.Id) : first.Result) is { } reply
+        ? new ProposalCommitted(first.Id.Index, first.Id.Term, reply)
         : new ProposalRefused(
             RefusalCode.SessionResultForgotten,
             $"the command was applied before, as entry {first.Id.Index}. Its result was too large to store (max-session-result-bytes), "
@@ -153,7 +120,7 @@ internal sealed class SessionPass
 
     private void Begin(int at, in LogEntry entry)
     {
-        SessionVerdict verdict = _table.Begin(entry.Id, entry.SessionId, entry.SessionSerial);
+        SessionVerdict verdict = table.Begin(entry.Id, entry.SessionId, entry.SessionSerial);
         _verdicts[at] = verdict;
         if (verdict.Decision == SessionDecision.Apply)
         {

@@ -18,11 +18,7 @@ internal sealed class StatePurge(CallerContext context, GuardedMachine machine, 
     public void Take(PendingStoreSurvey request)
     {
         bool isDeleting = false;
-        string? failure = machine.HasFailed ? "it has stopped" : Try(() =>
-        {
-            isDeleting = !stored.LacksSchema && Store?.IsDeleting == true;
-            return null;
-        });
+        string? failure = machine.HasFailed ? "it has stopped" : Try(() => isDeleting = !stored.LacksSchema && Store?.IsDeleting == true);
         request.Answer(failure is not null ? null : new(
             isDeleting,
             HasOtherEngine: machine.Store is not null && Store is null,
@@ -41,11 +37,7 @@ internal sealed class StatePurge(CallerContext context, GuardedMachine machine, 
         features.State.Tables?.Get<ReaderTable>().Events.ForgetUpTo(request.UpTo);
         bool hasMore = stored.DeleteGarbage(RecordsInStep);
         features.Publish();
-        string? failure = machine.HasFailed ? null : Try(() =>
-        {
-            hasMore |= Store?.MergeIndexes(isFirstStep) == true;
-            return null;
-        });
+        string? failure = machine.HasFailed ? null : Try(() => hasMore |= Store?.MergeIndexes(isFirstStep) == true);
         if (failure is not null)
         {
             request.Answer(failure);
@@ -83,11 +75,13 @@ internal sealed class StatePurge(CallerContext context, GuardedMachine machine, 
             machine.HasFailed || store != Store ? "the state has failed or was replaced meanwhile" : ran.Failure ?? Try(store.EndPurge));
     }
 
-    private void Run(IPurgeableStore store, PendingStatePurge request) => context.Self.Tell(new Ran(request, Try(() =>
+    private void Run(IPurgeableStore store, PendingStatePurge request) => context.Self.Tell(new Ran(request, Try(store.RunPurge)));
+
+    private static string? Try(Action step) => Try(() =>
     {
-        store.RunPurge();
+        step();
         return null;
-    })));
+    });
 
     // The engine records what concerns more than this purge, and the caller looks at that after each message.
     private static string? Try(Func<string?> step)

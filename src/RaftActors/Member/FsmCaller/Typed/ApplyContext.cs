@@ -20,6 +20,7 @@ internal sealed class ApplyContext(TimerTable timers, MachineCodec codec, bool i
     private readonly HashSet<Type> _withheld = [];
     private readonly FinalizedEvents _events = codec.Finalized.NewEvents();
     private readonly Func<Exception, string?>? _whyRejected = store is null ? null : store.RejectionFor;
+    private HashSet<Type>? _unreachable;
     private long? _time;
     private byte _flags;
     private bool _isApplying;
@@ -41,7 +42,7 @@ internal sealed class ApplyContext(TimerTable timers, MachineCodec codec, bool i
     /// <summary>The events of the latest command; null if it has emitted none or was rejected.</summary>
     public CommandEvents? Events { get; private set; }
 
-    /// <summary>Describes the last event that was left out because it requires a version that the state machine does not have.</summary>
+    /// <summary>Describes the last type of event that was left out because it requires a version that the state machine lacks.</summary>
     public string? UnreachableEvent { get; private set; }
 
     /// <summary>Of the latest command that was not rejected.</summary>
@@ -90,11 +91,7 @@ internal sealed class ApplyContext(TimerTable timers, MachineCodec codec, bool i
                 ReportUnreachable(machine.GetType(), machine.StateMachineVersion);
             }
         }
-        catch (CommandRejectedException e)
-        {
-            reply = ObjectCodec.EncodeRejection(e.Message);
-        }
-        catch (Exception e) when (store?.RejectionFor(e) is { } reason)
+        catch (Exception e) when (RejectionFor(e) is { } reason)
         {
             reply = ObjectCodec.EncodeRejection(reason);
         }
@@ -119,11 +116,7 @@ internal sealed class ApplyContext(TimerTable timers, MachineCodec codec, bool i
             IOperatedStore operated = store?.Operated ?? throw new CommandRejectedException(OperatorQuery.NotSupported);
             reply = OperatorChange.EncodeReply(id.Index, operated.Apply(change, isSql, this));
         }
-        catch (CommandRejectedException e)
-        {
-            reply = ObjectCodec.EncodeRejection(e.Message);
-        }
-        catch (Exception e) when (store?.RejectionFor(e) is { } reason)
+        catch (Exception e) when (RejectionFor(e) is { } reason)
         {
             reply = ObjectCodec.EncodeRejection(reason);
         }
@@ -205,6 +198,8 @@ internal sealed class ApplyContext(TimerTable timers, MachineCodec codec, bool i
 
     private static CommandRejectedException Refusal(string key, string why) => new($"The timer '{key}' cannot be scheduled: {why}");
 
+    private string? RejectionFor(Exception e) => e is CommandRejectedException ? e.Message : store?.RejectionFor(e);
+
     private void Begin(EntryId id, int version, long? time, byte flags)
     {
         (Id, Version, _time, _flags) = (id, version, time, flags);
@@ -236,7 +231,7 @@ internal sealed class ApplyContext(TimerTable timers, MachineCodec codec, bool i
 
     private void ReportUnreachable(Type machine, int version)
     {
-        foreach (Type type in _withheld.Where(type => RequiredVersions.OfType(type) > version))
+        foreach (Type type in _withheld.Where(type => RequiredVersions.OfType(type) > version && (_unreachable ??= []).Add(type)))
         {
             UnreachableEvent = OmissionWarning.WriteUnreachable(codec.System, machine, version, type);
         }
