@@ -4,19 +4,19 @@ using RaftActors.Internal.Values;
 
 namespace RaftActors.Internal.Members.FsmCaller;
 
-/// <summary>A command that has thrown, and where applying goes on once the log says to skip it.</summary>
+/// <summary>A command that has thrown, and where applying continues once the log says to skip it.</summary>
 /// <param name="Run">The rest of the interrupted call, from that command on.</param>
-/// <param name="Pass">The sessions have seen all of that already.</param>
+/// <param name="Pass">The session table's result for this run. It is reused after the skip: the table has recorded these commands.</param>
 /// <param name="Cause">The exception.</param>
 internal sealed record CommandFailure(ApplyRun Run, SessionPass? Pass, Exception Cause)
 {
-    // The reason goes into the log, and stays with sessions and idempotency keys.
+    // The reason is bounded because it is stored in the log, and with sessions and idempotency keys.
     private const int MaxReasonLength = 300;
 
     /// <summary>The runs that follow in the same batch.</summary>
     public List<ApplyRun> Later { get; } = [];
 
-    /// <summary>For the caller. The leader's text replaces this member's.</summary>
+    /// <summary>The failure as the caller is told it. The leader's text replaces this member's, so that all store the same reply.</summary>
     public required string Reason { get; set; }
 
     /// <summary>How long the call took.</summary>
@@ -30,8 +30,6 @@ internal sealed record CommandFailure(ApplyRun Run, SessionPass? Pass, Exception
     /// </summary>
     public static bool IsTroubleOfMember(Exception? cause) => cause is not null && (IsTroubleOfMember(cause.InnerException)
         || cause is StoreFailedException or CallAbandonedException or NewerVersionNeededException or WrongKindOfStateException);
-
-    public static string Describe(Exception cause, string message) => $"the command threw {Summarize(cause, message)}";
 
     public static string Summarize(Exception cause, string message) =>
         $"{cause.GetType().Name}: {(message.Length > MaxReasonLength ? $"{message[..MaxReasonLength]}..." : message)}";

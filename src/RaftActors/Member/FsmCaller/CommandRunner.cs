@@ -11,21 +11,14 @@ namespace RaftActors.Internal.Members.FsmCaller;
 
 /// <summary>Applies committed entries, and answers their clients. Every command reaches the state machine in <see cref="Call"/>.</summary>
 internal sealed class CommandRunner(
-    CallerContext context, GuardedMachine machine, MachineFeatures features, AppliedSessions sessions, StoredState stored, bool publishes)
+    CallerContext context, GuardedMachine machine, MachineFeatures features, AppliedSessions sessions, StoredState stored,
+    QueryRunner queries, bool publishes)
 {
     private LogIndex? _rolledBackTo;
-    private CommandFailure? _failure;
-
-    public event Action? BatchEnded;
-
-    /// <summary>A command has thrown in the middle of a batch. Nobody may look at the state.</summary>
-    public bool IsPaused => _failure is not null || machine.Replays.IsRewinding;
 
     public StateRewind Rewind => field ??= new(context, machine);
 
     private CrashGuard? Crashes => context.Self.Crashes;
-
-    private bool MayApply => !machine.HasFailed && _failure is null && !machine.Replays.NeedsRewind;
 
     public void Apply(IReadOnlyList<ApplyRun> runs)
     {
@@ -36,7 +29,7 @@ internal sealed class CommandRunner(
     /// <inheritdoc cref="Features.Skips.EndPause"/>
     public void EndPause(bool isSkipped, string reason)
     {
-        if (_failure is not { Run.From: var entry } failure)
+        if (machine.Mode.Command is not { Run.From: var entry } failure)
         {
             return;
         }
@@ -55,11 +48,12 @@ internal sealed class CommandRunner(
 
         if (isSkipped && machine is { Store: null, Typed.FailedIn: ApplyStage.Handling })
         {
-            Rewind.Begin(Resume);
+            Rewind.Begin(() => Resume(failure));
         }
         else
         {
-            Resume();
+            machine.Enter(machine.Mode.Skip());
+            Resume(failure);
         }
     }
 
@@ -72,13 +66,13 @@ internal sealed class CommandRunner(
         {
             using IDisposable? mark = Crashes?.WatchTrial(new EntryId(entry.Batch.Term, entry.From));
 
-            // Sessions that have seen a command would take it for a repetition.
+            // The session table is not asked again about a command that it has recorded, because it would report a duplicate.
             Call(Admit(single, asksSessions: !wasBegun, ref pass, out _));
             return TrialResult.Passes;
         }
         catch (Exception e)
         {
-            return e.GetType() == machine.Failure!.GetType() ? TrialResult.FailsAlike : TrialResult.FailsOtherwise;
+            return e.GetType() == machine.Mode.Failure!.GetType() ? TrialResult.FailsAlike : TrialResult.FailsOtherwise;
         }
         finally
         {
@@ -97,19 +91,19 @@ internal sealed class CommandRunner(
             {
                 run.Abandon("the entry is committed, but the state machine failed and its result is unknown", _rolledBackTo);
             }
-            else if (_failure?.Run.To < run.To)
+            else if (machine.Mode.Command is { } failure && failure.Run.To < run.To)
             {
-                _failure.Later.Add(run with { From = LogIndex.Max(run.From, _failure.Run.To.Next) });
-            }
-            else if (machine.Replays.NeedsRewind)
-            {
-                ApplyRun[] rest = machine.Applied < run.To ? [run with { From = machine.Applied.Next }] : [];
-                ContinueAfterRewind([.. rest, .. runs.Skip(i + 1)], before);
-                return;
+                failure.Later.Add(run with { From = LogIndex.Max(run.From, failure.Run.To.Next) });
             }
         }
 
-        if (_failure is null)
+        if (machine.Replays.NeedsRewind && !machine.HasFailed)
+        {
+            ContinueAfterRewind(runs, before);
+            return;
+        }
+
+        if (machine.Mode.MayApply)
         {
             stored.EndBatch();
         }
@@ -119,26 +113,22 @@ internal sealed class CommandRunner(
             Publish(before.Next);
         }
 
-        if (_failure is null || machine.HasFailed)
+        if (machine.Mode.Command is not { } pausedAt)
         {
-            BatchEnded?.Invoke();
+            queries.OnBatchEnded();
             return;
         }
 
-        context.Self.Pause(MachineCaller.IsTakenInPause);
         context.Link.Status.CommandThrewAt = context.Clock.Now;
-        features.State.Post(new CommandThrew(_failure.Run.From, _failure.Reason));
+        features.State.Post(new CommandThrew(pausedAt.Run.From, pausedAt.Reason));
         features.Report();
     }
 
-    private void ContinueAfterRewind(ApplyRun[] runs, LogIndex before)
+    private void ContinueAfterRewind(IReadOnlyList<ApplyRun> runs, LogIndex before)
     {
-        context.Self.Pause(MachineCaller.IsTakenInPause);
-        Rewind.Begin(() =>
-        {
-            context.Self.Resume();
-            Continue(runs, before);
-        });
+        LogIndex next = machine.Applied.Next;
+        ApplyRun[] rest = [.. runs.Where(run => run.To >= next).Select(run => run with { From = LogIndex.Max(run.From, next) })];
+        Rewind.Begin(() => Continue(rest, before));
     }
 
     private void Publish(LogIndex first)
@@ -153,11 +143,10 @@ internal sealed class CommandRunner(
         }
     }
 
-    /// <summary>The failed command is undone, or the state machine has stopped.</summary>
-    private void Resume()
+    /// <summary>Answers a skipped command and applies the entries after it. If the state machine has failed, it abandons them.</summary>
+    private void Resume(CommandFailure failure)
     {
-        (CommandFailure failure, LogIndex before, _failure) = (_failure!, machine.Applied, null);
-        context.Self.Resume();
+        LogIndex before = machine.Applied;
         if (!machine.HasFailed)
         {
             (ApplyRun run, SessionPass? pass, _) = failure;
@@ -184,7 +173,7 @@ internal sealed class CommandRunner(
     /// <summary>Applies a run in parts, if a feature has to see the state in the middle of it.</summary>
     private void ApplyInParts(ApplyRun run)
     {
-        for (LogIndex from = run.From; from <= run.To && MayApply; from = machine.Applied.Next)
+        for (LogIndex from = run.From; from <= run.To && machine.Mode.MayApply && !machine.Replays.NeedsRewind; from = machine.Applied.Next)
         {
             if (Crashes?.WhyHeld(run, from) is { } held)
             {
@@ -209,7 +198,7 @@ internal sealed class CommandRunner(
 
     private void OnPartApplied()
     {
-        if (_failure is null)
+        if (machine.Mode.State is not ApplyState.Paused)
         {
             features.State.OnApplied();
         }
@@ -219,7 +208,7 @@ internal sealed class CommandRunner(
     {
         if (stored.LacksSchema && Count(run).Commands > 0)
         {
-            // A command before the schema was not written for a state on disk.
+            // The log of a state on disk begins with its schema, so this command was written for a state in memory.
             machine.Fail("the log cannot be applied", stored.WrongKindOfState());
             return;
         }
@@ -232,7 +221,7 @@ internal sealed class CommandRunner(
         }
         catch (RaftActorsException e)
         {
-            // The members' sessions would differ from here on.
+            // This release cannot read a session entry. If it continued, its session table would differ from the other members'.
             machine.Fail($"applying the entries {run.From} to {run.To} failed", e);
             return;
         }
@@ -246,9 +235,9 @@ internal sealed class CommandRunner(
         {
             RollBack(run, entries, pass);
         }
-        else if (_failure is not null)
+        else if (machine.Mode.Command is { } failure)
         {
-            CompleteBefore(_failure.Run.From, run, pass);
+            CompleteBefore(failure.Run.From, run, pass);
         }
     }
 
@@ -266,7 +255,7 @@ internal sealed class CommandRunner(
             : new CommittedEntries(run.Batch, run.From, run.To, commands, run.Results, run.Batch.FirstIndex);
     }
 
-    /// <summary>A skipped command of a session counts as answered, so that its client's retries are not applied either.</summary>
+    /// <summary>Removes the skipped commands. Each gets a reply, which its session stores, so that a retry is not applied either.</summary>
     private CommittedEntries? WithoutSkipped(CommittedEntries? entries, ApplyRun run)
     {
         foreach (SkippedEntry skipped in run.Skipped ?? [])
@@ -305,7 +294,7 @@ internal sealed class CommandRunner(
                 return false;
             }
 
-            // The entry that founds a state on disk follows, and comes here too.
+            // A new state on disk is not told that it leads before it has its schema. The entry with the schema is a no-op too.
             if (hasNoOp && !stored.LacksSchema)
             {
                 machine.Leadership.Begin(machine.Instance, run.Batch.Term);
@@ -320,15 +309,16 @@ internal sealed class CommandRunner(
         }
         catch (Exception) when (entries?.RolledBackFrom is not null && !machine.Calls.IsAbandoned)
         {
-            // It has said what does not count, and then thrown.
+            // The state machine called RollBackFrom before it threw, so the caller treats this as a rollback.
             return false;
         }
         catch (Exception e)
         {
             if (entries?.FailedAt is { } entry && MayBeSkipped(e))
             {
-                string reason = CommandFailure.Describe(e, machine.Explain(e));
-                _failure = new CommandFailure(run with { From = entry }, pass, e) { Reason = reason, Cost = context.Clock.Now - begin };
+                string reason = $"the command threw {CommandFailure.Summarize(e, machine.Explain(e))}";
+                CommandFailure failure = new(run with { From = entry }, pass, e) { Reason = reason, Cost = context.Clock.Now - begin };
+                machine.Enter(machine.Mode.Pause(failure));
                 return false;
             }
 
@@ -382,7 +372,7 @@ internal sealed class CommandRunner(
         context.Self.Answers.Give(run, pass, context.Link.Gate.Clients);
     }
 
-    /// <summary>The entries before the cut count as applied. The rest is committed, but is not applied on this member.</summary>
+    /// <summary>Completes the entries before a rollback, and fails. The rest stays committed, but this member does not apply it.</summary>
     private void RollBack(ApplyRun run, CommittedEntries entries, SessionPass? pass)
     {
         LogIndex cut = entries.RolledBackFrom!.Value;

@@ -1,5 +1,6 @@
 using Akka.Actor;
 using Akka.Event;
+using RaftActors.Features.Machines;
 using RaftActors.Internal.Client.Requests;
 using RaftActors.Internal.Diagnostics.LogLines;
 using RaftActors.Internal.Members.FsmCaller.Stores;
@@ -9,10 +10,10 @@ using RaftActors.Internal.Values;
 namespace RaftActors.Internal.Members.FsmCaller;
 
 /// <summary>
-/// The application's state machine, from its creation to its last call. After a failure nothing is applied and clients that wait are told
-/// so, but the node continues to vote and to keep the log.
+/// The application's state machine from its creation to its last call, with its applied index and its <see cref="ApplyMode"/>. An
+/// exception from a callback fails the mode, and is reported to the node.
 /// </summary>
-internal sealed class GuardedMachine(CallerContext context, ObserverCalls observer, CallbackWatch callbacks)
+internal sealed class GuardedMachine(CallerContext context, ObserverCalls observer)
 {
     private readonly CancellationTokenSource _ending = new();
     private IStateMachine? _machine;
@@ -20,7 +21,10 @@ internal sealed class GuardedMachine(CallerContext context, ObserverCalls observ
     /// <summary>Raised once, before the node learns of the failure.</summary>
     public event Action? Failed;
 
-    /// <summary>If it could not be created, the node never starts, and nothing but the shutdown follows.</summary>
+    /// <summary>Raised when the mode no longer has its <see cref="ApplyMode.Migration"/>.</summary>
+    public event Action? MigrationClosed;
+
+    /// <summary>The state machine. If its creation fails, the node never starts, so only the shutdown can find this null.</summary>
     public IStateMachine Instance => _machine!;
 
     /// <summary>Null for a byte state machine.</summary>
@@ -29,7 +33,7 @@ internal sealed class GuardedMachine(CallerContext context, ObserverCalls observ
     /// <summary>Null while the state is in memory.</summary>
     public MemberStore? Store => Typed?.Store;
 
-    public CallbackWatch Calls => callbacks;
+    public CallbackWatch Calls { get; } = context.Self.Calls;
 
     public ObserverCalls Observer { get; } = observer;
 
@@ -40,9 +44,9 @@ internal sealed class GuardedMachine(CallerContext context, ObserverCalls observ
     /// <summary>The last entry whose effects the state holds.</summary>
     public LogIndex Applied { get; set; }
 
-    public Exception? Failure { get; private set; }
+    public ApplyMode Mode { get; private set; } = ApplyMode.Initial;
 
-    public bool HasFailed => Failure is not null;
+    public bool HasFailed => Mode.State is ApplyState.Failed;
 
     /// <summary>Cancelled at the shutdown.</summary>
     public CancellationToken Ending => _ending.Token;
@@ -55,39 +59,58 @@ internal sealed class GuardedMachine(CallerContext context, ObserverCalls observ
         Replays.OnCreated();
     }
 
-    /// <summary>Replaces the application's object of a typed state machine. Stops if the new one is not empty.</summary>
-    /// <param name="loadsState">It is going to load a snapshot or a copy.</param>
+    /// <summary>Makes the result of one of the <see cref="Mode"/>'s transitions the current mode.</summary>
+    public void Enter(ApplyMode next)
+    {
+        (ApplyMode previous, Mode) = (Mode, next);
+        context.Self.Follow(next);
+        if (previous.Migration is not null && next.Migration is null)
+        {
+            MigrationClosed?.Invoke();
+        }
+    }
+
+    /// <summary>Calls the application's factory again. <paramref name="reuse"/> is set if the object is not new. Thread-safe.</summary>
+    public object CreateAnother(out RaftActorsException? reuse)
+    {
+        object created = Typed?.Create() ?? context.Link.Definition.StateMachine();
+        reuse = !ReferenceEquals(created, Typed?.Application ?? _machine) ? null
+            : new("The state machine's factory has returned the same object again. It has to create a new one each time.");
+        return created;
+    }
+
+    /// <summary>Replaces the application's object of a typed state machine. Fails if the new one is not empty.</summary>
+    /// <param name="loadsState">The object will load a snapshot or a copy, so it may be the same one.</param>
     public void Renew(bool loadsState)
     {
         Retire("the state is restored after a failed command");
-        if (Typed!.Renew() || loadsState)
+        Typed!.Application = CreateAnother(out RaftActorsException? reuse);
+        if (reuse is null || loadsState)
         {
             Replays.OnRenewed(loadsState);
         }
         else
         {
-            FailForFactory("a failed command or migration cannot be undone");
+            Fail("a failed command or migration cannot be undone", reuse);
         }
     }
 
-    /// <summary>The factory of a byte state machine returns the object that is in use. Only for one that is about to end.</summary>
-    public bool IsOnlyObject()
+    /// <summary>Fails a byte state machine for this reason if a restart of the member would get the same object again.</summary>
+    public void RequireNewObject(string reason)
     {
-        IStateMachine? next = null;
-        Call(_ => next = context.Link.Definition.StateMachine(), "the state machine could not be created");
-        if (next is not null && !ReferenceEquals(next, _machine))
+        (object? unused, RaftActorsException? reuse) = (null, null);
+        Call(_ => unused = CreateAnother(out reuse), "the state machine could not be created");
+        if (reuse is not null)
         {
-            LastCall(_ => next.OnShutdown(), LogLines.ShutdownFailed);
+            Fail(reason, reuse);
         }
-
-        return ReferenceEquals(next, _machine);
+        else
+        {
+            LastCall(_ => (unused as IStateMachine)?.OnShutdown(), LogLines.ShutdownFailed);
+        }
     }
 
-    public void FailForFactory(string reason) => Fail(
-        reason,
-        new RaftActorsException("The state machine's factory has returned the same object again. It has to create a new one each time."));
-
-    /// <summary>The last calls to an object that another one replaces while the member runs.</summary>
+    /// <summary>Makes the last calls to an object that another one replaces while the member runs.</summary>
     public void Retire(string reason)
     {
         LastCall(machine => Leadership.Dismiss(machine, reason));
@@ -99,7 +122,7 @@ internal sealed class GuardedMachine(CallerContext context, ObserverCalls observ
     /// <summary>Makes a callback unless the state machine has failed. An exception fails it for the given reason.</summary>
     public void Call(Action<IStateMachine> call, string reason)
     {
-        callbacks.ThrowIfAbandoned();
+        Calls.ThrowIfAbandoned();
         if (HasFailed)
         {
             return;
@@ -120,7 +143,7 @@ internal sealed class GuardedMachine(CallerContext context, ObserverCalls observ
         try
         {
             string message = cause.FullMessage();
-            return callbacks.HasBlocked || CallbackWatch.ComesFromWaiting(cause) ? $"{CallbackWatch.Mistake} ({message})" : message;
+            return Calls.HasBlocked || CallbackWatch.ComesFromWaiting(cause) ? $"{CallbackWatch.Mistake} ({message})" : message;
         }
         catch (Exception e)
         {
@@ -132,37 +155,34 @@ internal sealed class GuardedMachine(CallerContext context, ObserverCalls observ
     /// <summary>Decides what an exception means for this member, and stops. <see cref="ApplyFailed"/> explains the arguments.</summary>
     public void Fail(string reason, Exception cause, ApplyRun? suspects = null, bool isExact = false)
     {
-        if ((cause as StoreFailedException ?? Store?.Failure) is { } ofStore)
+        cause = cause as StoreFailedException ?? Store?.Failure ?? cause;
+        string what = suspects is not null ? $"entry {suspects.From}" : Store is null ? "the snapshot" : "the state on disk";
+        (StreamHealth health, string why, suspects) = cause switch
         {
-            // No entry is to blame, so none may be skipped for it.
-            Stop(StreamHealth.Failed, $"{reason}: {ofStore.Message}", ofStore, null, isExact);
-        }
-        else if (cause is WrongKindOfStateException)
-        {
-            // Another build is the remedy, so the member votes meanwhile, and its node is not ready.
-            Stop(StreamHealth.NeedsUpgrade, cause.Message, cause, null, isExact);
-        }
-        else if (cause is NewerVersionNeededException)
-        {
-            string what = suspects is not null ? $"entry {suspects.From}" : Store is null ? "the snapshot" : "the state on disk";
-            Stop(StreamHealth.NeedsUpgrade, $"{what} needs a newer version of the application: {cause.Message}", cause, suspects, isExact);
-        }
-        else
-        {
-            Stop(StreamHealth.Failed, $"{reason}: {Explain(cause)}", cause, suspects, isExact);
-        }
+            // The store has failed, and not an entry, so no entry is reported as a suspect that could be skipped.
+            StoreFailedException => (StreamHealth.Failed, $"{reason}: {cause.Message}", null),
+
+            // Only another build can read this state. Until it is deployed the member votes, and its node is not ready.
+            WrongKindOfStateException => (StreamHealth.NeedsUpgrade, cause.Message, null),
+            NewerVersionNeededException =>
+                (StreamHealth.NeedsUpgrade, $"{what} needs a newer version of the application: {cause.Message}", suspects),
+            _ => (StreamHealth.Failed, $"{reason}: {Explain(cause)}", suspects),
+        };
+        Stop(health, why, cause, suspects, isExact);
     }
 
-    public void Stop(StreamHealth health, string why, Exception cause, ApplyRun? suspects = null, bool isExact = false)
+    public void Stop(
+        StreamHealth health, string why, Exception cause, ApplyRun? suspects = null, bool isExact = false, StopCause? stopCause = null)
     {
-        callbacks.ThrowIfAbandoned();
+        Calls.ThrowIfAbandoned();
         if (HasFailed)
         {
             return;
         }
 
-        Failure = cause;
-        Replays.OnEnded(isStateWrong: health is StreamHealth.Diverged or StreamHealth.CatchingUp);
+        ApplyMode previous = Mode;
+        Enter(Mode.Fail(cause));
+        Replays.OnEnded(previous, isStateWrong: health is StreamHealth.Diverged or StreamHealth.CatchingUp);
         context.Link.Gate.OnFailure(cause);
         LastCall(machine => machine.OnError(cause));
         Leadership.End(why, LastCall);
@@ -172,6 +192,7 @@ internal sealed class GuardedMachine(CallerContext context, ObserverCalls observ
         {
             Health = health,
             Suspects = suspects,
+            StopCause = stopCause,
             IsStoreDiscarded = Store?.TryMarkDamaged(cause) == true,
         });
     }
@@ -184,7 +205,7 @@ internal sealed class GuardedMachine(CallerContext context, ObserverCalls observ
         }
 
         _ending.Cancel();
-        Replays.OnEnded();
+        Replays.OnEnded(Mode);
         if (failure is not null)
         {
             Observer.Call(o => o.OnException(failure));
@@ -194,14 +215,14 @@ internal sealed class GuardedMachine(CallerContext context, ObserverCalls observ
         LastCall(static machine => machine.OnShutdown(), LogLines.ShutdownFailed);
         LastCall(_ => Typed?.Movable?.ShutDownUnused(), LogLines.ShutdownFailed);
         Replays.OnReleased();
-        callbacks.Begin(MachineCallKind.Store);
+        Calls.Begin(MachineCallKind.Store);
         CloseStore();
     }
 
     /// <summary>Frees the store of an abandoned state machine, which gets no last calls. It may run beside the call that hangs.</summary>
     public void Release()
     {
-        HangLogLines.Abandoned(context.Log, context.Id, context.NodeId, $"{callbacks.Call}");
+        HangLogLines.Abandoned(context.Log, context.Id, context.NodeId, $"{Calls.Call}");
         _ = _ending.CancelAsync();
         Replays.OnReleased();
         CloseStore();
@@ -238,6 +259,6 @@ internal sealed class GuardedMachine(CallerContext context, ObserverCalls observ
             logFailure(context.Log, e, context.Id, context.NodeId);
         }
 
-        callbacks.ThrowIfAbandoned();
+        Calls.ThrowIfAbandoned();
     }
 }

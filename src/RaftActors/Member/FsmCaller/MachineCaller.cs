@@ -1,7 +1,5 @@
 using Akka.Actor;
-using RaftActors.Features.Comparison;
 using RaftActors.Features.Machines;
-using RaftActors.Features.Skips;
 using RaftActors.Internal.Client.Requests;
 using RaftActors.Internal.Diagnostics.LogLines;
 using RaftActors.Internal.Members.FsmCaller.Stores;
@@ -16,7 +14,6 @@ namespace RaftActors.Internal.Members.FsmCaller;
 internal sealed class MachineCaller
 {
     private readonly CallerContext _context;
-    private readonly CallbackWatch _callbacks;
     private readonly GuardedMachine _machine;
     private readonly MachineFeatures _features;
     private readonly AppliedSessions _sessions;
@@ -29,44 +26,32 @@ internal sealed class MachineCaller
 
     public MachineCaller(CallerContext context, NodeEnvironment environment, IScheduler scheduler)
     {
-        (_context, _callbacks) = (context, context.Self.Calls);
-        _machine = new GuardedMachine(
-            _context, new ObserverCalls(context.Link.Definition, context.Log, scheduler, _callbacks), _callbacks);
+        _context = context;
+        _machine = new GuardedMachine(_context, new ObserverCalls(context.Link.Definition, context.Log, scheduler, context.Self.Calls));
         _features = new MachineFeatures(
-            _context, _machine, (entry, wasBegun) => _commands!.Try(entry, wasBegun), (skips, why) => _commands!.EndPause(skips, why),
-            () => _stored!.Move);
+            _context, _machine, (entry, wasBegun) => _commands!.Try(entry, wasBegun), (skips, why) => _commands!.EndPause(skips, why));
         _sessions = new AppliedSessions(_context.Node, environment.Results, environment.Watcher);
         _stored = new StoredState(_context, _machine, _features, _sessions, scheduler);
-        _commands = new CommandRunner(_context, _machine, _features, _sessions, _stored, environment.Settings.PublishCommits);
-        _features.Migrations = _migrations = new MigrationRunner(_context, _machine, _features, _stored, _commands);
         _queries = new QueryRunner(_context, _machine, _stored);
+        _commands = new CommandRunner(_context, _machine, _features, _sessions, _stored, _queries, environment.Settings.PublishCommits);
+        _features.Migrations = _migrations = new MigrationRunner(_context, _machine, _features, _stored, _commands);
         _snapshots = new MachineSnapshots(_context, _machine, _features, _sessions, _stored);
         _purge = new StatePurge(_context, _machine, _features, _stored);
         _machine.Failed += _queries.RunHeld;
-        _machine.Failed += context.Self.Resume;
-        _machine.Failed += _migrations.End;
-        _commands.BatchEnded += _queries.OnBatchEnded;
-        _features.RulesAdopted += _snapshots.RetryDeferred;
+        _machine.MigrationClosed += _migrations.OnClosed;
         context.Self.Crashes?.Attach(context, () => _features.State.Machine.Code);
     }
 
-    /// <summary>The state holds exactly the effects of the applied entries.</summary>
-    private bool IsSettled => !_machine.HasFailed && !_commands.IsPaused && !_migrations.IsOpen;
-
-    /// <summary>What a message counts as, until a part says more. A task is a step of loading a snapshot.</summary>
+    /// <summary>The kind of call that a message counts as, until a part names another. A task is a step of loading a snapshot.</summary>
     public static MachineCallKind KindOf(object message) => message switch
     {
         CreateStateMachine => MachineCallKind.Creation,
         CaptureSnapshot or RestoreSnapshot or Task => MachineCallKind.Snapshot,
-        OpenStore or CommitDue or PendingStatePurge or StatePurge.Ran => MachineCallKind.Store,
+        OpenStore or CheckStore or PendingStatePurge or StatePurge.Ran => MachineCallKind.Store,
         _ => MachineCallKind.Callback,
     };
 
-    /// <summary>All other messages wait while the state is half changed by a command that has thrown.</summary>
-    public static bool IsTakenInPause(object message) =>
-        message is EndPause or ReplayFromSnapshot or ReplayEntries or CompleteStatus or ShutdownStateMachine;
-
-    /// <summary>The call is the storage engine's, and not the application's. Thread-safe.</summary>
+    /// <summary>True if the call runs in the storage engine, and not in the application's code. Thread-safe.</summary>
     public bool IsInStore(MachineCall call) => _machine.Store is not null && call.Kind is MachineCallKind.Store or MachineCallKind.Snapshot;
 
     /// <inheritdoc cref="GuardedMachine.Release"/>
@@ -108,7 +93,7 @@ internal sealed class MachineCaller
             _machine.Fail("nothing more can be applied", e);
         }
 
-        if (_callbacks.HasBlocked)
+        if (_machine.Calls.HasBlocked)
         {
             ReplicaLogLines.CallbackBlocked(_context.Log, _context.Id, _context.NodeId, CallbackWatch.Mistake);
         }
@@ -119,23 +104,14 @@ internal sealed class MachineCaller
 
     private void Create()
     {
-        try
-        {
-            _machine.Create();
-            _features.Start();
-            _context.Node.Tell(new StateMachineReady(_features.State.Traits, _machine.Typed));
-        }
-        catch (Exception e)
-        {
-            _machine.Fail("the state machine could not be created", e);
-        }
+        _machine.Create();
+        _features.Start();
+        _context.Node.Tell(new StateMachineReady(_features.State.Traits, _machine.Typed));
     }
 
     private void Handle(object message)
     {
-        Invariant.That(
-            message is not (ApplyRuns or RunReads or CaptureSnapshot) || IsSettled || _machine.HasFailed,
-            $"{message.GetType().Name} has reached a state that a failed command or a migration has half changed.");
+        Invariant.That(_machine.Mode.Takes(message), $"{message.GetType().Name} was delivered in the state {_machine.Mode.State}.");
         switch (message)
         {
             case ApplyRuns apply:
@@ -157,10 +133,6 @@ internal sealed class MachineCaller
             case CompleteStatus status:
                 Complete(status.Request);
                 break;
-            case ExpectCheckpoint checkpoint:
-                _machine.Typed?.InMemoryUpTo = checkpoint.Stored.Index;
-                checkpoint.Run(_features.State);
-                break;
             case MachineRequest request:
                 request.Run(_features.State);
                 break;
@@ -172,13 +144,13 @@ internal sealed class MachineCaller
                 Restore(restore);
                 break;
             case CreateStateMachine:
-                Create();
+                _machine.Call(_ => Create(), "the state machine could not be created");
                 break;
             case OpenStore open:
                 _stored.Open(open);
                 break;
-            case StoreSyncFailed or CommitDue:
-                _stored.Check();
+            case CheckStore:
+                // Receive commits and checks the store around each message.
                 break;
             case PendingStoreSurvey survey:
                 _purge.Take(survey);
@@ -227,7 +199,7 @@ internal sealed class MachineCaller
             request.Answer(status with
             {
                 AppliedIndex = _machine.Applied,
-                StateHash = request.ComputesHash && IsSettled ? _queries.HashFor(request) : 0,
+                StateHash = request.ComputesHash && _machine.Mode.MayRead ? _queries.HashFor(request) : 0,
                 Sessions = _sessions.Table.Count,
                 Timers = _features.State.TimerUsage(),
                 Keys = _features.State.KeyUsage(_context.Clock.Date.UtcTicks),

@@ -11,6 +11,7 @@ using RaftActors.Internal.Diagnostics.LogLines;
 using RaftActors.Internal.Members.FsmCaller.Deployments;
 using RaftActors.Internal.Members.FsmCaller.Stores;
 using RaftActors.Internal.Members.FsmCaller.Typed;
+using RaftActors.Internal.Members.Snapshots;
 using RaftActors.Internal.Values;
 
 namespace RaftActors.Internal.Members.FsmCaller;
@@ -20,26 +21,22 @@ namespace RaftActors.Internal.Members.FsmCaller;
 /// through <see cref="IMachine"/>.
 /// </summary>
 internal sealed class MachineFeatures(
-    CallerContext context, GuardedMachine machine, Func<EntryRun, bool, TrialResult> tryEntry, Action<bool, string> endPause,
-    Func<StateMove> move) : IMachine
+    CallerContext context, GuardedMachine machine, Func<EntryRun, bool, TrialResult> tryEntry, Action<bool, string> endPause) : IMachine
 {
-    // This much of a first hash may be the JIT compiler's and the analysis of types, which do not recur.
+    // Subtracted from the cost of the first hash, which includes JIT compilation and the analysis of types.
     private static readonly TimeSpan WarmUp = TimeSpan.FromSeconds(1);
 
     private readonly List<IFeatureInput> _reports = [];
     private bool _hasHashed;
 
-    public event Action? RulesAdopted;
+    public SnapshotDeferral Deferral { get; } = new(context.Link, context.Log);
 
-    /// <summary>Exists whenever the state machine does.</summary>
+    /// <summary>The features' side of the state. Set as soon as the state machine has been created.</summary>
     public AppliedState State { get; private set; } = null!;
 
     public LogRules Rules => State.Rules.Value;
 
     public MigrationRunner Migrations { get; set; } = null!;
-
-    /// <summary>The state has been migrated for the next raise already.</summary>
-    public bool IsMigrated { get; set; }
 
     bool IMachine.HasFailed => machine.HasFailed;
 
@@ -85,47 +82,9 @@ internal sealed class MachineFeatures(
 
     void IMachine.BeginMigration(MigrationAttempt attempt) => Migrations.Begin(attempt);
 
-    void IMachine.UndoMigration(MigrationAttempt attempt) => Migrations.Undo(attempt);
+    void IMachine.UndoMigration(MigrationAttempt attempt) => Migrations.Cancel(attempt);
 
-    void IMachine.OnVersionRaised(int previous, int current, EntryId entry)
-    {
-        if (!IsMigrated)
-        {
-            Migrate(previous, current, entry);
-        }
-
-        IsMigrated = false;
-        machine.Replays.OnMigrated();
-        if (move().IsDue(current))
-        {
-            using CallbackWatch.Scope call = machine.Calls.During(MachineCallKind.Migration);
-            move().Complete();
-        }
-    }
-
-    /// <summary>The part of a raise that runs the application's code, and can still be undone.</summary>
-    public void Migrate(int previous, int current, EntryId entry)
-    {
-        using CallbackWatch.Scope call = machine.Calls.During(MachineCallKind.Migration);
-        using IDisposable? mark = context.Self.Crashes?.WatchMigration(current, entry);
-        if (move().IsDue(current))
-        {
-            move().Prepare(previous, current, entry);
-            return;
-        }
-
-        machine.Store?.BeginVersionRaise(entry, State.Tables!.Time);
-        bool isRaised = false;
-        try
-        {
-            machine.Instance.OnVersionRaised(previous, current);
-            isRaised = true;
-        }
-        finally
-        {
-            machine.Store?.EndCommand(isRaised);
-        }
-    }
+    void IMachine.OnVersionRaised(int previous, int current, EntryId entry) => Migrations.Raise(previous, current, entry);
 
     void IMachine.Adopt(LogRules rules)
     {
@@ -135,18 +94,21 @@ internal sealed class MachineFeatures(
         }
 
         machine.Typed?.Finalized.Adopt(rules, State.Tables!);
-        RulesAdopted?.Invoke();
+        if (Deferral.End())
+        {
+            // The new rules may allow the snapshot that had to wait for a finalization.
+            context.Node.Tell(new SnapshotRetry());
+        }
     }
 
     Exception IMachine.NeedsUpgrade(string reason) => new NewerVersionNeededException(reason);
 
     void IMachine.Stop(StopCause cause, string reason)
     {
-        // The features learn the cause before the node learns of the stop.
+        // What the features have posted explains the stop, so it has to reach the node first.
         Report();
         StreamHealth health = cause == StopCause.Rebuilding ? StreamHealth.CatchingUp : StreamHealth.Diverged;
-        Exception error = cause == StopCause.SkippedCommandKept ? new SkippedCommandKeptException(reason) : new RaftActorsException(reason);
-        machine.Stop(health, reason, error);
+        machine.Stop(health, reason, new RaftActorsException(reason), stopCause: cause);
     }
 
     void IMachine.EndPause(bool isSkipped, string reason) => endPause(isSkipped, reason);

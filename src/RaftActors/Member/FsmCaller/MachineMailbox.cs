@@ -7,8 +7,8 @@ using RaftActors.Internal.Scheduling;
 namespace RaftActors.Internal.Members.FsmCaller;
 
 /// <summary>
-/// Gives messages to one <see cref="MachineCaller"/>: in order, one at a time, on the state machine's dispatcher. Unlike an actor, it can
-/// be abandoned in the middle of a message. Thread-safe.
+/// Gives messages to one <see cref="MachineCaller"/>: in order, one at a time, on the state machine's dispatcher. It holds back those that
+/// the <see cref="ApplyMode"/> does not take. Unlike an actor, it can be abandoned in the middle of a message. Thread-safe.
 /// </summary>
 internal sealed class MachineMailbox(CallbackWatch calls) : TaskScheduler, IRecurringWork
 {
@@ -17,8 +17,8 @@ internal sealed class MachineMailbox(CallbackWatch calls) : TaskScheduler, IRecu
     private readonly Lock _gate = new();
     private readonly Queue<Task> _continuations = new();
     private Queue<object> _messages = new([new CreateStateMachine()]);
-    private Queue<object>? _deferred;
-    private Func<object, bool>? _isTakenInPause;
+    private Queue<object> _held = new();
+    private ApplyMode _mode = ApplyMode.Initial;
     private MachineCaller? _caller;
     private MessageDispatcher? _dispatcher;
     private Action<IRunnable>? _execute;
@@ -66,7 +66,7 @@ internal sealed class MachineMailbox(CallbackWatch calls) : TaskScheduler, IRecu
         {
             if (_phase == Phase.Open)
             {
-                (_deferred is null || _isTakenInPause!(message) ? _messages : _deferred).Enqueue(message);
+                (_mode.Takes(message) ? _messages : _held).Enqueue(message);
             }
 
             if (!TryClaim())
@@ -78,54 +78,52 @@ internal sealed class MachineMailbox(CallbackWatch calls) : TaskScheduler, IRecu
         _execute!(this);
     }
 
-    /// <summary>Within a message: takes no other until this work has ended. It continues here after each wait.</summary>
+    /// <summary>Runs the asynchronous rest of the current message, with its continuations. No other is taken until it ends.</summary>
     public void RunTask(Func<Task> work) =>
         _awaited = Task.Factory.StartNew(work, CancellationToken.None, TaskCreationOptions.None, this).Unwrap();
 
-    /// <summary>Within a message: takes only such messages, until <see cref="Resume()"/>.</summary>
-    public void Pause(Func<object, bool> isTaken)
+    /// <summary>Sorts the waiting messages for a new mode. Those that were held come first.</summary>
+    public void Follow(ApplyMode mode)
     {
         lock (_gate)
         {
-            ILookup<bool, object> byUse = _messages.ToLookup(_isTakenInPause = isTaken);
-            (_messages, _deferred) = (new(byUse[true]), new(byUse[false]));
+            ILookup<bool, object> isTaken = _held.Concat(_messages).ToLookup(mode.Takes);
+            (_mode, _messages, _held) = (mode, new(isTaken[true]), new(isTaken[false]));
         }
     }
 
-    public void Resume() => Resume([]);
-
-    /// <param name="first">Messages that were taken in the pause, and have to be taken again.</param>
-    public void Resume(IEnumerable<object> first)
+    /// <summary>Puts a message that was taken, but has to wait for the next mode, before all held ones.</summary>
+    public void PutBack(object message)
     {
         lock (_gate)
         {
-            (_messages, _deferred) = (new([.. first, .. _deferred ?? [], .. _messages]), null);
+            _held = new([message, .. _held]);
         }
     }
 
-    /// <summary>On the same dispatcher, but not in turn with the messages.</summary>
+    /// <summary>Runs work on the same dispatcher, concurrently with the messages.</summary>
     public void RunBeside(Action work) => _dispatcher!.Schedule(work);
 
-    /// <summary>Reads that have timed out no longer count as open, so nothing else bounds them while a call hangs.</summary>
+    /// <summary>Drops the reads that have timed out. They no longer count as open, so they would pile up while a call hangs.</summary>
     public void DropAnsweredReads()
     {
         lock (_gate)
         {
-            (_messages, _deferred) = (new(_messages.Where(IsNeeded)), _deferred is null ? null : new(_deferred.Where(IsNeeded)));
+            (_messages, _held) = (new(_messages.Where(IsNeeded)), new(_held.Where(IsNeeded)));
         }
 
         static bool IsNeeded(object message) => message is not RunReads run || !Array.TrueForAll(run.Reads, static read => read.IsAnswered);
     }
 
-    /// <summary>Its actor has stopped. The messages that wait are dropped.</summary>
+    /// <summary>Drops the waiting messages and accepts no more, because the <see cref="FsmCallerActor"/> has stopped.</summary>
     public void Close()
     {
         Advance(Phase.Closed);
         Volatile.Write(ref _actor, null);
     }
 
-    /// <summary>Has the last calls made after the current one.</summary>
-    /// <param name="inline">On this thread if it is idle, since an actor system that terminates waits only for its actors.</param>
+    /// <summary>Schedules the last calls to the state machine, which follow the current call.</summary>
+    /// <param name="inline">Makes them on this thread if the mailbox is idle. A terminating actor system waits only for actors.</param>
     public void Stop(bool inline = false)
     {
         Advance(Phase.LastCallsDue);
@@ -162,7 +160,7 @@ internal sealed class MachineMailbox(CallbackWatch calls) : TaskScheduler, IRecu
         EndTurn();
     }
 
-    /// <summary>Within a query that no longer needs its turn: leaves this thread to it, and makes sure that a message follows.</summary>
+    /// <summary>Leaves this thread to a long query that is running on it, and continues on another thread with this message.</summary>
     public void ContinueElsewhere(object message)
     {
         calls.Leave(isAwaiting: false);
@@ -194,7 +192,7 @@ internal sealed class MachineMailbox(CallbackWatch calls) : TaskScheduler, IRecu
         Schedule();
     }
 
-    /// <summary>False after <see cref="ContinueElsewhere"/>.</summary>
+    /// <summary>Handles one message. False if this thread no longer runs the mailbox: see <see cref="ContinueElsewhere"/>.</summary>
     private bool Handle(object message)
     {
         try
@@ -243,7 +241,7 @@ internal sealed class MachineMailbox(CallbackWatch calls) : TaskScheduler, IRecu
         }
     }
 
-    /// <summary>A message that has to wait for another stream stays the next one.</summary>
+    /// <summary>Delivers a message, unless the <see cref="CrashGuard"/> makes it wait for another stream. It then stays the next.</summary>
     private void ReceiveInTurn(object message)
     {
         if (Crashes?.TakeTurnAsync(message) is not { IsCompleted: false } turn)
@@ -277,7 +275,7 @@ internal sealed class MachineMailbox(CallbackWatch calls) : TaskScheduler, IRecu
         {
             _phase = phase > _phase ? phase : _phase;
             _messages.Clear();
-            _deferred = null;
+            _held.Clear();
         }
     }
 

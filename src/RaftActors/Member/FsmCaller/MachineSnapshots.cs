@@ -16,13 +16,11 @@ namespace RaftActors.Internal.Members.FsmCaller;
 internal sealed class MachineSnapshots(
     CallerContext context, GuardedMachine machine, MachineFeatures features, AppliedSessions sessions, StoredState stored)
 {
-    private readonly SnapshotDeferral _deferral = new(context.Link, context.Log);
-
     public ISnapshotReport Capture(CaptureSnapshot capture)
     {
         try
         {
-            return machine.HasFailed ? new SnapshotNotTaken("the state machine has failed", machine.Failure, Never: true)
+            return machine.HasFailed ? new SnapshotNotTaken("the state machine has failed", machine.Mode.Failure, Never: true)
                 : !machine.Instance.SupportsSnapshots
                     ? new SnapshotNotTaken("the state machine does not support snapshots", null, Never: true)
                 : machine.Replays.IsPending ? new SnapshotNotTaken("the replay after a restart is not checked yet", null, Never: false)
@@ -36,16 +34,7 @@ internal sealed class MachineSnapshots(
         }
     }
 
-    /// <summary>New rules may allow a snapshot that had to wait for the finalization.</summary>
-    public void RetryDeferred()
-    {
-        if (_deferral.End())
-        {
-            context.Node.Tell(new SnapshotRetry());
-        }
-    }
-
-    /// <summary>Nothing else is taken from the mailbox before this has ended. It continues in the actor after each wait.</summary>
+    /// <summary>Replaces the state with a snapshot, or at index zero with an empty store. It runs as a task of the mailbox.</summary>
     public async Task RestoreAsync(RestoreSnapshot restore)
     {
         if (machine.HasFailed)
@@ -54,6 +43,7 @@ internal sealed class MachineSnapshots(
         }
 
         Invariant.That(restore.Index >= machine.Applied, $"The state would go back from {machine.Applied} to {restore.Index}.");
+        machine.Enter(machine.Mode.BeginLoad());
         long bytes = 0;
         try
         {
@@ -74,6 +64,7 @@ internal sealed class MachineSnapshots(
         }
 
         machine.Applied = restore.Index;
+        machine.Enter(machine.Mode.EndLoad());
         machine.Replays.OnLoaded(restore.Index, bytes);
         context.Node.Tell(new StateRestored(restore.Index, bytes));
         machine.Call(m => (m as ILogForwarder)?.OnBeginBehind(restore.Index), "the application cannot continue after a snapshot");
@@ -96,7 +87,7 @@ internal sealed class MachineSnapshots(
         // Until a move, the class in memory writes the snapshots, and the previous build has the same one.
         bool isOpaque = machine.Instance is not (ILogForwarder or ITypedMachine { HasOpaqueState: false })
             && machine.Typed?.Movable?.LastVersionInMemory != features.Rules.Version;
-        if (_deferral.Check(features.State, codec, isOpaque) is { } deferred)
+        if (features.Deferral.Check(features.State, codec, isOpaque) is { } deferred)
         {
             return new SnapshotNotTaken(deferred.Message, deferred, Never: false);
         }
@@ -106,10 +97,10 @@ internal sealed class MachineSnapshots(
         SnapshotContent.DeferPrefix(content, sessions.Table, features.Rules, features.State.Tables?.Capture());
         Task SaveAsync() => machine.Instance.SaveSnapshotAsync(content, machine.Ending);
         Task written = context.Self.Crashes?.WatchSave(SaveAsync) ?? SaveAsync();
-        return new SnapshotCaptured(index, content, codec is null ? written : _deferral.WatchAsync(written, codec.Form));
+        return new SnapshotCaptured(index, content, codec is null ? written : features.Deferral.WatchAsync(written, codec.Form));
     }
 
-    /// <summary>The synced store stands for the snapshot. Its content is copied only if somebody else needs it.</summary>
+    /// <summary>Syncs a state on disk, which then counts as the snapshot. Its content is copied only for a peer or a backup.</summary>
     private ISnapshotReport CaptureStore(CaptureSnapshot capture)
     {
         if (stored.LacksSchema)
@@ -130,7 +121,7 @@ internal sealed class MachineSnapshots(
         return new SnapshotCaptured(machine.Applied, content, Task.WhenAll(exported, stored.SyncAsync()));
     }
 
-    /// <summary>The sessions and rules are saved as they are now, which is right for an earlier index only if they are unchanged.</summary>
+    /// <summary>Why no snapshot can be taken at an earlier index, or null. Sessions and rules are saved as they are now.</summary>
     private string? WhyNotUpTo(LogIndex index, LogIndex newest) =>
         index <= newest ? $"the application needs the log from entry {newest.Next} on"
         : sessions.UnchangedSince is var changed && index < changed

@@ -3,6 +3,7 @@ using Akka.Actor;
 using RaftActors.Features.Comparison;
 using RaftActors.Features.Migrations;
 using RaftActors.Hashing;
+using RaftActors.Internal.Client.Requests;
 using RaftActors.Internal.Diagnostics.LogLines;
 using RaftActors.Internal.Members.FsmCaller.Stores;
 using RaftActors.Internal.Members.Snapshots;
@@ -10,35 +11,20 @@ using RaftActors.Internal.Members.Snapshots;
 namespace RaftActors.Internal.Members.FsmCaller;
 
 /// <summary>
-/// Runs a <see cref="MigrationAttempt"/>, and pauses with its result until the log shows what becomes of it. Meanwhile nothing may save,
-/// hash or query the state, so reads go to a <see cref="StandIn"/>.
+/// Runs the application's migrations. A <see cref="MigrationAttempt"/> runs before its raise is in the log, and is kept or undone when the
+/// log shows what follows. Meanwhile nothing may save, hash or query the state, so reads go to a <see cref="StandIn"/>.
 /// </summary>
 internal sealed class MigrationRunner(
     CallerContext context, GuardedMachine machine, MachineFeatures features, StoredState stored, CommandRunner commands)
 {
-    // Entries after the attempt that change no state. Their batch would commit it, so they wait for the one that does.
+    // Entries that arrived during the attempt and change no state. They wait, because their transaction would commit the attempt too.
     private readonly List<ApplyRun> _passed = [];
-    private MigrationAttempt? _attempt;
     private StandIn? _standIn;
-    private bool _isUndoing;
-
-    /// <summary>The state is not that of the applied index.</summary>
-    public bool IsOpen => _attempt is not null;
-
-    private bool IsMove => stored.Move.IsDue(_attempt!.Version);
-
-    /// <summary>A move only reads the state in memory, unless that has to be migrated first.</summary>
-    private bool LeavesMemoryAlone => IsMove && features.Rules.Version >= machine.Typed!.Movable!.LastVersionInMemory;
 
     private IMigrationStore? Store => (machine.Store ?? machine.Typed?.Movable?.Store)?.Queries as IMigrationStore;
 
-    /// <summary>Entries and snapshots end the pause, and must not overtake each other or a change of role.</summary>
-    public static bool IsTakenInPause(object message) =>
-        message is ApplyRuns or RestoreSnapshot or RoleNotice or UndoMigration or CompleteStatus or ShutdownStateMachine;
-
     public void Begin(MigrationAttempt attempt)
     {
-        _attempt = attempt;
         bool isWanted = !attempt.IsCancelled;
         if (isWanted)
         {
@@ -47,22 +33,24 @@ internal sealed class MigrationRunner(
 
         if (!isWanted || machine.HasFailed)
         {
-            End();
+            OnClosed();
             return;
         }
 
-        _standIn = stored.LacksSchema ? null : StandIn.Prepare(context, machine, LeavesMemoryAlone);
+        _standIn = stored.LacksSchema ? null : StandIn.Prepare(context, machine, LeavesMemoryAlone(attempt));
         context.Node.Tell(new StandInChanged(_standIn));
         Witness? before = TryHash(machine.Store);
-        if (machine.Store is null && !LeavesMemoryAlone)
+        bool changesMemory = machine.Store is null && !LeavesMemoryAlone(attempt);
+        if (changesMemory)
         {
-            machine.Replays.BeforeMigration();
+            machine.Replays.RememberState();
         }
 
+        machine.Enter(machine.Mode.BeginMigration(attempt, changesMemory));
         if (Run(attempt) is not { } failure)
         {
             features.State.Post(new MigrationRan(null, before is { } origin ? ResultOf(attempt, origin) : null));
-            context.Self.Pause(IsTakenInPause);
+            machine.Enter(machine.Mode.AwaitRaise());
             return;
         }
 
@@ -74,21 +62,22 @@ internal sealed class MigrationRunner(
             features.Report();
         }
 
-        Undo(failure, null);
+        Undo(attempt, hasThrown: true);
     }
 
-    public void Undo(MigrationAttempt attempt)
+    /// <summary>Undoes the attempt, unless it has ended already.</summary>
+    public void Cancel(MigrationAttempt attempt)
     {
-        if (attempt == _attempt && !_isUndoing)
+        if (attempt == machine.Mode.Migration)
         {
-            Undo(null, null);
+            Undo(attempt);
         }
     }
 
-    /// <summary>False unless the message has to do with an open attempt.</summary>
+    /// <summary>Takes entries or a snapshot that decide about the open attempt. False for other messages, or without an attempt.</summary>
     public bool TryTake(object message)
     {
-        if (_attempt is not { } attempt || _isUndoing || message is not (ApplyRuns or RestoreSnapshot))
+        if (machine.Mode.Migration is not { } attempt || message is not (ApplyRuns or RestoreSnapshot))
         {
             return false;
         }
@@ -105,27 +94,42 @@ internal sealed class MigrationRunner(
         }
         else
         {
-            Undo(null, message);
+            context.Self.PutBack(message);
+            Undo(attempt);
         }
 
         return true;
     }
 
-    /// <summary>The attempt is kept or undone, or the state machine has stopped.</summary>
-    public void End()
+    /// <summary>Applies the entry that raises the version. It migrates the state, unless an attempt has done so.</summary>
+    public void Raise(int previous, int current, EntryId entry)
     {
-        if (_attempt is null)
+        if (machine.Mode.State is ApplyState.Raising)
         {
-            return;
+            machine.Enter(machine.Mode.EndRaise());
+        }
+        else
+        {
+            Migrate(previous, current, entry);
         }
 
-        (_attempt, _isUndoing) = (null, false);
+        machine.Replays.OnMigrated();
+        if (stored.Move.IsDue(current))
+        {
+            using CallbackWatch.Scope call = machine.Calls.During(MachineCallKind.Migration);
+            stored.Move.Complete();
+        }
+    }
+
+    /// <summary>Cleans up after an attempt that is kept, undone or never run, or whose state machine has failed.</summary>
+    public void OnClosed()
+    {
         _passed.Clear();
         CloseStandIn();
         features.State.Post(new MigrationEnded());
     }
 
-    /// <summary>Thread-safe, for a migration that is abandoned.</summary>
+    /// <summary>Sends reads to the state machine again. Thread-safe, because another thread releases an abandoned migration.</summary>
     public void CloseStandIn()
     {
         if (Interlocked.Exchange(ref _standIn, null) is { } standIn)
@@ -135,12 +139,42 @@ internal sealed class MigrationRunner(
         }
     }
 
+    private bool IsMove(MigrationAttempt attempt) => stored.Move.IsDue(attempt.Version);
+
+    /// <summary>True for a move to disk that only reads the state in memory, because that state needs no migration first.</summary>
+    private bool LeavesMemoryAlone(MigrationAttempt attempt) =>
+        IsMove(attempt) && features.Rules.Version >= machine.Typed!.Movable!.LastVersionInMemory;
+
+    /// <summary>Runs the application's code for a raise. This part can still be undone.</summary>
+    private void Migrate(int previous, int current, EntryId entry)
+    {
+        using CallbackWatch.Scope call = machine.Calls.During(MachineCallKind.Migration);
+        using IDisposable? mark = context.Self.Crashes?.WatchMigration(current, entry);
+        if (stored.Move.IsDue(current))
+        {
+            stored.Move.Prepare(previous, current, entry);
+            return;
+        }
+
+        machine.Store?.BeginVersionRaise(entry, features.State.Tables!.Time);
+        bool isRaised = false;
+        try
+        {
+            machine.Instance.OnVersionRaised(previous, current);
+            isRaised = true;
+        }
+        finally
+        {
+            machine.Store?.EndCommand(isRaised);
+        }
+    }
+
     private Exception? Run(MigrationAttempt attempt)
     {
         Store?.InterruptRaiseWhen(() => attempt.IsCancelled);
         try
         {
-            features.Migrate(features.Rules.Version, attempt.Version, attempt.Raise);
+            Migrate(features.Rules.Version, attempt.Version, attempt.Raise);
             return null;
         }
         catch (Exception e) when (!machine.Calls.IsAbandoned)
@@ -153,13 +187,13 @@ internal sealed class MigrationRunner(
         }
     }
 
-    /// <summary>Members must agree on it only if they have begun with the same state, and with the same seed for random numbers.</summary>
+    /// <summary>Hashes the migrated state. The basis covers the earlier state and the random seed: only equal inputs must agree.</summary>
     private Witness? ResultOf(MigrationAttempt attempt, Witness before) =>
-        TryHash(machine.Store ?? (IsMove ? machine.Typed!.Movable!.Store : null)) is { } after
+        TryHash(machine.Store ?? (IsMove(attempt) ? machine.Typed!.Movable!.Store : null)) is { } after
             ? after with { Basis = after.Basis + Fnv.Hash(Encoding.UTF8.GetBytes($"{before} {attempt.Raise}")) }
             : null;
 
-    /// <summary>Of the store, or else of the state in memory. Null if states are not compared.</summary>
+    /// <summary>Hashes the store, or without one the state in memory. Null if states are not compared.</summary>
     private Witness? TryHash(MemberStore? store)
     {
         try
@@ -176,85 +210,72 @@ internal sealed class MigrationRunner(
         }
     }
 
-    /// <summary>The result is what a replay of the raise would give, and no feature has to see the state before that entry.</summary>
+    /// <summary>True if the result is what a replay of this raise would give, and no feature has to see the state before it.</summary>
     private bool IsExact(MigrationAttempt attempt, EntryId raise) =>
-        (raise == attempt.Raise || (machine.Store is null && !IsMove) || Store is { HasRaiseUsedEntry: false })
+        (raise == attempt.Raise || (machine.Store is null && !IsMove(attempt)) || Store is { HasRaiseUsedEntry: false })
         && features.State.PauseWithin(machine.Applied.Next, raise.Index) == raise.Index;
 
     private void Keep(ApplyRun[] runs)
     {
-        context.Self.Resume();
-        features.IsMigrated = true;
-        End();
+        machine.Enter(machine.Mode.KeepMigration());
         commands.Continue(runs, machine.Applied);
+        Invariant.That(machine.Mode.State is not ApplyState.Raising, "A migration was kept, but its raise has not been applied.");
     }
 
-    /// <param name="failure">What the attempt has thrown; null if it has succeeded.</param>
-    /// <param name="next">The message that has ended it, which is taken again afterwards.</param>
-    private void Undo(Exception? failure, object? next)
+    private void Undo(MigrationAttempt attempt, bool hasThrown = false)
     {
-        _isUndoing = true;
-        object?[] waiting = [_passed.Count > 0 ? new ApplyRuns([.. _passed]) : null, next];
-        context.Self.Resume(waiting.OfType<object>());
-        if (IsMove && failure is null)
+        if (_passed.Count > 0)
+        {
+            context.Self.PutBack(new ApplyRuns([.. _passed]));
+        }
+
+        if (IsMove(attempt) && !hasThrown)
         {
             stored.Move.Discard();
         }
 
-        if (LeavesMemoryAlone)
+        if (LeavesMemoryAlone(attempt))
         {
-            End();
+            machine.Enter(machine.Mode.DiscardMigration());
         }
         else if (machine is { Store: null, Typed: not null })
         {
-            context.Self.Pause(MachineCaller.IsTakenInPause);
-            commands.Rewind.Begin(() =>
-            {
-                context.Self.Resume();
-                End();
-                features.Report();
-            });
+            commands.Rewind.Begin(features.Report);
         }
-        else if (machine.Store is not null && (Store is not null || failure is not null))
+        else if (machine.Store is not null && (Store is not null || hasThrown))
         {
-            UndoInStore();
-            End();
-        }
-        else if (machine.Store is null && _attempt is { HasSnapshot: false } && machine.IsOnlyObject())
-        {
-            // A restart would replay the whole log onto the migrated state.
-            machine.FailForFactory("a migration cannot be undone");
-            End();
+            machine.Call(_ => UndoInStore(), "the migration failed");
+            machine.Enter(machine.Mode.DiscardMigration());
         }
         else
         {
-            context.Self.Pause(static message => message is CompleteStatus or ShutdownStateMachine);
+            if (machine.Store is null && !attempt.HasSnapshot)
+            {
+                // Without a snapshot to load, the same object would replay the whole log onto its migrated state.
+                machine.RequireNewObject("a migration cannot be undone");
+            }
+
+            // After a failure the attempt is closed already, and the features ignore this.
+            machine.Enter(machine.Mode.AwaitRestart());
             features.State.Post(new MigrationEnded(NeedsRestart: true));
         }
     }
 
     private void UndoInStore()
     {
-        try
+        if (machine.Store!.Failure is { } ofStore)
         {
-            if (machine.Store!.Failure is { } ofStore)
-            {
-                throw ofStore;
-            }
-
-            if (Store is { } store)
-            {
-                store.RollBackBatch();
-            }
-            else
-            {
-                // Any store undoes a raise that has thrown, so the batch is empty.
-                stored.CommitBatch();
-            }
+            throw ofStore;
         }
-        catch (Exception e) when (!machine.Calls.IsAbandoned)
+
+        if (Store is { } store)
         {
-            machine.Fail("the migration failed", e);
+            store.RollBackBatch();
+        }
+        else
+        {
+            // This store cannot roll back a batch, but every store undoes a raise that has thrown. So the batch is empty.
+            stored.CommitBatch();
         }
     }
 }

@@ -47,22 +47,21 @@ internal sealed class QueryRunner(CallerContext context, GuardedMachine machine,
 
     public void Submit(RunReads reads)
     {
-        if (MayRun(reads))
+        if (TryRun(reads))
         {
-            Run(reads.Reads);
             return;
         }
 
         if (stored.LacksSchema)
         {
-            // A member that nobody has added yet may wait for the schema for ever.
+            // Timed-out reads are dropped, because a member that nobody has added yet may wait for the schema forever.
             _held.RemoveAll(static held => Array.TrueForAll(held.Reads, static read => read.IsAnswered));
         }
 
         _held.Add(reads);
     }
 
-    /// <summary>Queries see only what the store has committed.</summary>
+    /// <summary>Runs the reads that are due. Queries see only what a store has committed, so its transaction is committed first.</summary>
     public void OnBatchEnded()
     {
         if ((_held.Count > 0 && _held.Exists(MayRun)) || OfStore is { HasDue: true })
@@ -73,20 +72,12 @@ internal sealed class QueryRunner(CallerContext context, GuardedMachine machine,
         RunHeld();
     }
 
-    /// <summary>More is applied, or the state machine has failed.</summary>
+    /// <summary>Runs the held reads whose index is applied. After a failure it refuses all of them.</summary>
     public void RunHeld()
     {
-        for (int i = 0; i < _held.Count;)
+        if (_held.Count > 0)
         {
-            if (MayRun(_held[i]))
-            {
-                Run(_held[i].Reads);
-                _held.RemoveAt(i);
-            }
-            else
-            {
-                i++;
-            }
+            _held.RemoveAll(TryRun);
         }
     }
 
@@ -99,7 +90,7 @@ internal sealed class QueryRunner(CallerContext context, GuardedMachine machine,
         }
     }
 
-    /// <summary>Looking at a stream never stops it: a hash that throws is reported as 0.</summary>
+    /// <summary>The state hash for a status. If hashing throws, the result is 0, because a status request must not stop a member.</summary>
     public ulong HashFor(PendingStatus request)
     {
         try
@@ -116,24 +107,30 @@ internal sealed class QueryRunner(CallerContext context, GuardedMachine machine,
         }
     }
 
-    private bool MayRun(RunReads reads) => machine.HasFailed || (machine.Applied >= reads.Index && !AwaitsSchema(reads));
+    private bool MayRun(RunReads reads) =>
+        machine.HasFailed || (machine.Mode.MayRead && machine.Applied >= reads.Index && !AwaitsSchema(reads));
 
-    /// <summary>A new stream has a leader before it has a schema, and the application's queries would find no tables.</summary>
+    /// <summary>True for the application's queries while a new stream has a leader but no schema. They would find no tables.</summary>
     private bool AwaitsSchema(RunReads reads) => stored.LacksSchema
         && Array.Exists(reads.Reads, static read => !read.IsBarrier && !read.Request.Span.SequenceEqual(ObjectCodec.SchemaQuery.Span));
 
-    private void Run(PendingRead[] reads)
+    private bool TryRun(RunReads due)
     {
-        if (OfStore?.TryAdd(reads) == true)
+        if (!MayRun(due))
         {
-            return;
+            return false;
         }
 
-        foreach (PendingRead read in reads)
+        if (OfStore?.TryAdd(due.Reads) != true)
         {
-            RunPlain(machine, read);
+            foreach (PendingRead read in due.Reads)
+            {
+                RunPlain(machine, read);
+            }
+
+            ClientAnswers.Deliver(due.Reads, context.Link.Gate.Clients);
         }
 
-        ClientAnswers.Deliver(reads, context.Link.Gate.Clients);
+        return true;
     }
 }

@@ -8,8 +8,8 @@ using RaftActors.Internal.Values;
 namespace RaftActors.Internal.Members.FsmCaller;
 
 /// <summary>
-/// Stops a typed state in memory that a new object has not rebuilt as it was, after a <see cref="StateRewind"/> or a restart of the member
-/// within its process. All members do those at the same time and alike, so comparing them with each other would not show it.
+/// Checks that a new object rebuilds a typed state in memory as it was, after a <see cref="StateRewind"/> or a restart of the member within
+/// its process, and otherwise stops the member. Comparing members cannot find this, because all of them make the same mistake at once.
 /// </summary>
 internal sealed class ReplayGuard(CallerContext context, GuardedMachine machine) : MachinePart
 {
@@ -19,34 +19,29 @@ internal sealed class ReplayGuard(CallerContext context, GuardedMachine machine)
     private const string OtherOutcomes = "has given the commands other results than they had";
     private const string OtherState = "has not led to the state that this member had there";
 
-    // What each member's previous run has left for the next. The status lasts until the stream is stopped.
+    // What each member's previous run expects of the next one. The key is the status, which lasts until the stream is stopped.
     private static readonly ConditionalWeakTable<PublishedStatus, PreviousRun> BeforeRestart = [];
 
     private readonly PredecessorCheck _predecessor = new(context, machine);
 
-    // Set from a restart until the replay has reached all that the previous run has left.
+    // What the replay after a restart has to reproduce. Null once it has passed every index that the previous run recorded.
     private PreviousRun? _expected;
 
-    // Set while a new object holds the state of its predecessor, and loading a snapshot may still replace that.
+    // Names state that the new object has inherited from its predecessor. It stops the member, unless a snapshot is loaded first.
     private string? _leftOver;
 
-    // Set during a replay. It names a shared field that might have been a memo, but in which the replay has changed a value.
+    // Set during a replay. It finds a shared field that looked like a cache, but in which the replay has changed a value.
     private Func<string?>? _findRewritten;
 
-    // A disputed member is known not to repeat its results, reports that, and is meant to serve all the same.
+    // Replays are not checked on a disputed member. It already reports that its results do not repeat, and is meant to serve.
     private bool _isDisputed;
     private bool _hasBegun;
     private bool _hasEnded;
-
-    // The state is ahead of the applied index by a migration.
-    private bool _isMigrating;
 
     /// <summary>Null unless the member has begun with a typed state in memory.</summary>
     public MachineOrigin? Origin { get; private set; }
 
     public StateMark Mark { get; } = new(context, machine);
-
-    public bool IsRewinding { get; private set; }
 
     /// <summary>Nothing may be applied before a <see cref="StateRewind"/> has completed the <see cref="PredecessorCheck"/>.</summary>
     public bool NeedsRewind => _predecessor.IsInDoubt;
@@ -56,14 +51,14 @@ internal sealed class ReplayGuard(CallerContext context, GuardedMachine machine)
 
     public override LogIndex? NextPause => _leftOver is not null ? machine.Applied.Next : _expected?.NextAfter(machine.Applied);
 
-    public bool ChecksReplays => IsOn && !_isDisputed && !_isMigrating && !machine.HasFailed;
+    public bool ChecksReplays => IsOn && !_isDisputed && !machine.Mode.IsMemoryAhead && !machine.HasFailed;
 
     private bool IsOn => Origin is not null && machine.Store is null && context.Link.Settings.StateCheckInterval > TimeSpan.Zero;
 
     private string Name => TypeNames.Display(machine.Typed!.TypeInUse);
 
-    /// <summary>The member starts with a new object.</summary>
-    /// <exception cref="RaftActorsException">That is not empty.</exception>
+    /// <summary>Checks the object with which the member starts.</summary>
+    /// <exception cref="RaftActorsException">The object is not empty.</exception>
     public void OnCreated()
     {
         if (machine is { Typed: { } typed, Store: null })
@@ -82,7 +77,7 @@ internal sealed class ReplayGuard(CallerContext context, GuardedMachine machine)
         }
     }
 
-    /// <summary>Entries or a snapshot follow. Save is not called any earlier, because a crash in it could not be recorded yet.</summary>
+    /// <summary>Saves the initial state before the first entry or snapshot. Any earlier, a crash in Save could not be recorded.</summary>
     public void BeforeChange()
     {
         if (!_hasBegun && machine is { Store: null, HasFailed: false })
@@ -92,13 +87,16 @@ internal sealed class ReplayGuard(CallerContext context, GuardedMachine machine)
         }
     }
 
-    public void BeforeMigration()
+    /// <summary>Records the object's state before it is migrated or replaced, so that a rewind can be compared with it.</summary>
+    public void RememberState()
     {
-        RememberState();
-        _isMigrating = true;
+        if (ChecksReplays)
+        {
+            _predecessor.Remember();
+        }
     }
 
-    public void OnMigrated() => (_isMigrating, _predecessor.Expected) = (false, null);
+    public void OnMigrated() => _predecessor.Expected = null;
 
     public void BeforeRewind()
     {
@@ -110,29 +108,26 @@ internal sealed class ReplayGuard(CallerContext context, GuardedMachine machine)
         {
             RememberState();
         }
-
-        IsRewinding = true;
     }
 
     /// <summary>A rewind has reached the applied index. False if it has to begin again.</summary>
     public bool TryEndRewind()
     {
         StopIfWrong(_predecessor.Compare());
-        IsRewinding = NeedsRewind;
-        if (_expected?.NextAfter(machine.Applied) is null && !IsRewinding && !machine.HasFailed)
+        if (_expected?.NextAfter(machine.Applied) is null && !NeedsRewind && !machine.HasFailed)
         {
             _expected = null;
         }
 
-        return !IsRewinding;
+        return !NeedsRewind;
     }
 
-    /// <summary>A rewind has made a new object.</summary>
-    /// <param name="loadsState">It is going to load a snapshot or a copy.</param>
+    /// <summary>Checks the object that a rewind has created.</summary>
+    /// <param name="loadsState">The object will load a snapshot or a copy.</param>
     public void OnRenewed(bool loadsState)
     {
         string? why = Reset() ?? (loadsState ? null : _leftOver);
-        (_leftOver, _isMigrating) = (null, false);
+        _leftOver = null;
         WatchMemos(loadsState);
         if (why is not null)
         {
@@ -152,7 +147,7 @@ internal sealed class ReplayGuard(CallerContext context, GuardedMachine machine)
         }
     }
 
-    /// <summary>The state is about to be saved or copied. Its hash will show whether <c>Load</c> brings all of it back.</summary>
+    /// <summary>Hashes a small state before it is saved or copied. The hash later shows whether <c>Load</c> restores all of it.</summary>
     public void OnSaving()
     {
         if (ChecksReplays)
@@ -182,7 +177,7 @@ internal sealed class ReplayGuard(CallerContext context, GuardedMachine machine)
         }
     }
 
-    /// <summary>A rewind has come to this index, with these outcomes.</summary>
+    /// <summary>Compares a rewind that has reached this index with the outcomes and the hash that the member had there.</summary>
     public void OnReplayed(LogIndex index, OutcomeTrail replay)
     {
         if (ChecksReplays && index == machine.Applied && machine.Typed!.Memory.Trail.Contradicts(replay))
@@ -199,9 +194,10 @@ internal sealed class ReplayGuard(CallerContext context, GuardedMachine machine)
         }
     }
 
-    /// <summary>Nothing more is applied in this run, except for the trials before a skip, which do not count.</summary>
+    /// <summary>Records what the replay after a restart has to reproduce. The trials before a skip come later, and do not count.</summary>
+    /// <param name="last">The mode in which the state machine has failed, or is shut down.</param>
     /// <param name="isStateWrong">The next run is meant to reach another state.</param>
-    public void OnEnded(bool isStateWrong = false)
+    public void OnEnded(ApplyMode last, bool isStateWrong = false)
     {
         if (Interlocked.Exchange(ref _hasEnded, true))
         {
@@ -214,12 +210,13 @@ internal sealed class ReplayGuard(CallerContext context, GuardedMachine machine)
         }
         else if (IsOn && !_isDisputed && !isStateWrong && machine.Typed!.Memory.Trail is { Count: > 0 } trail)
         {
-            // Without snapshots, a rebuild is such a restart, and is meant to repair a state whose hash is wrong.
+            // Without snapshots, a restart may be a rebuild that is meant to repair the state, so the old hash must not bind it.
             bool hasThrown = machine.Typed.Memory.Failed is not null;
             bool keepsState = machine.Instance.SupportsSnapshots || !machine.Typed.CanDigest || hasThrown || machine.Calls.IsAbandoned;
 
             // Of all calls that may leave the object half changed, only a command that has thrown can be repeated.
-            bool isComparable = (hasThrown || !machine.HasFailed) && !machine.Calls.IsAbandoned && !_isMigrating && !IsRewinding;
+            bool isComparable = (hasThrown || !machine.HasFailed) && !machine.Calls.IsAbandoned
+                && last is { IsMemoryAhead: false, State: not (ApplyState.Loading or ApplyState.Rewinding or ApplyState.UndoingMigration) };
             if (keepsState && isComparable && !context.Link.Gate.IsStopping)
             {
                 _predecessor.Remember();
@@ -232,7 +229,7 @@ internal sealed class ReplayGuard(CallerContext context, GuardedMachine machine)
     /// <summary>The member no longer uses its object. It may be called beside a call that hangs.</summary>
     public void OnReleased()
     {
-        OnEnded();
+        OnEnded(machine.Mode);
         Origin?.Leave(context);
     }
 
@@ -247,7 +244,7 @@ internal sealed class ReplayGuard(CallerContext context, GuardedMachine machine)
         return machine.Typed!.Memory.SaveInitialState();
     }
 
-    /// <summary>After a miss the expectation stays, so that a further restart within this process is held to it too.</summary>
+    /// <summary>Compares the replay after a restart with the previous run. After a mismatch, the next restart is compared too.</summary>
     private void CheckRestart(PreviousRun had)
     {
         (LogIndex index, OutcomeTrail replay) = (machine.Applied, machine.Typed!.Memory.Trail);
@@ -255,7 +252,8 @@ internal sealed class ReplayGuard(CallerContext context, GuardedMachine machine)
         {
             Stop(Differs(index, OtherOutcomes));
         }
-        else if (IsOn && !_isMigrating && had.Mark?.Index == index && had.Mark.Trail.HasCommandsOf(replay) && Mark.IsMissed(had.Mark))
+        else if (IsOn && !machine.Mode.IsMemoryAhead && had.Mark?.Index == index
+            && had.Mark.Trail.HasCommandsOf(replay) && Mark.IsMissed(had.Mark))
         {
             Stop(Differs(index, OtherState));
         }
@@ -269,14 +267,6 @@ internal sealed class ReplayGuard(CallerContext context, GuardedMachine machine)
         {
             CheckMemos();
             _expected = machine.HasFailed || NeedsRewind ? had : null;
-        }
-    }
-
-    private void RememberState()
-    {
-        if (ChecksReplays)
-        {
-            _predecessor.Remember();
         }
     }
 
@@ -300,7 +290,7 @@ internal sealed class ReplayGuard(CallerContext context, GuardedMachine machine)
         _findRewritten = null;
     }
 
-    /// <summary>Returns why the member has to stop at once, or null.</summary>
+    /// <summary>Brings a new object into the initial state. Returns why the member has to stop at once, or null.</summary>
     private string? Reset()
     {
         string? why = Origin!.Reset(context, machine.Typed!, out bool unlessLoaded);

@@ -18,9 +18,9 @@ namespace RaftActors.Internal.Members.FsmCaller;
 internal sealed class StandIn : IRunningQuery
 {
     private readonly CallerContext _context;
+    private readonly GuardedMachine _guarded;
     private readonly ITypedMachine _machine;
     private readonly IMigrationStore? _store;
-    private readonly MachineOrigin? _origin;
     private readonly LogIndex _applied;
     private readonly NodeId _leader;
     private readonly FinalizedForm? _form;
@@ -36,14 +36,14 @@ internal sealed class StandIn : IRunningQuery
 
     // These belong to whichever thread is answering.
     private object? _state;
-    private ISecondInstance? _second;
+    private QueryTarget? _second;
     private IStoreView? _view;
     private PendingRead? _current;
 
     private StandIn(CallerContext context, GuardedMachine machine, IMigrationStore? store, object? state)
     {
-        (_context, _machine, _store, _state) = (context, machine.Typed!, store, state);
-        (_applied, _leader, _origin) = (machine.Applied, machine.Leadership.Now.Leader, machine.Replays.Origin);
+        (_context, _guarded, _machine, _store, _state) = (context, machine, machine.Typed!, store, state);
+        (_applied, _leader) = (machine.Applied, machine.Leadership.Now.Leader);
         (_form, _schema) = (_machine.Finalized.Form, _machine.Finalized.Rules.Schema.AsMemory());
         _eventsInMemory = store is null ? _machine.Tables.Get<ReaderTable>().Events.Copy() : null;
     }
@@ -66,7 +66,7 @@ internal sealed class StandIn : IRunningQuery
                 throw new RaftActorsException($"The constructor of a second instance would change {reset} of the first.");
             }
 
-            return isOnlyRead ? new StandIn(context, machine, null, null) { _second = machine.Typed!.Share() }
+            return isOnlyRead ? new StandIn(context, machine, null, null) { _second = machine.Typed!.TargetFor(machine.Typed.Application) }
                 : machine.Store?.Queries is IMigrationStore store ? new StandIn(context, machine, store, null)
                 : machine is { Store: null, Typed: { } typed } && typed.Memory.CopyState() is { } state
                     ? new StandIn(context, machine, null, state)
@@ -268,13 +268,7 @@ internal sealed class StandIn : IRunningQuery
         {
             try
             {
-                if (_store is not null && !IsOpenedByEngine(_machine.MachineType, _store))
-                {
-                    throw new RaftActorsException("The class implements OpenStore itself, so only this instance is complete.");
-                }
-
-                (object? state, _state) = (_state, null);
-                Volatile.Write(ref _second, _machine.CreateSecond(state, second => _origin!.FindShared(second)));
+                Volatile.Write(ref _second, CreateSecond());
             }
             catch (Exception e)
             {
@@ -284,6 +278,34 @@ internal sealed class StandIn : IRunningQuery
         }
 
         return _second is not null;
+    }
+
+    private QueryTarget CreateSecond()
+    {
+        if (_store is not null && !IsOpenedByEngine(_machine.MachineType, _store))
+        {
+            throw new RaftActorsException("The class implements OpenStore itself, so only this instance is complete.");
+        }
+
+        (object? state, _state) = (_state, null);
+        object second = _guarded.CreateAnother(out RaftActorsException? reuse);
+        if (reuse is not null)
+        {
+            throw reuse;
+        }
+
+        if (state is not null)
+        {
+            // Loading would overwrite whatever the two objects share.
+            if (_guarded.Replays.Origin!.FindShared(second) is { } shared)
+            {
+                throw new RaftActorsException($"A second {TypeNames.Display(second.GetType())} shares {shared} with the first.");
+            }
+
+            ((IObjectSnapshots)second).LoadObject(state);
+        }
+
+        return _machine.TargetFor(second);
     }
 
     private bool TryOpenView()

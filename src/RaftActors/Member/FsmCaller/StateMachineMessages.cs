@@ -18,8 +18,8 @@ internal sealed record RunReads(LogIndex Index, PendingRead[] Reads);
 /// <summary>From the state machine's actor: who answers reads during the migration that is open; null for nobody.</summary>
 internal sealed record StandInChanged(StandIn? StandIn);
 
-/// <summary>The store's transaction has waited long enough for further entries.</summary>
-internal sealed record CommitDue;
+/// <summary>To the state machine's actor itself: the store's open transaction is due, or a sync in the background has failed.</summary>
+internal sealed record CheckStore;
 
 /// <summary>Queries that have had to wait for a long one may be able to run.</summary>
 internal sealed record RetryQueries;
@@ -39,13 +39,17 @@ internal sealed record StateMachineReady(MachineTraits Traits, ITypedMachine? Ty
 /// <summary>From the state machine's actor: the time that the log has told last, and when it should be told again (null: no need).</summary>
 internal sealed record SessionsReport(TimeSpan LogTime, TimeSpan? NextClock);
 
-/// <summary>From the state machine's actor: nothing behind <paramref name="Applied"/> will be applied. <paramref name="IsExact"/>: the state is that of <paramref name="Applied"/>, and not perhaps of a little more.</summary>
+/// <summary>From the state machine's actor: no entry after <paramref name="Applied"/> will be applied.</summary>
+/// <remarks>With <paramref name="IsExact"/>, it is certain that no later entry has changed the state.</remarks>
 internal sealed record ApplyFailed(string Reason, Exception Cause, LogIndex Applied, bool IsExact = false)
 {
     public StreamHealth Health { get; init; } = StreamHealth.Failed;
 
     /// <summary>One of these entries has stopped the state machine; null when something else has.</summary>
     public ApplyRun? Suspects { get; init; }
+
+    /// <summary>Why a feature has stopped the state machine; null if none has.</summary>
+    public StopCause? StopCause { get; init; }
 
     /// <summary>The state on disk is damaged, and a restart fetches another copy.</summary>
     public bool IsStoreDiscarded { get; init; }
@@ -56,6 +60,3 @@ internal sealed record UserMessageReceived(NodeId From, ReadOnlyMemory<byte> Dat
 
 /// <summary>To the state machine's actor: the observer is to hear this, in order with everything else.</summary>
 internal sealed record TellObserver(Action<IStreamObserver> Call);
-
-/// <summary>To the state machine's actor itself: a sync that ran beside it has failed.</summary>
-internal sealed record StoreSyncFailed;

@@ -10,7 +10,7 @@ namespace RaftActors.Internal.Members.FsmCaller;
 
 /// <summary>
 /// Replaces a state in memory that a command or a migration may have half changed: a new instance loads an earlier state, and replays the
-/// log up to the applied index. Failures come in series, so it leaves a copy from which the next rewind is short.
+/// log up to the applied index. It then keeps a copy of the state, because failures come in series and the next rewind can start there.
 /// The <see cref="ReplayGuard"/> stops the member if the result is not the state that it had.
 /// </summary>
 internal sealed class StateRewind(CallerContext context, GuardedMachine machine)
@@ -24,10 +24,12 @@ internal sealed class StateRewind(CallerContext context, GuardedMachine machine)
 
     private IRewindable Memory => machine.Typed!.Memory;
 
+    /// <param name="onRewound">Called when the mode is <see cref="ApplyState.Applying"/> again, or has failed.</param>
     public void Begin(Action onRewound)
     {
         (_onRewound, _progress) = (onRewound, RateLimitedLog.ForProgress(context.Clock.Now));
         machine.Replays.BeforeRewind();
+        machine.Enter(machine.Mode.BeginRewind());
         if (machine.HasFailed)
         {
             onRewound();
@@ -141,6 +143,7 @@ internal sealed class StateRewind(CallerContext context, GuardedMachine machine)
             }
 
             machine.Call(machine.Leadership.Introduce, "a callback of the state machine failed");
+            machine.Enter(machine.Mode.EndRewind());
             _onRewound();
         }
     }

@@ -127,9 +127,6 @@ internal sealed class StoredState(
         }
     }
 
-    /// <summary>All entries that were given are applied.</summary>
-    public void EndBatch() => EndBatch(mayHold: true);
-
     /// <summary>
     /// Clients need not wait for this: if the transaction is lost, the log is applied again. After a failure it stays open and is never
     /// committed, so that further entries can be tried on the same state.
@@ -163,7 +160,7 @@ internal sealed class StoredState(
         }
         catch (StoreFailedException)
         {
-            context.Self.Tell(new StoreSyncFailed());
+            context.Self.Tell(new CheckStore());
             throw;
         }
     }
@@ -179,7 +176,8 @@ internal sealed class StoredState(
 
     public WrongKindOfStateException WrongKindOfState() => new(isMachineOnDisk: machine.Store is not null);
 
-    private void EndBatch(bool mayHold)
+    /// <summary>Ends the batch after its last entry. Its transaction is committed, or held open for further entries.</summary>
+    public void EndBatch(bool mayHold = true)
     {
         _isHeld = false;
         if (machine.Store is not { } store || machine.HasFailed)
@@ -227,7 +225,7 @@ internal sealed class StoredState(
 
         try
         {
-            _commitTimer ??= scheduler.Advanced.ScheduleOnceCancelable(delay, () => context.Self.Tell(new CommitDue()));
+            _commitTimer ??= scheduler.Advanced.ScheduleOnceCancelable(delay, () => context.Self.Tell(new CheckStore()));
             return true;
         }
         catch (SchedulerException)

@@ -1,6 +1,7 @@
 using Akka.Actor;
 using RaftActors.Features;
 using RaftActors.Features.Answers;
+using RaftActors.Features.Machines;
 using RaftActors.Internal.Diagnostics.LogLines;
 using RaftActors.Internal.Members.FsmCaller;
 using RaftActors.Internal.Members.FsmCaller.Stores;
@@ -28,6 +29,7 @@ internal sealed class ApplyLoop(
     FeatureHost features,
     ApplyLagWatch lag)
 {
+    private readonly Func<ApplyRun, ApplyRun?> _admit = features.Admit;
     private bool _lacksClassInMemory;
 
     public CommitNotice Notice { get; } = new(node);
@@ -106,7 +108,7 @@ internal sealed class ApplyLoop(
             return;
         }
 
-        // What was in its mailbox is gone: nobody else answers it, or tells that its room is free.
+        // The messages in its mailbox are lost. So their requests are answered here, and the peers' message budgets are reset.
         foreach (NodeId peer in peers)
         {
             node.Link.Status.Peer(peer).RenewIncoming();
@@ -119,7 +121,7 @@ internal sealed class ApplyLoop(
     /// <summary>Gives the state machine as much of what is committed as it may have now.</summary>
     private void Apply()
     {
-        if (!node.IsEnding && applying.TakeNext(features) is { } runs)
+        if (!node.IsEnding && applying.TakeNext(_admit) is { } runs)
         {
             children.StateMachine.Tell(runs);
         }
@@ -145,7 +147,7 @@ internal sealed class ApplyLoop(
         }
 
         // A state that had diverged before may be the correct one, so an operator has to decide about it.
-        if (failed.Cause is SkippedCommandKeptException && applying.Failure is null)
+        if (failed.StopCause is StopCause.SkippedCommandKept && applying.Failure is null)
         {
             stream.Tell(new StateLost(MayRecur: true));
         }
@@ -160,16 +162,7 @@ internal sealed class ApplyLoop(
         requests.RetryHeld();
         snapshots.OnStateMachineFailed();
         node.Step(new RaftInput.StateMachineFailed());
-        if (failed.IsStoreDiscarded)
-        {
-            LogLines.StateMachineFailed(node.Log, failed.Cause, node.Link.Id, node.Link.Self, failed.Reason);
-            node.Restart("its state store is damaged");
-        }
-        else
-        {
-            Report(failed);
-        }
-
+        Report(failed);
         _lacksClassInMemory = failed.Cause is WrongKindOfStateException && node.Link.Status.IsOnDisk;
         FetchMovedState();
     }
@@ -195,6 +188,10 @@ internal sealed class ApplyLoop(
     {
         switch (failed.Health)
         {
+            case var _ when failed.IsStoreDiscarded:
+                LogLines.StateMachineFailed(node.Log, failed.Cause, node.Link.Id, node.Link.Self, failed.Reason);
+                node.Restart("its state store is damaged");
+                break;
             case StreamHealth.Failed:
                 LogLines.StateMachineFailed(node.Log, failed.Cause, node.Link.Id, node.Link.Self, failed.Reason);
                 stream.Tell(new StateMachineFailed(failed.Reason, failed.Cause, failed.Suspects is not null));

@@ -12,8 +12,8 @@ internal interface ITypedMachine
     /// <summary>The class that the application has registered.</summary>
     Type MachineType { get; }
 
-    /// <summary>The application's object that applies the log.</summary>
-    object Application { get; }
+    /// <summary>The application's object that applies the log. A rewind sets one from <see cref="Create"/>.</summary>
+    object Application { get; set; }
 
     /// <summary>Its schema, and the forms that an earlier build reads. Only a move changes the reference.</summary>
     FinalizedCodec Finalized { get; }
@@ -47,9 +47,6 @@ internal interface ITypedMachine
     /// <summary>Null unless the class is an <see cref="IMovedFrom{TInMemory}"/>. The reference never changes.</summary>
     IMovable? Movable { get; }
 
-    /// <summary>The index of this member's checkpoint. Only a state in memory stores one.</summary>
-    LogIndex InMemoryUpTo { get; set; }
-
     /// <summary>How often a snapshot has replaced the state of an <see cref="ISnapshotOf{TState}"/>.</summary>
     int Loads { get; }
 
@@ -65,15 +62,11 @@ internal interface ITypedMachine
     /// <summary>For a state in memory.</summary>
     IRewindable Memory { get; }
 
-    /// <summary>Replaces the application's object with an empty one. False if its factory has returned the same again.</summary>
-    bool Renew();
+    /// <summary>Has the application's factory create an object of the class in use. Thread-safe.</summary>
+    object Create();
 
-    /// <summary>Has the factory create another object, which loads this copy of a state in memory. Thread-safe.</summary>
-    /// <param name="state">The copy; null for a state on disk.</param>
-    /// <param name="findShared">Names the state that the new object has in common with the first. Loading would overwrite that.</param>
-    ISecondInstance CreateSecond(object? state, Func<object, string?> findShared);
-
-    ISecondInstance Share();
+    /// <summary>Prepares an object of that class to answer queries on another thread. Thread-safe.</summary>
+    QueryTarget TargetFor(object application);
 
     /// <summary>The same as <see cref="Skip"/> for a command that has thrown, and so was let through by the tables already.</summary>
     void Drop(in CommittedEntry entry, byte[] reply);

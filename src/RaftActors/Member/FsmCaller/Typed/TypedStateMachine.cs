@@ -22,6 +22,7 @@ internal sealed class TypedStateMachine<TCommand, TResult> : IStateMachine, ITyp
     private readonly Func<object> _create;
     private readonly MovableMachine<TCommand, TResult>? _movable;
     private MachineCodec _codec;
+    private QueryTarget _queries;
     private bool _hasTimedHandlers;
 
     public TypedStateMachine(IStateMachine<TCommand, TResult> machine, ObjectCodec codec, Func<object> create)
@@ -43,8 +44,6 @@ internal sealed class TypedStateMachine<TCommand, TResult> : IStateMachine, ITyp
     public IMovable? Movable => _movable;
 
     public StreamTables Tables { get; } = new();
-
-    public LogIndex InMemoryUpTo { get; set; }
 
     public int Loads { get; private set; }
 
@@ -72,7 +71,7 @@ internal sealed class TypedStateMachine<TCommand, TResult> : IStateMachine, ITyp
 
     public Action<EntryId>? AfterHandler { get; set => Context.AfterHandler = field = value; }
 
-    object ITypedMachine.Application => Machine;
+    object ITypedMachine.Application { get => Machine; set => Machine = (IStateMachine<TCommand, TResult>)value; }
 
     IRewindable ITypedMachine.Memory => Memory;
 
@@ -93,11 +92,12 @@ internal sealed class TypedStateMachine<TCommand, TResult> : IStateMachine, ITyp
     private ApplyContext Context { get; set; }
 
     /// <summary>Continues with an object of this class, on the same tables.</summary>
-    [MemberNotNull(nameof(Machine), nameof(_codec), nameof(Context), nameof(Memory))]
+    [MemberNotNull(nameof(Machine), nameof(_codec), nameof(_queries), nameof(Context), nameof(Memory))]
     public void Use(IStateMachine<TCommand, TResult> machine, MachineCodec codec, MemberStore? store)
     {
         Machine = machine;
         _codec = codec;
+        _queries = new(query => Machine.Query(query), codec, shutDown: null);
         OwnHash = StateDigest.StateHashOf(machine.GetType(), typeof(IStateMachine<TCommand, TResult>));
         (_hasTimedHandlers, Store) = (Handlers.IsTimed(machine.GetType()), store);
         Context = new(Tables.Get<TimerTable>(), codec, _hasTimedHandlers, store) { CountsFields = !CanDigest, AfterHandler = AfterHandler };
@@ -130,34 +130,13 @@ internal sealed class TypedStateMachine<TCommand, TResult> : IStateMachine, ITyp
 
     public void OnVersionRaised(int previous, int current) => Machine.OnVersionRaised(previous, current);
 
-    public bool Renew()
+    public object Create() => (Store is null ? _movable?.CreateInMemory() : null) ?? _create();
+
+    public QueryTarget TargetFor(object application)
     {
-        (object previous, Machine) = (Machine, _movable?.CreateInMemory() ?? (IStateMachine<TCommand, TResult>)_create());
-        return !ReferenceEquals(previous, Machine);
+        var machine = (IStateMachine<TCommand, TResult>)application;
+        return new(machine.Query, _codec, machine == Machine ? null : machine.OnShutdown);
     }
-
-    public ISecondInstance CreateSecond(object? state, Func<object, string?> findShared)
-    {
-        var second = (Store is null ? _movable?.CreateInMemory() : null) ?? (IStateMachine<TCommand, TResult>)_create();
-        if (ReferenceEquals(second, Machine))
-        {
-            throw new RaftActorsException("The state machine's factory has returned the same object again.");
-        }
-
-        if (state is not null)
-        {
-            if (findShared(second) is { } shared)
-            {
-                throw new RaftActorsException($"A second {TypeNames.Display(second.GetType())} shares {shared} with the first.");
-            }
-
-            ((IObjectSnapshots)second).LoadObject(state);
-        }
-
-        return new SecondInstance<TCommand, TResult>(second, _codec, isShared: false);
-    }
-
-    public ISecondInstance Share() => new SecondInstance<TCommand, TResult>(Machine, _codec, isShared: true);
 
     public void Drop(in CommittedEntry entry, byte[] reply)
     {
@@ -216,22 +195,8 @@ internal sealed class TypedStateMachine<TCommand, TResult> : IStateMachine, ITyp
     public object DecodeQuery(ReadOnlyMemory<byte> query) => _codec.DecodeQuery(query);
 
     // An answer that is serialized shares nothing with the state, which goes on changing.
-    public byte[] Answer(object query, ReadOnlySpan<byte> encoded, FinalizedForm? form)
-    {
-        if (query is OperatorQuery own)
-        {
-            return Answer(own);
-        }
-
-        try
-        {
-            return _codec.EncodeAnswer(Machine.Query(query), encoded, form);
-        }
-        catch (CommandRejectedException e)
-        {
-            return ObjectCodec.EncodeRejection(e.Message);
-        }
-    }
+    public byte[] Answer(object query, ReadOnlySpan<byte> encoded, FinalizedForm? form) =>
+        query is OperatorQuery own ? Answer(own) : _queries.Answer(query, encoded, form);
 
     public ulong StateHash() => Machine.StateHash();
 
@@ -305,7 +270,8 @@ internal sealed class TypedStateMachine<TCommand, TResult> : IStateMachine, ITyp
     {
         // The signs of a predecessor in memory without snapshots: its checkpoint, or an unstamped command, which no leader on disk writes.
         bool hasEnvelope = CommandEnvelope.IsPresent(entry.Data.Span);
-        if (Store is not null && _movable is null && (entry.Index <= InMemoryUpTo || (!hasEnvelope && Tables.Time == 0 && IsWholeLog)))
+        if (Store is not null && _movable is null
+            && (entry.Index <= Tables.InMemoryUpTo || (!hasEnvelope && Tables.Time == 0 && IsWholeLog)))
         {
             throw new WrongKindOfStateException(isMachineOnDisk: true);
         }

@@ -12,19 +12,24 @@ internal sealed class Applying(int window, IWaitingCallers proposals)
     private readonly Queue<ApplyRun> _waiting = new();
     private readonly Queue<ApplyRun> _given = new();
     private int _givenEntries;
-    private LogIndex? _appliedExactly;
+
+    // The report of the state machine's actor that its mode is Failed; null until then.
+    private ApplyFailed? _stopped;
 
     /// <summary>The size of all entries that were applied since the node started.</summary>
     public long AppliedBytes { get; private set; }
 
     /// <summary>Why the state must not be served or saved; null while it may.</summary>
-    public string? Failure { get; private set; }
+    public string? Failure => _stopped?.Reason ?? Doubt;
 
     /// <summary>The health that goes with <see cref="Failure"/>.</summary>
-    public StreamHealth FailureHealth { get; private set; }
+    public StreamHealth FailureHealth => _stopped?.Health ?? StreamHealth.Diverged;
 
     /// <summary>Nothing is applied any more. A state that is only in doubt is still kept up to date, so that it can be compared.</summary>
-    public bool HasStopped { get; private set; }
+    public bool HasStopped => _stopped is not null;
+
+    /// <summary>Set if the member has started with a state that was found diverged. It says why.</summary>
+    public string? Doubt { get; set; }
 
     /// <summary>The members' states differ, and no majority agrees.</summary>
     public string? Dispute { get; set; }
@@ -38,16 +43,10 @@ internal sealed class Applying(int window, IWaitingCallers proposals)
     /// <summary>Why the last snapshot did not read back as it was saved.</summary>
     public string? SnapshotMismatch { get; set; }
 
-    /// <summary>Trouble with the state that does not stop this member from serving.</summary>
-    public (StreamHealth Health, string? Why)? Warning =>
-        Dispute is not null ? (StreamHealth.Disputed, Dispute)
-        : SnapshotMismatch is not null ? (StreamHealth.SnapshotMismatch, SnapshotMismatch)
-        : null;
-
-    /// <summary>Null until the node has started.</summary>
+    /// <summary>This member's part in a migration. Null until the node has started.</summary>
     public OwnMigration? Migration { get; set; }
 
-    /// <summary>Null unless a migration is open, and the state before it can be read.</summary>
+    /// <summary>Answers reads during a migration. Null unless one is open, and the state before it can be read.</summary>
     public StandIn? StandIn { get; set; }
 
     /// <summary>Nothing is applied because of a migration, but that does not keep the member from answering reads.</summary>
@@ -59,10 +58,12 @@ internal sealed class Applying(int window, IWaitingCallers proposals)
     /// <summary>The state machine's actor has entries that it has not reported yet. Their callers may already have the results.</summary>
     public bool IsApplying => _given.Count > 0;
 
+    private LogIndex? AppliedExactly => _stopped is { IsExact: true } ? _stopped.Applied : null;
+
     // An open migration reports no entry until it has one that keeps or undoes it, so the window must not hold that one back.
     private bool HasRoom => _givenEntries < window || (Migration?.Attempt is { } attempt && IsUndecided(attempt));
 
-    /// <summary>These are committed.</summary>
+    /// <summary>Queues committed entries. After a failure, it answers their callers instead.</summary>
     public void Add(Effect.Commit commit)
     {
         for (int i = 0; i < commit.Batches.Count; i++)
@@ -77,13 +78,14 @@ internal sealed class Applying(int window, IWaitingCallers proposals)
             }
             else
             {
-                run.Abandon("the entry is committed, but the state machine has failed and its result is unknown", _appliedExactly);
+                run.Abandon("the entry is committed, but the state machine has failed and its result is unknown", AppliedExactly);
             }
         }
     }
 
-    /// <summary>What the state machine's actor may have now; null when nothing waits, or it has enough.</summary>
-    public ApplyRuns? TakeNext(IApplyFilter? filter = null)
+    /// <summary>The next entries for the state machine's actor; null if none wait, or the window is full.</summary>
+    /// <param name="admit">Marks the skipped entries of a run, or returns null while the run has to wait.</param>
+    public ApplyRuns? TakeNext(Func<ApplyRun, ApplyRun?>? admit = null)
     {
         if (_waiting.Count == 0 || !HasRoom)
         {
@@ -91,7 +93,7 @@ internal sealed class Applying(int window, IWaitingCallers proposals)
         }
 
         List<ApplyRun> runs = [];
-        while (HasRoom && _waiting.TryPeek(out ApplyRun? next) && (filter is null ? next : filter.Admit(next)) is { } run)
+        while (HasRoom && _waiting.TryPeek(out ApplyRun? next) && (admit is null ? next : admit(next)) is { } run)
         {
             _waiting.Dequeue();
             _givenEntries += run.Entries;
@@ -117,7 +119,7 @@ internal sealed class Applying(int window, IWaitingCallers proposals)
         }
     }
 
-    /// <summary>A snapshot comes instead of the entries that wait.</summary>
+    /// <summary>Drops the waiting entries, because the leader's snapshot replaces them.</summary>
     public void SkipToSnapshot()
     {
         foreach (ApplyRun run in _waiting)
@@ -128,19 +130,13 @@ internal sealed class Applying(int window, IWaitingCallers proposals)
         _waiting.Clear();
     }
 
-    /// <summary>The member has started with a state that was found diverged.</summary>
-    public void Doubt(string reason) => (Failure, FailureHealth) = (reason, StreamHealth.Diverged);
-
     /// <summary>Nothing is applied any more. Clients that wait for a result are told so.</summary>
     public void OnFailed(ApplyFailed failed)
     {
-        HasStopped = true;
-        Failure = failed.Reason;
-        FailureHealth = failed.Health;
-        _appliedExactly = failed.IsExact ? failed.Applied : null;
+        _stopped = failed;
         foreach (ApplyRun run in _given.Concat(_waiting))
         {
-            run.Abandon("the entry is committed, but the state machine failed and its result is unknown", _appliedExactly);
+            run.Abandon("the entry is committed, but the state machine failed and its result is unknown", AppliedExactly);
         }
 
         _given.Clear();

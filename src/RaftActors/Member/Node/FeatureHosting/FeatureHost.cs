@@ -22,7 +22,7 @@ using RaftActors.Internal.Members.Snapshots;
 namespace RaftActors.Internal.Members.Node.FeatureHosting;
 
 /// <summary>The node's one seam to the <see cref="FeatureCore"/>: it passes inputs in, and carries the effects out.</summary>
-internal sealed class FeatureHost(INode node, NodeEnvironment environment, MachineView machine, FeaturePorts ports) : IApplyFilter
+internal sealed class FeatureHost(INode node, NodeEnvironment environment, MachineView machine, FeaturePorts ports)
 {
     private readonly RuleEntries _rules = new();
     private readonly Dictionary<FeatureRequest, IPendingFeatureRequest> _requests = [];
@@ -255,7 +255,7 @@ internal sealed class FeatureHost(INode node, NodeEnvironment environment, Machi
                     .PipeTo(self, self, () => new VerdictWritten(null), e => new VerdictWritten(e.GetBaseException().Message));
                 break;
             case DoubtState doubt:
-                ports.Applying.Doubt(doubt.Reason);
+                ports.Applying.Doubt = doubt.Reason;
                 ReplicaLogLines.Diverged(node.Log, node.Link.Id, node.Link.Self, doubt.Reason);
                 break;
             case ShowDispute dispute:

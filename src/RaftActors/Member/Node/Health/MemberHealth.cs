@@ -239,7 +239,9 @@ internal sealed class MemberHealth(INode node, Applying applying, DiskWatch disk
 
     private Finding? ConflictingHistory() => node.Core.DescribeConflicts(node.Now) is { } why ? (StreamHealth.Conflict, why) : null;
 
-    private Finding? DoubtfulState() => applying.Warning;
+    private Finding? DoubtfulState() => applying.Dispute is { } dispute ? (StreamHealth.Disputed, dispute)
+        : applying.SnapshotMismatch is { } mismatch ? (StreamHealth.SnapshotMismatch, mismatch)
+        : null;
 
     private Finding? UnreadableStorage() => node.Core.Fitness == Fitness.Impaired
         ? (StreamHealth.UnreadableStorage, "this member cannot read the snapshot or entries that a follower needs: check its disk")

@@ -1,0 +1,26 @@
+using RaftActors.Internal.Client.Codecs;
+using RaftActors.Internal.Values;
+
+namespace RaftActors.Internal.Members.FsmCaller.Typed;
+
+/// <summary>Runs queries on one object of the application's class: the one that applies the log, or a second one beside it.</summary>
+internal sealed class QueryTarget(Func<object, object?> handler, MachineCodec codec, Action? shutDown)
+{
+    /// <summary>True for the object that applies the log, which <see cref="OnShutdown"/> leaves alone.</summary>
+    public bool IsShared => shutDown is null;
+
+    /// <inheritdoc cref="ITypedMachine.Answer"/>
+    public byte[] Answer(object query, ReadOnlySpan<byte> encoded, FinalizedForm? form)
+    {
+        try
+        {
+            return codec.EncodeAnswer(handler(query), encoded, form);
+        }
+        catch (CommandRejectedException e)
+        {
+            return ObjectCodec.EncodeRejection(e.Message);
+        }
+    }
+
+    public void OnShutdown() => shutDown?.Invoke();
+}
