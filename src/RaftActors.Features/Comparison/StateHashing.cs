@@ -27,6 +27,8 @@ internal sealed class StateHashing(AppliedState state) : MachinePart
 
     public void Expect(StoredVerdict stored, bool isCompared)
     {
+        state.Tables?.InMemoryUpTo = stored.Index;
+
         // A miss of the same code would only be reported, which is not worth a second hash of a large state before it serves.
         if (isCompared && stored.Checkpoint is { IsCostly: true } checkpoint && checkpoint.Code == state.Machine.Code)
         {

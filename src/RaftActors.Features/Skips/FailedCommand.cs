@@ -14,8 +14,10 @@ internal sealed class FailedCommand : Feature
 
     private readonly FeatureContext _member;
     private readonly FeatureTimer _repeat;
-    private readonly List<long> _led = [];
     private readonly LogIndex _recoveredUpTo;
+
+    // The latest terms in which this member has led since its start, oldest first. Only for those does it know what it has acknowledged.
+    private readonly List<long> _termsLed = [];
     private LogIndex? _asked;
     private TimeSpan _heardAt;
     private bool _isPaused;
@@ -85,8 +87,8 @@ internal sealed class FailedCommand : Feature
         (_asked, _heardAt) = (null, _member.Now);
         if (_member.Leads)
         {
-            _led.Add((long)_member.Raft.Term.Value);
-            _led.RemoveRange(0, Math.Max(0, _led.Count - MaxTerms));
+            _termsLed.Add((long)_member.Raft.Term.Value);
+            _termsLed.RemoveRange(0, Math.Max(0, _termsLed.Count - MaxTerms));
         }
     }
 
@@ -121,7 +123,7 @@ internal sealed class FailedCommand : Feature
         bool isExact = outcome != EntryOutcome.Failed || entry == Current?.Entry || entry >= _member.Stopped?.Suspects?.From;
         bool withholds = outcome is EntryOutcome.Pending or EntryOutcome.Failed && TryWithhold(entry);
         EntryOutcome told = outcome == EntryOutcome.Pending && withholds ? EntryOutcome.Withheld : outcome;
-        _member.Peers.Send(_member.Raft.Leader, new OutcomeReport(entry, told, isExact ? [.. _led] : []) { WithholdsAll = withholds });
+        _member.Peers.Send(_member.Raft.Leader, new OutcomeReport(entry, told, isExact ? [.. _termsLed] : []) { WithholdsAll = withholds });
         return outcome;
     }
 
@@ -130,7 +132,7 @@ internal sealed class FailedCommand : Feature
     /// nobody has acknowledged it, and this former leader may be blocked in a query, or be gone before it reaches the next bad command.
     /// </summary>
     private bool TryWithhold(LogIndex entry) =>
-        !_member.Leads && _led is [.., var last] && last >= (long?)_member.Raft.TermAt(entry)?.Value
+        !_member.Leads && _termsLed is [.., var last] && last >= (long?)_member.Raft.TermAt(entry)?.Value
         && _member.Get<AnswerLimiter>().TryWithhold(entry);
 
     private void Repeat()

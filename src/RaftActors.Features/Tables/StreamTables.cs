@@ -14,6 +14,9 @@ internal sealed class StreamTables
     /// <inheritdoc cref="TimeTable.Time"/>
     public long Time => _time.Time;
 
+    /// <summary>The index of this member's checkpoint, which only a state in memory stores. It is not replicated.</summary>
+    public LogIndex InMemoryUpTo { get; set; }
+
     public ulong Digest => _tables.Aggregate(0UL, static (sum, table) => sum + table.Digest);
 
     public bool HasUrgentNews => Array.Exists(_tables, static table => table.HasUrgentNews);
