@@ -57,15 +57,14 @@ internal static class PayloadFile
         List<string> undone = [];
         (Encoding encoding, int mark) = TextFile.EncodingOf(bytes);
         (bool isOldText, bool isNewMark) = (IsPlainText(old), !old.AsSpan().StartsWith(bytes.AsSpan(0, mark)));
-        if (isNewMark && (encoding is UTF8Encoding || (encoding is UnicodeEncoding && isOldText))
-            && TryConvert(bytes, encoding, mark) is { } converted)
+        if (isNewMark && encoding is not UTF32Encoding && TryConvert(bytes, encoding, mark) is { } converted)
         {
             bytes = converted;
             undone.Add("in UTF-8 without a byte order mark");
         }
         else if (encoding is not UTF8Encoding && (isOldText || isNewMark) && TryConvert(bytes, encoding, mark) is not null)
         {
-            // Binary numbers can look like UTF-16 or UTF-32, so only UTF-16 that has a mark and replaces a text is converted.
+            // Binary numbers can look like UTF-16 or UTF-32, so only UTF-16 with a byte order mark is converted.
             notes.Add($"Warning: the file looks like {encoding.WebName}, but is stored as it is. If it is text, save it as UTF-8.");
         }
 

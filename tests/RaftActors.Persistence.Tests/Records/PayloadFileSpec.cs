@@ -37,13 +37,21 @@ public sealed class PayloadFileSpec
     [InlineData("7B7D", "7B007D00")]
     [InlineData("7B7D", "007B007D")]
     [InlineData("7B7D", "FFFE00007B000000")]
-    [InlineData("00000001", "FFFE0430")]
     public void What_may_be_text_or_binary_must_stay_with_a_warning(string old, string file)
     {
         List<string> notes = [];
 
         Assert.Equal(file, Convert.ToHexString(PayloadFile.Restore(Convert.FromHexString(file), Convert.FromHexString(old), notes)));
         Assert.Contains("save it as UTF-8", Assert.Single(notes), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void Text_that_replaces_a_damaged_payload_must_be_converted()
+    {
+        List<string> notes = [];
+
+        Assert.Equal("{}"u8.ToArray(), PayloadFile.Restore(Convert.FromHexString("FFFE7B007D00"), Convert.FromHexString("7B00FF"), notes));
+        Assert.Contains("in UTF-8", Assert.Single(notes), StringComparison.Ordinal);
     }
 
     [Fact]
