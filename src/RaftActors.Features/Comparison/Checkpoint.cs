@@ -17,8 +17,10 @@ internal sealed record Checkpoint(ImmutableArray<Witness> Witnesses, ulong Code,
     public bool IsCostly { get; init; }
 
     /// <summary>The hash of the replay if it contradicts this checkpoint; null if it agrees, or the two have no basis in common.</summary>
-    public ulong? Contradiction(Checkpoint replay) =>
-        (from had in Witnesses
-         join has in replay.Witnesses on had.Basis equals has.Basis
-         select had.Hash == has.Hash ? null : (ulong?)has.Hash).FirstOrDefault();
+    /// <remarks>An equal first hash agrees whatever its basis, so that a new basis alone does not bring stricter checks.</remarks>
+    public ulong? Contradiction(Checkpoint replay) => Witnesses.FirstOrDefault().Hash == replay.Witnesses.FirstOrDefault().Hash
+        ? null
+        : (from had in Witnesses
+           join has in replay.Witnesses on had.Basis equals has.Basis
+           select had.Hash == has.Hash ? null : (ulong?)has.Hash).FirstOrDefault();
 }

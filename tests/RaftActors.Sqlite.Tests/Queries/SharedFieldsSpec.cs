@@ -1,7 +1,11 @@
 using System.Data.Common;
 using System.Globalization;
 using Dapper;
+using Microsoft.EntityFrameworkCore;
+using Microsoft.EntityFrameworkCore.ChangeTracking;
+using Microsoft.EntityFrameworkCore.Storage.ValueConversion;
 using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Options;
 using RaftActors.Internal.Members.FsmCaller.Inspection;
 
 namespace RaftActors.Sqlite.Tests.Queries;
@@ -45,6 +49,24 @@ public sealed class SharedFieldsSpec
     [InlineData(typeof(ChangesAlias), false)]
     public void Lookup_table_must_be_constant_unless_a_handler_may_change_it(Type machine, bool isConstant) =>
         Assert.Matches(isConstant ? "^$" : "the field", QueryProfile.Of(machine, typeof(Plain)).WhyInTurn ?? "");
+
+    [Theory]
+    [InlineData(typeof(ILogger<Options>), true)]
+    [InlineData(typeof(Akka.Event.ILoggingAdapter), true)]
+    [InlineData(typeof(System.Diagnostics.ActivitySource), true)]
+    [InlineData(typeof(System.Diagnostics.Metrics.Counter<long>), true)]
+    [InlineData(typeof(IOptions<Options>), true)]
+    [InlineData(typeof(DbContextOptions<DbContext>), true)]
+    [InlineData(typeof(ValueConverter<long, string>), true)]
+    [InlineData(typeof(ValueComparer<long>), true)]
+    [InlineData(typeof(Own.ILogger), false)]
+    [InlineData(typeof(Own.ActivitySource), false)]
+    public void Service_must_be_shareable_by_its_library_and_not_by_its_name(Type service, bool isShareable) =>
+        Assert.Equal(isShareable, MachineFields.IsShareable(service));
+
+    [Fact]
+    public void Own_class_must_be_judged_by_its_fields_whatever_it_is_called() =>
+        Assert.Matches("the field _source", QueryProfile.Of(typeof(Own), typeof(Plain)).WhyInTurn ?? "");
 
     internal sealed record Change : ICommand<long>;
 
@@ -204,6 +226,22 @@ public sealed class SharedFieldsSpec
         public ChangesAlias() => _remove = Rates.Remove;
 
         public long Apply(Change command) => _remove("1") ? 1 : 0;
+    }
+
+    internal sealed class Own : IApply<Change, long>, IAnswer<Plain, long>
+    {
+        private readonly ActivitySource _source = new();
+
+        internal interface ILogger;
+
+        public long Apply(Change command) => ++_source.Count;
+
+        public long Answer(Plain query) => _source.Count;
+
+        internal sealed class ActivitySource
+        {
+            public long Count { get; set; }
+        }
     }
 
     internal sealed class Prepared

@@ -1,4 +1,7 @@
+using System.Reflection;
+using System.Reflection.Emit;
 using RaftActors.Protocol;
+using RaftActors.Tests.Shared;
 using static RaftActors.TestKit.Tests.Replicas.Clusters;
 
 namespace RaftActors.TestKit.Tests.Replicas;
@@ -15,7 +18,8 @@ public sealed class ResultLabelSpec
     [InlineData("paid", "open", StreamHealth.Diverged)]
     [InlineData("paid", "paid", StreamHealth.Healthy)]
     [InlineData("the order is paid", "this order has been paid", StreamHealth.Healthy)]
-    [InlineData("Accepted", "Angenommen", StreamHealth.Healthy)]
+    [InlineData("Paid", "Open", StreamHealth.Diverged)]
+    [InlineData("paid", "Paid", StreamHealth.Diverged)]
     [InlineData("\u5b8c\u4e86", "\u6210\u529f", StreamHealth.Healthy)]
     public void Other_enum_or_code_must_be_noticed_and_other_wording_must_not(object before, object after, StreamHealth health)
     {
@@ -35,10 +39,40 @@ public sealed class ResultLabelSpec
     public void Renumbered_enum_must_raise_no_alarm_and_hide_no_changed_number(int count, StreamHealth health) =>
         Assert.Equal(health, HealthAfter(new Answer(1, Tier.Low, null), new NextAnswer(count, NextTier.Low, null)));
 
-    private static StreamHealth HealthAfter(object before, object after)
+    [Theory]
+    [InlineData("Accepted", "Angenommen", Tier.Low, StreamHealth.Healthy)]
+    [InlineData("ok", "done", Tier.Low, StreamHealth.Healthy)]
+    [InlineData("Accepted", "Angenommen", Tier.High, StreamHealth.Diverged)]
+    public void Reworded_literal_must_raise_no_alarm_and_hide_no_changed_enum(string before, string after, Tier tier, StreamHealth health)
+    {
+        (Type old, Type next) = (Compile(before), Compile(after));
+
+        Assert.Equal(health, HealthOf(() => Activator.CreateInstance(old, Tier.Low)!, () => Activator.CreateInstance(next, tier)!));
+    }
+
+    /// <summary>A <see cref="WordClerk"/> in an assembly of its own, which has the word as a literal.</summary>
+    private static Type Compile(string word)
+    {
+        PersistedAssemblyBuilder assembly = new(new AssemblyName(OtherPlatform.AssemblyName), typeof(object).Assembly);
+        TypeBuilder type = assembly.DefineDynamicModule(word).DefineType(nameof(Clerk), TypeAttributes.Sealed, typeof(WordClerk));
+        ILGenerator code = type.DefineConstructor(MethodAttributes.Public, CallingConventions.HasThis, [typeof(Tier)]).GetILGenerator();
+        code.Emit(OpCodes.Ldarg_0);
+        code.Emit(OpCodes.Ldarg_1);
+        code.Emit(OpCodes.Ldstr, word);
+        code.Emit(OpCodes.Call, typeof(WordClerk).GetConstructors().Single());
+        code.Emit(OpCodes.Ret);
+        type.CreateType();
+        using MemoryStream image = new();
+        assembly.Save(image);
+        return Assembly.Load(image.ToArray()).GetType(nameof(Clerk), throwOnError: true)!;
+    }
+
+    private static StreamHealth HealthAfter(object before, object after) => HealthOf(() => new Clerk(before), () => new NextClerk(after));
+
+    private static StreamHealth HealthOf(Func<object> before, Func<object> after)
     {
         bool isDeployed = false;
-        using LocalCluster cluster = Start(1, _ => isDeployed ? new NextClerk(after) : new Clerk(before), members: 1);
+        using LocalCluster cluster = Start(1, _ => isDeployed ? after() : before(), members: 1);
         cluster.Propose(cluster.Serving(), new Order());
         cluster.Stop(One);
         isDeployed = true;
@@ -49,16 +83,18 @@ public sealed class ResultLabelSpec
 
     private enum NextTier { None, Low, High }
 
-    private sealed record Order;
+    internal sealed record Order;
 
     private sealed record Answer(int Count, Tier? Tier, string? Note);
 
     private sealed record NextAnswer(int Count, NextTier? Tier, string? Note);
 
-    private class Clerk(object result) : IStateMachine<Order, object>
+    internal class Clerk(object result) : IStateMachine<Order, object>
     {
         public object Apply(Order command) => result;
     }
+
+    internal class WordClerk(Tier tier, string word) : Clerk(new Answer(1, tier, word));
 
     private sealed class NextClerk(object result) : Clerk(result);
 }

@@ -1,7 +1,9 @@
 using System.Collections.Concurrent;
 using System.Reflection;
+using System.Reflection.Metadata;
+using System.Reflection.Metadata.Ecma335;
+using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
-using System.Text;
 using RaftActors.Features.Comparison;
 using RaftActors.Features.Machines;
 using RaftActors.Hashing;
@@ -12,35 +14,42 @@ using RaftActors.Internal.Values;
 namespace RaftActors.Internal.Members.FsmCaller;
 
 /// <summary>
-/// Says what a hash can be compared with. That depends on how the state is hashed, and not on the binaries: builds for other platforms,
-/// and the builds before and after a deployment, have to reach the same state.
+/// Builds the report and the checkpoint for a state hash. Their bases say what the hash can be compared with. A basis depends on how the
+/// state is hashed, not on the binaries, because builds for other platforms and before and after a deployment must reach the same state.
 /// </summary>
 internal static class HashReports
 {
     /// <summary>Raise it when a release hashes the same state differently: its values, tables, store or outcomes.</summary>
     private const int Format = 1;
 
+    /// <summary>Raise it when a release identifies handlers differently. Equal ones would otherwise be blamed for other outcomes.</summary>
+    private const int SourceFormat = 2;
+
     private static readonly TimeSpan Costly = TimeSpan.FromMilliseconds(500);
     private static readonly ConcurrentDictionary<Type, ulong> Codes = new();
     private static readonly ConcurrentDictionary<Type, ulong> Sources = new();
+    private static readonly ConcurrentDictionary<Type, ulong> Wordings = new();
+    private static readonly ConditionalWeakTable<BuildSchema, object> Schemas = [];
 
-    /// <summary>Takes all that belongs to the applied index. The result adds the hash, its layout and its cost, on any thread.</summary>
+    /// <summary>Captures what belongs to the applied index. The returned function adds the hash and its cost, on any thread.</summary>
     public static Func<ulong, TimeSpan, HashReport> Begin(IStateMachine machine, AppliedState state, LogIndex index, DigestLayout layout)
     {
         ITypedMachine? typed = machine as ITypedMachine;
         Type type = typed?.TypeInUse ?? machine.GetType();
         MethodInfo? own = typed is null ? StateDigest.StateHashOf(type, typeof(IStateMachine)) : typed.OwnHash;
-        ulong basis = own is not null ? Hash($"own {HashFunction.Of(type, own)}")
+        ulong basis = own is not null ? Hash($"own {HashFunction.Of(type, own) ?? Codes.GetOrAdd(type, BinariesOf)}")
             : typed!.Store is not null ? Hash($"store")
-            : typed.CanDigest ? Hash($"state {(typed.Finalized.HasFinalizedState ? 0 : Fnv.Hash(typed.Finalized.Schema.Bytes.AsSpan()))}")
-            : Hash($"outcomes {typed.Outcomes.Results.Basis}");
+            : typed.CanDigest ? Hash($"state {(typed.Finalized.HasFinalizedState ? 0 : Schemas.GetValue(typed.Finalized.Schema, HashOf))}")
+            : Hash($"outcomes {SourceFormat} {typed.Outcomes.Results.Basis}");
 
         // A learner of another class is an application of its own, even if its state has the same type.
         uint name = (uint)Hash($"{type.Name}"), shared = (uint)Hash($"{basis} {name} {state.Options.HistoryRevision}");
 
         // An entry that was applied here may be skipped later, and is then rightly left out of the replay.
         ulong skips = Hash($"{string.Join(' ', state.Rules.Value.Skipped.Select(entry => entry.Value).Order())}");
-        Witness[] outcomes = typed is null ? [] : [typed.Outcomes.LabeledResults, typed.Outcomes.Results, typed.Outcomes.Rejections];
+        Witness[] outcomes = typed?.Outcomes is { } sums
+            ? [sums.WordedResults(Wordings.GetOrAdd(type, WordingOf)), sums.LabeledResults, sums.Results, sums.Rejections]
+            : [];
         ulong code = CodeOf(machine, state);
         bool isOfOutcomes = typed is { CanDigest: false };
         ulong source = isOfOutcomes ? Hash($"{Sources.GetOrAdd(type, SourceOf)} {state.Traits.Version}") : 0;
@@ -51,8 +60,8 @@ internal static class HashReports
             ulong laidOut = schema is null ? 0 : layout.Under(schema);
             Witness[] ofState = [new(basis + skips + code, hash), new(basis + skips + laidOut, hash)];
 
-            // A hash of outcomes adds only the tables to the numbers, so the labels come first.
-            Witness[] first = isOfOutcomes ? [new(basis + skips + outcomes[0].Basis, hash + outcomes[0].Hash)] : [];
+            // A hash of outcomes adds only the tables to the numbers, so the words and the labels come first.
+            Witness[] first = isOfOutcomes ? [.. outcomes[..2].Select(sum => new Witness(basis + skips + sum.Basis, hash + sum.Hash))] : [];
             return new HashReport(index, hash, shared, cost)
             {
                 Class = name,
@@ -71,11 +80,15 @@ internal static class HashReports
     public static ulong CodeOf(IStateMachine machine, AppliedState state) =>
         Hash($"{Codes.GetOrAdd((machine as ITypedMachine)?.TypeInUse ?? machine.GetType(), BinariesOf)} {state.Traits.Version}");
 
+    private static object HashOf(BuildSchema schema) => Fnv.Hash(schema.Bytes.AsSpan());
+
+    // The program may inject logic from an assembly that the class does not refer to.
+    private static IEnumerable<Assembly> ProgramOf(Type machine) =>
+        ApplicationTypes.AssembliesOf(machine).Union(Assembly.GetEntryAssembly() is { } entry ? ApplicationTypes.ReachedFrom(entry) : []);
+
     private static ulong BinariesOf(Type machine)
     {
-        // The program may inject logic from an assembly that the class does not refer to.
-        IEnumerable<Assembly> program = Assembly.GetEntryAssembly() is { } entry ? ApplicationTypes.ReachedFrom(entry) : [];
-        Assembly[] own = [.. ApplicationTypes.AssembliesOf(machine).Concat(program).Append(typeof(HashReports).Assembly).Distinct()];
+        Assembly[] own = [.. ProgramOf(machine).Union([typeof(HashReports).Assembly])];
         IEnumerable<string> parts = own.Select(static assembly => $"{assembly.ManifestModule.ModuleVersionId}")
             .Concat(own.SelectMany(static assembly => assembly.GetReferencedAssemblies()).Select(static name => name.FullName));
         return Hash($"{machine} {RuntimeInformation.FrameworkDescription} {string.Join(' ', parts.Order(StringComparer.Ordinal))}");
@@ -85,9 +98,33 @@ internal static class HashReports
     {
         IEnumerable<string> libraries = ApplicationTypes.AssembliesOf(machine).Select(static assembly => assembly.FullName!);
         string versions = string.Join(' ', libraries.Distinct().Order(StringComparer.Ordinal));
-        return Hash($"{machine} {Environment.Version.Major} {versions} {HashFunction.OfHandlers(machine)}");
+        return Hash($"{machine} {Environment.Version.Major} {versions} {HashFunction.OfHandlers(machine) ?? BinariesOf(machine)}");
     }
 
-    private static ulong Hash(FormattableString text) =>
-        SplitMix64.Mix(Fnv.Hash(Encoding.UTF8.GetBytes(FormattableString.Invariant(text))) + Format);
+    /// <summary>Identifies the one-word string literals and the resource files of the program. Rewording a result changes those.</summary>
+    private static unsafe ulong WordingOf(Type machine)
+    {
+        ulong sum = 0;
+        foreach (Assembly assembly in ProgramOf(machine))
+        {
+            if (assembly.TryGetRawMetadata(out byte* start, out int length))
+            {
+                MetadataReader metadata = new(start, length);
+                for (UserStringHandle at = metadata.GetNextHandle(default(UserStringHandle)); !at.IsNil; at = metadata.GetNextHandle(at))
+                {
+                    sum += Outcome.OfWord(metadata.GetUserString(at));
+                }
+
+                foreach (string name in assembly.GetManifestResourceNames().Where(n => n.EndsWith(".resources", StringComparison.Ordinal)))
+                {
+                    using BinaryReader file = new(assembly.GetManifestResourceStream(name)!);
+                    sum += Fnv.Hash(file.ReadBytes((int)file.BaseStream.Length));
+                }
+            }
+        }
+
+        return sum;
+    }
+
+    private static ulong Hash(FormattableString text) => SplitMix64.Mix(Fnv.Hash(FormattableString.Invariant(text)) + Format);
 }

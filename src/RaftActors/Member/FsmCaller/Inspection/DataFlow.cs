@@ -30,7 +30,7 @@ internal sealed class DataFlow
         }
     }
 
-    /// <summary>The field's value reaches a handler's result, or decides whether it throws.</summary>
+    /// <summary>The field's value reaches a handler's result or reply, or decides whether it throws.</summary>
     public bool DependsOn(FieldInfo field) => _decisive.Contains(KeyOf(field));
 
     /// <summary>False only if the field's value goes nowhere but back into the field, or to a harmless service.</summary>
@@ -133,13 +133,17 @@ internal sealed class DataFlow
         {
             effects.Returned = effects.Returned.Union(all);
         }
-        else if (next.Member is MethodBase { DeclaringType: { } owner } ? !MachineFields.IsHarmless(owner) : next.Verb is ['s', 't', ..])
+        else if (next.Member is MethodBase { DeclaringType: { } owner } ? !MachineFields.IsShareable(owner) : next.Verb is ['s', 't', ..])
         {
             // A value that goes back to where it came from is only updated.
             _used.UnionWith(all.Except(target).Except(assigned));
         }
 
-        if (next.Verb == "stelem")
+        if (next.Member is { Name: nameof(CommittedEntry.Reply) } reply && reply.DeclaringType == typeof(CommittedEntry))
+        {
+            _decisive.UnionWith(all);
+        }
+        else if (next.Verb == "stelem")
         {
             _filledArrays.UnionWith(target);
         }

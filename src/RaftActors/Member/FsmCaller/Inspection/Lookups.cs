@@ -3,7 +3,7 @@ using System.Reflection.Emit;
 
 namespace RaftActors.Internal.Members.FsmCaller.Inspection;
 
-/// <summary>Follows a collection through one method, to see whether that only looks into it. Whatever is unknown may change it.</summary>
+/// <summary>Follows a collection through one method's IL, to prove that the method only reads it. Any other use may change it.</summary>
 internal sealed class Lookups(List<Instruction> code)
 {
     private readonly HashSet<(int At, int Above)> _seen = [];
@@ -11,8 +11,10 @@ internal sealed class Lookups(List<Instruction> code)
     /// <summary>Whether the value that this instruction loads is neither changed nor passed on.</summary>
     public static bool OnlyRead(List<Instruction> code, int load) => new Lookups(code).OnlyRead(load + 1, above: 0);
 
+    // The framework's methods that leave a collection as it is.
     private static bool IsLookup(MethodInfo called) => called.DeclaringType!.Namespace switch
     {
+        _ when ReachableCode.IsOfApplication(called.DeclaringType) => false,
         "System.Linq" => called.Name is not ("AsEnumerable" or "Cast"),
         "System" or "System.Collections.Generic" or "System.Collections.ObjectModel" =>
             called.ReturnType.Name == typeof(ReadOnlySpan<>).Name

@@ -1,18 +1,25 @@
+using System.Collections;
 using System.Data;
-using System.Globalization;
 using System.Reflection;
-using System.Text;
-using System.Text.Json;
-using System.Text.RegularExpressions;
+using static RaftActors.Internal.Members.FsmCaller.Inspection.ReachableCode;
 
 namespace RaftActors.Internal.Members.FsmCaller.Inspection;
 
 /// <summary>
-/// Finds out what a query handler shares with the other handlers of its class. They are written for calls that never overlap, so two may
-/// overlap only if neither could notice. Thread-safe.
+/// Finds the mutable fields that a query shares with other handlers, which are written for calls that never overlap. A field is constant if
+/// no method assigns it, and it holds a shareable type, an object of constant fields, or a collection that is only read. Thread-safe.
 /// </summary>
 internal sealed class MachineFields
 {
+    // The types and namespaces that their libraries make safe to share. By name, so that no assembly is referenced or loaded for this.
+    private static readonly HashSet<string?> Shareable =
+    [
+        "System.String", "System.Uri", "System.TimeProvider", "System.TimeZoneInfo", "System.StringComparer", "System.Text.Encoding",
+        "System.Globalization.CultureInfo", "System.Text.RegularExpressions.Regex", "System.Text.Json.JsonSerializerOptions",
+        "Microsoft.Extensions.Logging", "Akka.Event.ILoggingAdapter", "Serilog.ILogger", "NLog.ILogger", "System.Diagnostics.Metrics",
+        "System.Diagnostics.ActivitySource", "Microsoft.Extensions.Options", "Microsoft.Extensions.Configuration",
+    ];
+
     private readonly Type _machine;
     private readonly (Type? Query, MethodInfo Method)[] _handlers;
     private readonly ReachableCode _all;
@@ -26,10 +33,9 @@ internal sealed class MachineFields
             .. from pair in HandlersOf(machine)
                select (pair.Contract.Name is "Answer" or "Query" ? pair.Contract.GetParameters()[0].ParameterType : null, pair.Method),
         ];
-        IEnumerable<MemberInfo> members = ReachableCode.WithBases(machine).SelectMany(static t => t.GetMembers(ReachableCode.Declared));
-        _all = new(machine, members.OfType<MethodBase>());
+        _all = new(machine, MethodsOf(machine));
 
-        // Lookup tables are constant, unless a handler has some other object through which it might change one.
+        // A collection that handlers only read could still be changed through another object, so tables count only if there is none.
         ReachableCode handlers = new(machine, _handlers.Select(static h => h.Method));
         FieldInfo[] objects = Array.FindAll(MutableIn(handlers), MayLeadAnywhere);
         _tables = objects.All(field => IsTable(field.FieldType) && !_all.Writes(field) && handlers.OnlyLooksInto(field)) ? objects : [];
@@ -56,37 +62,31 @@ internal sealed class MachineFields
     public FieldInfo[] MutableIn(ReachableCode code) =>
         [.. code.Fields.Where(field => !IsConstant(field, []) && !_tables.Any(field.HasSameMetadataDefinitionAs))];
 
-    /// <summary>Values, and thread-safe services through which handlers learn nothing of each other.</summary>
-    public static bool IsHarmless(Type type) => type.IsEnum || type == typeof(string) || type == typeof(Regex) || type == typeof(Uri)
-        || type == typeof(TimeProvider) || type == typeof(JsonSerializerOptions) || type.IsAssignableTo(typeof(IDbConnection))
-        || type == typeof(CultureInfo) || type == typeof(TimeZoneInfo) || type == typeof(Encoding) || type == typeof(StringComparer)
-        || (type.IsValueType && !type.IsGenericType && !ReachableCode.IsOfApplication(type))
-        || type.Name is "ILogger" or "ILoggingAdapter" or "ActivitySource" || IsOfEfModel(type)
-        || type.Namespace is "Microsoft.Extensions.Logging" or "Microsoft.Extensions.Options" or "Microsoft.Extensions.Configuration"
-            or "System.Diagnostics.Metrics";
+    /// <summary>Immutable values, the connection, and libraries' services through which handlers learn nothing of each other.</summary>
+    public static bool IsShareable(Type type) => type.IsEnum || type.IsAssignableTo(typeof(IDbConnection)) || IsOfEfModel(type)
+        || (!IsOfApplication(type) && (type is { IsValueType: true, IsGenericType: false } || Shareable.Contains(type.FullName)
+            || Shareable.Contains(type.Namespace)));
 
-    private static bool MayLeadAnywhere(FieldInfo field) => !IsHarmless(field.FieldType)
+    private static bool MayLeadAnywhere(FieldInfo field) => !IsShareable(field.FieldType)
         && !field.FieldType.IsAssignableTo(typeof(IDbCommand)) && !field.FieldType.IsAssignableTo(typeof(IDataParameter));
 
     /// <summary>What EF Core shares between contexts itself: options, converters, comparers and compiled queries.</summary>
     private static bool IsOfEfModel(Type type) => type.IsAssignableTo(typeof(Delegate))
-        ? ReachableCode.WithBases(type.GenericTypeArguments.FirstOrDefault()).Any(static t => IsOfEf(t, "DbContext"))
-        : ReachableCode.WithBases(type).Any(static t => IsOfEf(t, "DbContextOptions", "ValueConverter", "ValueComparer"));
-
-    private static bool IsOfEf(Type type, params string[] names) =>
-        names.Contains(type.Name) && type.Namespace?.StartsWith("Microsoft.EntityFrameworkCore", StringComparison.Ordinal) == true;
+        ? WithBases(type.GenericTypeArguments.FirstOrDefault()).Any(static t => t.FullName == "Microsoft.EntityFrameworkCore.DbContext")
+        : WithBases(type).Any(static t => t.FullName is "Microsoft.EntityFrameworkCore.DbContextOptions"
+            or "Microsoft.EntityFrameworkCore.Storage.ValueConversion.ValueConverter"
+            or "Microsoft.EntityFrameworkCore.ChangeTracking.ValueComparer");
 
     private bool IsTable(Type type) => type.IsArray
         ? IsConstant(type.GetElementType()!, [])
-        : type.Namespace is "System.Collections.Generic" or "System.Collections.ObjectModel"
-            && type.GetInterfaces().Any(static contract => contract.Name == typeof(IEnumerable<>).Name)
-            && type.GenericTypeArguments.All(argument => IsConstant(argument, []));
+        : type.Namespace is "System.Collections.Generic" or "System.Collections.ObjectModel" && !IsOfApplication(type)
+            && type.IsAssignableTo(typeof(IEnumerable)) && type.GenericTypeArguments.All(argument => IsConstant(argument, []));
 
     private bool IsConstant(FieldInfo field, HashSet<Type> seen) => !_all.Writes(field) && IsConstant(field.FieldType, seen);
 
     private bool IsConstant(Type type, HashSet<Type> seen)
     {
-        if (IsHarmless(type) || !seen.Add(type))
+        if (IsShareable(type) || !seen.Add(type))
         {
             return true;
         }
@@ -98,9 +98,9 @@ internal sealed class MachineFields
         }
 
         // Such as options, or a repository that holds only the connection.
-        Type[] parts = [.. ReachableCode.WithBases(type).Where(static t => t != typeof(ValueType))];
-        return parts.Length > 0 && !type.IsGenericParameter && parts.All(ReachableCode.IsOfApplication)
-            && parts.SelectMany(static t => t.GetFields(ReachableCode.Declared)).All(field => field.IsStatic || IsConstant(field, seen))
+        Type[] parts = [.. WithBases(type).Where(static t => t != typeof(ValueType))];
+        return parts.Length > 0 && !type.IsGenericParameter && parts.All(IsOfApplication)
+            && parts.SelectMany(static t => t.GetFields(Declared)).All(field => field.IsStatic || IsConstant(field, seen))
             && _all.SubtypesOf(type).ToArray() is var subtypes && (subtypes.Length > 0 || !type.IsAbstract)
             && subtypes.All(subtype => IsConstant(subtype, seen));
     }

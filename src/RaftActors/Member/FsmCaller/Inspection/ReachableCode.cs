@@ -22,9 +22,7 @@ internal sealed class ReachableCode
     ];
 
     private readonly Type _machine;
-    private readonly MethodBase[] _roots;
     private readonly List<(FieldInfo Field, MethodBase Target)> _delegates;
-    private readonly HashSet<(Module, int)> _seen = [];
     private readonly HashSet<(Module, int)> _used = [];
     private readonly HashSet<(Module, int)> _written = [];
     private readonly HashSet<(Module, int)> _assigned = [];
@@ -39,13 +37,18 @@ internal sealed class ReachableCode
     /// <param name="delegates">Code that uses one of these fields counts as calling its target.</param>
     public ReachableCode(Type machine, IEnumerable<MethodBase> roots, List<(FieldInfo Field, MethodBase Target)>? delegates = null)
     {
-        (_machine, _roots, _delegates) = (machine, [.. roots], delegates ?? []);
-        Add(_roots);
+        (_machine, Roots, _delegates) = (machine, [.. roots], delegates ?? []);
+        Add(Roots);
         while (_unread.TryPop(out MethodBase? method))
         {
             Read(method);
         }
     }
+
+    public MethodBase[] Roots { get; }
+
+    /// <summary>The application's methods that it consists of, without their type arguments.</summary>
+    public HashSet<MethodBase> Methods { get; } = [];
 
     /// <summary>Those of the state machine, and the application's static ones. Nothing else leads to what outlives a call.</summary>
     public HashSet<FieldInfo> Fields { get; } = [];
@@ -53,7 +56,7 @@ internal sealed class ReachableCode
     public bool UsesThreads { get; private set; }
 
     public DataFlow Flow =>
-        field ??= new(_roots, member => member is MethodBase called ? [called, .. OverridesOf(called)] : TargetsIn(member));
+        field ??= new(Roots, member => member is MethodBase called ? [called, .. OverridesOf(called)] : TargetsIn(member));
 
     /// <summary>The application's types that it asks a service provider for.</summary>
     public IEnumerable<Type> Services => _called
@@ -72,6 +75,12 @@ internal sealed class ReachableCode
 
     public static IEnumerable<Type> WithBases(Type? type) =>
         type is null || type == typeof(object) ? [] : [type, .. WithBases(type.BaseType)];
+
+    /// <summary>The methods and constructors that the type and its base classes in the application declare.</summary>
+    public static IEnumerable<MethodBase> MethodsOf(Type type) =>
+        WithBases(type).Where(IsOfApplication).SelectMany(static t => t.GetMembers(Declared)).OfType<MethodBase>();
+
+    public static MethodBase DefinitionOf(MethodBase method) => method.Module.ResolveMethod(method.MetadataToken)!;
 
     /// <summary>Whether it may read or assign the field, of whichever object.</summary>
     public bool Uses(FieldInfo field) => _used.Contains((field.Module, field.MetadataToken));
@@ -137,8 +146,7 @@ internal sealed class ReachableCode
     {
         foreach (MethodBase method in methods)
         {
-            if (method.DeclaringType is { IsArray: false } type
-                && _seen.Add((method.Module, method.MetadataToken)) && IsOfApplication(type))
+            if (method.DeclaringType is { IsArray: false } type && IsOfApplication(type) && Methods.Add(DefinitionOf(method)))
             {
                 _unread.Push(method);
             }
@@ -225,13 +233,12 @@ internal sealed class ReachableCode
         if (called.Name == "get_Db" && owner.Namespace == "RaftActors.EntityFrameworkCore")
         {
             // It calls the state machine back, for a new DbContext.
-            Add(WithBases(_machine).SelectMany(static type => type.GetMethods(Declared)).Where(static m => m.Name == "CreateContext"));
+            Add(MethodsOf(_machine).Where(static method => method.Name == "CreateContext"));
         }
         else if (called.IsConstructor)
         {
             // Libraries call these, as the serializer does with the getters of a result.
-            Add(WithBases(owner).Where(IsOfApplication).SelectMany(static type => type.GetMethods(Declared))
-                .Where(static method => method.IsVirtual || method.Name.StartsWith("get_", StringComparison.Ordinal)));
+            Add(MethodsOf(owner).Where(static method => method.IsVirtual || method.Name.StartsWith("get_", StringComparison.Ordinal)));
         }
 
         Add([.. OverridesOf(called), called]);

@@ -151,7 +151,7 @@ internal sealed class SharedFields
     private bool IsSharedOpaque(StatePart part) =>
         part.Value is not (null or Delegate or ValueType) && (part.IsStatic || IsOfFirst(part.Value))
         && part.Value.GetType() is var type && !ReachableCode.IsOfApplication(type) && !Containers.Include(type)
-        && (part.Value is IDbConnection || !MachineFields.IsHarmless(part.Field.FieldType));
+        && (part.Value is IDbConnection || !MachineFields.IsShareable(part.Field.FieldType));
 
     private bool IsSuspect(StatePart part) => ((IsShared(part) && IsChanged(part)) || IsSharedOpaque(part)) && _parts.IsInput(part.Field);
 

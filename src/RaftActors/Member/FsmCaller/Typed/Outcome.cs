@@ -1,7 +1,7 @@
+using System.Buffers;
 using System.Collections.Concurrent;
 using System.Globalization;
 using System.Reflection;
-using System.Text;
 using RaftActors.Features.Comparison;
 using RaftActors.Hashing;
 using RaftActors.Internal.Values;
@@ -10,33 +10,41 @@ using static RaftActors.Hashing.SplitMix64;
 namespace RaftActors.Internal.Members.FsmCaller.Typed;
 
 /// <summary>
-/// What counts of a command's result for the <see cref="OutcomeDigest"/>. Each part has a kind and a value, and is zero if the result has
-/// nothing of that sort. Finding it runs none of the application's code.
+/// The part of a command's result that a replay has to repeat: its numbers, its enums and its one-word strings. Finding it runs none of
+/// the application's code. The parts are kept apart, so that a deployment which makes one incomparable leaves the others checked.
 /// </summary>
-/// <param name="Numbers">Numbers and flags.</param>
-/// <param name="Labels">Enums and strings. They are kept apart, so that an edited enum leaves the numbers comparable.</param>
-internal readonly record struct Outcome(Witness Numbers, Witness Labels)
+/// <param name="Numbers">Numbers and flags, with their types as the basis; zero if there are none.</param>
+/// <param name="Labels">Enums, with their definitions as the basis, and whether a string is null; zero if there is neither.</param>
+/// <param name="Words">The text of the strings that are one word.</param>
+internal readonly record struct Outcome(Witness Numbers, Witness Labels, ulong Words = 0)
 {
-    private const int MaxCodeLength = 64;
+    private const int MaxWordLength = 64;
 
+    // The basis of a string. It must not be 5 or 0, under which stored checkpoints have the text in their labels.
+    private const ulong StringKind = 7;
+
+    private static readonly SearchValues<char> InWords = SearchValues.Create([.. Enumerable.Range('!', '~' - ' ').Select(c => (char)c)]);
     private static readonly ConcurrentDictionary<Type, (FieldInfo Field, Outcome Kind)[]> Fields = new();
     private static readonly ConcurrentDictionary<Type, ulong> CommandNames = new();
     private static readonly ConcurrentDictionary<Type, ulong> Enums = new();
 
-    /// <param name="command">A deployment may give one command the type of result that another has, so the kind includes it.</param>
-    /// <param name="result">Of the command.</param>
+    /// <param name="command">The command's type. It is part of the basis, because a deployment may change what one command returns.</param>
+    /// <param name="result">What the handler has returned.</param>
     /// <param name="withFields">The values directly inside an object count too, which takes reflection.</param>
     public static Outcome Of<TResult>(Type command, TResult result, bool withFields)
     {
         Outcome outcome = OfValue(result, withFields);
         ulong name = outcome == default ? 0 : CommandNames.GetOrAdd(command, static type => Hash(type.Name));
-        return new(Named(outcome.Numbers), Named(outcome.Labels));
+        return new(Named(outcome.Numbers), Named(outcome.Labels), outcome.Words);
 
         Witness Named(Witness part) => part.Basis == 0 ? default : part with { Basis = Mix(part.Basis + name) };
     }
 
-    /// <summary>The same in every process.</summary>
-    public static ulong Hash(string text) => Mix(Fnv.Hash(Encoding.UTF8.GetBytes(text)));
+    /// <summary>Hashes a string that is one word, such as "Paid" or "INV-0042". Any other may be a message, and gives zero.</summary>
+    public static ulong OfWord(string text) =>
+        text.Length is > 0 and <= MaxWordLength && !text.AsSpan().ContainsAnyExcept(InWords) ? Hash(text) : 0;
+
+    private static ulong Hash(string text) => Mix(Fnv.Hash(text));
 
     private static Outcome OfValue<TResult>(TResult result, bool withFields) => result switch
     {
@@ -48,7 +56,7 @@ internal readonly record struct Outcome(Witness Numbers, Witness Labels)
         decimal number => Number(4, OfDecimal(number)),
         ulong number => Number(1, number),
         uint or short or ushort or byte or sbyte or char => Number(1, OfInteger((IConvertible)result)),
-        string text => new(default, new(5, IsCode(text) ? Hash(text) : 1)),
+        string text => new(default, new(StringKind, 1), OfWord(text)),
         Enum value => new(default, new(Enums.GetOrAdd(value.GetType(), DefinitionOf), OfInteger(value))),
         not null when withFields => OfFields(result),
         _ => default,
@@ -67,31 +75,27 @@ internal readonly record struct Outcome(Witness Numbers, Witness Labels)
         return Mix(((ulong)(uint)parts[0] << 32) | (uint)parts[1]) + (((ulong)(uint)parts[2] << 32) | (uint)parts[3]);
     }
 
-    // Such as "INV-0042" or "paid". What begins like a sentence or has a space is for people, and may be reworded or translated.
-    private static bool IsCode(string text) =>
-        text is { Length: <= MaxCodeLength } and not [>= 'A' and <= 'Z', >= 'a' and <= 'z', ..]
-        && !text.AsSpan().ContainsAnyExceptInRange('!', '~');
-
-    // A deployment may rename or renumber the values.
+    // An enum's names and numbers are its basis, because a deployment may change either.
     private static ulong DefinitionOf(Type type) => type.GetFields(BindingFlags.Public | BindingFlags.Static)
         .Aggregate(6UL, static (sum, value) => sum + Hash(FormattableString.Invariant($"{value.Name}={value.GetRawConstantValue()}")));
 
     private static Outcome OfFields(object result)
     {
-        (Witness numbers, Witness labels) = (default, default);
+        (Witness numbers, Witness labels, ulong words) = (default, default, 0);
         foreach ((FieldInfo field, Outcome kind) in Fields.GetOrAdd(result.GetType(), FindFields))
         {
             Outcome value = OfValue(field.GetValue(result), withFields: false);
             (numbers, labels) = (Add(numbers, kind.Numbers.Basis, value.Numbers), Add(labels, kind.Labels.Basis, value.Labels));
+            words += value.Words == 0 ? 0 : Mix(kind.Labels.Basis + value.Words);
         }
 
-        return new(numbers, labels);
+        return new(numbers, labels, words);
 
         static Witness Add(Witness sum, ulong name, Witness value) =>
             name == 0 ? sum : new(sum.Basis + name, sum.Hash + Mix(name + value.Hash));
     }
 
-    // Only what the caller gets: the fields of the framework's types and an iterator's are none of that.
+    // The fields of the framework's types and of iterators are left out, because the caller does not receive them.
     private static (FieldInfo, Outcome)[] FindFields(Type type) => ApplicationTypes.IsFramework(type.Assembly) || type.Name.StartsWith('<')
         ? []
         : [
@@ -103,6 +107,6 @@ internal readonly record struct Outcome(Witness Numbers, Witness Labels)
 
     private static Outcome KindOf(string name, Type type) =>
         type.IsPrimitive || type == typeof(decimal) ? Number(Hash($"{name} {type.Name}"), 0)
-        : type.IsEnum || type == typeof(string) ? new(default, new(Hash(name) + (type.IsEnum ? DefinitionOf(type) : 0), 0))
+        : type.IsEnum || type == typeof(string) ? new(default, new(Hash(name) + (type.IsEnum ? DefinitionOf(type) : StringKind), 0))
         : default;
 }

@@ -1,17 +1,19 @@
 using System.Globalization;
 using RaftActors.Features.Comparison;
+using RaftActors.Hashing;
 using static RaftActors.Hashing.SplitMix64;
 
 namespace RaftActors.Internal.Members.FsmCaller.Typed;
 
 /// <summary>
-/// Sums up which commands were rejected, and the <see cref="Outcome"/> of the others, since the state was last saved. That is all that
-/// shows of a state without a hash, and it depends on no shape or hash function.
+/// Sums up which commands were rejected, and the <see cref="Outcome"/> of the others, since the state was last saved. These sums check
+/// a replay if the state has no hash, or a deployment has changed its shape or hash function. Each witness adds to the one before it.
 /// </summary>
 internal sealed class OutcomeDigest
 {
     private Sum _numbers = new();
     private Sum _labels = new();
+    private ulong _words;
     private ulong _entries;
     private ulong _rejections;
 
@@ -23,10 +25,13 @@ internal sealed class OutcomeDigest
 
     /// <summary>Adds the labels. Comparable if the enums and the culture are also the same, so only within one member.</summary>
     public Witness LabeledResults => new(
-        Results.Basis + _labels.Kinds + Outcome.Hash($"{CultureInfo.CurrentCulture} {CultureInfo.CurrentUICulture}"),
+        Results.Basis + _labels.Kinds + Mix(Fnv.Hash($"{CultureInfo.CurrentCulture} {CultureInfo.CurrentUICulture}")),
         Results.Hash + Mix(_labels.Values));
 
-    /// <param name="entry">The command's.</param>
+    /// <summary>Adds the words. Comparable if the program's wording, which this number identifies, is also the same.</summary>
+    public Witness WordedResults(ulong wording) => new(LabeledResults.Basis + Mix(wording), LabeledResults.Hash + _words);
+
+    /// <param name="entry">The command's index.</param>
     /// <param name="result">Null if it was rejected, or did not reach its handler.</param>
     public void Add(LogIndex entry, Outcome? result)
     {
@@ -40,11 +45,12 @@ internal sealed class OutcomeDigest
         {
             _numbers.Add(index, outcome.Numbers);
             _labels.Add(index, outcome.Labels);
+            _words += Mix(index + outcome.Words);
         }
     }
 
     /// <summary>A snapshot is taken, and a replay will begin here.</summary>
-    public void Reset() => (_entries, _rejections, _numbers, _labels) = (0, 0, new(), new());
+    public void Reset() => (_entries, _rejections, _words, _numbers, _labels) = (0, 0, 0, new(), new());
 
     private sealed class Sum
     {

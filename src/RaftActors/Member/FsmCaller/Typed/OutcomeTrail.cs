@@ -23,13 +23,13 @@ internal sealed class OutcomeTrail
     /// <summary>The index of the latest one.</summary>
     public LogIndex Last { get; private set; }
 
-    /// <param name="entry">The command's.</param>
+    /// <param name="entry">The command's index.</param>
     /// <param name="result">Null if it was rejected.</param>
-    /// <param name="withLabels">Enums and codes count too.</param>
+    /// <param name="withLabels">Enums and words count too.</param>
     public void Add(LogIndex entry, Outcome? result, bool withLabels)
     {
         ulong index = Mix((ulong)entry.Value);
-        ulong value = result is { } outcome ? Mix(index + outcome.Numbers.Hash + (withLabels ? Mix(outcome.Labels.Hash) : 0)) : index;
+        ulong value = result is { } one ? Mix(index + one.Numbers.Hash + (withLabels ? Mix(one.Labels.Hash + one.Words) : 0)) : index;
         (_sum, Last, Count) = (new(_sum.Basis + index, _sum.Hash + value), entry, Count + 1);
     }
 
