@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using System.Text;
 using RaftActors.Hashing;
 
 namespace RaftActors.Features.Versions;
@@ -14,8 +13,7 @@ internal sealed record Build(int Version, byte Format, ImmutableArray<byte> Sche
     public long SchemaHash { get; } = Schema.IsEmpty ? 0 : (long)Fnv.Hash(Schema.AsSpan());
 
     /// <summary>Identifies this build of the named state machine on every node. It is stored, so it must never change.</summary>
-    public long KeyFor(string machine) =>
-        (long)Fnv.Hash(Encoding.UTF8.GetBytes(FormattableString.Invariant($"{machine} {Version} {Format} {SchemaHash}")));
+    public long KeyFor(string machine) => (long)Fnv.Hash(FormattableString.Invariant($"{machine} {Version} {Format} {SchemaHash}"));
 
     public BuildGap GapTo(Build finalized) =>
         Version < finalized.Version ? BuildGap.None

@@ -1,4 +1,3 @@
-using System.Text;
 using Akka.Actor;
 using RaftActors.Features.Comparison;
 using RaftActors.Features.Migrations;
@@ -156,7 +155,7 @@ internal sealed class MigrationRunner(
     /// <summary>Members must agree on it only if they have begun with the same state, and with the same seed for random numbers.</summary>
     private Witness? ResultOf(MigrationAttempt attempt, Witness before) =>
         TryHash(machine.Store ?? (IsMove ? machine.Typed!.Movable!.Store : null)) is { } after
-            ? after with { Basis = after.Basis + Fnv.Hash(Encoding.UTF8.GetBytes($"{before} {attempt.Raise}")) }
+            ? after with { Basis = after.Basis + Fnv.Hash($"{before} {attempt.Raise}") }
             : null;
 
     /// <summary>Of the store, or else of the state in memory. Null if states are not compared.</summary>
