@@ -1,4 +1,3 @@
-using System.Text;
 using Akka.Actor;
 using RaftActors.Features.Comparison;
 using RaftActors.Features.Migrations;
@@ -190,7 +189,7 @@ internal sealed class MigrationRunner(
     /// <summary>Hashes the migrated state. The basis covers the earlier state and the random seed: only equal inputs must agree.</summary>
     private Witness? ResultOf(MigrationAttempt attempt, Witness before) =>
         TryHash(machine.Store ?? (IsMove(attempt) ? machine.Typed!.Movable!.Store : null)) is { } after
-            ? after with { Basis = after.Basis + Fnv.Hash(Encoding.UTF8.GetBytes($"{before} {attempt.Raise}")) }
+            ? after with { Basis = after.Basis + Fnv.Hash($"{before} {attempt.Raise}") }
             : null;
 
     /// <summary>Hashes the store, or without one the state in memory. Null if states are not compared.</summary>
