@@ -2,7 +2,6 @@ using System.CommandLine;
 using RaftActors.Internal.Diagnostics;
 using RaftActors.Internal.Operations.Nodes;
 using RaftActors.Internal.Operations.Purge;
-using RaftActors.Node.Watching;
 using Step = RaftActors.Internal.Operations.Purge.NodePurge.Step;
 
 namespace RaftActors.Node.Commands;

@@ -1,3 +1,4 @@
+using System.Collections;
 using System.Collections.Concurrent;
 using System.Globalization;
 using System.Reflection;
@@ -14,7 +15,8 @@ namespace RaftActors.Internal.Members.FsmCaller.Inspection;
 /// platform. The function is <c>StateHash</c>, the methods that change a field from which it is computed, and all that those call.
 /// </summary>
 /// <remarks>
-/// A field on which a command's result depends is state instead: a change to the code that updates it has to show as a mismatch.
+/// A field on which a command's result depends, or a collection on which a query's answer does, is state instead: a change to the code
+/// that updates it has to show as a mismatch.
 /// </remarks>
 internal static partial class HashFunction
 {
@@ -25,19 +27,19 @@ internal static partial class HashFunction
         Known.GetOrAdd((machine, hash), _ => Inspection.Attempt<ulong?>(() => Identify(WithUpdates(machine, hash))));
 
     /// <summary>Identifies the code that applies commands in the same way. It misses injected delegates, and is not cached.</summary>
-    public static ulong? OfHandlers(Type machine) => Inspection.Attempt<ulong?>(() => Identify(CommandsOf(machine)));
+    public static ulong? OfHandlers(Type machine) => Inspection.Attempt<ulong?>(() => Identify(CodeOf(machine, "Apply")));
 
     // The compiler numbers its lambdas and iterators through the whole class.
     [GeneratedRegex(@"(?<=__(DisplayClass)?|\|)\d+(_\d+)?", RegexOptions.ExplicitCapture, matchTimeoutMilliseconds: 10_000)]
     private static partial Regex Ordinals();
 
-    private static ReachableCode CommandsOf(Type machine) =>
-        new(machine, MachineFields.HandlersOf(machine).Where(static h => h.Contract.Name == "Apply").Select(static h => h.Method));
+    private static ReachableCode CodeOf(Type machine, params string[] handlers) =>
+        new(machine, MachineFields.HandlersOf(machine).Where(h => handlers.Contains(h.Contract.Name)).Select(static h => h.Method));
 
     /// <summary>Adds the methods that change a hash field. They may read further ones, so this repeats until none is added.</summary>
     private static ReachableCode WithUpdates(Type machine, MethodInfo hash)
     {
-        DataFlow results = CommandsOf(machine).Flow;
+        DataFlow results = CodeOf(machine, "Apply").Flow, answers = CodeOf(machine, "Answer", "Query").Flow;
         ReachableCode all = new(machine, MethodsOf(machine)), code = new(machine, [hash]);
         while (true)
         {
@@ -57,7 +59,11 @@ internal static partial class HashFunction
 
         // An unsigned number may be a running hash that commands also return, and a static field a constant that both use.
         bool IsHashField(FieldInfo field) =>
-            !results.DependsOn(field) || field.IsStatic || field.FieldType == typeof(ulong) || field.FieldType == typeof(uint);
+            !IsState(field) || field.IsStatic || field.FieldType == typeof(ulong) || field.FieldType == typeof(uint);
+
+        // A query may return the hash itself, so for a single value that is no evidence.
+        bool IsState(FieldInfo field) => results.DependsOn(field)
+            || (field.FieldType.IsGenericType && field.FieldType.IsAssignableTo(typeof(IEnumerable)) && answers.DependsOn(field));
     }
 
     // The compiler's own fields hold local variables and cached lambdas, which belong to the method that uses them.

@@ -17,6 +17,7 @@ public sealed class HashFunctionSpec
 
     [Theory]
     [InlineData(typeof(Before.Tagged), typeof(After.Tagged))]
+    [InlineData(typeof(Before.Keyed), typeof(After.Keyed))]
     [InlineData(typeof(Before.Tracked), typeof(After.Tracked))]
     [InlineData(typeof(Before.Replying), typeof(After.Replying))]
     public void Other_logic_must_stay_comparable(Type before, Type after) => Assert.Equal(Of(before), Of(after));
@@ -35,6 +36,8 @@ public sealed class HashFunctionSpec
     private static ulong Of(Type machine) => Assert.NotNull(HashFunction.Of(machine, machine.GetMethod("StateHash")!));
 
     internal sealed record Add(long Amount);
+
+    internal sealed record Find(long Key) : IQuery<long>;
 
     internal static class Before
     {
@@ -115,6 +118,22 @@ public sealed class HashFunctionSpec
             public ulong StateHash() => (ulong)_sum;
 
             private void Track(long amount) => _sum = (_sum * 31) + amount;
+        }
+
+        /// <summary>Only a query shows its state.</summary>
+        internal sealed class Keyed : IStateMachine<Add, bool>, IAnswer<Find, long>
+        {
+            private readonly Dictionary<long, long> _values = [];
+
+            public bool Apply(Add command)
+            {
+                _values[command.Amount] = 1;
+                return true;
+            }
+
+            public long Answer(Find query) => _values.TryGetValue(query.Key, out long value) ? value : 0;
+
+            public ulong StateHash() => (ulong)_values.Values.Sum();
         }
 
         internal sealed class Replying : IStateMachine
@@ -209,6 +228,21 @@ public sealed class HashFunctionSpec
             public ulong StateHash() => (ulong)_sum;
 
             private void Track(long amount) => _sum = (_sum * 31) + amount;
+        }
+
+        internal sealed class Keyed : IStateMachine<Add, bool>, IAnswer<Find, long>
+        {
+            private readonly Dictionary<long, long> _values = [];
+
+            public bool Apply(Add command)
+            {
+                _values[command.Amount] = 2;
+                return true;
+            }
+
+            public long Answer(Find query) => _values.TryGetValue(query.Key, out long value) ? value : 0;
+
+            public ulong StateHash() => (ulong)_values.Values.Sum();
         }
 
         internal sealed class Replying : IStateMachine
