@@ -2,7 +2,6 @@ using System.Buffers.Binary;
 using System.Diagnostics;
 using System.Diagnostics.CodeAnalysis;
 using Akka.Event;
-using RaftActors.Internal.Network.Frames;
 
 namespace RaftActors.Remoting;
 
