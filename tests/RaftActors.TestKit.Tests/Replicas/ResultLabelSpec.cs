@@ -1,5 +1,6 @@
 using System.Reflection;
 using System.Reflection.Emit;
+using RaftActors.Internal.Members.FsmCaller.Inspection;
 using RaftActors.Protocol;
 using RaftActors.Tests.Shared;
 using static RaftActors.TestKit.Tests.Replicas.Clusters;
@@ -48,6 +49,34 @@ public sealed class ResultLabelSpec
         (Type old, Type next) = (Compile(before), Compile(after));
 
         Assert.Equal(health, HealthOf(() => Activator.CreateInstance(old, Tier.Low)!, () => Activator.CreateInstance(next, tier)!));
+    }
+
+    [Fact]
+    public void Other_ID_must_be_noticed_although_the_literals_have_changed()
+    {
+        (Type old, Type next) = (Compile("INV-0042"), Compile("INV-00042"));
+
+        Assert.Equal(
+            StreamHealth.Diverged,
+            HealthOf(() => Activator.CreateInstance(old, Tier.Low)!, () => Activator.CreateInstance(next, Tier.Low)!));
+    }
+
+    [Fact]
+    public void Renamed_member_of_an_enum_must_change_the_wording()
+    {
+        Assert.Equal(WordingOf("Paid"), WordingOf("Paid"));
+        Assert.NotEqual(WordingOf("Paid"), WordingOf("Settled"));
+
+        static ulong WordingOf(string member)
+        {
+            PersistedAssemblyBuilder assembly = new(new AssemblyName("Statuses"), typeof(object).Assembly);
+            EnumBuilder status = assembly.DefineDynamicModule("Statuses").DefineEnum("Status", TypeAttributes.Public, typeof(int));
+            status.DefineLiteral(member, 0);
+            status.CreateType();
+            using MemoryStream image = new();
+            assembly.Save(image);
+            return Wording.Of([Assembly.Load(image.ToArray())]);
+        }
     }
 
     /// <summary>A <see cref="WordClerk"/> in an assembly of its own, which has the word as a literal.</summary>

@@ -1,7 +1,5 @@
 using System.Collections.Concurrent;
 using System.Reflection;
-using System.Reflection.Metadata;
-using System.Reflection.Metadata.Ecma335;
 using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 using RaftActors.Features.Comparison;
@@ -47,8 +45,9 @@ internal static class HashReports
 
         // An entry that was applied here may be skipped later, and is then rightly left out of the replay.
         ulong skips = Hash($"{string.Join(' ', state.Rules.Value.Skipped.Select(entry => entry.Value).Order())}");
+        ulong wording = typed is { Store: null } ? Wordings.GetOrAdd(type, WordingOf) : 0;
         Witness[] outcomes = typed?.Outcomes is { } sums
-            ? [sums.WordedResults(Wordings.GetOrAdd(type, WordingOf)), sums.LabeledResults, sums.Results, sums.Rejections]
+            ? [sums.WordedResults(wording), sums.LabeledResults, sums.Results, sums.Rejections]
             : [];
         ulong code = CodeOf(machine, state);
         bool isOfOutcomes = typed is { CanDigest: false };
@@ -101,30 +100,8 @@ internal static class HashReports
         return Hash($"{machine} {Environment.Version.Major} {versions} {HashFunction.OfHandlers(machine) ?? BinariesOf(machine)}");
     }
 
-    /// <summary>Identifies the one-word string literals and the resource files of the program. Rewording a result changes those.</summary>
-    private static unsafe ulong WordingOf(Type machine)
-    {
-        ulong sum = 0;
-        foreach (Assembly assembly in ProgramOf(machine))
-        {
-            if (assembly.TryGetRawMetadata(out byte* start, out int length))
-            {
-                MetadataReader metadata = new(start, length);
-                for (UserStringHandle at = metadata.GetNextHandle(default(UserStringHandle)); !at.IsNil; at = metadata.GetNextHandle(at))
-                {
-                    sum += Outcome.OfWord(metadata.GetUserString(at));
-                }
-
-                foreach (string name in assembly.GetManifestResourceNames().Where(n => n.EndsWith(".resources", StringComparison.Ordinal)))
-                {
-                    using BinaryReader file = new(assembly.GetManifestResourceStream(name)!);
-                    sum += Fnv.Hash(file.ReadBytes((int)file.BaseStream.Length));
-                }
-            }
-        }
-
-        return sum;
-    }
+    private static ulong WordingOf(Type machine) =>
+        Inspection.Inspection.Attempt<ulong?>(() => Wording.Of(ProgramOf(machine))) ?? BinariesOf(machine);
 
     private static ulong Hash(FormattableString text) => SplitMix64.Mix(Fnv.Hash(FormattableString.Invariant(text)) + Format);
 }

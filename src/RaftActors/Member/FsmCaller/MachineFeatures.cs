@@ -117,9 +117,9 @@ internal sealed class MachineFeatures(
     {
         using CallbackWatch.Scope call = machine.Calls.During(isAtOnce ? MachineCallKind.Hash : MachineCallKind.Callback);
         using IDisposable? mark = context.Self.Crashes?.Watch(WatchedCall.Hash);
-        (bool isFirst, _hasHashed, TimeSpan begin) = (!_hasHashed, true, context.Clock.Now);
         DigestLayout layout = new();
         Func<ulong, TimeSpan, HashReport> reportOf = HashReports.Begin(machine.Instance, State, machine.Applied, layout);
+        (bool isFirst, _hasHashed, TimeSpan begin) = (!_hasHashed, true, context.Clock.Now);
         Action<HashReport>? remember = machine.Replays.ChecksReplays ? machine.Replays.Mark.Begin() : null;
         Task<ulong> hash = StateDigest.OfAsync(machine.Instance, machine.Ending, isAtOnce, layout).AsTask();
         if (hash.IsCompletedSuccessfully)

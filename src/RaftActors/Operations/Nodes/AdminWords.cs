@@ -22,11 +22,9 @@ internal static class AdminWords
     public static T? Number<T>(string word)
         where T : struct, INumberBase<T> => T.TryParse(word, NumberStyles.None, CultureInfo.InvariantCulture, out T number) ? number : null;
 
-    /// <summary>Matches the stream with this id, or else those with this name, which may consist of digits too.</summary>
-    public static Func<RaftStream, bool> StreamFilter(RaftStreams node, string word) =>
-        Number<uint>(word) is { } id && node.TryGetStream(new StreamId(id), out _) ? s => s.Id.Value == id : s => s.Definition.Name == word;
-
-    public static RaftStream? FindStream(RaftStreams node, string word) => node.All.FirstOrDefault(StreamFilter(node, word));
+    /// <summary>The stream with this id, or else one with this name, which may consist of digits too.</summary>
+    public static RaftStream? FindStream(RaftStreams node, string word) =>
+        node.All.FirstOrDefault(s => s.Id.Value == Number<uint>(word)) ?? node.All.FirstOrDefault(s => s.Definition.Name == word);
 
     /// <summary>The sender of a request, for the log: by its certificate's names if roles are set, and otherwise by its address.</summary>
     public static string Identify(RaftStreams node, Address? sender) =>

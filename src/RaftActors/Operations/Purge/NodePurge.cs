@@ -6,7 +6,6 @@ using RaftActors.Internal.Members;
 using RaftActors.Internal.Members.FsmCaller.Stores;
 using RaftActors.Internal.Members.Log.Databases;
 using RaftActors.Internal.Members.Snapshots;
-using RaftActors.Internal.Operations.Nodes;
 using Finding = RaftActors.Internal.Operations.Purge.PurgeReport.Finding;
 
 namespace RaftActors.Internal.Operations.Purge;
@@ -52,7 +51,7 @@ internal sealed class NodePurge(RaftStreams node, NodePurge.Step step, string on
         lock (_gate)
         {
             _nodes = [.. statuses.SelectMany(s => s.Membership.Members.Concat(s.Membership.Outgoing)).Select(m => m.Id.Value).Distinct()];
-            (_all, _members) = (all, only is "" ? all : [.. all.Where(AdminWords.StreamFilter(node, only))]);
+            (_all, _members) = (all, Array.FindAll(all, s => only is "" || s.Definition.Name == only || $"{s.Id}" == only));
             open = [.. _members.Where(member => !_done.ContainsKey(member))];
         }
 

@@ -1,4 +1,3 @@
-using System.Collections;
 using System.Collections.Concurrent;
 using System.Globalization;
 using System.Reflection;
@@ -6,113 +5,158 @@ using System.Reflection.Emit;
 using System.Text.RegularExpressions;
 using RaftActors.Hashing;
 using RaftActors.Internal.Values;
-using static RaftActors.Internal.Members.FsmCaller.Inspection.ReachableCode;
 
 namespace RaftActors.Internal.Members.FsmCaller.Inspection;
 
 /// <summary>
 /// Identifies an application's hash function by its IL, with names in place of tokens, so the same source gives the same number on every
-/// platform. The function is <c>StateHash</c>, the methods that change a field from which it is computed, and all that those call.
+/// platform. The function is <c>StateHash</c>, the statements that use a hash field, all that those call, and the types that they read.
 /// </summary>
 /// <remarks>
-/// A field on which a command's result depends, or a collection on which a query's answer does, is state instead: a change to the code
-/// that updates it has to show as a mismatch.
+/// A hash field is one that the function reads, and that holds unsigned numbers or that no result and no answer depends on. Any other
+/// field is state: an edit of the code that updates it has to show as a mismatch.
 /// </remarks>
-internal static partial class HashFunction
+internal sealed partial class HashFunction(Type machine, Predicate<FieldInfo> isState)
 {
+    // Generic code can expand without end.
+    private const int MaxParts = 2000;
+
     private static readonly ConcurrentDictionary<(Type, MethodInfo), ulong?> Known = new();
 
-    /// <summary>Null if the code cannot be read, as when it refers to an assembly that was not deployed.</summary>
-    public static ulong? Of(Type machine, MethodInfo hash) =>
-        Known.GetOrAdd((machine, hash), _ => Inspection.Attempt<ulong?>(() => Identify(WithUpdates(machine, hash))));
+    private readonly HashSet<MemberInfo> _seen = [];
+    private readonly Queue<MemberInfo> _unread = [];
+    private readonly SortedSet<string> _parts = new(StringComparer.Ordinal);
 
-    /// <summary>Identifies the code that applies commands in the same way. It misses injected delegates, and is not cached.</summary>
-    public static ulong? OfHandlers(Type machine) => Inspection.Attempt<ulong?>(() => Identify(CodeOf(machine, "Apply")));
+    /// <summary>Null if the code cannot be read, as when it refers to an assembly that was not deployed.</summary>
+    public static ulong? Of(Type machine, MethodInfo hash) => Known.GetOrAdd((machine, hash), _ =>
+    {
+        // A query that returns the hash is no evidence about its fields.
+        Lazy<DataFlow?> flow = new(() => Inspection.Attempt(() => new ReachableCode(
+            machine,
+            Handlers(machine, "Apply").Concat(
+                Handlers(machine, "Answer", "Query").Where(query => !new ReachableCode(machine, [query]).Includes(hash)))).Flow));
+        return new HashFunction(machine, field => flow.Value?.DependsOn(field) == true).Identify([hash]);
+    });
+
+    /// <summary>Identifies the code that applies commands in the same way. It misses logic that is injected, and is not cached.</summary>
+    public static ulong? OfHandlers(Type machine) => new HashFunction(machine, static _ => true).Identify(Handlers(machine, "Apply"));
+
+    private static IEnumerable<MethodInfo> Handlers(Type machine, params string[] names) =>
+        MachineFields.HandlersOf(machine).Where(handler => names.Contains(handler.Contract.Name)).Select(static handler => handler.Method);
 
     // The compiler numbers its lambdas and iterators through the whole class.
     [GeneratedRegex(@"(?<=__(DisplayClass)?|\|)\d+(_\d+)?", RegexOptions.ExplicitCapture, matchTimeoutMilliseconds: 10_000)]
     private static partial Regex Ordinals();
 
-    private static ReachableCode CodeOf(Type machine, params string[] handlers) =>
-        new(machine, MachineFields.HandlersOf(machine).Where(h => handlers.Contains(h.Contract.Name)).Select(static h => h.Method));
+    private static bool IsUnsigned(Type type) => type == typeof(ulong) || type == typeof(uint);
 
-    /// <summary>Adds the methods that change a hash field. They may read further ones, so this repeats until none is added.</summary>
-    private static ReachableCode WithUpdates(Type machine, MethodInfo hash)
-    {
-        DataFlow results = CodeOf(machine, "Apply").Flow, answers = CodeOf(machine, "Answer", "Query").Flow;
-        ReachableCode all = new(machine, MethodsOf(machine)), code = new(machine, [hash]);
-        while (true)
-        {
-            FieldInfo[] fields = [.. FieldsReadBy(code).Where(IsHashField)];
-            MethodBase[] updates =
-            [
-                .. all.Methods.Concat(fields.Select(static field => field.DeclaringType!).Distinct().SelectMany(MethodsOf))
-                    .Select(DefinitionOf).Except(code.Methods).Where(m => Instruction.AllOf(m).Exists(one => MayChange(one, fields))),
-            ];
-            if (updates.Length == 0)
-            {
-                return code;
-            }
+    private static bool Uses(MemberInfo? member, FieldInfo field) => member?.HasSameMetadataDefinitionAs(field) == true
+        || (member is MethodInfo { Name: ['g' or 's', 'e', 't', '_', .. var property] } && field.Name == $"<{property}>k__BackingField");
 
-            code = new(machine, [.. code.Roots, .. updates]);
-        }
-
-        // An unsigned number may be a running hash that commands also return, and a static field a constant that both use.
-        bool IsHashField(FieldInfo field) =>
-            !IsState(field) || field.IsStatic || field.FieldType == typeof(ulong) || field.FieldType == typeof(uint);
-
-        // A query may return the hash itself, so for a single value that is no evidence.
-        bool IsState(FieldInfo field) => results.DependsOn(field)
-            || (field.FieldType.IsGenericType && field.FieldType.IsAssignableTo(typeof(IEnumerable)) && answers.DependsOn(field));
-    }
-
-    // The compiler's own fields hold local variables and cached lambdas, which belong to the method that uses them.
-    private static IEnumerable<FieldInfo> FieldsReadBy(ReachableCode code) => code.Methods.SelectMany(Instruction.AllOf)
-        .Where(static one => one.Verb is not ("stfld" or "stsfld")).Select(static one => one.Member).OfType<FieldInfo>()
-        .Where(static field => IsOfApplication(field.DeclaringType!) && !field.DeclaringType!.Name.StartsWith('<')).Distinct();
-
-    /// <summary>Whether it assigns one of the fields or gets a mutable object from it, directly or through an automatic property.</summary>
-    private static bool MayChange(Instruction use, FieldInfo[] fields)
-    {
-        FieldInfo? field = use.Member is MethodInfo { Name: ['g' or 's', 'e', 't', '_', .. var property], DeclaringType: { } owner }
-            ? owner.GetField($"<{property}>k__BackingField", Declared)
-            : use.Member as FieldInfo;
-        return field is not null && fields.Any(field.HasSameMetadataDefinitionAs)
-            && (use.Pushes == 0 || use.Verb is "ldflda" or "ldsflda" || !MachineFields.IsShareable(field.FieldType));
-    }
-
-    // The roots are listed again, because subclasses of one base class reach each other's overrides.
-    private static ulong Identify(ReachableCode code)
-    {
-        IEnumerable<string> parts = code.Methods.Select(TextOf)
-            .Concat(code.Roots.Select(static root => $"root {TextOf(DefinitionOf(root))}"))
-            .Concat(ShapesOf(FieldsReadBy(code).Select(static field => field.FieldType), []));
-        return Fnv.Hash(string.Join('\n', parts.Distinct().Order(StringComparer.Ordinal)));
-    }
-
-    /// <summary>The declarations of these types and their parts, on which a serializer or the cast of an enum depends.</summary>
-    private static IEnumerable<string> ShapesOf(IEnumerable<Type> types, HashSet<Type> seen) =>
-        from type in types.SelectMany(ApplicationTypes.Flatten)
-        where IsOfApplication(type) && !type.IsGenericParameter && seen.Add(type)
-        let fields = type.GetFields(Declared).OrderBy(static field => field.MetadataToken)
-        from shape in ShapesOf(fields.Select(static field => field.FieldType).Append(type.BaseType ?? type), seen)
-            .Append($"{type.Name}: {string.Join(' ', fields.Select(DeclarationOf))}")
-        select shape;
-
-    private static string DeclarationOf(FieldInfo field) =>
-        FormattableString.Invariant($"{field.Name} {(field.IsLiteral ? field.GetRawConstantValue() : NameOf(field.FieldType))}");
+    private static bool EndsStatement(Instruction last) =>
+        last.Pushes == 0 && last.Code.FlowControl is not (FlowControl.Branch or FlowControl.Meta);
 
     private static string NameOf(Type type) => type.HasElementType
         ? $"{NameOf(type.GetElementType()!)}[]"
         : $"{type.Name}{string.Concat(type.GenericTypeArguments.Select(argument => $"<{NameOf(argument)}>"))}";
 
-    private static string TextOf(MethodBase method)
+    private static IEnumerable<MethodBase> MethodsOf(Type type) =>
+    [
+        .. type.GetMethods(ReachableCode.Declared),
+        .. type.GetConstructors(ReachableCode.Declared),
+        .. type.GetNestedTypes(ReachableCode.Declared).Where(static nested => nested.Name.StartsWith('<')).SelectMany(MethodsOf),
+    ];
+
+    private ulong? Identify(IEnumerable<MethodInfo> roots) => Inspection.Attempt<ulong?>(() =>
     {
-        List<Instruction> code = Instruction.AllOf(method);
+        Add(roots);
+        ReadAll();
+        return Fnv.Hash(Ordinals().Replace(string.Join('\n', _parts), string.Empty));
+    });
+
+    private void Add(IEnumerable<MemberInfo> members)
+    {
+        foreach (MemberInfo member in members.Where(member => _seen.Count < MaxParts && _seen.Add(member)))
+        {
+            _unread.Enqueue(member);
+        }
+    }
+
+    private void ReadAll()
+    {
+        while (_unread.TryDequeue(out MemberInfo? member))
+        {
+            Type? owner = member.DeclaringType is { IsArray: false } own && ReachableCode.IsOfApplication(own) ? own : null;
+            if (member is Type type)
+            {
+                ReadShape(type);
+            }
+            else if (member is MethodBase method && owner is not null)
+            {
+                Read(method, Instruction.AllOf(method));
+                Add(OthersBehind(method, owner));
+            }
+            else if (member is FieldInfo field && owner is { Name: not ['<', ..] })
+            {
+                // The compiler's own classes hold only local variables and cached lambdas.
+                ReadField(field, owner);
+            }
+        }
+    }
+
+    private IEnumerable<MethodBase> OthersBehind(MethodBase method, Type owner) =>
+        method.IsConstructor && owner.Name.StartsWith('<') ? MethodsOf(owner)
+        : !method.IsVirtual || method.IsFinal ? []
+        : (owner.IsAssignableFrom(machine) ? ReachableCode.WithBases(machine) : ApplicationTypes.TypesIn(owner.Assembly))
+            .Where(owner.IsAssignableFrom).SelectMany(MethodsOf)
+            .Where(other => other.IsVirtual && other.Name.Split('.')[^1] == method.Name);
+
+    private static string DeclarationOf(FieldInfo field) =>
+        FormattableString.Invariant($"{field.Name} {(field.IsLiteral ? field.GetRawConstantValue() : NameOf(field.FieldType))}");
+
+    /// <summary>A serializer or <c>ToString</c> sees a type's members and names, and a cast sees the numbers of an enum.</summary>
+    private void ReadShape(Type type)
+    {
+        Add(type.HasElementType ? [type.GetElementType()!] : type.GenericTypeArguments);
+        if (!type.HasElementType && ReachableCode.IsOfApplication(type))
+        {
+            FieldInfo[] fields = [.. type.GetFields(ReachableCode.Declared).OrderBy(static field => field.MetadataToken)];
+            _parts.Add($"{type.Name}: {string.Join(' ', fields.Select(DeclarationOf))}");
+            Add(fields.Select(static field => field.FieldType).Append(type.BaseType ?? type));
+        }
+    }
+
+    /// <summary>Adds the statements that use a hash field, and the initializer of a constant.</summary>
+    private void ReadField(FieldInfo field, Type owner)
+    {
+        Add([field.FieldType]);
+        bool holdsHash = IsUnsigned(ApplicationTypes.Flatten(field.FieldType).Last()) || !isState(field);
+        bool isConstant = field is { IsStatic: true, IsInitOnly: true };
+        IEnumerable<Type> types = owner.IsAssignableFrom(machine) ? ReachableCode.WithBases(machine) : [owner];
+        foreach (MethodBase method in types.SelectMany(MethodsOf).Where(method => holdsHash || (isConstant && method is ConstructorInfo)))
+        {
+            List<Instruction> code = Instruction.AllOf(method);
+            for (int start = 0, end = 0; end < code.Count; end++)
+            {
+                if (EndsStatement(code[end]))
+                {
+                    List<Instruction> statement = code[start..(start = end + 1)];
+                    if (statement.Exists(instruction => Uses(instruction.Member, field)))
+                    {
+                        Read(method, statement);
+                        Add(code.Select(static one => one.Member).OfType<MethodInfo>().Where(static m => IsUnsigned(m.ReturnType)));
+                    }
+                }
+            }
+        }
+    }
+
+    private void Read(MethodBase method, List<Instruction> code)
+    {
         byte[] il = method.GetMethodBody()?.GetILAsByteArray() ?? [];
         Type[] ofType = method.DeclaringType!.GetGenericArguments(), ofMethod = method.IsGenericMethod ? method.GetGenericArguments() : [];
-        IEnumerable<string> text = code.Where(static one => one.Code != OpCodes.Nop).Select(one => $"{one.Code.Name} {OperandOf(one)}");
-        return Ordinals().Replace(string.Join(' ', text), string.Empty);
+        _parts.Add(string.Join(' ', code.Where(static one => one.Code != OpCodes.Nop).Select(one => $"{one.Code.Name} {OperandOf(one)}")));
+        Add(code.Select(static instruction => instruction.Member).OfType<MemberInfo>());
 
         string OperandOf(Instruction instruction) => instruction.Code.OperandType switch
         {
@@ -126,7 +170,7 @@ internal static partial class HashFunction
 
             // The application may move its members to other classes.
             _ when instruction.Member is { DeclaringType: { } owner } member =>
-                IsOfApplication(owner) ? member.Name : $"{NameOf(owner)}.{member.Name}",
+                ReachableCode.IsOfApplication(owner) ? member.Name : $"{NameOf(owner)}.{member.Name}",
             _ => instruction.Number.ToString(CultureInfo.InvariantCulture),
         };
     }

@@ -22,7 +22,9 @@ internal sealed class ReachableCode
     ];
 
     private readonly Type _machine;
+    private readonly MethodBase[] _roots;
     private readonly List<(FieldInfo Field, MethodBase Target)> _delegates;
+    private readonly HashSet<(Module, int)> _seen = [];
     private readonly HashSet<(Module, int)> _used = [];
     private readonly HashSet<(Module, int)> _written = [];
     private readonly HashSet<(Module, int)> _assigned = [];
@@ -37,18 +39,13 @@ internal sealed class ReachableCode
     /// <param name="delegates">Code that uses one of these fields counts as calling its target.</param>
     public ReachableCode(Type machine, IEnumerable<MethodBase> roots, List<(FieldInfo Field, MethodBase Target)>? delegates = null)
     {
-        (_machine, Roots, _delegates) = (machine, [.. roots], delegates ?? []);
-        Add(Roots);
+        (_machine, _roots, _delegates) = (machine, [.. roots], delegates ?? []);
+        Add(_roots);
         while (_unread.TryPop(out MethodBase? method))
         {
             Read(method);
         }
     }
-
-    public MethodBase[] Roots { get; }
-
-    /// <summary>The application's methods that it consists of, without their type arguments.</summary>
-    public HashSet<MethodBase> Methods { get; } = [];
 
     /// <summary>Those of the state machine, and the application's static ones. Nothing else leads to what outlives a call.</summary>
     public HashSet<FieldInfo> Fields { get; } = [];
@@ -56,7 +53,7 @@ internal sealed class ReachableCode
     public bool UsesThreads { get; private set; }
 
     public DataFlow Flow =>
-        field ??= new(Roots, member => member is MethodBase called ? [called, .. OverridesOf(called)] : TargetsIn(member));
+        field ??= new(_roots, member => member is MethodBase called ? [called, .. OverridesOf(called)] : TargetsIn(member));
 
     /// <summary>The application's types that it asks a service provider for.</summary>
     public IEnumerable<Type> Services => _called
@@ -80,7 +77,7 @@ internal sealed class ReachableCode
     public static IEnumerable<MethodBase> MethodsOf(Type type) =>
         WithBases(type).Where(IsOfApplication).SelectMany(static t => t.GetMembers(Declared)).OfType<MethodBase>();
 
-    public static MethodBase DefinitionOf(MethodBase method) => method.Module.ResolveMethod(method.MetadataToken)!;
+    public bool Includes(MethodBase method) => _seen.Contains((method.Module, method.MetadataToken));
 
     /// <summary>Whether it may read or assign the field, of whichever object.</summary>
     public bool Uses(FieldInfo field) => _used.Contains((field.Module, field.MetadataToken));
@@ -146,7 +143,7 @@ internal sealed class ReachableCode
     {
         foreach (MethodBase method in methods)
         {
-            if (method.DeclaringType is { IsArray: false } type && IsOfApplication(type) && Methods.Add(DefinitionOf(method)))
+            if (method.DeclaringType is { IsArray: false } type && IsOfApplication(type) && _seen.Add((method.Module, method.MetadataToken)))
             {
                 _unread.Push(method);
             }

@@ -14,8 +14,8 @@ namespace RaftActors.Internal.Members.FsmCaller.Typed;
 /// the application's code. The parts are kept apart, so that a deployment which makes one incomparable leaves the others checked.
 /// </summary>
 /// <param name="Numbers">Numbers and flags, with their types as the basis; zero if there are none.</param>
-/// <param name="Labels">Enums, with their definitions as the basis, and whether a string is null; zero if there is neither.</param>
-/// <param name="Words">The text of the strings that are one word.</param>
+/// <param name="Labels">Enums, with their definitions as the basis; words with a digit, such as "INV-0042"; whether a string is null.</param>
+/// <param name="Words">The other words, such as "Paid". They count only while the program's texts are unchanged.</param>
 internal readonly record struct Outcome(Witness Numbers, Witness Labels, ulong Words = 0)
 {
     private const int MaxWordLength = 64;
@@ -24,6 +24,7 @@ internal readonly record struct Outcome(Witness Numbers, Witness Labels, ulong W
     private const ulong StringKind = 7;
 
     private static readonly SearchValues<char> InWords = SearchValues.Create([.. Enumerable.Range('!', '~' - ' ').Select(c => (char)c)]);
+    private static readonly SearchValues<char> Digits = SearchValues.Create("0123456789");
     private static readonly ConcurrentDictionary<Type, (FieldInfo Field, Outcome Kind)[]> Fields = new();
     private static readonly ConcurrentDictionary<Type, ulong> CommandNames = new();
     private static readonly ConcurrentDictionary<Type, ulong> Enums = new();
@@ -40,10 +41,6 @@ internal readonly record struct Outcome(Witness Numbers, Witness Labels, ulong W
         Witness Named(Witness part) => part.Basis == 0 ? default : part with { Basis = Mix(part.Basis + name) };
     }
 
-    /// <summary>Hashes a string that is one word, such as "Paid" or "INV-0042". Any other may be a message, and gives zero.</summary>
-    public static ulong OfWord(string text) =>
-        text.Length is > 0 and <= MaxWordLength && !text.AsSpan().ContainsAnyExcept(InWords) ? Hash(text) : 0;
-
     private static ulong Hash(string text) => Mix(Fnv.Hash(text));
 
     private static Outcome OfValue<TResult>(TResult result, bool withFields) => result switch
@@ -56,11 +53,19 @@ internal readonly record struct Outcome(Witness Numbers, Witness Labels, ulong W
         decimal number => Number(4, OfDecimal(number)),
         ulong number => Number(1, number),
         uint or short or ushort or byte or sbyte or char => Number(1, OfInteger((IConvertible)result)),
-        string text => new(default, new(StringKind, 1), OfWord(text)),
+        string text => OfText(text),
         Enum value => new(default, new(Enums.GetOrAdd(value.GetType(), DefinitionOf), OfInteger(value))),
         not null when withFields => OfFields(result),
         _ => default,
     };
+
+    private static Outcome OfText(string text)
+    {
+        ulong word = text.Length is > 0 and <= MaxWordLength && !text.AsSpan().ContainsAnyExcept(InWords) ? Hash(text) : 0;
+        return word != 0 && text.AsSpan().ContainsAny(Digits)
+            ? new(default, new(StringKind, word))
+            : new(default, new(StringKind, 1), word);
+    }
 
     private static Outcome Number(ulong kind, ulong value) => new(new(kind, value), default);
 

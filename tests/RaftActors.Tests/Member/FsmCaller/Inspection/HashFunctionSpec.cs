@@ -12,15 +12,23 @@ public sealed class HashFunctionSpec
     [InlineData(typeof(Before.Summed), typeof(After.Summed))]
     [InlineData(typeof(Before.Bucketed), typeof(After.Bucketed))]
     [InlineData(typeof(Before.Chained), typeof(After.Chained))]
+    [InlineData(typeof(Before.Probed), typeof(After.Probed))]
+    [InlineData(typeof(Before.PerKey), typeof(After.PerKey))]
     [InlineData(typeof(Before.Written), typeof(After.Written))]
     public void Other_hash_function_must_not_be_comparable(Type before, Type after) => Assert.NotEqual(Of(before), Of(after));
 
     [Theory]
+    [InlineData(typeof(Bank), typeof(BankWithOtherFee))]
     [InlineData(typeof(Before.Tagged), typeof(After.Tagged))]
     [InlineData(typeof(Before.Keyed), typeof(After.Keyed))]
+    [InlineData(typeof(Before.Counted), typeof(After.Counted))]
     [InlineData(typeof(Before.Tracked), typeof(After.Tracked))]
     [InlineData(typeof(Before.Replying), typeof(After.Replying))]
     public void Other_logic_must_stay_comparable(Type before, Type after) => Assert.Equal(Of(before), Of(after));
+
+    [Fact]
+    public void Handlers_must_differ_if_a_static_constant_does() =>
+        Assert.NotEqual(HashFunction.OfHandlers(typeof(Before.Counted)), HashFunction.OfHandlers(typeof(After.Counted)));
 
     [Theory]
     [InlineData(10UL, false)]
@@ -39,6 +47,38 @@ public sealed class HashFunctionSpec
 
     internal sealed record Find(long Key) : IQuery<long>;
 
+    internal sealed record Deposit(int Account, long Amount);
+
+    /// <summary>The example of the manual.</summary>
+    internal sealed class Bank : IStateMachine<Deposit, long>
+    {
+        private const long Fee = 1;
+        private long _balance, _sum;
+
+        public long Apply(Deposit command)
+        {
+            _balance += command.Amount - Fee;                  // state: an edit here is reported if it changes the hash
+            _sum = (_sum * 31) + command.Account + _balance;   // a hash field: an edit here suspends the comparison
+            return _balance;
+        }
+
+        public ulong StateHash() => (ulong)(_sum ^ _balance);
+    }
+
+    internal sealed class BankWithOtherFee : IStateMachine<Deposit, long>
+    {
+        private long _balance, _sum;
+
+        public long Apply(Deposit command)
+        {
+            _balance += command.Amount - 2;
+            _sum = (_sum * 31) + command.Account + _balance;
+            return _balance;
+        }
+
+        public ulong StateHash() => (ulong)(_sum ^ _balance);
+    }
+
     internal static class Before
     {
         internal sealed class Summed : IStateMachine<Add, bool>
@@ -47,8 +87,7 @@ public sealed class HashFunctionSpec
 
             public bool Apply(Add command)
             {
-                long next = command.Amount * 31;
-                _sum += next;
+                _sum += command.Amount * 31;
                 return true;
             }
 
@@ -136,6 +175,54 @@ public sealed class HashFunctionSpec
             public ulong StateHash() => (ulong)_values.Values.Sum();
         }
 
+        internal sealed class Probed : IStateMachine<Add, bool>, IAnswer<Find, long>
+        {
+            private long _sum;
+
+            public bool Apply(Add command)
+            {
+                _sum += command.Amount * 31;
+                return true;
+            }
+
+            public long Answer(Find query) => (long)StateHash();
+
+            public ulong StateHash() => (ulong)_sum;
+        }
+
+        internal sealed class PerKey : IStateMachine<Add, bool>, IAnswer<Find, long>
+        {
+            private readonly Dictionary<long, ulong> _tags = [];
+
+            public bool Apply(Add command)
+            {
+                _tags[command.Amount] = (ulong)command.Amount * 31;
+                return true;
+            }
+
+            public long Answer(Find query) => (long)_tags[query.Key];
+
+            public ulong StateHash() => _tags.Values.Aggregate(0UL, (sum, tag) => sum ^ tag);
+        }
+
+        internal sealed class Counted : IStateMachine<Add, bool>, IAnswer<Find, long>
+        {
+            private static readonly decimal Fee = 31;
+            private long _count;
+            private long _sum;
+
+            public bool Apply(Add command)
+            {
+                _count += (long)Fee;
+                _sum += command.Amount;
+                return true;
+            }
+
+            public long Answer(Find query) => _count;
+
+            public ulong StateHash() => (ulong)(_count ^ _sum);
+        }
+
         internal sealed class Replying : IStateMachine
         {
             private long _count;
@@ -160,8 +247,7 @@ public sealed class HashFunctionSpec
 
             public bool Apply(Add command)
             {
-                long next = command.Amount * 33;
-                _sum += next;
+                _sum += command.Amount * 33;
                 return true;
             }
 
@@ -243,6 +329,54 @@ public sealed class HashFunctionSpec
             public long Answer(Find query) => _values.TryGetValue(query.Key, out long value) ? value : 0;
 
             public ulong StateHash() => (ulong)_values.Values.Sum();
+        }
+
+        internal sealed class Probed : IStateMachine<Add, bool>, IAnswer<Find, long>
+        {
+            private long _sum;
+
+            public bool Apply(Add command)
+            {
+                _sum += command.Amount * 33;
+                return true;
+            }
+
+            public long Answer(Find query) => (long)StateHash();
+
+            public ulong StateHash() => (ulong)_sum;
+        }
+
+        internal sealed class PerKey : IStateMachine<Add, bool>, IAnswer<Find, long>
+        {
+            private readonly Dictionary<long, ulong> _tags = [];
+
+            public bool Apply(Add command)
+            {
+                _tags[command.Amount] = (ulong)command.Amount * 33;
+                return true;
+            }
+
+            public long Answer(Find query) => (long)_tags[query.Key];
+
+            public ulong StateHash() => _tags.Values.Aggregate(0UL, (sum, tag) => sum ^ tag);
+        }
+
+        internal sealed class Counted : IStateMachine<Add, bool>, IAnswer<Find, long>
+        {
+            private static readonly decimal Fee = 33;
+            private long _count;
+            private long _sum;
+
+            public bool Apply(Add command)
+            {
+                _count += (long)Fee;
+                _sum += command.Amount;
+                return true;
+            }
+
+            public long Answer(Find query) => _count;
+
+            public ulong StateHash() => (ulong)(_count ^ _sum);
         }
 
         internal sealed class Replying : IStateMachine
