@@ -1,7 +1,5 @@
-using Akka.Actor;
 using Akka.Hosting;
 using RaftActors.Hosting.Testing;
-using RaftActors.Transport;
 
 namespace RaftActors.Hosting;
 

@@ -3,7 +3,6 @@ extern alias Journal;
 using System.Globalization;
 using Akka.Configuration;
 using RaftActors.Configuration;
-using RaftActors.Internal.Network.Remoting;
 using Journal::RaftActors.Journal;
 using RaftActors.Transport;
 

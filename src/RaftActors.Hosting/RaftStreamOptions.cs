@@ -1,4 +1,3 @@
-using System.Collections.Immutable;
 using RaftActors.Configuration;
 using RaftActors.Internal.Members.FsmCaller.Stores;
 

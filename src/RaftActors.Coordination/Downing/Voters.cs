@@ -1,5 +1,4 @@
 using Akka.Actor;
-using RaftActors.Configuration;
 using RaftActors.Internal.Configuration;
 
 namespace RaftActors.Coordination.Downing;

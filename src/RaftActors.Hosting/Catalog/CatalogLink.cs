@@ -19,7 +19,6 @@ using RaftActors.Internal.Members;
 using RaftActors.Internal.Members.FsmCaller.Stores;
 using RaftActors.Internal.Members.FsmCaller.Typed;
 using RaftActors.Internal.Operations.Requests;
-using RaftActors.Logs;
 
 namespace RaftActors.Hosting.Catalog;
 

@@ -2,7 +2,6 @@ using System.Collections.Concurrent;
 using System.Diagnostics.Metrics;
 using RaftActors.Internal.Diagnostics;
 using RaftActors.Internal.Members;
-using RaftActors.Logs;
 
 namespace RaftActors.Hosting.Leaders;
 

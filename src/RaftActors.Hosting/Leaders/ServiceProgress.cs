@@ -1,6 +1,5 @@
 using RaftActors.Internal.Diagnostics;
 using RaftActors.Internal.Scheduling;
-using RaftActors.Logs;
 
 namespace RaftActors.Hosting.Leaders;
 

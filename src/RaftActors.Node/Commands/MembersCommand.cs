@@ -1,7 +1,6 @@
 using System.CommandLine;
 using RaftActors.Internal.Diagnostics;
 using RaftActors.Protocol;
-using static RaftActors.Internal.Operations.Nodes.MembershipWords;
 
 namespace RaftActors.Node.Commands;
 

@@ -3,7 +3,6 @@ using Akka.Actor;
 using Akka.Configuration;
 using RaftActors.Configuration;
 using RaftActors.Internal.Diagnostics;
-using RaftActors.Internal.Members.Log.Databases;
 using RaftActors.Node.Migration;
 using RaftActors.Node.Records;
 using RaftActors.Node.Watching;

@@ -5,7 +5,6 @@ using Akka.Actor;
 using Akka.Configuration;
 using RaftActors.Configuration;
 using RaftActors.Databases;
-using RaftActors.Hosting;
 using RaftActors.Internal.Operations.Backup;
 using RaftActors.Journal;
 using RaftActors.Protocol;

@@ -2,6 +2,7 @@ using System.ComponentModel;
 using Akka.Configuration;
 using RaftActors.Features;
 using RaftActors.Internal.Configuration;
+using RaftActors.Internal.Scheduling;
 
 namespace RaftActors.Configuration;
 
@@ -363,6 +364,9 @@ public sealed record StreamSettings
     /// The longest that a client's request stays unanswered when there is nobody who could serve it: two elections in a row may fail.
     /// </summary>
     internal TimeSpan LongestSilence => ElectionTimeoutMax * 2;
+
+    internal TimeSpan RestartBackoffAfter(TimeSpan last) =>
+        last == TimeSpan.Zero ? RestartBackoffMin : Backoff.Doubled(last, RestartBackoffMax);
 
     internal bool AreSnapshotThresholdsAuto => _snapshotEveryEntries is null && _snapshotEveryBytes is null;
 

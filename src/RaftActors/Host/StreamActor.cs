@@ -17,7 +17,7 @@ namespace RaftActors.Internal.Host;
 /// after any other failure. Answers clients while there is no node.
 /// </summary>
 [LogCategory("RaftActors.Streams")]
-internal sealed partial class StreamActor : UntypedActor, IWithTimers
+internal sealed class StreamActor : UntypedActor, IWithTimers
 {
     private static readonly object RestartKey = new();
     private static readonly TimeSpan MachineCheckInterval = TimeSpan.FromMilliseconds(50);
@@ -41,6 +41,8 @@ internal sealed partial class StreamActor : UntypedActor, IWithTimers
     private bool _isNodeStarting;
     private bool _retries;
     private bool _lacksFiles;
+    private bool _isImporting;
+    private int _sessionsOpened;
     private int? _maxRemoteBytes;
 
     public StreamActor(StreamLink link, NodeEnvironment environment, IHostOperations operations)
@@ -54,6 +56,8 @@ internal sealed partial class StreamActor : UntypedActor, IWithTimers
     public ITimerScheduler Timers { get; set; } = null!;
 
     private TimeSpan Now => _environment.Clock.Now;
+
+    private AutomaticRebuild Rebuild => field ??= new(_link, _environment.Clock, Timers, _log);
 
     private bool MayRetry => _hasRun || _link.Definition.Catalog is not null;
 
@@ -141,10 +145,10 @@ internal sealed partial class StreamActor : UntypedActor, IWithTimers
                 OnStateMachineFailed(failed);
                 break;
             case StateLost lost:
-                OnStateLost(lost);
+                Rebuild.OnStateLost(lost);
                 break;
             case RebuildDue:
-                Rebuild();
+                Rebuild.OnDue();
                 break;
             case NodeRestarts:
                 (_restartsOnPurpose, _health) = (true, StreamHealth.Starting);
@@ -161,7 +165,7 @@ internal sealed partial class StreamActor : UntypedActor, IWithTimers
                 break;
             case RestartNode when _lacksFiles && !_link.Resources.Files.HasRoom:
                 // Hundreds of replicas may wait, and each attempt would read a journal and log an error.
-                Timers.StartSingleTimer(RestartKey, message, _wait = Longer(_wait));
+                Timers.StartSingleTimer(RestartKey, message, _wait = _link.Settings.RestartBackoffAfter(_wait));
                 break;
             case RestartNode when _link.Status.IsImportDue:
                 BeginImport();
@@ -324,7 +328,7 @@ internal sealed partial class StreamActor : UntypedActor, IWithTimers
         // Usually the node has done so itself; when it could not even be made, nobody else will.
         _link.Gate.Close(_node!, "the node has ended", RefusalCode.Stopping);
         _node = null;
-        CancelRebuild();
+        Rebuild.Cancel();
         _machine!.Stop();
         AwaitMachine();
     }
@@ -372,7 +376,7 @@ internal sealed partial class StreamActor : UntypedActor, IWithTimers
         }
 
         // The backoff is reset after a long enough run.
-        _wait = Longer(Now - _startedAt > _link.Settings.RestartBackoffMax * 2 ? TimeSpan.Zero : _wait);
+        _wait = _link.Settings.RestartBackoffAfter(Now - _startedAt > _link.Settings.RestartBackoffMax * 2 ? TimeSpan.Zero : _wait);
         if (_failure is null)
         {
             _health = StreamHealth.Starting;
@@ -382,9 +386,60 @@ internal sealed partial class StreamActor : UntypedActor, IWithTimers
         Timers.StartSingleTimer(RestartKey, new RestartNode(), _wait);
     }
 
-    private TimeSpan Longer(TimeSpan backoff) => backoff == TimeSpan.Zero
-        ? _link.Settings.RestartBackoffMin
-        : Backoff.Doubled(backoff, _link.Settings.RestartBackoffMax);
+    private void Open(PendingSession session)
+    {
+        if (_failure is not null || _link.Gate.IsStopping)
+        {
+            Answer(session);
+            return;
+        }
+
+        Context.ActorOf(SessionActor.Props(_link, _environment.Clock, session), $"session-{++_sessionsOpened}");
+    }
+
+    private void Take(SessionRequest request)
+    {
+        if (request.Refusal() is { } refusal)
+        {
+            Sender.Tell(refusal);
+            return;
+        }
+
+        _link.Gate.Submit(new ActorProposal(new Propose(request.ToControl(_link.Settings).Encode()), Sender, Self)
+        {
+            Kind = EntryKind.Session,
+            Deadline = Now + (request.Wait ?? _link.Settings.ClientTimeout),
+        });
+    }
+
+    /// <summary>Imports the file of a stream whose node has ended instead of founding it. The node then runs on the result.</summary>
+    private void BeginImport()
+    {
+        _isImporting = _isNodeStarting = true;
+        _ = Task.Run(() => _operations.ImportAsync(_link, _log), CancellationToken.None)
+            .PipeTo(Self, Self, static () => new ImportEnded(null), static failure => new ImportEnded(failure));
+    }
+
+    private void EndImport(Exception? failure)
+    {
+        (_isImporting, _link.Status.ImportProgress) = (false, null);
+        if (_link.Gate.IsStopping)
+        {
+            End();
+        }
+        else if (failure is null)
+        {
+            MakeNode();
+        }
+        else
+        {
+            // Others may have founded the stream before a retry, so that asks them again.
+            _link.Status.IsImportDue = false;
+            Exception cause = (failure as AggregateException)?.InnerException ?? failure;
+            OnNodeFailed(StorageTrouble.Say(cause).TrimEnd('.'), cause, isOfState: true);
+            EndOrRestart();
+        }
+    }
 
     private void End()
     {
