@@ -33,7 +33,8 @@ internal sealed partial class OnCall(Cluster cluster)
         await life;
     }
 
-    [GeneratedRegex(@"(?sm)^applying the entries (\d+) to .*because it may have been acknowledged")]
+    // A broken build stops at good commands too. The remedy for that is its rollback, not a skip.
+    [GeneratedRegex(@"(?sm)^applying the entries (\d+) to (?![^\n]*This build has a bug).*because it may have been acknowledged")]
     private static partial Regex UndecidedEntry();
 
     [GeneratedRegex(@"entry (?<1>\d+) \(Hang\)|died repeatedly while applying entry (?<1>\d+)")]
