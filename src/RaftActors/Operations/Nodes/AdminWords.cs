@@ -23,8 +23,8 @@ internal static class AdminWords
         where T : struct, INumberBase<T> => T.TryParse(word, NumberStyles.None, CultureInfo.InvariantCulture, out T number) ? number : null;
 
     /// <summary>The stream with this id, or else one with this name, which may consist of digits too.</summary>
-    public static RaftStream? FindStream(RaftStreams node, string word) =>
-        node.All.FirstOrDefault(s => s.Id.Value == Number<uint>(word)) ?? node.All.FirstOrDefault(s => s.Definition.Name == word);
+    public static RaftStream? FindStream(RaftStreams node, string word) => Number<uint>(word) is { } id
+        && node.TryGetStream(new StreamId(id), out RaftStream? found) ? found : node.All.FirstOrDefault(s => s.Definition.Name == word);
 
     /// <summary>The sender of a request, for the log: by its certificate's names if roles are set, and otherwise by its address.</summary>
     public static string Identify(RaftStreams node, Address? sender) =>
