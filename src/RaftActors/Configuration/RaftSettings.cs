@@ -62,6 +62,7 @@ public sealed class RaftSettings
         }
 
         MinFreeDiskSpace = root.Text("min-free-disk-space") == "auto" ? null : root.Size("min-free-disk-space", 0, 1L << 50, true);
+        Backup = BackupSettings.Read(merged.GetConfig("backup"));
         PublishCommits = root.Switch("publish-commits");
         BalanceLeaders = root.Switch("balance-leaders");
         CalendarClock = root.Text("clock").ToLowerInvariant() switch
@@ -140,6 +141,9 @@ public sealed class RaftSettings
 
     /// <summary><c>min-free-disk-space</c>; null for <c>auto</c>.</summary>
     internal long? MinFreeDiskSpace { get; }
+
+    /// <summary><c>backup</c>; null while it has no directory.</summary>
+    internal BackupSettings? Backup { get; }
 
     /// <summary><c>finalize</c>: true for <c>manual</c>.</summary>
     internal bool HoldsFinalization { get; }

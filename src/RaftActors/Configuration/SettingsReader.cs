@@ -42,6 +42,11 @@ internal sealed class SettingsReader(Config config, string section)
         return value > TimeSpan.Zero && value.TotalMilliseconds < int.MaxValue ? value : throw Bad(key, Allowed);
     }
 
+    public TimeSpan Duration(string key, TimeSpan min, TimeSpan max, string allowed) =>
+        Read(key, allowed, () => config.GetTimeSpan(key, null, allowInfinite: false)) is var value && value >= min && value <= max
+            ? value
+            : throw Bad(key, allowed);
+
     public TimeSpan DurationOrNone(string key)
     {
         const string Allowed = "must be 0 or a duration below 24 days, such as 150ms or 2s";
