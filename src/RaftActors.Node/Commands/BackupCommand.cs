@@ -1,10 +1,12 @@
 using System.CommandLine;
 using RaftActors.Internal.Operations.Backup;
+using RaftActors.Internal.Operations.PointInTime;
+using RaftActors.Node.Backups;
 using RaftActors.Protocol;
 
 namespace RaftActors.Node.Commands;
 
-/// <summary><c>raftactors backup</c>: writes streams of a running cluster to a file, or verifies such a file.</summary>
+/// <summary><c>raftactors backup</c>: writes streams of a running cluster to a file, verifies backups, or lists a backup folder.</summary>
 internal sealed class BackupCommand
 {
     private readonly Option<string?> _node = new("--node") { Description = "Any node, host:port. With --stream, one that runs it." };
@@ -13,19 +15,59 @@ internal sealed class BackupCommand
     private readonly Option<string?> _out = new("--out") { Description = "The file to write. It is replaced only by a complete backup." };
     private readonly Option<string[]> _verify = new("--verify")
     {
-        Description = "Check this backup, and list what it holds and lacks. Repeat it for files that belong together. Needs no node.",
+        Description = "Check this backup file or folder, and list what it holds and lacks. Repeat it for files that belong together.",
     };
 
     private readonly Option<string?> _config = new("--config") { Description = "Take TLS from this appsettings.json or HOCON file." };
     private readonly Option<double> _timeout = OptionRules.Timeout("Seconds that the node may be silent.", 30);
     private readonly Option<string> _system = OptionRules.SystemName();
+    private readonly FolderListing _folder = new();
 
     public static Command Create() => new BackupCommand().Build();
 
-    private static async Task<int> VerifyAsync(string[] paths, CancellationToken cancellationToken)
+    private Command Build()
+    {
+        OptionRules.MustBeAddresses(_node);
+        Command command = new("backup", "Write a running cluster to a file, verify backups, or list what a backup folder can restore.")
+        {
+            _node, _stream, _all, _out, _verify, _folder.List, _config, _system, _timeout,
+        };
+        Array.ForEach([.. _folder.Details, .. _folder.Formats], command.Add);
+        command.Validators.Add(result =>
+        {
+            bool Has(Option option) => result.GetResult(option) is { Implicit: false };
+            bool Names(Option option) => result.GetResult(option) is { Tokens: [_, ..] tokens } && tokens.All(t => t.Value.Length > 0);
+            bool writes = Has(_node) || Has(_all) || Has(_out);
+            bool isValid = Has(_folder.List) ? Names(_folder.List) && !writes && !Has(_verify)
+                : !_folder.Details.Any(Has) && (Has(_verify)
+                    ? Names(_verify) && !writes && !Has(_stream)
+                    : Names(_node) && Names(_out) && Has(_stream) != result.GetValue(_all));
+            if (!isValid)
+            {
+                result.AddError(
+                    "Give --node, --out and either --stream or --all-streams to write a backup, or only --verify FILE or FOLDER, "
+                    + "or --list FOLDER, perhaps with --around TIME and --stream.");
+            }
+        });
+        command.SetAction((parsed, token) => parsed.GetValue(_out) is null ? ReadAsync(parsed, token) : RunAsync(parsed, token));
+        return command;
+    }
+
+    /// <summary>Lists or verifies backups, which needs no node.</summary>
+    private async Task<int> ReadAsync(ParseResult parsed, CancellationToken cancellationToken)
     {
         try
         {
+            if (parsed.GetValue(_verify) is not [_, ..] paths)
+            {
+                return await _folder.ListAsync(parsed, parsed.GetValue(_stream), cancellationToken).ConfigureAwait(false);
+            }
+
+            if (FolderRestore.AreFolders(paths))
+            {
+                return await _folder.VerifyAsync(parsed, paths, cancellationToken).ConfigureAwait(false);
+            }
+
             using BackupOutput output = new("verifying", "verifying");
             return await BackupOutput.PrintAsync(await RaftBackup.VerifyAllAsync(paths, output, cancellationToken).ConfigureAwait(false))
                 .ConfigureAwait(false);
@@ -34,30 +76,6 @@ internal sealed class BackupCommand
         {
             return await BackupOutput.FailAsync(e).ConfigureAwait(false);
         }
-    }
-
-    private Command Build()
-    {
-        OptionRules.MustBeAddresses(_node);
-        Command command = new("backup", "Write one stream or all of a running cluster to a file, or verify such a file.")
-        {
-            _node, _stream, _all, _out, _verify, _config, _system, _timeout,
-        };
-        command.Validators.Add(result =>
-        {
-            bool Has(Option option) => result.GetResult(option) is { Implicit: false };
-            bool Names(Option option) => result.GetResult(option) is { Tokens: [_, ..] tokens } && tokens.All(t => t.Value.Length > 0);
-            bool isValid = Has(_verify)
-                ? Names(_verify) && !Has(_node) && !Has(_stream) && !Has(_all) && !Has(_out)
-                : Names(_node) && Names(_out) && Has(_stream) != result.GetValue(_all);
-            if (!isValid)
-            {
-                result.AddError("Give --node, --out and either --stream or --all-streams to write a backup, or only --verify FILE.");
-            }
-        });
-        command.SetAction((parsed, token) =>
-            parsed.GetValue(_verify) is [_, ..] paths ? VerifyAsync(paths, token) : RunAsync(parsed, token));
-        return command;
     }
 
     private async Task<int> RunAsync(ParseResult parsed, CancellationToken cancellationToken)

@@ -6,7 +6,9 @@ using Akka.Configuration;
 using RaftActors.Configuration;
 using RaftActors.Databases;
 using RaftActors.Internal.Operations.Backup;
+using RaftActors.Internal.Operations.PointInTime;
 using RaftActors.Journal;
+using RaftActors.Node.Backups;
 using RaftActors.Protocol;
 
 namespace RaftActors.Node.Commands;
@@ -24,7 +26,7 @@ internal static class RestoreCommand
 
     public static Command Create()
     {
-        Option<string[]> from = new("--from") { Description = "The backup. Repeat it for several, which may overlap.", Required = true };
+        Option<string[]> from = new("--from") { Description = "A backup folder or file. Repeat it for several.", Required = true };
         Option<string> config = new("--config") { Description = "The new node's appsettings.json or HOCON file.", Required = true };
         Option<uint?> nodeId = new("--node-id") { Description = "This node's id; overrides the file." };
         Option<string?> dataPath = new("--data-path") { Description = "This node's data folder; overrides Raft:DataPath." };
@@ -41,6 +43,7 @@ internal static class RestoreCommand
         {
             from, config, nodeId, dataPath, label, members, confirm,
         };
+        RestoreMoment moment = new(command, from);
         OptionRules.MustBe(
             members,
             "STREAM=ID,ID,.., such as stock=1,2,3",
@@ -52,7 +55,17 @@ internal static class RestoreCommand
                 Config node = await LoadAsync(parsed.GetValue(config)!, parsed.GetValue(nodeId), parsed.GetValue(dataPath), token)
                     .ConfigureAwait(false);
                 Request request = new(parsed.GetValue(from)!, parsed.GetValue(label), parsed.GetValue(members)!, parsed.GetValue(confirm));
-                return await RunAsync(node, request, token).ConfigureAwait(false);
+                if (!FolderRestore.AreFolders(request.Files))
+                {
+                    return await RunAsync(node, request, null, token).ConfigureAwait(false);
+                }
+
+                FolderRestore opened = await moment.OpenAsync(parsed, request.Files, new RaftSettings(node).Nodes.Count, token)
+                    .ConfigureAwait(false);
+                await using (opened.ConfigureAwait(false))
+                {
+                    return await RunAsync(node, request, opened, token).ConfigureAwait(false);
+                }
             }
             catch (BackupException e)
             {
@@ -123,22 +136,25 @@ internal static class RestoreCommand
         return options.ToConfig();
     }
 
-    private static async Task<int> RunAsync(Config config, Request request, CancellationToken cancellationToken)
+    private static async Task<int> RunAsync(Config config, Request request, FolderRestore? folder, CancellationToken cancellationToken)
     {
         RaftSettings settings = new(config);
 
         // Before the storage checks, which may create files.
-        RestorePlan plan = await VerifyAsync(request.Files, cancellationToken).ConfigureAwait(false);
-        BackupException? gaps = plan.WhyIncomplete();
-        if (gaps is not null && !await IsConfirmedAsync(gaps, request.Confirmation).ConfigureAwait(false))
+        RestorePlan plan = folder?.Plan ?? await VerifyAsync(request.Files, cancellationToken).ConfigureAwait(false);
+        string? words = (folder is null ? null : await RestoreMoment.AnnounceAsync(folder).ConfigureAwait(false))
+            ?? await AnnounceGapsAsync(plan).ConfigureAwait(false);
+        if (words is not null && words != request.Confirmation)
         {
+            await Console.Error.WriteLineAsync($"Nothing was changed. Add the missing files, or to continue: --confirm \"{words}\"")
+                .ConfigureAwait(false);
             return ExitCode.Usage;
         }
 
         RestoreOptions options = new()
         {
             Label = request.Label,
-            AllowIncomplete = gaps is not null,
+            AllowIncomplete = words is not null,
             StreamMembers = ReadMembers(request.Members, plan.Streams, settings),
         };
         using BackupOutput output = new("restoring", "checking the storage");
@@ -146,7 +162,7 @@ internal static class RestoreCommand
         IReadOnlyList<StreamBackup> streams;
         try
         {
-            streams = await NodeRestore.RunAsync((ExtendedActorSystem)system, request.Files, plan, options, output, cancellationToken)
+            streams = await NodeRestore.RunAsync((ExtendedActorSystem)system, () => Task.FromResult(plan), options, output, cancellationToken)
                 .ConfigureAwait(false);
         }
         finally
@@ -171,18 +187,17 @@ internal static class RestoreCommand
         return await BackupFile.VerifyAsync(files, output, token).ConfigureAwait(false);
     }
 
-    private static async Task<bool> IsConfirmedAsync(BackupException gaps, string? confirmation)
+    /// <summary>Names the streams that are missing, and returns the words that have to confirm that; null if none is.</summary>
+    private static async Task<string?> AnnounceGapsAsync(RestorePlan plan)
     {
-        string words = gaps.Missing.Count == 1 ? "restore without 1 stream" : $"restore without {gaps.Missing.Count} streams";
-        await BackupOutput.PrintAsync(gaps.Missing).ConfigureAwait(false);
-        await Console.Error.WriteLineAsync(gaps.Message).ConfigureAwait(false);
-        if (confirmation != words)
+        if (plan.WhyIncomplete() is not { } gaps)
         {
-            await Console.Error.WriteLineAsync($"Nothing was changed. Add the missing files, or to continue: --confirm \"{words}\"")
-                .ConfigureAwait(false);
+            return null;
         }
 
-        return confirmation == words;
+        await BackupOutput.PrintAsync(gaps.Missing).ConfigureAwait(false);
+        await Console.Error.WriteLineAsync(gaps.Message).ConfigureAwait(false);
+        return gaps.Missing.Count == 1 ? "restore without 1 stream" : $"restore without {gaps.Missing.Count} streams";
     }
 
     private static Dictionary<StreamId, ImmutableArray<Member>> ReadMembers(

@@ -49,9 +49,13 @@ public static class Epochs
     /// <param name="later">The later entry.</param>
     public static bool MayBeApart(LogIndex earlier, LogIndex later) => IsAfterGap(later) && later - earlier >= (Leap - 1) << IndexBits;
 
+    /// <summary>The index of the first entry of an epoch that begins with this term.</summary>
+    /// <param name="term">A term that <see cref="Begin"/> has returned.</param>
+    public static LogIndex IndexOf(Term term) => new(term.Value << IndexBits);
+
     /// <summary>The index of a term's first entry: after a gap if the term is the first of its epoch in this log.</summary>
     internal static LogIndex FirstIndex(Term term, EntryId last) =>
-        IsDue(term, last) ? LogIndex.Max(last.Index.Next, new LogIndex(term.Value << IndexBits)) : last.Index.Next;
+        IsDue(term, last) ? LogIndex.Max(last.Index.Next, IndexOf(term)) : last.Index.Next;
 
     /// <summary>The term has leapt, and the log has not followed yet.</summary>
     internal static bool IsDue(Term term, EntryId last) =>

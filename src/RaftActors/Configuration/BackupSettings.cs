@@ -19,7 +19,7 @@ internal sealed record BackupSettings(string Folder, TimeSpan Retention)
     public TimeSpan KeptFor => Retention + (WholeInterval / 4);
 
     /// <summary>The time after which data that a stream has deleted is in no file, as long as the cluster runs.</summary>
-    public TimeSpan ErasedAfter => KeptFor + WholeInterval + (3 * SeriesInterval);
+    public TimeSpan ErasedAfter => KeptFor + WholeInterval + (3 * SeriesInterval) + TimeSpan.FromMinutes(1);
 
     /// <summary>Null if no folder is set.</summary>
     /// <exception cref="RaftConfigurationException">A value is invalid.</exception>

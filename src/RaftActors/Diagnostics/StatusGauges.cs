@@ -34,6 +34,7 @@ internal sealed class StatusGauges
         AddFiles("open", "File descriptors that the process has open.", usage => usage.Open);
         AddFiles("limit", "File descriptors that the process may have open.", usage => usage.Limit);
 
+        AddForNodes("backup.age", "s", "The age of the oldest entry that the backup folder cannot restore.", BackupAges);
         Add("role", "{member}", "1 for the role that this member has, 0 for the others.", m => Roles(m.Status));
         Add("health", "{member}", "1 for the health that this member has, 0 for the others.", m => Healths(m.Status));
         Add("ready", "{member}", "1 when this member is running, is up to date and knows a leader.", s =>
@@ -148,6 +149,11 @@ internal sealed class StatusGauges
     private IEnumerable<(Tag Tag, NodeResources Resources)> Nodes() => _members()
         .Where(m => m.Resources is not null).DistinctBy(m => m.Resources)
         .Select(m => (new Tag(StreamContext.NodeTag, (long)m.Member.Self.Value), m.Resources!));
+
+    private IEnumerable<Measurement<long>> BackupAges() =>
+        from node in Nodes()
+        where node.Resources.Backups is not null
+        select new Measurement<long>((long)node.Resources.Backups!().Age.TotalSeconds, node.Tag);
 
     private IEnumerable<Measurement<long>> CountStreams() =>
         from node in _members().GroupBy(m => m.Member.Self)

@@ -11,10 +11,13 @@ public sealed class BackupException : RaftActorsException
     }
 
     /// <summary>The streams that an intact but incomplete backup lacks. Empty for every other failure.</summary>
-    public IReadOnlyList<MissingStream> Missing { get; private init; } = [];
+    public IReadOnlyList<MissingStream> Missing { get; internal init; } = [];
 
     /// <summary>The streams that an intact but incomplete backup holds. Empty for every other failure.</summary>
     public IReadOnlyList<StreamBackup> Streams { get; private init; } = [];
+
+    /// <summary>The file of a backup folder that cannot be used. Other files may hold the same.</summary>
+    internal string? File { get; init; }
 
     internal static BackupException Incomplete(IReadOnlyList<MissingStream> missing, IReadOnlyList<StreamBackup> held, string consequence)
     {

@@ -2,6 +2,7 @@ using System.IO.Pipelines;
 using Akka.Actor;
 using RaftActors.Internal.Host;
 using RaftActors.Internal.Operations.Backup;
+using RaftActors.Internal.Operations.PointInTime;
 
 namespace RaftActors;
 
@@ -69,7 +70,9 @@ public static class RaftBackup
     /// The streams get a new identity, so they never exchange entries or votes with the cluster that was backed up.
     /// </summary>
     /// <param name="system">An actor system whose configuration names the node's journal and snapshot store.</param>
-    /// <param name="paths">One or more backups, which are verified first. If a stream is in several, its newest copy is used.</param>
+    /// <param name="paths">
+    /// One or more backup files, or a backup folder. They are verified first. If a stream is in several files, its newest copy is used.
+    /// </param>
     /// <param name="options">The new cluster; null to take it from the configuration.</param>
     /// <param name="progress">Called after each megabyte or less that is written.</param>
     /// <param name="cancellationToken">Cancels the restore. The streams then refuse to start until the restore is repeated.</param>
@@ -85,8 +88,28 @@ public static class RaftBackup
     {
         ArgumentNullException.ThrowIfNull(system);
         string[] files = Files(paths);
-        return RunningRestores.Of(system).RunAsync(
-            () => NodeRestore.RunAsync((ExtendedActorSystem)system, files, verified: null, options ?? new(), progress, cancellationToken));
+        options ??= new();
+        return RunningRestores.Of(system).RunAsync(async () =>
+        {
+            if (!FolderRestore.AreFolders(files))
+            {
+                return options.Until is null
+                    ? await RunAsync(() => BackupFile.VerifyAsync(files, null, cancellationToken)).ConfigureAwait(false)
+                    : throw new BackupException($"{files[0]} is no backup folder, so it has no moment to choose with {nameof(options.Until)}.");
+            }
+
+            RestoreTarget target = new() { Until = options.Until?.ToUnixTimeMilliseconds(), History = options.History };
+            FolderRestore folder = await FolderRestore.OpenAsync(files, target, system.Scheduler.Now, null, cancellationToken).ConfigureAwait(false);
+            await using (folder.ConfigureAwait(false))
+            {
+                return folder.WhyGaps is { } gaps && !options.AllowIncomplete
+                    ? throw new BackupException($"{gaps} Nothing was restored.") { Missing = folder.Point.Gaps }
+                    : await RunAsync(() => Task.FromResult(folder.Plan)).ConfigureAwait(false);
+            }
+        });
+
+        Task<IReadOnlyList<StreamBackup>> RunAsync(Func<Task<RestorePlan>> verify) =>
+            NodeRestore.RunAsync((ExtendedActorSystem)system, verify, options, progress, cancellationToken);
     }
 
     private static string[] Files(IEnumerable<string> paths)

@@ -23,7 +23,7 @@ public sealed record RestoreOptions
 
     /// <summary>
     /// True to restore although streams are <see cref="BackupException.Missing"/>. A catalog no longer lists those, and a declared one
-    /// starts empty.
+    /// starts empty. A stream whose backup folder has a gap at the moment gets its last state before that gap, if there is one.
     /// </summary>
     public bool AllowIncomplete { get; init; }
 
@@ -31,4 +31,10 @@ public sealed record RestoreOptions
     /// Keeps apart clusters that are restored from the same file with the same node ids. Any text, the same on every node of one cluster.
     /// </summary>
     public string? Label { get; init; }
+
+    /// <summary>The moment to restore from a backup folder; null for its newest state.</summary>
+    public DateTimeOffset? Until { get; init; }
+
+    /// <summary>Which cluster to restore if a backup folder has several, by the name that <c>raftactors backup --list</c> shows.</summary>
+    public string? History { get; init; }
 }

@@ -18,6 +18,7 @@ using RaftActors.Internal.Network.Adapter;
 using RaftActors.Internal.Network.Frames;
 using RaftActors.Internal.Network.Remoting;
 using RaftActors.Internal.Operations.Backup;
+using RaftActors.Internal.Operations.Continuous;
 using RaftActors.Internal.Operations.Purge;
 using RaftActors.Internal.Operations.Requests;
 using RaftActors.Internal.Operations.State;
@@ -94,6 +95,7 @@ public sealed partial class RaftStreams : IExtension
             Builds = LocalBuilds.Of(system);
             (Backups, States, Purges) = (new BackupRequests(system, this), new StateCalls(this), new PurgeRequests(this));
             Environment.AskSnapshotStore = Backups.Pins.Guard(Environment.AskSnapshotStore);
+            ContinuousBackup = Settings.Backup is { } backup ? new ContinuousBackup(this, backup) : null;
             Supervisor = system.ActorOf(RaftSupervisor.Props(this, Environment, operations), "raft");
             _transport.Start(Supervisor);
             CoordinatedShutdown shutdown = CoordinatedShutdown.Get(system);
@@ -165,6 +167,7 @@ public sealed partial class RaftStreams : IExtension
         StreamLink link = new(definition, settings)
         {
             Resources = Environment.Resources,
+            BackupTail = ContinuousBackup?.NewTail(),
             MaxMessageBytes = Settings.Remoting.MaxMessageBytes,
             Quarantines = QuarantineWatch.Find(ActorSystem),
             OnLeaderless = definition.IsDeclared ? _rollout.OnLeaderless : null,
@@ -247,6 +250,9 @@ public sealed partial class RaftStreams : IExtension
 
     internal BackupRequests Backups { get; }
 
+    /// <summary>Null without a backup folder.</summary>
+    internal ContinuousBackup? ContinuousBackup { get; }
+
     internal StateCalls States { get; }
 
     internal PurgeRequests Purges { get; }
@@ -273,6 +279,7 @@ public sealed partial class RaftStreams : IExtension
         RaftStream stream = new(link, _clock);
         _members[(link.Id, link.Self)] = stream;
         _streams.TryAdd(link.Id, stream);
+        ContinuousBackup?.Add(stream);
         Environment.Absent.Remove(link.Definition.Name ?? $"{link.Id}");
     }
 
@@ -397,7 +404,12 @@ public sealed partial class RaftStreams : IExtension
         return stopped;
     }
 
-    private Task<Done> StopLastStreams() => StopForShutdown(last: true);
+    private async Task<Done> StopLastStreams()
+    {
+        await StopForShutdown(last: true).ConfigureAwait(false);
+        await (ContinuousBackup?.StopAsync() ?? Task.CompletedTask).ConfigureAwait(false);
+        return Done.Instance;
+    }
 
     private async Task<Done> StopForShutdown(bool last)
     {

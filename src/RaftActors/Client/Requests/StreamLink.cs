@@ -19,6 +19,9 @@ internal sealed class StreamLink : StreamContext
     /// <summary>Those of its node.</summary>
     public NodeResources Resources { get; init; } = new();
 
+    /// <summary>Null on a node without a backup folder.</summary>
+    public BackupTail? BackupTail { get; init; }
+
     public QuarantineWatch? Quarantines { get; init; }
 
     /// <summary>Called again and again once the member has had no leader for an election timeout.</summary>

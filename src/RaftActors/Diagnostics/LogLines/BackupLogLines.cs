@@ -18,6 +18,23 @@ internal static class BackupLogLines
             "Stream {Stream} node {Node}: restored a backup up to index {Index}, with {Membership} and the new identity {Identity}",
             backup.Id, node, backup.LastIndex, membership, membership.Identity);
 
+    public static void FolderFails(ILoggingAdapter log, string folder, string reason) =>
+        log.Event(504).Warning("Backups to {Folder} fail, and are retried: {Reason}", folder, reason);
+
+    public static void FolderWorks(ILoggingAdapter log, string folder) => log.Event(505).Info("Backups are written to {Folder}", folder);
+
+    public static void Gap(ILoggingAdapter log, string stream, long after, long last) =>
+        log.Event(506).Warning(
+            "Stream {Stream}: the backup folder has a gap, because this node no longer has the entries {First} to {Last}. "
+            + "A new whole backup follows",
+            stream, after + 1, last);
+
+    public static void FileLost(ILoggingAdapter log, string path) =>
+        log.Event(507).Warning("{Path} has lost files, which may leave a gap. New whole backups follow", path);
+
+    public static void NotExpired(ILoggingAdapter log, string folder, string reason) =>
+        log.Event(508).Warning("Expired files in {Folder} were not deleted: {Reason}", folder, reason);
+
     public static void NodeLeftOut(ILoggingAdapter log, NodeId node, string reason) =>
         log.Event(750).Warning("A backup continues without node {Node}, and lacks any stream that only it runs: {Reason}", node, reason);
 }

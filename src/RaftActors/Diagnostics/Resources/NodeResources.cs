@@ -21,6 +21,9 @@ internal sealed class NodeResources
 
     public OpenFiles Files { get; set; } = new(static () => null);
 
+    /// <summary>Null without a backup folder. The age is that of the oldest entry that the folder cannot restore.</summary>
+    public Func<(TimeSpan Age, string? Problem)>? Backups { get; set; }
+
     public DiskSpeed Speed { get; } = new();
 
     /// <summary>The worst of the disks that writes need.</summary>

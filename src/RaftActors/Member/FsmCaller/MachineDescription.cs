@@ -1,6 +1,8 @@
 using System.Text;
 using System.Text.Unicode;
+using RaftActors.Features.Commands;
 using RaftActors.Features.Machines;
+using RaftActors.Internal.Client.Codecs;
 using RaftActors.Internal.Members.FsmCaller.Typed;
 
 namespace RaftActors.Internal.Members.FsmCaller;
@@ -45,7 +47,7 @@ internal static class MachineDescription
             IsTimed = typed is { IsTimed: true },
             Schema = typed?.Finalized.Schema.Bytes ?? [],
             Class = typed?.MachineType ?? machine.GetType(),
-            Render = entry => Render(entry, typed),
+            Render = entry => Render(entry, typed is not null),
         };
     }
 
@@ -59,11 +61,18 @@ internal static class MachineDescription
         select pair.Second.DeclaringType!.Assembly != contract.Assembly).Contains(true);
 
     /// <summary>An entry for an operator to read: decoded, as text, or in hexadecimal.</summary>
-    private static string Render(ReadOnlyMemory<byte> entry, ITypedMachine? typed)
+    public static string Render(ReadOnlyMemory<byte> entry, bool isTyped)
     {
         ReadOnlySpan<byte> start = entry.Span[..Math.Min(entry.Length, MaxShown * 4)];
         bool isText = Utf8.IsValid(entry.Span) && !start.ContainsAnyInRange((byte)0, (byte)8);
-        string text = typed?.Render(entry) ?? (isText ? Encoding.UTF8.GetString(start) : $"0x{Convert.ToHexString(start)}");
+        string text = isTyped ? RenderTyped(entry) : isText ? Encoding.UTF8.GetString(start) : $"0x{Convert.ToHexString(start)}";
         return text.Length <= MaxShown ? text : $"{text[..MaxShown]}... ({entry.Length} bytes in all)";
+    }
+
+    private static string RenderTyped(ReadOnlyMemory<byte> entry)
+    {
+        CommandEnvelope? envelope = CommandEnvelope.TryRead(entry);
+        string text = ObjectCodec.Describe(CommandVersion.Unwrap(envelope?.Command ?? entry).Span);
+        return envelope is { Kind: EnvelopeKind.Timer, Key: var key } ? $"{text} (fired by the timer '{key}')" : text;
     }
 }

@@ -48,6 +48,7 @@ internal sealed class NodeActor : UntypedActor, IWithTimers, INode
     private readonly FeatureHost _features;
     private readonly MemberHealth _health;
     private readonly SessionTime _sessionTime;
+    private readonly BackupFeed _backups;
 
     /// <summary>Null when the node has started.</summary>
     private NodeStart? _start;
@@ -85,6 +86,7 @@ internal sealed class NodeActor : UntypedActor, IWithTimers, INode
         LocalBuilds builds = LocalBuilds.Of(Context.System);
         FeaturePorts ports = new(Self, stateMachine, _children.Snapshots, channels, applying, _health, snapshots, held, builds, storage);
         _features = new FeatureHost(this, environment, machine, ports);
+        _backups = new BackupFeed(this, clock, _health, machine, _features);
         ReplaySource replay = new(this, stateMachine, journalReads, snapshots, storage);
         _storage = new NodeStorage(this, _children, writes, journalReads, snapshots, _features, replay, environment);
 
@@ -215,6 +217,7 @@ internal sealed class NodeActor : UntypedActor, IWithTimers, INode
             _requests.AfterMessage();
             _peers.Heartbeats.Publish();
             _features.AfterMessage();
+            _backups.AfterMessage();
             if (_features.RestartReason is { } reason && !IsEnding)
             {
                 Restart(reason);
@@ -409,6 +412,7 @@ internal sealed class NodeActor : UntypedActor, IWithTimers, INode
             case Effect.Commit commit:
                 _health.OnCommit();
                 _apply.OnCommit(commit);
+                Link.BackupTail?.Add(commit);
                 break;
             case Effect.StartTimer or Effect.StopTimer or Effect.BeginVoteRound or Effect.EndVoteRound:
                 _children.Election.Tell(effect);

@@ -223,6 +223,9 @@ internal sealed class NodeRequests(
             case PendingEntryRead entry:
                 journalReads.Take(entry);
                 break;
+            case PendingLogPage page:
+                journalReads.Take(page);
+                break;
             case PendingSnapshot snapshot:
                 snapshots.Take(snapshot);
                 break;

@@ -61,19 +61,8 @@ internal static class BackupFile
 
     /// <summary>Reads and checks whole files.</summary>
     /// <exception cref="BackupException">A file cannot be read, is no backup, or is truncated or damaged.</exception>
-    public static async Task<RestorePlan> VerifyAsync(string[] paths, IProgress<BackupProgress>? progress, CancellationToken cancellation)
-    {
-        List<(List<HeldStream>, BackupGaps)> files = [];
-        foreach (string path in paths)
-        {
-            files.Add(await ReadAsync(path, progress, ScanAsync).ConfigureAwait(false));
-        }
-
-        return new RestorePlan(files);
-
-        async Task<(List<HeldStream>, BackupGaps)> ScanAsync(BackupReader reader) =>
-            (await StreamScan.ReadAllAsync(reader, null, cancellation).ConfigureAwait(false), reader.Gaps);
-    }
+    public static Task<RestorePlan> VerifyAsync(string[] paths, IProgress<BackupProgress>? progress, CancellationToken cancellation) =>
+        RestorePlan.VerifyAsync([.. paths.Select<string, BackupInput>(path => (to, read) => ReadAsync(path, to, read))], progress, cancellation);
 
     /// <exception cref="BackupException">The file cannot be read.</exception>
     public static async Task<T> ReadAsync<T>(string path, IProgress<BackupProgress>? progress, Func<BackupReader, Task<T>> read)

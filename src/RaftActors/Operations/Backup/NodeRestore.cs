@@ -17,8 +17,7 @@ internal static class NodeRestore
 {
     public static async Task<IReadOnlyList<StreamBackup>> RunAsync(
         ExtendedActorSystem system,
-        string[] paths,
-        RestorePlan? verified,
+        Func<Task<RestorePlan>> verify,
         RestoreOptions options,
         IProgress<BackupProgress>? progress,
         CancellationToken token)
@@ -36,7 +35,7 @@ internal static class NodeRestore
         ILoggingAdapter log = Logging.GetLogger(system, typeof(RaftBackup));
         try
         {
-            RestorePlan plan = verified ?? await BackupFile.VerifyAsync(paths, null, token).ConfigureAwait(false);
+            RestorePlan plan = await verify().ConfigureAwait(false);
             RestoredCluster cluster = new(plan, node, settings, options);
             foreach ((StreamBackup backup, StreamMembership membership) in cluster.Streams.Where(s => s.Membership.Find(node) is not null))
             {
@@ -50,7 +49,7 @@ internal static class NodeRestore
             ExtensionSetup.CheckReplayFilter(system, settings, log);
             await databases.PrepareAsync(token).ConfigureAwait(false);
             Dictionary<StreamId, StreamRestore> free = await FindFreeAsync(system, settings, node, streams, token).ConfigureAwait(false);
-            await WriteAsync(paths, cluster.Catalogs, free, progress, token).ConfigureAwait(false);
+            await WriteAsync(plan.Inputs, cluster.Catalogs, free, progress, token).ConfigureAwait(false);
         }
         catch (Exception e)
             when (e is SnapshotUnusableException or (RaftActorsException and not (BackupException or RaftConfigurationException)))
@@ -117,7 +116,7 @@ internal static class NodeRestore
 
     // All streams are marked before the first is filled, and released after the last: none may start empty beside restored ones.
     private static async Task WriteAsync(
-        string[] paths,
+        IEnumerable<BackupInput> inputs,
         IEnumerable<RestoredCatalog> catalogs,
         Dictionary<StreamId, StreamRestore> streams,
         IProgress<BackupProgress>? progress,
@@ -131,9 +130,9 @@ internal static class NodeRestore
                 .ConfigureAwait(false);
         }
 
-        foreach (string path in paths)
+        foreach (BackupInput input in inputs)
         {
-            await BackupFile.ReadAsync(path, progress, FillAsync).ConfigureAwait(false);
+            await input(progress, FillAsync).ConfigureAwait(false);
         }
 
         await Task.WhenAll(open.Count == 0 ? streams.Values.Select(s => s.FinishAsync()) : throw Changed()).ConfigureAwait(false);

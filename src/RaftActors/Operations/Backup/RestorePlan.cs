@@ -57,6 +57,28 @@ internal sealed class RestorePlan
     /// <summary>Each lists only streams of <see cref="Streams"/>. A catalog that is missing is made up from its streams.</summary>
     public IReadOnlyList<HeldStream> Catalogs => _catalogs;
 
+    /// <summary>Where the streams are.</summary>
+    public IReadOnlyList<BackupInput> Inputs { get; private init; } = [];
+
+    /// <summary>Reads and checks whole backups.</summary>
+    /// <exception cref="BackupException">One cannot be read, is no backup, or is truncated or damaged.</exception>
+    public static async Task<RestorePlan> VerifyAsync(BackupInput[] inputs, IProgress<BackupProgress>? progress, CancellationToken token)
+    {
+        List<(List<HeldStream>, BackupGaps)> files = [];
+        foreach (BackupInput input in inputs)
+        {
+            await input(progress, ScanAsync).ConfigureAwait(false);
+        }
+
+        return new RestorePlan(files) { Inputs = inputs };
+
+        async Task<BackupReader> ScanAsync(BackupReader reader)
+        {
+            files.Add((await StreamScan.ReadAllAsync(reader, null, token).ConfigureAwait(false), reader.Gaps));
+            return reader;
+        }
+    }
+
     public BackupException? WhyIncomplete() =>
         Missing.Count == 0 ? null : BackupException.Incomplete(Missing, Streams, "The other streams are intact.");
 

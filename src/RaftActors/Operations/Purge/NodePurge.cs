@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using System.Globalization;
 using Akka.Actor;
 using Akka.Event;
 using RaftActors.Internal.Diagnostics.LogLines;
@@ -130,6 +131,7 @@ internal sealed class NodePurge(RaftStreams node, NodePurge.Step step, string on
             found.Add(new("the snapshot store", "old snapshots get deleted, and their bytes are up to its plugin") { IsOutOfReach = true });
         }
 
+        found.AddRange(InBackupFolder());
         HashSet<string> running = [.. node.Ordered.Select(member => PersistenceIds.Of(member.Id, member.NodeId))];
         found.AddRange(
             from id in await (journal?.ReadAsync() ?? Task.FromResult<string[]>([])).ConfigureAwait(false)
@@ -141,6 +143,29 @@ internal sealed class NodePurge(RaftStreams node, NodePurge.Step step, string on
             .Select(folder => new Finding($"folder {folder}", "it was set aside, and is never changed. Delete it if nobody needs it"))
             .ToArray()).ConfigureAwait(false));
         return [.. found];
+    }
+
+    private IEnumerable<Finding> InBackupFolder()
+    {
+        if (node is not { ContinuousBackup: { } backups, Settings.Backup: { } settings })
+        {
+            yield break;
+        }
+
+        string until = (node.Environment.Clock.Date + settings.ErasedAfter).UtcDateTime.ToString("yyyy-MM-dd HH:mm", CultureInfo.InvariantCulture);
+        yield return new($"the backup folder {settings.Folder}", $"its files keep the data until {until} UTC, if the backups go on working")
+        {
+            IsOutOfReach = true,
+        };
+        foreach (string foreign in backups.ForeignFolders)
+        {
+            yield return new(
+                $"folder {Path.Combine(settings.Folder, foreign)}",
+                "it has the backups of an earlier or another cluster, which never expire. Delete it if nobody needs it")
+            {
+                IsOutOfReach = true,
+            };
+        }
     }
 
     /// <summary>Returns the reason for a failure, or an empty text.</summary>

@@ -86,7 +86,4 @@ internal interface ITypedMachine
 
     /// <summary>Runs the handler and encodes its answer in that form. Apart from the handler, it is thread-safe.</summary>
     byte[] Answer(object query, ReadOnlySpan<byte> encoded, FinalizedForm? form);
-
-    /// <summary>The command in readable form. Thread-safe.</summary>
-    string Render(ReadOnlyMemory<byte> command);
 }

@@ -171,13 +171,6 @@ internal sealed class TypedStateMachine<TCommand, TResult> : IStateMachine, ITyp
 
     public string? WhyUnhandled(ReadOnlyMemory<byte> command) => _codec.WhyUnhandled(command);
 
-    public string Render(ReadOnlyMemory<byte> command)
-    {
-        CommandEnvelope? envelope = CommandEnvelope.TryRead(command);
-        string text = ObjectCodec.Describe(CommandVersion.Unwrap(envelope?.Command ?? command).Span);
-        return envelope is { Kind: EnvelopeKind.Timer, Key: var key } ? $"{text} (fired by the timer '{key}')" : text;
-    }
-
     public ReadOnlyMemory<byte> Query(ReadOnlyMemory<byte> query)
     {
         try

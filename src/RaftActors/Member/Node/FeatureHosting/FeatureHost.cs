@@ -39,6 +39,8 @@ internal sealed class FeatureHost(INode node, NodeEnvironment environment, Machi
     /// <summary>The log skips an entry that the state machine was already given.</summary>
     public bool HasLateSkip => Core.Get<Features.Skips.SkippedEntries>().AwaitsCommit;
 
+    public int EffectiveVersion => _rules.Applied.Version;
+
     public CommandAdmission Admission => Core.Admission;
 
     public Conditions Conditions => new(

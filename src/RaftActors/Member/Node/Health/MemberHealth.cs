@@ -26,6 +26,7 @@ internal sealed class MemberHealth(INode node, Applying applying, DiskWatch disk
         member => member.UnreadableStorage(),
         member => member.Degraded(),
         member => member.Uncompared(),
+        member => member.NotBackedUp(),
     ];
 
     private StreamHealth _logged = StreamHealth.Healthy;
@@ -45,6 +46,9 @@ internal sealed class MemberHealth(INode node, Applying applying, DiskWatch disk
 
     /// <summary>What the replicated features have to say about a member that serves; null for nothing.</summary>
     public Func<string?> Warnings { get; set; } = static () => null;
+
+    /// <summary>It has a leader, and applies what that has committed.</summary>
+    public bool IsUpToDate => !node.Core.Leader.IsNone && _hasCaughtUp && !IsFarBehind && applying.Failure is null;
 
     private bool IsFarBehind =>
         node.Core.Role != Role.Leader && (node.Core.IsJoining || _leaderHad - node.Core.AppliedIndex > node.Link.Settings.CatchUpMargin);
@@ -234,6 +238,9 @@ internal sealed class MemberHealth(INode node, Applying applying, DiskWatch disk
         (IsFarBehind || !_hasCaughtUp ? WhyBehind() : applying.WhyUnchecked) is { } why ? (StreamHealth.CatchingUp, why) : null;
 
     private Finding? Uncompared() => applying.WhyUncompared is { } why ? (StreamHealth.Degraded, why) : null;
+
+    private Finding? NotBackedUp() =>
+        node.Link.Definition.IsDeclared && node.Link.Resources.Backups?.Invoke().Problem is { } why ? (StreamHealth.Degraded, why) : null;
 
     private Finding? SlowDisk() => disk.WhySlow is { } why ? (StreamHealth.SlowDisk, why) : null;
 

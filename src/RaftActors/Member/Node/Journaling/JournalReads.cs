@@ -1,4 +1,5 @@
 using Akka.Actor;
+using RaftActors.Internal.Client.Published;
 using RaftActors.Internal.Client.Requests;
 using RaftActors.Internal.Diagnostics.LogLines;
 using RaftActors.Internal.Members.Log;
@@ -15,6 +16,7 @@ internal sealed class JournalReads(INode node, IActorRef journal)
     private const int MaxFailedReads = 5;
 
     private const int MaxOpenEntryReads = 64;
+    private const int MaxBatchesFromMemory = 256;
 
     private static readonly TimeSpan RetryAfter = TimeSpan.FromMilliseconds(200);
 
@@ -72,12 +74,44 @@ internal sealed class JournalReads(INode node, IActorRef journal)
         }
     }
 
+    /// <summary>The backup folder lacks entries that its <see cref="BackupTail"/> does not have.</summary>
+    public void Take(PendingLogPage request)
+    {
+        RaftCore core = node.Core;
+        LogIndex last = LogIndex.Min(request.Last, core.CommitIndex);
+        if (request.First <= core.LogBase.Index || request.First > last)
+        {
+            request.Answer([]);
+        }
+        else if (FromMemory(request.First, last, request.MaxBytes) is [_, ..] batches)
+        {
+            request.Answer(batches);
+        }
+        else
+        {
+            Read(request.First, LogIndex.Min(last, core.DurableIndex), request.MaxBytes, request.Answer, _ => request.Answer([]));
+        }
+    }
+
     /// <summary>Reads entries that are on disk. One of the two is called later, in the node's actor, unless the node ends first.</summary>
     public void Read(
         LogIndex first, LogIndex last, long maxBytes, Action<IReadOnlyList<EntryBatch>> onRead, Action<JournalReadFailed> onFailed)
     {
         _clientReads.Add(--_clientTicket, (onRead, onFailed));
         journal.Tell(new ReadJournal(_clientTicket, NodeId.None, first, last, maxBytes));
+    }
+
+    /// <summary>The batches of a range, up to about this size; none if its first entry is only in the journal.</summary>
+    public List<EntryBatch> FromMemory(LogIndex first, LogIndex last, long maxBytes)
+    {
+        List<EntryBatch> batches = [];
+        while (first <= last && maxBytes > 0 && batches.Count < MaxBatchesFromMemory && node.Core.BatchAt(first) is { } batch)
+        {
+            batches.Add(batch);
+            (first, maxBytes) = (batch.LastIndex.Next, maxBytes - batch.Encoded.Length);
+        }
+
+        return batches;
     }
 
     public void OnRead(JournalRead read)

@@ -16,8 +16,6 @@ internal sealed class CommandPages(
     INode node, Applying applying, MachineView machine, JournalReads journal, HeldLog held, MachineMailbox stateMachine,
     RaftClock clock)
 {
-    private const int MaxBatchesFromMemory = 256;
-
     // The journal also serves the writes.
     private const int MaxJournalReads = 4;
 
@@ -244,17 +242,7 @@ internal sealed class CommandPages(
             return;
         }
 
-        List<EntryBatch> batches = [];
-        long bytes = 0;
-        for (LogIndex next = request.After.Next;
-            next <= core.AppliedIndex && bytes < CommandPage.MaxBytes && batches.Count < MaxBatchesFromMemory && core.BatchAt(next) is { } batch;
-            next = batch.LastIndex.Next)
-        {
-            batches.Add(batch);
-            bytes += batch.Encoded.Length;
-        }
-
-        if (batches.Count > 0)
+        if (journal.FromMemory(request.After.Next, core.AppliedIndex, CommandPage.MaxBytes) is [_, ..] batches)
         {
             Answer(request, batches, core.AppliedIndex);
         }

@@ -12,7 +12,8 @@ namespace RaftActors.Internal.Members.Node.Readers;
 
 /// <summary>
 /// What this member has for named readers: its log, and before that the <see cref="HeldCommands"/> of the snapshot that it received.
-/// That snapshot is the one at the log's base, and the base stays there while a reader needs it.
+/// That snapshot is the one at the log's base, and the base stays there while a reader needs it. The backup folder holds the log as a
+/// reader does, unless disk space is low.
 /// </summary>
 internal sealed class HeldLog(
     INode node, Applying applying, MachineView machine, MachineMailbox stateMachine, Lazy<SnapshotStorage> storage, RaftClock clock)
@@ -66,9 +67,10 @@ internal sealed class HeldLog(
 
         LogIndex before = Base;
         ReaderPosition[] readers = Positions.All;
+        LogIndex[] backups = !taken.IsDiskLow && node.Link.BackupTail?.HoldAt(node.Now) is { } saved ? [saved] : [];
         node.Step(taken with
         {
-            Readers = readers.Length == 0 ? null : [.. readers.Select(r => LogIndex.Max(r.Position, before))],
+            Readers = [.. readers.Select(r => r.Position).Concat(backups).Select(position => LogIndex.Max(position, before))],
             MaxReaderLag = node.Link.Settings.SnapshotReservedForReaders,
         });
         foreach (ReaderPosition lost in readers.Intersect(Positions.Current).Where(r => LogIndex.Max(r.Position, before) < Base))
@@ -87,6 +89,12 @@ internal sealed class HeldLog(
         if (machine.Typed is not null && lacksState && firstKept > Base.Next)
         {
             return new("this member has stopped or is loading its state, and so does not know what readers hold", Base.Next);
+        }
+
+        if (firstKept > Base.Next && node.Link.BackupTail is { } tail && tail.HoldAt(node.Now) is { } saved
+            && !tail.Covers(Base, firstKept.Previous))
+        {
+            return new($"the backup folder lacks the entries after index {saved}. Repeat the request when it works", Base.Next);
         }
 
         if (Positions.InUse is not [var lowest, ..] || firstKept <= FirstHeld(lowest))

@@ -1,0 +1,17 @@
+namespace RaftActors.Internal.Client.Published;
+
+/// <summary>When the entries after the previous mark were committed, by the date of one member.</summary>
+/// <param name="Index">The last of these entries.</param>
+/// <param name="Time">Unix milliseconds. None was committed later.</param>
+/// <param name="Slack">How many milliseconds earlier they may have been committed: 0 on their leader, or <see cref="Unknown"/>.</param>
+internal readonly record struct CommitMark(long Index, long Time, int Slack)
+{
+    public const int Unknown = int.MaxValue;
+
+    /// <summary>None of the entries was committed at or before this time; 0 if that is not known.</summary>
+    public long After => Slack == Unknown ? 0 : Time - Slack - 1;
+
+    /// <summary>One mark for the entries of this one and the next.</summary>
+    public CommitMark Join(CommitMark next) =>
+        next with { Slack = (int)Math.Clamp(Slack + Math.Max(0, next.Time - Time), next.Slack, Unknown) };
+}

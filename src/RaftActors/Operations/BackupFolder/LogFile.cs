@@ -1,0 +1,206 @@
+using System.Buffers;
+using System.Buffers.Binary;
+using System.Diagnostics.CodeAnalysis;
+using System.Text.Json;
+using System.Text.Json.Serialization;
+using System.Text.Json.Serialization.Metadata;
+using RaftActors.Configuration;
+using RaftActors.Internal.Client.Published;
+using RaftActors.Internal.Network.Compression;
+
+namespace RaftActors.Internal.Operations.BackupFolder;
+
+/// <summary>The bytes of a log file in a backup folder, version 1.</summary>
+/// <remarks>
+/// The magic 8, version 4, length of the <see cref="LogHeader"/> in the file 4, its size before compression 4, and a checksum 4 over
+/// these and the header. Then the header, and the runs in the order of its rows. A run is its number of marks; for each mark the increase
+/// of its index, the increase of its time, and its slack; and the entry batches, each after its length. Those numbers are varints. The
+/// header and each run are a Zstandard frame, or are stored as they are if their length equals their size.
+/// </remarks>
+internal static class LogFile
+{
+    private const int Version = 1;
+    private const int PreambleSize = 24;
+    private const int MaxHeaderSize = 1 << 30;
+
+    // The fastest level, because the node's writes compete for the processor.
+    private const int Level = 1;
+
+    private static readonly JsonSerializerOptions Json = new()
+    {
+        PropertyNamingPolicy = JsonNamingPolicy.SnakeCaseLower,
+        DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull,
+        TypeInfoResolver = new DefaultJsonTypeInfoResolver(),
+    };
+
+    private static ReadOnlySpan<byte> Magic => "RAFTBLOG"u8;
+
+    /// <summary>Everything that precedes the runs.</summary>
+    public static byte[] Encode(LogHeader header)
+    {
+        byte[] json = JsonSerializer.SerializeToUtf8Bytes(header, Json);
+        byte[] bytes = [.. Magic, .. new byte[PreambleSize - Magic.Length], .. Pack(json)];
+        BinaryPrimitives.WriteInt32LittleEndian(bytes.AsSpan(8), Version);
+        BinaryPrimitives.WriteInt32LittleEndian(bytes.AsSpan(12), bytes.Length - PreambleSize);
+        BinaryPrimitives.WriteInt32LittleEndian(bytes.AsSpan(16), json.Length);
+        BinaryPrimitives.WriteUInt32LittleEndian(bytes.AsSpan(20), ChecksumOf(bytes, bytes.AsSpan(PreambleSize)));
+        return bytes;
+    }
+
+    public static (StreamRow.Run Run, byte[] Bytes) Encode(List<CommitMark> marks, List<EntryBatch> batches)
+    {
+        int bound = (32 * (marks.Count + 1)) + batches.Sum(static batch => batch.Encoded.Length + 8);
+        byte[] buffer = ArrayPool<byte>.Shared.Rent(bound);
+        using BinaryWriter to = new(new MemoryStream(buffer));
+        CommitMark previous = default;
+        to.Write7BitEncodedInt(marks.Count);
+        foreach (CommitMark mark in marks)
+        {
+            to.Write7BitEncodedInt64(mark.Index - previous.Index);
+            to.Write7BitEncodedInt64(mark.Time - previous.Time);
+            to.Write7BitEncodedInt(mark.Slack);
+            previous = mark;
+        }
+
+        foreach (EntryBatch batch in batches)
+        {
+            to.Write7BitEncodedInt(batch.Encoded.Length);
+            to.Write(batch.Encoded.Span);
+        }
+
+        int size = (int)to.BaseStream.Position;
+        byte[] bytes = Pack(buffer.AsSpan(0, size));
+        ArrayPool<byte>.Shared.Return(buffer);
+        (long after, int slack) = (batches[0].FirstIndex.Previous.Value, marks.Max(static mark => mark.Slack));
+        return (new(after, previous.Index, marks[0].Time, previous.Time, slack, size, bytes.Length, Crc32C.Compute(bytes)), bytes);
+    }
+
+    /// <summary>Reads a header. It blocks.</summary>
+    /// <returns>Where the first run begins, and the length of the file; null if there is no such file.</returns>
+    /// <exception cref="BackupException">It names the file, which is damaged.</exception>
+    public static (LogHeader Header, long RunsAt, long Length)? ReadHeader(string series, int number)
+    {
+        string path = Path.Combine(series, FolderLayout.LogFile(number));
+        try
+        {
+            using FileStream file = Open(path);
+            Span<byte> preamble = stackalloc byte[PreambleSize];
+            file.ReadExactly(preamble);
+            int version = BinaryPrimitives.ReadInt32LittleEndian(preamble[8..]);
+            int length = BinaryPrimitives.ReadInt32LittleEndian(preamble[12..]);
+            int size = BinaryPrimitives.ReadInt32LittleEndian(preamble[16..]);
+            Require(preamble.StartsWith(Magic) && length > 0 && length <= size && size <= MaxHeaderSize, "it is no log file");
+            Require(version == Version, $"it has format version {version}, and this release reads version {Version}");
+            byte[] packed = length <= file.Length - PreambleSize ? new byte[length] : throw new EndOfStreamException();
+            file.ReadExactly(packed);
+            Require(ChecksumOf(preamble, packed) == BinaryPrimitives.ReadUInt32LittleEndian(preamble[20..]), "it has a wrong checksum");
+            LogHeader? header = JsonSerializer.Deserialize<LogHeader>(Unpack(packed, size), Json);
+            Require(header?.Number == number, "it has been renamed");
+            return (header, PreambleSize + length, file.Length);
+        }
+        catch (Exception e) when (e is FileNotFoundException or DirectoryNotFoundException)
+        {
+            return null;
+        }
+        catch (Exception e) when (e is InvalidDataException or EndOfStreamException or JsonException)
+        {
+            throw Unusable(path, e);
+        }
+    }
+
+    /// <exception cref="BackupException">It names the file if that is missing or damaged.</exception>
+    public static async Task<(List<CommitMark> Marks, List<EntryBatch> Batches)> ReadRunAsync(
+        string path, long offset, StreamRow.Run run, CancellationToken cancellation)
+    {
+        try
+        {
+            byte[] packed = new byte[run.Length];
+            FileStream file = Open(path);
+            await using (file.ConfigureAwait(false))
+            {
+                file.Position = offset;
+                await file.ReadExactlyAsync(packed, cancellation).ConfigureAwait(false);
+            }
+
+            Require(Crc32C.Compute(packed) == run.Checksum, $"the entries at byte {offset} have a wrong checksum");
+            return Decode(Unpack(packed, run.Size));
+        }
+        catch (Exception e) when (e is InvalidDataException or IOException)
+        {
+            throw Unusable(path, e);
+        }
+        catch (UnauthorizedAccessException e)
+        {
+            throw Denied(e);
+        }
+    }
+
+    /// <summary>Retention may delete the file while it is open.</summary>
+    public static FileStream Open(string path) => new(path, new FileStreamOptions { Share = FileShare.Read | FileShare.Delete });
+
+    public static BackupException Unusable(string path, Exception cause) => new(
+        cause switch
+        {
+            BackupException => cause.Message,
+            FileNotFoundException or DirectoryNotFoundException => $"{path} is missing.",
+            EndOfStreamException => $"{path} is truncated.",
+            IOException => $"{path} cannot be read: {cause.Message}",
+            _ => $"{path} is damaged: {cause.Message.TrimEnd('.')}.",
+        },
+        cause)
+    {
+        File = path,
+    };
+
+    public static BackupException Denied(UnauthorizedAccessException cause) =>
+        new($"{cause.Message} Only the user that runs the nodes can read their backups.", cause);
+
+    private static (List<CommitMark>, List<EntryBatch>) Decode(byte[] bytes)
+    {
+        using MemoryStream content = new(bytes);
+        using BinaryReader from = new(content);
+        (List<CommitMark> marks, List<EntryBatch> batches, CommitMark mark) = ([], [], default);
+        for (int left = from.Read7BitEncodedInt(); left > 0; left--)
+        {
+            marks.Add(mark = new(mark.Index + from.Read7BitEncodedInt64(), mark.Time + from.Read7BitEncodedInt64(), from.Read7BitEncodedInt()));
+        }
+
+        while (content.Position < bytes.Length)
+        {
+            int length = from.Read7BitEncodedInt();
+            batches.Add(EntryBatch.TryDecode(bytes.AsMemory((int)content.Position, length), out EntryBatch? batch, out string? error)
+                ? batch
+                : throw new InvalidDataException(error));
+            content.Position += length;
+        }
+
+        return (marks, batches);
+    }
+
+    private static byte[] Pack(ReadOnlySpan<byte> data)
+    {
+        byte[] room = ArrayPool<byte>.Shared.Rent(data.Length);
+        int length = Compressor.Compress(CompressionAlgorithm.Zstd, Level, data, room.AsSpan(0, data.Length - 1));
+        byte[] bytes = length == 0 ? data.ToArray() : room[..length];
+        ArrayPool<byte>.Shared.Return(room);
+        return bytes;
+    }
+
+    private static byte[] Unpack(byte[] packed, int size)
+    {
+        byte[] bytes = packed.Length == size ? packed : new byte[size];
+        Require(bytes == packed || Compressor.TryDecompress(CompressionAlgorithm.Zstd, packed, bytes), "it cannot be decompressed");
+        return bytes;
+    }
+
+    private static uint ChecksumOf(ReadOnlySpan<byte> preamble, ReadOnlySpan<byte> header) =>
+        Crc32C.Compute(header, Crc32C.Compute(preamble[..(PreambleSize - sizeof(uint))]));
+
+    private static void Require([DoesNotReturnIf(false)] bool holds, string problem)
+    {
+        if (!holds)
+        {
+            throw new InvalidDataException(problem);
+        }
+    }
+}

@@ -1,0 +1,290 @@
+using System.Collections.Concurrent;
+using System.Runtime.CompilerServices;
+using Akka.Event;
+using RaftActors.Internal.Client.Published;
+using RaftActors.Internal.Configuration;
+using RaftActors.Internal.Diagnostics;
+using RaftActors.Internal.Diagnostics.LogLines;
+using RaftActors.Internal.Operations.BackupFolder;
+using RaftActors.Threads;
+
+namespace RaftActors.Internal.Operations.Continuous;
+
+/// <summary>
+/// Keeps the backup folder up to date with this node's streams, in one loop beside the actors. It never makes a stream wait: a folder that
+/// fails or hangs only delays the loop. docs/internals/backups.md describes the design.
+/// </summary>
+[LogCategory("RaftActors.Backup")]
+internal sealed class ContinuousBackup
+{
+    // A stream that catches up gets its share of each file, so that it does not delay the others.
+    private const long MaxStreamBytes = 16 << 20;
+    private const long MaxFileBytes = 64 << 20;
+
+    private static readonly TimeSpan Tick = TimeSpan.FromMilliseconds(500);
+
+    /// <summary>How often a node looks at the folder while no entries wait.</summary>
+    private static readonly TimeSpan LookInterval = TimeSpan.FromSeconds(3);
+
+    /// <summary>A node without news writes a file this often, so that a restore can tell an idle stream from files that are missing.</summary>
+    private static readonly TimeSpan IdleInterval = TimeSpan.FromMinutes(1);
+
+    private static readonly TimeSpan CopyingInterval = TimeSpan.FromSeconds(10);
+
+    /// <summary>How long the first file waits for the declared streams, by which the node recognizes its folder.</summary>
+    private static readonly TimeSpan StartTimeout = TimeSpan.FromSeconds(30);
+
+    /// <summary>It has to fit into a phase of Akka's coordinated shutdown.</summary>
+    private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(2);
+
+    private readonly RaftStreams _node;
+    private readonly BackupSettings _settings;
+    private readonly ILoggingAdapter _log;
+    private readonly BackupHealth _health;
+    private readonly FolderView _view;
+    private readonly WholeBackups _wholes;
+    private readonly (long Date, TimeSpan Now) _started;
+    private readonly StrongBox<long> _tailBytes = new();
+    private readonly ConcurrentQueue<RaftStream> _added = new();
+    private readonly TaskCompletionSource _stopping = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly List<StreamBackups> _all = [];
+    private readonly HashSet<StreamKey> _stopped = [];
+    private readonly HashSet<string> _foundWholes = [];
+    private readonly Task _loop;
+    private Task _expiring = Task.CompletedTask;
+    private SeriesWriter? _writer;
+    private TimeSpan? _writtenAt;
+    private TimeSpan? _expiredAt;
+    private TimeSpan _lookedAt;
+    private bool _hasFailed;
+
+    public ContinuousBackup(RaftStreams node, BackupSettings settings)
+    {
+        (_node, _settings, _log) = (node, settings, Logging.GetLogger(node.ActorSystem, this));
+        (_started, _lookedAt) = ((Date, Now), Now);
+        (_view, _wholes) = (new FolderView(settings.Folder, Date), new WholeBackups(node));
+        _health = new BackupHealth(settings.Folder, node.Environment.Clock, _log);
+        node.Environment.Resources.Backups = _health.Read;
+        _loop = Task.Run(RunAsync);
+    }
+
+    /// <inheritdoc cref="FolderView.Foreign"/>
+    public string[] ForeignFolders => _view.Foreign;
+
+    private TimeSpan Now => _node.Environment.Clock.Now;
+
+    private long Date => _node.Environment.Clock.Date.ToUnixTimeMilliseconds();
+
+    public BackupTail NewTail() => new(_tailBytes);
+
+    /// <summary>Thread-safe.</summary>
+    public void Add(RaftStream stream) => _added.Enqueue(stream);
+
+    /// <summary>Saves what the streams, which have stopped, committed last.</summary>
+    public async Task StopAsync()
+    {
+        _stopping.TrySetResult();
+        await _loop.WaitAsync(StopTimeout).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    }
+
+    private async Task RunAsync()
+    {
+        for (bool isFinal = false, isBehind = false; !isFinal && !_node.ActorSystem.WhenTerminated.IsCompleted;)
+        {
+            Task tick = isBehind ? Task.CompletedTask : Task.Delay(_hasFailed ? LookInterval : Tick);
+            await Task.WhenAny(tick, _wholes.Next ?? tick, _stopping.Task).ConfigureAwait(false);
+            isFinal = _stopping.Task.IsCompleted;
+            List<StreamBackups> streams = Survey();
+            try
+            {
+                isBehind = MustLook(streams, isFinal) && await SaveAsync(streams, isFinal).ConfigureAwait(false);
+                if (_writtenAt is not null && !_hasFailed && !isFinal)
+                {
+                    _wholes.Continue(streams, _writer!);
+                }
+            }
+            catch (Exception e)
+            {
+                // Whatever the folder's file system throws, the next round tries again.
+                (isBehind, _hasFailed) = (false, true);
+                _health.OnFailed(e.FullMessage());
+            }
+
+            _health.Review(streams);
+            Expire(streams);
+        }
+    }
+
+    /// <summary>The streams that have something to back up.</summary>
+    private List<StreamBackups> Survey()
+    {
+        while (_added.TryDequeue(out RaftStream? stream))
+        {
+            _all.Add(new StreamBackups(stream, _node.Environment.Catalogs.Named(stream.Definition.Catalog)?.Key, _settings, _log));
+        }
+
+        _wholes.Collect();
+        List<StreamBackups> streams = _all.FindAll(stream => stream.Update());
+
+        // The last file of a process lists its streams: a restore must know that they have not been removed.
+        foreach (StreamBackups over in _node.IsShuttingDown ? [] : _all.FindAll(stream => stream.IsOver))
+        {
+            _stopped.UnionWith(over.HasRow ? [over.Key] : []);
+            _all.Remove(over);
+            streams.Remove(over);
+            over.End();
+        }
+
+        return streams;
+    }
+
+    private bool MustLook(List<StreamBackups> streams, bool isFinal)
+    {
+        bool isStarting = _node.Environment.Absent.Names.Length > 0
+            || _all.Exists(s => s.Stream.Definition.IsDeclared && !s.Stream.Link.Gate.HasRun);
+        (TimeSpan now, bool mayBegin) = (Now, streams.Count > 0 && (!isStarting || isFinal || Now - _started.Now >= StartTimeout));
+        return (_writer is not null || mayBegin) && (isFinal || now - _lookedAt >= LookInterval || streams.Exists(s => s.IsDue(now, isFinal)));
+    }
+
+    /// <summary>Learns what the folder holds, and adds a file if one is due. True if another is due at once.</summary>
+    private async Task<bool> SaveAsync(List<StreamBackups> streams, bool isFinal)
+    {
+        _health.OnBusy();
+        TimeSpan now = _lookedAt = Now;
+        SeriesWriter writer = await OwnThread.Run(() => Look(streams, now, isFinal)).ConfigureAwait(false);
+        bool isDue = streams.Exists(stream => stream.IsDue(now, isFinal));
+        bool beginsSeries = writer.BeginsSeries(now);
+        TimeSpan interval = streams.Exists(stream => stream.IsCopying) ? CopyingInterval : IdleInterval;
+        bool isRegular = _hasFailed || isFinal || beginsSeries || now - _writtenAt >= interval;
+        if (!isDue && !isRegular && !streams.Exists(stream => stream.HasNews))
+        {
+            _health.OnWorked();
+            return false;
+        }
+
+        // A row that says that nothing is behind it speaks for this time, so the positions are taken after it.
+        (long time, List<byte[]> runs, List<(StreamBackups Stream, StreamRow Row)> rows, long room) = (Date, [], [], MaxFileBytes);
+        foreach (StreamBackups stream in streams.Where(stream => stream.Update()).OrderBy(stream => stream.UnsavedSince))
+        {
+            long share = stream.Leads || stream.IsDue(now, isFinal) ? Math.Min(room, MaxStreamBytes) : 0;
+            if (await stream.NextRowAsync(share, beginsSeries, runs).ConfigureAwait(false) is { } row)
+            {
+                rows.Add((stream, row));
+                room -= row.Runs?.Sum(run => (long)run.Size) ?? 0;
+            }
+        }
+
+        if (rows.Count > 0 || isRegular)
+        {
+            LogHeader header = new()
+            {
+                Number = 0,
+                Time = time,
+                Started = _started.Date,
+                Retention = (long)_settings.Retention.TotalMilliseconds,
+                Peers = [.. _view.Cluster.Select(node => node.Name)],
+                Streams = [.. rows.Select(row => row.Row)],
+                Stopped = _stopped.Except(streams.Select(stream => stream.Key)).ToArray() is [_, ..] stopped ? stopped : null,
+            };
+            await OwnThread.Run(() => writer.Write(header, runs, now)).ConfigureAwait(false);
+            rows.ForEach(row => row.Stream.OnWritten(row.Row));
+            _stopped.Clear();
+            (_writtenAt, _hasFailed) = (now, false);
+        }
+
+        _health.OnWorked();
+        return MaxFileBytes - room >= MaxStreamBytes;
+    }
+
+    /// <summary>Brings the streams' chains up to date with the folder. It blocks.</summary>
+    private SeriesWriter Look(List<StreamBackups> streams, TimeSpan now, bool isFinal)
+    {
+        if (_writtenAt is null)
+        {
+            PartialFile.CreateFolder(_settings.Folder);
+        }
+        else if (!Directory.Exists(_settings.Folder))
+        {
+            // It may have been a mount, and a new folder in its place would be on the node's own disk.
+            throw new IOException("the folder is gone. Mount or create it again");
+        }
+
+        _view.Refresh(_writer?.Name);
+        _writer ??= NewWriter(_view.FindOwn(_node.NodeId, streams));
+        _view.Recognize(_writer.Name, streams);
+        if (Array.Find(_view.Cluster, node => node.Name == _writer.Name) is { } own && streams.Exists(stream => stream.IsRewound(own)))
+        {
+            _writer = NewWriter(null);
+            _view.Reset();
+            _view.Recognize(_writer.Name, streams);
+            streams.ForEach(stream => stream.Forget());
+        }
+
+        if (_writer.FindLoss(now) is { } lost)
+        {
+            BackupLogLines.FileLost(_log, lost);
+            _all.ForEach(stream => stream.Distrust(Date));
+        }
+
+        if (_writer.BeginsSeries(now))
+        {
+            _foundWholes.Clear();
+        }
+
+        foreach (StreamBackups stream in streams)
+        {
+            stream.Adopt(_view.Cluster, now, Date, isFinal);
+            if (stream.WholeFile is { } whole && _foundWholes.Add(whole) && Path.Combine(_settings.Folder, whole) is var path && !File.Exists(path))
+            {
+                BackupLogLines.FileLost(_log, Path.GetDirectoryName(path)!);
+                stream.DistrustWhole();
+                stream.Adopt(_view.Cluster, now, Date, isFinal);
+            }
+        }
+
+        return _writer;
+
+        SeriesWriter NewWriter(string? name) => new(_settings, name ?? FolderLayout.NewNode(_node.NodeId), _node.Environment.Resources);
+    }
+
+    /// <summary>Begins a pass of the retention, if it is time. It also runs while writes fail, because the folder may be full.</summary>
+    private void Expire(List<StreamBackups> streams)
+    {
+        if (_writer is null || streams.Count == 0 || _node.IsShuttingDown || !_expiring.IsCompleted || Now - _expiredAt < _settings.SeriesInterval)
+        {
+            return;
+        }
+
+        HashSet<NodeId> ids = [.. streams.SelectMany(stream => stream.Members).Select(member => member.Id), _node.NodeId];
+        NodeRows[] others =
+        [
+            .. _view.Cluster.Where(node => node.Last is not null && node.Node != _node.NodeId && ids.Contains(node.Node))
+                .GroupBy(node => node.Node, (_, folders) => folders.MaxBy(node => node.Last!.Time)!),
+        ];
+        long longest = others.Select(node => node.Last!.Retention).Append((long)_settings.Retention.TotalMilliseconds).Max();
+
+        // The streams of the previous process count until they have had time to start.
+        IEnumerable<NodeRows> previous = Now - _started.Now < StartTimeout + _settings.SeriesInterval ? _view.Cluster.Where(n => n.Name == _writer.Name) : [];
+        Retention pass = new(
+            _settings with { Retention = TimeSpan.FromMilliseconds(longest) },
+            [.. _view.Cluster.Select(node => node.Name).Union([_writer.Name])],
+            [.. others.Select(node => node.Name), _writer.Name],
+            [.. others.Concat(previous).SelectMany(node => node.Rows.Keys), .. streams.Select(stream => stream.Key)]);
+
+        // A date that jumps ahead while the process runs expires nothing.
+        long date = Math.Min(Date, _started.Date + (long)(Now - _started.Now).TotalMilliseconds);
+        (_expiredAt, _expiring) = (Now, ExpireAsync());
+
+        async Task ExpireAsync()
+        {
+            try
+            {
+                await OwnThread.Run(() => pass.Run(date)).ConfigureAwait(false);
+            }
+            catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+            {
+                BackupLogLines.NotExpired(_log, _settings.Folder, e.FullMessage());
+            }
+        }
+    }
+}

@@ -1,0 +1,64 @@
+using RaftActors.Internal.Operations.BackupFolder;
+
+namespace RaftActors.Internal.Operations.Continuous;
+
+/// <summary>
+/// What this node sees of its cluster in the backup folder. It is the only coordination between the nodes: with a shared folder a node
+/// sees what the others have saved, and with a folder of its own it sees nothing, and so saves everything.
+/// </summary>
+/// <param name="root">The backup folder.</param>
+/// <param name="started">When this process has started.</param>
+internal sealed class FolderView(string root, long started)
+{
+    private readonly SortedDictionary<string, NodeRows> _nodes = new(StringComparer.Ordinal);
+    private readonly SortedSet<string> _ours = new(StringComparer.Ordinal);
+
+    /// <summary>The folders of this cluster's nodes, also of former ones. This node's has the rows of its previous process.</summary>
+    public NodeRows[] Cluster { get; private set; } = [];
+
+    /// <summary>The names of all other nodes' folders, such as those of the cluster that this one was restored from.</summary>
+    public string[] Foreign { get; private set; } = [];
+
+    /// <summary>Reads the new files of all nodes but one. It blocks.</summary>
+    public void Refresh(string? own)
+    {
+        Dictionary<string, NodeId> found = FolderLayout.NodesIn(root).ToDictionary(StringComparer.Ordinal);
+        foreach (string gone in _nodes.Keys.Except(found.Keys).ToArray())
+        {
+            _nodes.Remove(gone);
+        }
+
+        foreach ((string name, NodeId node) in found)
+        {
+            _nodes.TryAdd(name, new NodeRows(Path.Combine(root, name), node));
+            if (name != own)
+            {
+                _nodes[name].Refresh();
+            }
+        }
+    }
+
+    /// <summary>The folder that this node has written to with the same disk; null if there is none.</summary>
+    public string? FindOwn(NodeId self, IReadOnlyCollection<StreamBackups> streams) => _nodes.Values
+        .Where(node => node.Node == self && streams.Any(stream => stream.OwnRowIn(node) is not null))
+        .MaxBy(node => node.Last!.Time)?.Name;
+
+    /// <summary>
+    /// Finds the folders of this cluster. One that is being written is ours if it has a stream in the same term as this node has it. The
+    /// identity of a stream would not do: two clusters that were restored from the same backup share it.
+    /// </summary>
+    public void Recognize(string own, IReadOnlyCollection<StreamBackups> streams)
+    {
+        _ours.Add(own);
+        _ours.UnionWith([.. _nodes.Values.Where(IsNewPeer).Select(node => node.Name)]);
+        _ours.UnionWith([.. _ours.SelectMany(name => _nodes.GetValueOrDefault(name)?.Last?.Peers ?? [])]);
+        Cluster = [.. _nodes.Values.Where(node => _ours.Contains(node.Name))];
+        Foreign = [.. _nodes.Keys.Except(_ours)];
+
+        bool IsNewPeer(NodeRows node) => !_ours.Contains(node.Name) && node.Last?.Time >= started
+            && streams.Any(stream => stream.Term > 0 && node.Rows.GetValueOrDefault(stream.Key)?.Term == stream.Term);
+    }
+
+    /// <summary>Forgets which folders are this cluster's.</summary>
+    public void Reset() => _ours.Clear();
+}

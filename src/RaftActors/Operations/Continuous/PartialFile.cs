@@ -1,0 +1,73 @@
+using RaftActors.Disk;
+using RaftActors.Internal.Diagnostics.Resources;
+using RaftActors.Internal.Operations.BackupFolder;
+using RaftActors.Storage;
+
+namespace RaftActors.Internal.Operations.Continuous;
+
+/// <summary>A file of a backup folder under a temporary name. It gets its own name only when it is durable. Every method blocks.</summary>
+internal sealed class PartialFile : IDisposable
+{
+    private const UnixFileMode OwnerFolder = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute;
+
+    private readonly FileStream _file;
+    private readonly NodeResources _resources;
+
+    /// <param name="node">The node's folder within the backup folder.</param>
+    /// <param name="resources">The node's own disks.</param>
+    public PartialFile(string node, NodeResources resources)
+    {
+        _resources = resources;
+        RequireSpace(node);
+        CreateFolder(node);
+        _file = OwnerOnly.Open(Path.Combine(node, FolderLayout.NewPartial()), FileMode.CreateNew, FileAccess.Write, FileShare.Read, 0);
+    }
+
+    /// <summary>Unlike <see cref="DiskSync.CreateFolder"/>, it takes no lock: if the folder hangs, nothing else may wait for it.</summary>
+    public static void CreateFolder(string path)
+    {
+        if (!Directory.Exists(path))
+        {
+            _ = OperatingSystem.IsWindows() ? Directory.CreateDirectory(path) : Directory.CreateDirectory(path, OwnerFolder);
+            DiskSync.SyncFolder(Path.GetDirectoryName(path)!);
+        }
+    }
+
+    public void Write(ReadOnlySpan<byte> bytes)
+    {
+        RequireSpace(_file.Name);
+        _file.Write(bytes);
+    }
+
+    public void Publish(string path)
+    {
+        string folder = Path.GetDirectoryName(path)!;
+        DiskSync.Sync(_file);
+        _file.Dispose();
+        CreateFolder(folder);
+        HeldFiles.Retry(path, () => File.Move(_file.Name, path, overwrite: false));
+        DiskSync.SyncFolder(folder);
+    }
+
+    public void Dispose()
+    {
+        try
+        {
+            _file.Dispose();
+            File.Delete(_file.Name);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            // The node deletes it after its next start.
+        }
+    }
+
+    /// <summary>A folder on a disk of the node's own leaves the last space to the streams. Their sizes tell whether it is one.</summary>
+    private void RequireSpace(string path)
+    {
+        if (_resources.Volumes.FirstOrDefault(volume => volume.IsLow && volume.Usage?.Total == DiskUsage.Of(path)?.Total) is { } shared)
+        {
+            throw new IOException($"it is on the disk of the node's data, whose space is low: {shared}");
+        }
+    }
+}

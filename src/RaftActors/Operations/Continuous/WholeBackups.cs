@@ -1,0 +1,118 @@
+using RaftActors.Internal.Diagnostics.Resources;
+using RaftActors.Internal.Operations.Backup;
+using RaftActors.Internal.Operations.BackupFolder;
+using RaftActors.Internal.Scheduling;
+using RaftActors.Threads;
+using ZstdSharp;
+
+namespace RaftActors.Internal.Operations.Continuous;
+
+/// <summary>Takes the whole backups that this node's streams have taken on, beside the loop that saves their entries.</summary>
+internal sealed class WholeBackups(RaftStreams node)
+{
+    private const int MaxRunning = 4;
+    private const int WriteBytes = 1 << 20;
+    private const int Level = 3;
+
+    /// <summary>They run one at a time, but one that takes this long, such as for a state machine that hangs, lets the next begin.</summary>
+    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
+
+    /// <summary>A backup keeps old snapshots on the node's disk, so it ends if the folder takes longer for a write.</summary>
+    private static readonly TimeSpan WriteTimeout = TimeSpan.FromSeconds(30);
+
+    private static readonly TimeSpan MinRetryPause = TimeSpan.FromSeconds(15);
+
+    private readonly List<Job> _jobs = [];
+
+    /// <summary>Completes when one of the running backups ends.</summary>
+    public Task? Next => _jobs.Count == 0 ? null : Task.WhenAny(_jobs.Select(job => job.Task));
+
+    private RaftClock Clock => node.Environment.Clock;
+
+    /// <summary>Tells the streams about the backups that have ended.</summary>
+    public void Collect()
+    {
+        foreach (Job job in _jobs.FindAll(job => job.Task.IsCompleted))
+        {
+            _jobs.Remove(job);
+            if (job.Task.IsCompletedSuccessfully)
+            {
+                job.Stream.OnWholeTaken(job.Key, job.Task.Result);
+                continue;
+            }
+
+            // Waiting for a quorum or for the disk of a node that is lost costs nothing, so the pause has a limit.
+            TimeSpan pause = Backoff.AfterAttempt(Clock.Now - job.Began, MinRetryPause);
+            job.Stream.OnWholeFailed(
+                job.Task.Exception?.FullMessage(), Clock.Now + (job.Stream.IsUnrooted && pause > 4 * MinRetryPause ? 4 * MinRetryPause : pause));
+        }
+    }
+
+    /// <summary>Begins the next backup, if it is time. Streams that cannot be restored without one come first.</summary>
+    public void Continue(IEnumerable<StreamBackups> streams, SeriesWriter writer)
+    {
+        if (_jobs.Count >= MaxRunning || _jobs.Exists(job => Clock.Now - job.Began < Patience))
+        {
+            return;
+        }
+
+        foreach (StreamBackups stream in streams.Where(s => s.IsCopying && !_jobs.Exists(job => job.Stream == s)).OrderBy(s => !s.IsUnrooted))
+        {
+            if (stream is { Term: > 0, Key: var key })
+            {
+                _jobs.Add(new Job(stream, key, Clock.Now, Task.Run(() => TakeAsync(stream, key, writer))));
+                return;
+            }
+
+            stream.OnWholeFailed(null, Clock.Now);
+        }
+    }
+
+    private async Task<Chain.Root> TakeAsync(StreamBackups stream, StreamKey key, SeriesWriter writer)
+    {
+        (TimeSpan began, long time, NodeResources resources) = (Clock.Now, 0, node.Environment.Resources);
+        PartialFile file = await OwnThread.Run(() => new PartialFile(writer.Folder, resources)).ConfigureAwait(false);
+        Task writing = Task.CompletedTask;
+        try
+        {
+            BackupSource source = new(node.ActorSystem, node.Environment, node.Backups.Pins, [stream.Stream]);
+            StreamBackup backup = await BackupPipe.ReadAsync(source.WriteAsync, CompressAsync, CancellationToken.None).ConfigureAwait(false);
+            string name = FolderLayout.NewWhole(key, backup.LastIndex.Value, time);
+            await OwnThread.Run(() => file.Publish(Path.Combine(writer.Folder, FolderLayout.Wholes, name))).ConfigureAwait(false);
+            return new(backup.LastIndex.Value, time, backup.EffectiveVersion, backup.Bytes, $"{writer.Name}/{FolderLayout.Wholes}/{name}");
+        }
+        finally
+        {
+            await writing.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await OwnThread.Run(file.Dispose).ConfigureAwait(false);
+        }
+
+        async Task<StreamBackup> CompressAsync(Stream bytes)
+        {
+            using MemoryStream packed = new();
+            CompressionStream zstd = new(packed, Level);
+            BackupReader reader = new(bytes, "The backup", null, zstd) { OnStream = _ => time = Clock.Date.ToUnixTimeMilliseconds() + 1 };
+            await using (zstd.ConfigureAwait(false))
+            {
+                while (await reader.ReadAsync(CancellationToken.None).ConfigureAwait(false))
+                {
+                    await (packed.Length < WriteBytes ? Task.CompletedTask : WriteAsync(packed)).ConfigureAwait(false);
+                }
+            }
+
+            await WriteAsync(packed).ConfigureAwait(false);
+            return stream.IsIn(key) ? reader.Streams[0] : throw new BackupException("the stream has begun another history meanwhile");
+        }
+
+        Task WriteAsync(MemoryStream packed)
+        {
+            byte[] bytes = resources.IsLow && Clock.Now - began > WriteTimeout
+                ? throw new BackupException($"it keeps old snapshots, and {resources.WhyDiskLow}")
+                : packed.ToArray();
+            packed.SetLength(0);
+            return (writing = OwnThread.Run(() => file.Write(bytes))).WaitAsync(WriteTimeout);
+        }
+    }
+
+    private sealed record Job(StreamBackups Stream, StreamKey Key, TimeSpan Began, Task<Chain.Root> Task);
+}

@@ -1,0 +1,94 @@
+using RaftActors.Internal.Operations.BackupFolder;
+using RaftActors.Threads;
+
+namespace RaftActors.Internal.Operations.PointInTime;
+
+/// <summary>The histories in backup folders, from the names and headers of their files.</summary>
+internal sealed class FolderIndex
+{
+    private FolderIndex(List<NodeFiles> nodes)
+    {
+        List<List<NodeFiles>> clusters = [];
+        foreach (NodeFiles node in nodes.Where(static node => node.Streams.Values.Any(static stream => stream.Row is not null)))
+        {
+            List<List<NodeFiles>> linked = clusters.FindAll(cluster => cluster.Exists(other => AreOneCluster(node, other)));
+            clusters.RemoveAll(linked.Contains);
+            clusters.Add([node, .. linked.SelectMany(static cluster => cluster)]);
+        }
+
+        Histories = [.. clusters.Select(static cluster => new History([.. cluster])).OrderBy(static history => history.Started)];
+        Damage = [.. nodes.SelectMany(static node => node.Damage)];
+    }
+
+    /// <summary>Oldest first.</summary>
+    public History[] Histories { get; }
+
+    /// <inheritdoc cref="NodeFiles.Damage"/>
+    public BackupException[] Damage { get; }
+
+    /// <param name="folders">Each has the folders of nodes, or folders that have them, as when they are copied together.</param>
+    /// <param name="onProgress">Hears what is being done.</param>
+    /// <param name="cancellation">Cancels the reading.</param>
+    /// <exception cref="BackupException">They cannot be read, or hold no backups.</exception>
+    public static Task<FolderIndex> ReadAsync(string[] folders, Action<string?>? onProgress, CancellationToken cancellation) => OwnThread.Run(() =>
+    {
+        try
+        {
+            List<NodeFiles> nodes = [.. folders.Select(Path.GetFullPath).Distinct().SelectMany(NodeFolders).Select(f => new NodeFiles(f))];
+            int files = 0;
+            nodes.ForEach(node => node.Read(() =>
+            {
+                cancellation.ThrowIfCancellationRequested();
+                onProgress?.Invoke($"reading the index of log file {++files}");
+            }));
+            Dictionary<StreamKey, long> known = nodes.SelectMany(node => node.Streams.Values).GroupBy(stream => stream.Key)
+                .ToDictionary(stream => stream.Key, stream => stream.SelectMany(s => s.Ends).Select(end => end.Index).DefaultIfEmpty().Max());
+            nodes.ForEach(node => node.CatchUp(known));
+            FolderIndex index = new(nodes);
+            return index.Histories.Length > 0 ? index : throw new BackupException(
+                $"{string.Join(", ", folders)} holds no backups{(index.Damage is [var first, ..] ? $" that can be read: {first.Message}" : ".")} "
+                + "Give the folder that the nodes have as Raft:BackupPath, or a backup file.");
+        }
+        catch (UnauthorizedAccessException e)
+        {
+            throw LogFile.Denied(e);
+        }
+        catch (IOException e)
+        {
+            throw new BackupException($"The backup folder cannot be read: {e.Message}", e);
+        }
+        finally
+        {
+            onProgress?.Invoke(null);
+        }
+    });
+
+    /// <summary>The history that is meant.</summary>
+    /// <param name="name">The folder of one of its nodes; null to go by the time.</param>
+    /// <param name="moment">Null for the newest state.</param>
+    /// <exception cref="BackupException">There is none of that name, or several could be meant.</exception>
+    public History Choose(string? name, long? moment)
+    {
+        History[] begun = [.. Histories.Where(history => !(history.Started > moment)).DefaultIfEmpty(Histories[0])];
+        History latest = begun[^1];
+
+        // A cluster that has lost its disks and started empty writes to the folder too, and its state is not the one that is wanted.
+        History[] meant = name is not null ? [.. Histories.Where(history => history.Nodes.Any(node => node.Name == name))]
+            : moment is null ? [.. begun.Where(other => other == latest || other.End >= latest.Started || !latest.IsRestored)]
+            : [.. begun.Where(other => other == latest || other.End >= Math.Min(moment.Value, latest.End))];
+        return meant is [var only] ? only : throw new BackupException(
+            (name is null ? "The folder has the backups of several clusters. Choose one" : $"The folder has no history '{name}'. Choose one")
+            + $" with --history:{string.Concat(Histories.Select(h => $"{Environment.NewLine}  {h.Name}: {Describe(h)}"))}");
+    }
+
+    private static string Describe(History history) =>
+        $"{(history.IsRestored ? "restored" : "founded empty")}, {history.Streams.Length} streams, {Moments.Text(history.Periods(new()))}";
+
+    private static IEnumerable<string> NodeFolders(string folder) =>
+        (FolderLayout.NodesIn(folder).Any() ? [folder] : Directory.GetDirectories(folder).Where(static f => Path.GetFileName(f) != "lost+found"))
+            .SelectMany(FolderLayout.NodesIn, static (parent, node) => Path.Combine(parent, node.Name));
+
+    // A cluster that starts from old copies of its disks repeats terms, but its nodes begin new folders.
+    private static bool AreOneCluster(NodeFiles a, NodeFiles b) => a.Name == b.Name || a.Peers.Contains(b.Name) || b.Peers.Contains(a.Name)
+        || (a.Started <= b.LastTime && b.Started <= a.LastTime && a.Terms.Overlaps(b.Terms));
+}

@@ -1,0 +1,108 @@
+using RaftActors.Disk;
+using RaftActors.Internal.Operations.Backup;
+using RaftActors.Internal.Operations.BackupFolder;
+using RaftActors.Threads;
+
+namespace RaftActors.Internal.Operations.PointInTime;
+
+/// <summary>Prepares a restore from backup folders, and keeps their retention from deleting what it reads until it is disposed.</summary>
+internal sealed class FolderRestore : IAsyncDisposable
+{
+    private readonly List<string> _holds = [];
+
+    private FolderRestore()
+    {
+    }
+
+    public RestorePoint Point { get; private set; } = null!;
+
+    /// <summary>The state at that point, as if it were one backup file. Everything in it has been read once.</summary>
+    public RestorePlan Plan { get; private set; } = null!;
+
+    /// <summary>The files that could not be used.</summary>
+    public List<BackupException> Damage { get; } = [];
+
+    /// <summary>Null unless streams cannot be restored to the moment.</summary>
+    public string? WhyGaps => Point.Gaps is [var first, ..] gaps
+        ? $"The backups have a gap at {Moments.Text(Point.Moment)} in {BackupException.Names([.. gaps.Select(g => g.Name ?? g.Id.ToString())])}: "
+            + $"{(gaps.Count > 1 ? "for the first, " : "")}{first.Reason}. {Point.Nearest()}"
+        : null;
+
+    /// <summary>Whether these are backup folders rather than backup files.</summary>
+    /// <exception cref="BackupException">They are some of each.</exception>
+    public static bool AreFolders(string[] paths) => Array.Exists(paths, Directory.Exists) && (Array.Find(paths, p => !Directory.Exists(p)) is { } other
+        ? throw new BackupException($"{other} is no folder. Give either backup folders or backup files.")
+        : true);
+
+    /// <param name="folders">The backup folders.</param>
+    /// <param name="target">What to restore.</param>
+    /// <param name="now">The date.</param>
+    /// <param name="onProgress">Hears what is being done.</param>
+    /// <param name="cancellation">Cancels the reading.</param>
+    /// <exception cref="BackupException">The folders cannot be read, or do not have the target.</exception>
+    public static async Task<FolderRestore> OpenAsync(
+        string[] folders, RestoreTarget target, DateTimeOffset now, Action<string?>? onProgress, CancellationToken cancellation)
+    {
+        FolderRestore restore = new();
+        try
+        {
+            await OwnThread.Run(() => Array.ForEach(folders, folder => restore.Hold(folder, now))).ConfigureAwait(false);
+            FolderIndex index = await FolderIndex.ReadAsync(folders, onProgress, cancellation).ConfigureAwait(false);
+            restore.Damage.AddRange(index.Damage);
+            await restore.PlanAsync(index.Choose(target.History, target.Until), target, onProgress, cancellation).ConfigureAwait(false);
+            return restore;
+        }
+        catch
+        {
+            await restore.DisposeAsync().ConfigureAwait(false);
+            throw;
+        }
+    }
+
+    public async ValueTask DisposeAsync() =>
+        await OwnThread.Run(() => _holds.ForEach(File.Delete)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+
+    private void Hold(string folder, DateTimeOffset now)
+    {
+        string path = Path.Combine(folder, FolderLayout.NewHold(now.ToUnixTimeMilliseconds()));
+        try
+        {
+            OwnerOnly.Open(path, FileMode.CreateNew, FileAccess.Write, FileShare.Read).Dispose();
+            _holds.Add(path);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            // The folder is full or mounted read-only. The retention's margin remains.
+        }
+    }
+
+    /// <summary>Plans again without each file that turns out to be damaged: another node's file or an older backup may do.</summary>
+    private async Task PlanAsync(History history, RestoreTarget target, Action<string?>? onProgress, CancellationToken cancellation)
+    {
+        while (true)
+        {
+            try
+            {
+                RestorePoint point = Point = new RestorePoint(history, target);
+                await point.FindAsync(onProgress, cancellation).ConfigureAwait(false);
+                onProgress?.Invoke("verifying the files");
+                BackupInput input = (progress, read) => BackupPipe.ReadAsync(
+                    point.WriteAsync, bytes => read(new BackupReader(bytes, "The backup folder", progress)), cancellation);
+                Plan = await RestorePlan.VerifyAsync([input], null, cancellation).ConfigureAwait(false);
+                return;
+            }
+            catch (BackupException e) when (e.File is { } path && history.TryExclude(path))
+            {
+                Damage.Add(e);
+            }
+            catch (BackupException e) when (Damage is [var first, ..])
+            {
+                throw new BackupException($"{e.Message} {first.Message}", e);
+            }
+            finally
+            {
+                onProgress?.Invoke(null);
+            }
+        }
+    }
+}

@@ -1,0 +1,97 @@
+namespace RaftActors.Internal.Operations.PointInTime;
+
+/// <summary>The backups of one cluster in a backup folder. A restore begins another history.</summary>
+internal sealed class History
+{
+    /// <summary>The streams that a cluster runs when its backups begin are all in its files within this time.</summary>
+    private const long StartTime = 10_000;
+
+    private readonly HashSet<string> _unusable = new(StringComparer.Ordinal);
+
+    public History(NodeFiles[] nodes)
+    {
+        Nodes = [.. nodes.OrderBy(static node => node.Started).ThenBy(static node => node.Name, StringComparer.Ordinal)];
+        (Started, End) = (Nodes[0].Started, nodes.Max(static node => node.LastTime));
+        Streams = Build();
+    }
+
+    public NodeFiles[] Nodes { get; }
+
+    /// <summary>The name of its oldest node folder.</summary>
+    public string Name => Nodes[0].Name;
+
+    public long Started { get; }
+
+    /// <summary>The time of its newest file.</summary>
+    public long End { get; }
+
+    /// <summary>The oldest moment that its retention promises.</summary>
+    public long Promised => End - Nodes.Min(static node => node.Retention);
+
+    /// <summary>It has come from a restore or a forced recovery, rather than been founded empty.</summary>
+    public bool IsRestored => Nodes.Any(static node => node.Terms.Any(static seen => Epochs.IsAfterLeap(new Term(seen.Term))));
+
+    /// <summary>By their ids. A stream has several timelines, oldest first, after a forced recovery or if it was founded again.</summary>
+    public Timeline[][] Streams { get; private set; }
+
+    public IEnumerable<Timeline> Timelines => Streams.SelectMany(static stream => stream);
+
+    /// <summary>Goes on without files that are damaged or missing. False if they have been left out already.</summary>
+    public bool TryExclude(params string[] paths)
+    {
+        bool isNew = paths.Count(_unusable.Add) > 0;
+        Streams = isNew ? Build() : Streams;
+        return isNew;
+    }
+
+    /// <summary>The timeline of each stream that has existed at a moment.</summary>
+    public IEnumerable<Timeline> At(long moment) =>
+        Streams.Select(stream => stream.LastOrDefault(timeline => BeginOf(timeline, stream) <= moment)).OfType<Timeline>();
+
+    /// <summary>The periods that a stream cannot be restored to, without their ends, by their beginnings.</summary>
+    public IEnumerable<(Timeline Stream, long After, long Before)> Gaps() =>
+        from stream in Streams
+        from numbered in stream.Index()
+        let timeline = numbered.Item
+        let end = numbered.Index + 1 < stream.Length ? stream[numbered.Index + 1].Begin : timeline.IsRemoved ? timeline.LastListed : End + 1
+        from gap in timeline.GapsWithin(BeginOf(timeline, stream) - 1, end)
+        orderby gap.After
+        select (timeline, gap.After, gap.Before);
+
+    /// <summary>The streams of a target, with their catalogs.</summary>
+    public HashSet<Timeline> NeededBy(RestoreTarget target)
+    {
+        HashSet<string?> catalogs = [.. Timelines.Where(target.Names).Select(static timeline => timeline.Row.Catalog?.Name)];
+        return [.. Timelines.Where(timeline => target.Names(timeline) || (timeline.Row.IsCatalog && catalogs.Contains(timeline.Row.Name)))];
+    }
+
+    /// <summary>The periods that the streams of a target can be restored to, with their ends.</summary>
+    public List<(long From, long Until)> Periods(RestoreTarget target)
+    {
+        (List<(long From, long Until)> periods, HashSet<Timeline> needed) = ([], NeededBy(target));
+        long from = Timelines.Where(target.Names).Min(static timeline => (long?)timeline.Begin) ?? long.MaxValue;
+        long end = Timelines.Where(target.Names).Max(timeline => (long?)(timeline.IsRemoved ? timeline.LastListed : End)) ?? 0;
+        foreach ((_, long after, long before) in Gaps().Where(gap => needed.Contains(gap.Stream)))
+        {
+            periods.AddRange(from <= Math.Min(after, end) ? [(from, Math.Min(after, end))] : []);
+            from = Math.Max(from, before);
+        }
+
+        return from <= end ? [.. periods, (from, end)] : periods;
+    }
+
+    /// <summary>A stream that the backups have found when they began is older than they can tell.</summary>
+    private long BeginOf(Timeline timeline, Timeline[] stream) =>
+        timeline == stream[0] && timeline.Row.Catalog is null && timeline.Begin <= Nodes.Min(static node => node.FirstTime) + StartTime
+            ? 0
+            : timeline.Begin;
+
+    private Timeline[][] Build() =>
+    [
+        .. Nodes.SelectMany(static node => node.Streams.Values).GroupBy(static files => files.Key)
+            .Where(static files => files.Any(static f => f.Row is not null))
+            .Select(files => new Timeline([.. files], _unusable))
+            .GroupBy(static timeline => timeline.Id, static (_, stream) => stream.OrderBy(static t => (t.Begin, t.Row.Key.Generation)).ToArray())
+            .OrderBy(static stream => stream[0].Id),
+    ];
+}

@@ -1,0 +1,68 @@
+using System.Runtime.CompilerServices;
+using RaftActors.Features.Commands;
+using RaftActors.Internal.Client.Published;
+using RaftActors.Internal.Members.FsmCaller;
+
+namespace RaftActors.Internal.Operations.PointInTime;
+
+/// <summary>A command in a backup folder, for an operator who looks for the wrong one.</summary>
+/// <param name="Stream">Its stream.</param>
+/// <param name="Index">Its entry.</param>
+/// <param name="Time">A restore to this time or a later one includes it.</param>
+/// <param name="Data">The bytes of the entry.</param>
+internal sealed record LoggedCommand(Timeline Stream, long Index, long Time, ReadOnlyMemory<byte> Data)
+{
+    /// <summary>The command without what the runtime has put in front of it.</summary>
+    public ReadOnlyMemory<byte> Command =>
+        Stream.Row.IsTyped ? CommandVersion.Unwrap(CommandEnvelope.TryRead(Data)?.Command ?? Data) : Data;
+
+    public bool IsSkipped => Stream.Skips.ContainsKey(Index);
+
+    /// <summary>It needs none of the application's types.</summary>
+    public string Text => MachineDescription.Render(Data, Stream.Row.IsTyped);
+
+    /// <summary>The commands of these streams within a period, in the order of their times.</summary>
+    /// <exception cref="BackupException">It names a file that cannot be used.</exception>
+    public static async IAsyncEnumerable<LoggedCommand> ReadAsync(
+        IEnumerable<Timeline> streams, long from, long until, [EnumeratorCancellation] CancellationToken cancellation)
+    {
+        PriorityQueue<IAsyncEnumerator<LoggedCommand>, (long, StreamId)> heads = new();
+        foreach (Timeline stream in streams)
+        {
+            await AdvanceAsync(ReadAsync(stream, from, until, cancellation).GetAsyncEnumerator(cancellation)).ConfigureAwait(false);
+        }
+
+        while (heads.TryDequeue(out IAsyncEnumerator<LoggedCommand>? head, out _))
+        {
+            yield return head.Current;
+            await AdvanceAsync(head).ConfigureAwait(false);
+        }
+
+        async ValueTask AdvanceAsync(IAsyncEnumerator<LoggedCommand> commands)
+        {
+            if (await commands.MoveNextAsync().ConfigureAwait(false))
+            {
+                heads.Enqueue(commands, (commands.Current.Time, commands.Current.Stream.Id));
+            }
+        }
+    }
+
+    private static async IAsyncEnumerable<LoggedCommand> ReadAsync(
+        Timeline stream, long from, long until, [EnumeratorCancellation] CancellationToken cancellation)
+    {
+        foreach (Piece piece in stream.Segments.SelectMany(static segment => segment.Pieces)
+            .Where(piece => piece.Stored.Run.LastTime >= from && piece.Stored.Run.FirstTime <= until))
+        {
+            (List<CommitMark> marks, List<EntryBatch> batches) = await piece.Stored.ReadAsync(cancellation).ConfigureAwait(false);
+            int mark = 0;
+            foreach (LogEntry entry in piece.Select(batches).SelectMany(static batch => batch).Where(static e => e.Kind == EntryKind.Normal))
+            {
+                mark = marks.FindIndex(mark, one => one.Index >= entry.Id.Index.Value);
+                if (marks[mark].Time is var time && time >= from && time <= until && (!stream.Row.IsTyped || CommandEnvelope.HasCommand(entry.Data)))
+                {
+                    yield return new LoggedCommand(stream, entry.Id.Index.Value, time, entry.Data);
+                }
+            }
+        }
+    }
+}

@@ -1,0 +1,14 @@
+using System.Globalization;
+
+namespace RaftActors.Internal.Operations.PointInTime;
+
+/// <summary>The times of a backup folder, which are Unix milliseconds, as text.</summary>
+internal static class Moments
+{
+    /// <summary>In a form that <c>--until</c> takes.</summary>
+    public static string Text(long time) =>
+        DateTimeOffset.FromUnixTimeMilliseconds(time).ToString("yyyy-MM-dd'T'HH:mm:ss.fff'Z'", CultureInfo.InvariantCulture);
+
+    public static string Text(IEnumerable<(long From, long Until)> periods) =>
+        string.Join(", ", periods.Select(static period => $"{Text(period.From)} to {Text(period.Until)}").DefaultIfEmpty("no moment"));
+}

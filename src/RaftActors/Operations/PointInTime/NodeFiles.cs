@@ -1,0 +1,159 @@
+using RaftActors.Internal.Operations.BackupFolder;
+
+namespace RaftActors.Internal.Operations.PointInTime;
+
+/// <summary>The headers of all files in one node's folder. The methods that read them block.</summary>
+internal sealed class NodeFiles(string folder)
+{
+    private readonly Dictionary<string, int> _counts = new(StringComparer.Ordinal);
+    private readonly List<(string Series, int From, int To, long NextAt)> _absent = [];
+
+    public string Name { get; } = Path.GetFileName(folder);
+
+    public Dictionary<StreamKey, StreamFiles> Streams { get; } = [];
+
+    /// <summary>What only nodes of the same cluster have: a stream with the term of its leader.</summary>
+    public HashSet<(StreamKey Stream, long Term)> Terms { get; } = [];
+
+    public HashSet<string> Peers { get; } = new(StringComparer.Ordinal);
+
+    /// <summary>The files whose header is damaged, or which are shorter than it says.</summary>
+    public List<BackupException> Damage { get; } = [];
+
+    /// <summary>When the first of its processes has started.</summary>
+    public long Started { get; private set; } = long.MaxValue;
+
+    public long FirstTime { get; private set; } = long.MaxValue;
+
+    /// <summary>The time of its latest file.</summary>
+    public long LastTime { get; private set; }
+
+    /// <summary>The shortest that it has had, in milliseconds.</summary>
+    public long Retention { get; private set; } = long.MaxValue;
+
+    public void Read(Action onFile)
+    {
+        foreach ((string series, _, _) in FolderLayout.SeriesIn(folder))
+        {
+            ReadSeries(series, onFile);
+        }
+
+        ReadWholes();
+    }
+
+    /// <summary>
+    /// Adds the entries of the files that have appeared since <see cref="Read"/>, as far as any row has spoken of them. On a running
+    /// cluster, the folder that was read last may rely on files that the first did not have yet.
+    /// </summary>
+    public void CatchUp(Dictionary<StreamKey, long> known)
+    {
+        foreach ((string series, _, _) in FolderLayout.SeriesIn(folder).SkipWhile(s => _counts.ContainsKey(s.Name) && s.Name != _counts.Keys.Last()))
+        {
+            for (int number = _counts.GetValueOrDefault(series); ReadFile(series, number, known) is not null;)
+            {
+                number++;
+            }
+        }
+
+        ReadWholes();
+    }
+
+    /// <summary>The log files that must exist, because the file after them was written since this time.</summary>
+    public IEnumerable<string> MissingSince(long time) =>
+        from absent in _absent
+        where absent.NextAt >= time
+        from number in Enumerable.Range(absent.From, absent.To - absent.From)
+        select Path.Combine(folder, absent.Series, FolderLayout.LogFile(number));
+
+    private StreamFiles Of(StreamKey key) => Streams.TryGetValue(key, out StreamFiles? known) ? known : Streams[key] = new(this, key);
+
+    private void ReadWholes()
+    {
+        foreach (IGrouping<StreamKey, WholeFile> wholes in FolderLayout.WholesIn(folder).GroupBy(whole => whole.Key))
+        {
+            Of(wholes.Key).Wholes.AddRange([.. wholes.Except(Of(wholes.Key).Wholes)]);
+        }
+    }
+
+    private void ReadSeries(string series, Action onFile)
+    {
+        HashSet<StreamFiles> listed = [];
+        (int next, int expected, long time) = (0, 0, 0);
+        foreach (int number in FolderLayout.FilesIn(Path.Combine(folder, series)))
+        {
+            onFile();
+            int before = next;
+            next = number + 1;
+            LogHeader? header = ReadFile(series, number, null);
+            _absent.AddRange(number > before ? [(series, before, number, header?.Time ?? long.MaxValue)] : []);
+            if (header is null)
+            {
+                continue;
+            }
+
+            // Rows hold until the next one, so after a file that is not there, none is known to hold.
+            Close(number == expected ? header.Streams.Select(row => row.Key).Concat(header.Stopped ?? []) : listed.Select(s => s.Key));
+            foreach (StreamRow row in header.Streams)
+            {
+                Of(row.Key).Take(row, header.Time);
+                listed.Add(Of(row.Key));
+                Terms.UnionWith(row.Term > 0 ? [(row.Key, row.Term)] : []);
+            }
+
+            if (header.Previous is var (name, files) && _counts.GetValueOrDefault(name) is var found && found < files)
+            {
+                _absent.Add((name, found, files, header.Time));
+            }
+
+            Peers.UnionWith(header.Peers);
+            (expected, time, Retention) = (next, header.Time, Math.Min(Retention, header.Retention));
+            (Started, FirstTime, LastTime) = (Math.Min(Started, header.Started), Math.Min(FirstTime, time), Math.Max(LastTime, time));
+        }
+
+        Close(listed.Select(stream => stream.Key));
+        _counts[series] = next;
+
+        void Close(IEnumerable<StreamKey> keys)
+        {
+            foreach (StreamFiles stream in keys.Select(Streams.GetValueOrDefault).OfType<StreamFiles>().ToArray().Where(listed.Remove))
+            {
+                stream.HoldsAt(time);
+            }
+        }
+    }
+
+    /// <summary>Adds a file's runs, and returns its header; null if it is gone or damaged.</summary>
+    private LogHeader? ReadFile(string series, int number, Dictionary<StreamKey, long>? upTo)
+    {
+        string path = Path.Combine(folder, series, FolderLayout.LogFile(number));
+        try
+        {
+            if (LogFile.ReadHeader(Path.Combine(folder, series), number) is not var (header, offset, length))
+            {
+                return null;
+            }
+
+            foreach ((StreamKey key, StreamRow.Run run) in header.Streams.SelectMany(row => row.Runs ?? [], (row, run) => (row.Key, run)))
+            {
+                if (offset + run.Length <= length && (upTo is null || run.After < upTo.GetValueOrDefault(key)))
+                {
+                    Of(key).Runs.Add(new StoredRun(path, offset, run));
+                }
+
+                offset += run.Length;
+            }
+
+            if (offset != length)
+            {
+                Damage.Add(LogFile.Unusable(path, offset > length ? new EndOfStreamException() : new InvalidDataException("bytes follow its end")));
+            }
+
+            return header;
+        }
+        catch (BackupException e)
+        {
+            Damage.AddRange(upTo is null ? [e] : []);
+            return null;
+        }
+    }
+}

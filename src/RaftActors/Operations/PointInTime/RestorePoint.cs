@@ -1,0 +1,213 @@
+using System.IO.Pipelines;
+using RaftActors.Internal.Client.Published;
+using RaftActors.Internal.Operations.Backup;
+
+namespace RaftActors.Internal.Operations.PointInTime;
+
+/// <summary>The state of a cluster at one moment, as far as a history has it: where each stream is cut, and which have a gap there.</summary>
+internal sealed class RestorePoint(History history, RestoreTarget target)
+{
+    /// <summary>A stream that its catalog has listed for a shorter time need not be in the folder yet.</summary>
+    private const long MaxCreationTime = 15_000;
+
+    private readonly List<StreamId> _unlisted = [];
+    private readonly List<MissingStream> _missing = [];
+
+    public History History => history;
+
+    public RestoreTarget Target => target;
+
+    /// <summary>The time that the streams are cut at. For the newest state, that of the newest file.</summary>
+    public long Moment { get; private set; } = target.Until ?? history.End;
+
+    public List<StreamCut> Cuts { get; } = [];
+
+    /// <summary>The streams that cannot be restored to the moment. Those that have an earlier state are cut there.</summary>
+    public List<MissingStream> Gaps { get; } = [];
+
+    private bool IsNewest => target is { Until: null, Index: null };
+
+    /// <summary>Finds the cuts.</summary>
+    /// <exception cref="BackupException">It names a file that cannot be used, or the target is not in the history.</exception>
+    public async Task FindAsync(Action<string?>? onProgress, CancellationToken cancellation)
+    {
+        StreamCut? atIndex = target.Index is { } index ? await CutAtAsync(index, cancellation).ConfigureAwait(false) : null;
+        if (Moment > history.End && atIndex is null)
+        {
+            throw new BackupException($"The backups end before {Moments.Text(Moment)}. {Nearest()} Leave out --until for the newest state.");
+        }
+
+        HashSet<Timeline> needed = history.NeededBy(target);
+        IEnumerable<Timeline> all = history.At(IsNewest ? long.MaxValue : Moment).Where(needed.Contains);
+        all = atIndex is null ? all : all.Where(stream => !target.Names(stream)).Append(atIndex.Timeline);
+        Dictionary<string, CatalogListing> catalogs = [];
+        foreach (Timeline stream in all.OrderBy(static t => (t.Row.Catalog is not null, t.Id)))
+        {
+            onProgress?.Invoke($"reading the log of stream {stream.Label}");
+            CatalogListing? listing = stream.Row.Catalog is { } key ? catalogs.GetValueOrDefault(key.Name) : null;
+            bool isListed = listing?.Streams.ContainsKey(stream.Id) == true;
+            if (listing is not null && !isListed && (stream.Id.Value < listing.NextId || target.Until is not null) && stream != atIndex?.Timeline)
+            {
+                continue;
+            }
+
+            // A tenant that its catalog does not list yet has no gap: it is too new.
+            bool isRequired = stream.Row.Catalog is null ? !stream.IsRemoved || Moment <= stream.LastListed : listing is null || isListed;
+            if ((stream == atIndex?.Timeline ? atIndex : await CutAsync(stream, isRequired, cancellation).ConfigureAwait(false)) is { } cut)
+            {
+                await cut.MeasureAsync($"{target.Until} {target.Index}", cancellation).ConfigureAwait(false);
+                Cuts.Add(cut);
+                if (stream.Row.IsCatalog && await ListAsync(cut, cancellation).ConfigureAwait(false) is { } found)
+                {
+                    catalogs[found.Key.Name] = found;
+                }
+            }
+        }
+
+        foreach (CatalogListing listing in catalogs.Values)
+        {
+            await CompareAsync(listing, cancellation).ConfigureAwait(false);
+        }
+
+        if (!Cuts.Exists(cut => target.Names(cut.Timeline)))
+        {
+            throw new BackupException($"{(target.Stream is null ? "Nothing can" : $"No stream '{target.Stream}' can")} be restored to {Moments.Text(Moment)}. {Nearest()}");
+        }
+    }
+
+    /// <summary>The times before and after the moment that can be restored, as a sentence.</summary>
+    public string Nearest()
+    {
+        if (!history.Timelines.Any(target.Names))
+        {
+            return $"The folder has the streams {BackupException.Names([.. history.Timelines.Select(static t => t.Label).Distinct()])}.";
+        }
+
+        List<(long From, long Until)> periods = history.Periods(target);
+        string[] times =
+        [
+            .. periods.Where(p => p.Until < Moment).TakeLast(1).Select(static p => Moments.Text(p.Until)),
+            .. periods.Where(p => p.From > Moment).Take(1).Select(static p => Moments.Text(p.From)),
+        ];
+        return times switch
+        {
+            [var one] => $"The nearest time that can be restored is {one}.",
+            [var before, var after] => $"The nearest times that can be restored are {before} and {after}.",
+            _ => $"The backups cover {Moments.Text(periods)}.",
+        };
+    }
+
+    /// <summary>Writes the cuts as one backup.</summary>
+    public async Task WriteAsync(PipeWriter to, CancellationToken cancellation)
+    {
+        BackupWriter writer = new(to, cancellation);
+        foreach (StreamCut cut in Cuts)
+        {
+            await cut.WriteAsync(writer, cancellation).ConfigureAwait(false);
+        }
+
+        await writer.EndAsync(new BackupGaps(_missing, _unlisted)).ConfigureAwait(false);
+    }
+
+    private static async Task<CatalogListing?> ListAsync(StreamCut catalog, CancellationToken cancellation)
+    {
+        return (await BackupPipe.ReadAsync(WriteAsync, ScanAsync, cancellation).ConfigureAwait(false))[0].Listing;
+
+        Task<List<HeldStream>> ScanAsync(Stream bytes) => StreamScan.ReadAllAsync(new BackupReader(bytes, "The catalog", null), null, cancellation);
+
+        async Task WriteAsync(PipeWriter to, CancellationToken stop)
+        {
+            BackupWriter writer = new(to, stop);
+            await catalog.WriteAsync(writer, stop).ConfigureAwait(false);
+            await writer.EndAsync().ConfigureAwait(false);
+        }
+    }
+
+    /// <summary>The latest state up to a time; null if there is none.</summary>
+    private static async Task<(StreamCut Cut, Segment Segment)?> LatestAsync(Timeline stream, long time, CancellationToken cancellation)
+    {
+        if (stream.Restorable.LastOrDefault(segment => segment.From <= time) is not { } segment)
+        {
+            return null;
+        }
+
+        (long index, long complete) = await segment.FindAsync(time, stream.ConfirmedAt, cancellation).ConfigureAwait(false);
+        return index == 0 ? null : (new StreamCut(stream, segment, index, Math.Max(complete, segment.After == 0 ? 0 : segment.From)), segment);
+    }
+
+    private async Task<StreamCut?> CutAsync(Timeline stream, bool isRequired, CancellationToken cancellation)
+    {
+        (StreamCut Cut, Segment Segment)? latest = await LatestAsync(stream, IsNewest ? long.MaxValue : Moment, cancellation).ConfigureAwait(false);
+        bool isCovered = latest?.Segment is { } segment && (IsNewest
+            ? segment.Last == stream.Last && Math.Max(segment.Until, segment.Confirmed + Timeline.MaxSilence) >= Moment
+            : segment.Until >= Moment);
+        if (!isCovered && isRequired)
+        {
+            MissingStream gap = new(stream.Id, stream.Row.Name, latest is null
+                ? "no whole backup of it from before then can be read"
+                : $"the folder lacks its entries after {Moments.Text(Math.Min(latest.Value.Segment.Until, latest.Value.Cut.CompleteUntil))}");
+            Gaps.Add(gap);
+            _missing.AddRange(latest is null ? [gap] : []);
+        }
+
+        return latest?.Cut;
+    }
+
+    private async Task<StreamCut> CutAtAsync(long index, CancellationToken cancellation)
+    {
+        (Timeline Stream, Segment Segment)[] named =
+            [.. history.Timelines.Where(target.Names).SelectMany(static t => t.Restorable, static (t, s) => (t, s))];
+        (Timeline Stream, Segment Segment)[] found = [.. named.Where(one => one.Segment.Root <= index && index <= one.Segment.Last)];
+        if (found is not [.., var (stream, segment)] || found.DistinctBy(static one => one.Stream.Id).Count() > 1)
+        {
+            throw new BackupException(named is [] ? $"No stream '{target.Stream}' can be restored. {Nearest()}"
+                : found is [] ? $"Stream {target.Stream} cannot be restored to index {index}. The indexes that can be restored are "
+                    + $"{string.Join(", ", named.Select(static one => $"{Math.Max(1, one.Segment.Root!.Value)} to {one.Segment.Last}"))}."
+                : $"Several streams were named '{target.Stream}'. Give one of the ids {string.Join(", ", found.Select(static one => one.Stream.Id).Distinct())}.");
+        }
+
+        // Its catalog is restored to the time of that entry.
+        CommitMark mark = new(index, segment.From, 0);
+        if (segment.Pieces.Find(piece => piece.After < index && index <= piece.Last) is { Stored: not null } holder)
+        {
+            mark = (await holder.Stored.ReadAsync(cancellation).ConfigureAwait(false)).Marks.First(one => one.Index >= index);
+        }
+
+        Moment = Math.Max(mark.Time, segment.From);
+        return new StreamCut(stream, segment, index, mark.After);
+    }
+
+    /// <summary>Takes the streams that are not wanted, or were only being created, out of a catalog. Any other that has no cut is a gap.</summary>
+    private async Task CompareAsync(CatalogListing listing, CancellationToken cancellation)
+    {
+        HashSet<StreamId> known = [.. Cuts.Select(static cut => cut.Timeline.Id), .. Gaps.Select(static gap => gap.Id)];
+        KeyValuePair<StreamId, string>[] absent = [.. listing.Streams.Where(stream => !known.Contains(stream.Key))];
+        uint firstNew = listing.Key.First;
+        if (absent.Length > 0 && target.Stream is null)
+        {
+            Timeline catalog = Cuts.First(cut => cut.Timeline.Row is { IsCatalog: true } row && row.Name == listing.Key.Name).Timeline;
+            if (await LatestAsync(catalog, Moment - MaxCreationTime, cancellation).ConfigureAwait(false) is var (earlier, _))
+            {
+                await earlier.MeasureAsync("", cancellation).ConfigureAwait(false);
+                firstNew = (await ListAsync(earlier, cancellation).ConfigureAwait(false))?.NextId ?? firstNew;
+            }
+            else if (catalog.Restorable.First().After > 0)
+            {
+                firstNew = listing.NextId;
+            }
+        }
+
+        foreach ((StreamId id, string name) in absent)
+        {
+            bool isFoundedLater = history.Streams.Any(s => s[0].Id == id && s[0].Segments is [{ After: 0, Pieces: [{ Stored.Run.Slack: 0 }, ..] }, ..]);
+            if (id.Value >= firstNew || isFoundedLater)
+            {
+                _unlisted.Add(id);
+            }
+            else
+            {
+                Gaps.Add(new MissingStream(id, name, $"catalog {listing.Key.Name} lists it, but the folder has nothing of it from then"));
+            }
+        }
+    }
+}

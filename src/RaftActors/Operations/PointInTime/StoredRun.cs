@@ -1,0 +1,12 @@
+using RaftActors.Internal.Client.Published;
+using RaftActors.Internal.Operations.BackupFolder;
+
+namespace RaftActors.Internal.Operations.PointInTime;
+
+/// <summary>A run of entries, and where it is.</summary>
+internal sealed record StoredRun(string Path, long Offset, StreamRow.Run Run)
+{
+    /// <inheritdoc cref="LogFile.ReadRunAsync"/>
+    public Task<(List<CommitMark> Marks, List<EntryBatch> Batches)> ReadAsync(CancellationToken cancellation) =>
+        LogFile.ReadRunAsync(Path, Offset, Run, cancellation);
+}

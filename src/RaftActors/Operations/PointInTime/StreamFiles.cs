@@ -1,0 +1,53 @@
+using RaftActors.Internal.Operations.BackupFolder;
+
+namespace RaftActors.Internal.Operations.PointInTime;
+
+/// <summary>What the files of one node say about one stream.</summary>
+internal sealed class StreamFiles(NodeFiles node, StreamKey key)
+{
+    public NodeFiles Node => node;
+
+    public StreamKey Key => key;
+
+    /// <summary>The latest row; null if only a whole backup was found.</summary>
+    public StreamRow? Row { get; private set; }
+
+    public long FirstListed { get; private set; } = long.MaxValue;
+
+    public long LastListed { get; private set; }
+
+    public List<StoredRun> Runs { get; } = [];
+
+    public List<WholeFile> Wholes { get; } = [];
+
+    public List<StreamRow.Skip> Skips { get; } = [];
+
+    /// <summary>No entry after the index was committed up to the time. If it is behind, there are such entries.</summary>
+    public List<(long Index, long Time, bool IsBehind)> Ends { get; } = [];
+
+    /// <summary>The whole backups that rows rely on, each with the latest of those rows.</summary>
+    public Dictionary<Chain.Root, (long End, long Time)> Roots { get; } = [];
+
+    public void Take(StreamRow row, long time)
+    {
+        (Row, FirstListed) = (row with { Runs = null, Skips = null }, Math.Min(FirstListed, time));
+        Skips.AddRange(row.Skips ?? []);
+        Ends.Add((row.Chain.End, row.BehindSince ?? 0, row.BehindSince is not null));
+        HoldsAt(time);
+    }
+
+    /// <summary>The latest row still held when a file was written at this time.</summary>
+    public void HoldsAt(long time)
+    {
+        LastListed = Math.Max(LastListed, time);
+        if (Row is { Term: > 0, BehindSince: null })
+        {
+            Ends[^1] = (Row.Chain.End, time, false);
+        }
+
+        if (Row?.Chain.Whole is { } whole)
+        {
+            Roots[whole] = (Row.Chain.End, time);
+        }
+    }
+}

@@ -1,0 +1,113 @@
+using RaftActors.Internal.Operations.BackupFolder;
+
+namespace RaftActors.Internal.Operations.PointInTime;
+
+/// <summary>One history of one stream, from the files of all nodes: which of its moments can be restored.</summary>
+internal sealed class Timeline
+{
+    /// <summary>An idle node writes a file every minute. For so long after one, its silence says that nothing has changed.</summary>
+    public const long MaxSilence = 75_000;
+
+    private readonly Dictionary<long, long> _confirmed = [];
+
+    /// <param name="files">At least one of them has a row.</param>
+    /// <param name="unusable">Files to do without.</param>
+    public Timeline(StreamFiles[] files, HashSet<string> unusable)
+    {
+        StreamFiles holder = files.MaxBy(static f => f.LastListed)!;
+        (Row, LastListed, IsRemoved) = (holder.Row!, holder.LastListed, holder.Node.LastTime - holder.LastListed > MaxSilence);
+        Skips = files.SelectMany(static f => f.Skips).DistinctBy(static skip => skip.Index).ToDictionary(static s => s.Index, static s => s.Failure);
+        foreach ((long index, long time, _) in files.SelectMany(static f => f.Ends))
+        {
+            _confirmed[index] = Math.Max(time, ConfirmedAt(index));
+        }
+
+        AddSegments(
+            Piece.Cover(files.SelectMany(static f => f.Runs).Where(run => !unusable.Contains(run.Path))),
+            files.SelectMany(static f => f.Wholes).Where(whole => !unusable.Contains(whole.Path)));
+        Last = _confirmed.Keys.Concat(Segments.Select(static segment => segment.Last)).Max();
+        if (Segments is [.., var newest] && newest.Last == Last && !files.Any(f => f.Ends.Exists(end => end.IsBehind && end.Index == Last)))
+        {
+            newest.Until = Math.Max(newest.Confirmed, LastListed + MaxSilence);
+        }
+
+        Begin = Segments.SelectMany(static s => s.Pieces.Take(1)).Take(1).Select(static piece => piece.Stored.Run.FirstTime)
+            .Concat(files.Select(static f => f.FirstListed)).Min();
+    }
+
+    /// <summary>The latest row.</summary>
+    public StreamRow Row { get; }
+
+    public StreamId Id => new(Row.Key.Id);
+
+    public string Label => Row.Name ?? Id.ToString();
+
+    /// <summary>The earliest time at which it is known.</summary>
+    public long Begin { get; }
+
+    /// <summary>The last time at which a node has run it.</summary>
+    public long LastListed { get; }
+
+    /// <summary>The nodes have gone on without it.</summary>
+    public bool IsRemoved { get; }
+
+    /// <summary>The highest index that the folder has or should have.</summary>
+    public long Last { get; }
+
+    /// <summary>By their indexes. Entries are missing between any two.</summary>
+    public List<Segment> Segments { get; } = [];
+
+    public IEnumerable<Segment> Restorable => Segments.Where(static segment => segment.Root is not null);
+
+    /// <summary>The entries that the log skips, each with what it has thrown; null if an operator has decided.</summary>
+    public Dictionary<long, string?> Skips { get; }
+
+    /// <summary>The time up to which no entry after this one was committed; 0 if no row says so.</summary>
+    public long ConfirmedAt(long index) => _confirmed.GetValueOrDefault(index);
+
+    /// <summary>The periods within these times that cannot be restored. Both ends are excluded.</summary>
+    public IEnumerable<(long After, long Before)> GapsWithin(long after, long before)
+    {
+        foreach (Segment segment in Restorable.Where(segment => segment.From < before))
+        {
+            if (segment.From > after + 1)
+            {
+                yield return (after, segment.From);
+            }
+
+            after = Math.Max(after, segment.Until);
+        }
+
+        if (before > after + 1)
+        {
+            yield return (after, before);
+        }
+    }
+
+    private void AddSegments(List<Piece> pieces, IEnumerable<WholeFile> wholes)
+    {
+        foreach (Piece piece in pieces)
+        {
+            Segments.AddRange(Segments is [.., var last] && last.Last == piece.After ? [] : [new Segment(piece.After)]);
+            Segments[^1].Pieces.Add(piece);
+        }
+
+        foreach (WholeFile whole in wholes.OrderBy(static whole => (whole.Index, whole.Time)))
+        {
+            int at = Segments.FindLastIndex(segment => segment.After <= whole.Index);
+            if (at < 0 || Segments[at].Last < whole.Index)
+            {
+                Segments.Insert(++at, new Segment(whole.Index));
+            }
+
+            Segments[at].Wholes.Add(whole);
+        }
+
+        foreach (Segment segment in Restorable)
+        {
+            long lastEntry = segment.Pieces is [.., var piece] && piece.Last == piece.Stored.Run.Last ? piece.Stored.Run.LastTime : 0;
+            segment.Confirmed = ConfirmedAt(segment.Last);
+            segment.Until = Math.Max(segment.From, Math.Max(lastEntry, segment.Confirmed));
+        }
+    }
+}
