@@ -37,7 +37,8 @@ internal static class NodeConfiguration
 
         try
         {
-            section.Bind(options, binder => binder.ErrorOnUnknownConfiguration = true);
+            (options is RaftNodeOptions ? WithPlainRetention(section) : section)
+                .Bind(options, binder => binder.ErrorOnUnknownConfiguration = true);
         }
         catch (InvalidOperationException e)
         {
@@ -119,5 +120,18 @@ internal static class NodeConfiguration
                 + $"would announce {announced}, so no peer could reach this node. An actor system has one address: give both the same "
                 + "host and port, or set the public host name and port to this node's entry");
         }
+    }
+
+    /// <summary>The section with the retention in the form that the binder reads. The application's configuration is not changed.</summary>
+    private static IConfiguration WithPlainRetention(IConfiguration section)
+    {
+        if (section.GetSection(RetentionText.Key) is not { Value: { Length: > 0 } text } retention)
+        {
+            return section;
+        }
+
+        IConfigurationRoot copy = new ConfigurationBuilder().AddInMemoryCollection(section.AsEnumerable()).Build();
+        copy[retention.Path] = RetentionText.Parse(retention.Path, text).ToString("c", CultureInfo.InvariantCulture);
+        return section is IConfigurationSection named ? copy.GetSection(named.Path) : copy;
     }
 }

@@ -55,6 +55,18 @@ public sealed class RaftNodeOptions
     /// </summary>
     public string? DataPath { get; set; }
 
+    /// <summary>
+    /// The folder for continuous backups, on another disk than <see cref="DataPath"/>: a mount that all nodes share, or a folder on each
+    /// node that you copy elsewhere. <c>{NodeId}</c> in it stands for this node's ID. When null or empty, no backups are written.
+    /// </summary>
+    public string? BackupPath { get; set; }
+
+    /// <summary>
+    /// How far back every moment can be restored from <see cref="BackupPath"/>, from 10 seconds to 3650 days; 7 days when null. In a
+    /// configuration section, write <c>7d</c>, <c>36h</c> or <c>7.00:00:00</c>.
+    /// </summary>
+    public TimeSpan? BackupRetention { get; set; }
+
     /// <summary>The address to listen on, when it is not the host of this node in <see cref="Nodes"/>, for instance <c>0.0.0.0</c> in a container.</summary>
     public string? ListenOn { get; set; }
 
@@ -77,6 +89,8 @@ public sealed class RaftNodeOptions
               {{(Finalize == FinalizeMode.Automatic ? "" : $"finalize = {Finalize}")}}
               stream-defaults.wait-for-all-founders = {{(WaitForAllFounders ? "on" : "off")}}
               {{(HealEmptyDisks ? "stream-defaults.heal-empty-disks = on" : "")}}
+              {{(string.IsNullOrWhiteSpace(BackupPath) ? "" : $"backup.directory = {Quoted(WithNodeId(BackupPath))}")}}
+              {{(BackupRetention is { } retention ? $"backup.retention = {RetentionText.ToHocon(retention)}" : "")}}
             }
             """);
         return WithRemoting(placement.WithFallback(own)).WithFallback(RaftJournal.DefaultConfig());
@@ -132,17 +146,21 @@ public sealed class RaftNodeOptions
               journal { plugin = {{RaftJournal.JournalPluginId}}, snapshot-plugin = {{RaftJournal.SnapshotStorePluginId}} }
               journal.wal.directory = {{Quoted(Path.Combine(data, "log"))}}
               snapshot-store.file.directory = {{Quoted(Path.Combine(data, "snapshots"))}}
-              state-directory = {{Quoted(Path.Combine(data, "state"))}}
+              state-directory = {{Quoted(StateFolder())}}
             }
             """);
     }
 
     private static string Quoted(string text) => $"\"{text.Replace("\\", "\\\\", StringComparison.Ordinal).Replace("\"", "\\\"", StringComparison.Ordinal)}\"";
 
-    private string DataFolder()
+    private string WithNodeId(string path) => path.Replace($"{{{nameof(NodeId)}}}", Id, StringComparison.OrdinalIgnoreCase);
+
+    internal string StateFolder() => Path.Combine(DataFolder(), "state");
+
+    internal string DataFolder()
     {
         string literal = DataPath ?? Path.Combine("data", Id);
-        string expanded = literal.Replace($"{{{nameof(NodeId)}}}", Id, StringComparison.OrdinalIgnoreCase);
+        string expanded = WithNodeId(literal);
 
         // Releases up to 0.4.0 took the placeholder literally. So does a script that only creates the folder.
         return expanded == literal || !HasData(literal) ? expanded

@@ -152,6 +152,7 @@ internal sealed class TestNode : IDisposable
             $$"""
             {{Mark}} = on
             raft-actors.finalize = automatic
+            raft-actors.backup.directory = ""
             akka.remote.enabled-transports = ["{{Tcp}}"]
             {{Tcp}} { public-port = 0, enable-ssl = off, ssl.required = off }
             akka.cluster { seed-nodes = [], min-nr-of-members = 1 }
