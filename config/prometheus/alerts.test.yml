@@ -409,3 +409,27 @@ tests:
     - exp_labels: { severity: warning, job: shop }
     - exp_labels: { severity: warning, job: bank }
   - { eval_time: 75m, alertname: RaftEmptyDiskHealing }
+
+- name: a backup folder is slow for a moment and later gone, and a node of another cluster has none
+  interval: 1m
+  input_series:
+  - series: 'raftactors_backup_age_seconds{job="shop", raftactors_node_id="1"}'
+    values: 5 5 90 5 5 65+60x15
+  - series: 'raftactors_role{job="shop", raftactors_stream_name="orders", raftactors_node_id="1", raftactors_role="leader"}'
+    values: 1x20
+  - series: 'raftactors_role{job="bank", raftactors_stream_name="orders", raftactors_node_id="1", raftactors_role="leader"}'
+    values: 1x20
+  - series: 'raftactors_role{job="bank", raftactors_stream_name="stock", raftactors_node_id="1", raftactors_role="leader"}'
+    values: 0x20
+  alert_rule_test:
+  - { eval_time: 2m, alertname: RaftBackupBehind }
+  - { eval_time: 6m, alertname: RaftBackupBehind }
+  - eval_time: 8m
+    alertname: RaftBackupBehind
+    exp_alerts:
+    - exp_labels: { severity: critical, job: shop, raftactors_node_id: "1" }
+  - { eval_time: 10m, alertname: RaftNoBackups }
+  - eval_time: 16m
+    alertname: RaftNoBackups
+    exp_alerts:
+    - exp_labels: { severity: warning, job: bank, raftactors_node_id: "1" }

@@ -143,3 +143,13 @@ groups:
     expr: raftactors_files_open / raftactors_files_limit > 0.65
     for: 5m
     labels: { severity: warning }
+  - alert: RaftBackupBehind          # the backup folder is full, slow or gone: with the disks, more than seconds of writes would be lost
+    expr: raftactors_backup_age_seconds > 60
+    for: 2m
+    labels: { severity: critical }
+  - alert: RaftNoBackups             # set Raft:BackupPath on this node
+    expr: |
+      group by (cluster, namespace, job, raftactors_node_id) (raftactors_role)
+        unless on (cluster, namespace, job, raftactors_node_id) raftactors_backup_age_seconds
+    for: 15m
+    labels: { severity: warning }

@@ -52,6 +52,17 @@ spec:
   selector:
     matchLabels: { app: counter }
 ---
+# The backups of all members. The claim is not part of the StatefulSet, so it outlives the data volumes. It needs a storage class that
+# supports ReadWriteMany, such as NFS: add storageClassName if the default one does not.
+apiVersion: v1
+kind: PersistentVolumeClaim
+metadata:
+  name: counter-backups
+spec:
+  accessModes: [ReadWriteMany]
+  resources:
+    requests: { storage: 10Gi }
+---
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -75,7 +86,8 @@ spec:
     spec:
       # The pause below, then up to 30 s for open requests, then the actor system.
       terminationGracePeriodSeconds: 60
-      securityContext: { runAsNonRoot: true, runAsUser: 1654, fsGroup: 1654 }
+      # Without the policy, each start of a pod would make all backups readable for the group.
+      securityContext: { runAsNonRoot: true, runAsUser: 1654, fsGroup: 1654, fsGroupChangePolicy: OnRootMismatch }
       topologySpreadConstraints:
         - maxSkew: 1
           topologyKey: kubernetes.io/hostname
@@ -89,7 +101,7 @@ spec:
           resources:
             requests: { cpu: 500m, memory: 512Mi }
             limits: { memory: 512Mi }
-          # It writes to its volume only.
+          # It writes to its volumes only.
           securityContext: { readOnlyRootFilesystem: true, allowPrivilegeEscalation: false, capabilities: { drop: [ALL] } }
           env:
             - name: Raft__NodeId
@@ -104,6 +116,7 @@ spec:
             - { name: Raft__HealEmptyDisks, value: "true" }
             - { name: Raft__ListenOn, value: "0.0.0.0" }
             - { name: Raft__DataPath, value: "/data" }
+            - { name: Raft__BackupPath, value: "/backups" }
             - { name: Raft__Tls__Certificate, value: "/tls/tls.crt" }
             - { name: Raft__Tls__Key, value: "/tls/tls.key" }
             - { name: Raft__Tls__Authority, value: "/tls/ca.crt" }
@@ -130,9 +143,12 @@ spec:
             timeoutSeconds: 2
           volumeMounts:
             - { name: data, mountPath: /data }
+            - { name: backups, mountPath: /backups }
             # Without subPath, so that renewals arrive.
             - { name: tls, mountPath: /tls, readOnly: true }
       volumes:
+        - name: backups
+          persistentVolumeClaim: { claimName: counter-backups }
         - name: tls
           secret: { secretName: counter-tls, defaultMode: 0440 }
   volumeClaimTemplates:

@@ -32,6 +32,18 @@ public sealed partial class KubernetesSpec(ITestOutputHelper output)
     public void Empty_volumes_must_be_healed() => Assert.Equal("true", _manifest.Settings["Raft:HealEmptyDisks"]);
 
     [Fact]
+    public void Backups_must_go_to_a_shared_claim_that_is_not_part_of_the_set()
+    {
+        YamlNode mount = ((YamlSequenceNode)_manifest.OfContainer("volumeMounts"))
+            .Single(m => $"{m["mountPath"]}" == _manifest.Settings["Raft:BackupPath"]);
+        YamlNode volume = ((YamlSequenceNode)_manifest.Of("StatefulSet", "spec", "template", "spec", "volumes"))
+            .Single(v => v["name"].Equals(mount["name"]));
+
+        Assert.Equal($"{_manifest.Of("PersistentVolumeClaim", "metadata", "name")}", $"{volume["persistentVolumeClaim"]["claimName"]}");
+        Assert.Equal("ReadWriteMany", $"{_manifest.Of("PersistentVolumeClaim", "spec", "accessModes")[0]}");
+    }
+
+    [Fact]
     public void Only_evictions_within_the_budget_must_stop_members()
     {
         YamlMappingNode budget = (YamlMappingNode)_manifest.Of("PodDisruptionBudget", "spec");
@@ -61,6 +73,7 @@ public sealed partial class KubernetesSpec(ITestOutputHelper output)
         RaftTlsOptions secret = issuer.Tls("counter");
         Dictionary<string, string> mounted =
             new() { ["/tls/tls.crt"] = secret.Certificate!, ["/tls/tls.key"] = secret.Key!, ["/tls/ca.crt"] = secret.Authority! };
+        mounted["/backups"] = issuer.Folder.File("backups");
         Assert.All(mounted.Keys, file => Assert.Contains(file, _manifest.Settings.Values));
         Dictionary<string, string> settings = _manifest.Settings.Where(s => !s.Key.StartsWith("Raft:Nodes:", StringComparison.Ordinal))
             .ToDictionary(s => s.Key, s => mounted.GetValueOrDefault(s.Value, s.Value));

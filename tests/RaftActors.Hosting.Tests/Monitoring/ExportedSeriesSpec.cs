@@ -111,7 +111,10 @@ public sealed partial class ExportedSeriesSpec(ExportedSeriesSpec.Cluster cluste
 
         internal Task<Sample[]> ScrapeAsync() => Sample.ScrapeAsync(Site.Http(1));
 
-        private void Configure(RaftNodeOptions node) =>
+        private void Configure(RaftNodeOptions node)
+        {
             (node.Tls, node.Hocon) = (Site.Tls($"node{node.NodeId}"), "raft-actors.stream-defaults.max-idempotency-bytes = 1MiB");
+            node.BackupPath = Site.Folder.File("backups");
+        }
     }
 }

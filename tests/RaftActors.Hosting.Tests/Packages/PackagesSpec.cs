@@ -144,6 +144,8 @@ public sealed class PackagesSpec(PackagesFixture made, ITestOutputHelper log) : 
         Assert.Contains("AddAkka(\"wallet-my-api\"", Read($"{Name}/Program.cs"), StringComparison.Ordinal);
         Assert.Contains("/data/wallet-my-api/", Read($"{Name}/appsettings.Production.json"), StringComparison.Ordinal);
         Assert.Contains("/data/wallet-my-api/", Read(".gitignore"), StringComparison.Ordinal);
+        Assert.Contains("/backups/wallet-my-api\"", Read($"{Name}/appsettings.Production.json"), StringComparison.Ordinal);
+        Assert.Contains("/backups/wallet-my-api/", Read(".gitignore"), StringComparison.Ordinal);
         Assert.Contains("CallCountingDelayMs", Read($"{Name}/bin/Debug/net10.0/{Name}.runtimeconfig.json"), StringComparison.Ordinal);
         Assert.DoesNotContain("AppHost", Read("README.md"), StringComparison.Ordinal);
 
