@@ -59,7 +59,7 @@ public static class RaftClusterExtensions
         ArgumentNullException.ThrowIfNull(configure);
         RaftNodeOptions node = new();
         configure(node);
-        bool isVoter = node.NodeId != 0 || string.IsNullOrEmpty(node.Address) || TestNode.Current is not null;
+        bool isVoter = node.NodeId != 0 || string.IsNullOrEmpty(node.Address) || TestNode.Current is not null || CopyNode.IsAt(node);
         string[] voters = isVoter ? [] : [.. node.Nodes.Values];
         (isVoter ? NodeSetup.Add(builder, node) : NodeSetup.AddWithoutData(builder, node))
             .WithRaftLease((options => (options.Voters, options.Timeout) = (voters, ClusterTimings.LeaseTimeout)) + lease)

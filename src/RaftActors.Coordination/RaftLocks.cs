@@ -152,9 +152,12 @@ public sealed class RaftLocks : IExtension
         }
     }
 
+    /// <summary>It does not create the extension of the streams, which a node that is no voter does not have.</summary>
+    internal static bool IsInCopy(ActorSystem system) => system.TryGetExtension(out RaftStreams streams) && streams.IsCopy;
+
     private LockClient StartClient()
     {
-        HolderSession session = new(_system.Provider.DefaultAddress.ToString(), Settings.Timings);
+        HolderSession session = new(_system.Provider.DefaultAddress.ToString(), Settings.Timings) { IsInCopy = IsInCopy(_system) };
         LockClient client = new(session, AskAsync, Logging.GetLogger(_system, typeof(RaftLocks)));
 
         // After singletons and shards have been handed over, and before this node's voter stops.

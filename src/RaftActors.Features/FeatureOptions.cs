@@ -13,6 +13,9 @@ internal sealed record FeatureOptions
     /// <summary>No setting: the names of the durable readers that this node's application has.</summary>
     public IReadOnlyList<string> DeclaredReaders { get; init; } = [];
 
+    /// <summary>No setting: false on a copy that was restored for reading, whose state must stay as it was.</summary>
+    public bool FiresTimers { get; init; } = true;
+
     public required TimeSpan HeartbeatInterval { get; init; }
 
     public required TimeSpan ElectionTimeoutMin { get; init; }

@@ -18,6 +18,7 @@ internal static class NodeSetup
     {
         if (TestNode.Current is null)
         {
+            CopyNode.Detect(builder, options);
             Require(options, string.IsNullOrEmpty(options.Address), "is only for a node of WithRaftCluster that has no NodeId");
             EphemeralPort.Bind(builder, options);
         }

@@ -1,3 +1,4 @@
+using Akka.Actor;
 using Akka.Hosting;
 using RaftActors.Hosting.Testing;
 
@@ -32,12 +33,16 @@ public static class RaftClientExtensions
                 StreamClient.Props<TCommand>(system, new StreamClientOptions
                 {
                     Stream = options.Id is { } id ? new StreamId(id) : RaftStreamOptions.IdOf(name),
-                    Members = options.Members is { Count: > 0 } members && !(TestNode.IsIn(system) && DeclaredStreams.Has(system, name))
+                    Members = options.Members is { Count: > 0 } members && !IsServedHere(system)
                         ? members
                         : [.. RaftStreams.Get(system).Settings.Nodes.Values],
                     Timeout = options.Timeout,
                     MaxOpen = options.MaxOpen,
                 }),
                 $"raft-client-{Uri.EscapeDataString(name)}")));
+
+        // A test node and a copy have replaced the members that the options name.
+        bool IsServedHere(ActorSystem system) =>
+            DeclaredStreams.Has(system, name) && (TestNode.IsIn(system) || RaftStreams.Get(system).IsCopy);
     }
 }

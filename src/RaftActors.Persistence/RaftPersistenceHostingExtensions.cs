@@ -58,7 +58,7 @@ public static class RaftPersistenceHostingExtensions
             .AddSetup(new HostedStart())
             .AddHocon(options.ToConfig().WithFallback(RaftPersistence.DefaultConfig()), HoconAddMode.Append)
             .WithRaftRemoting(options.Tls)
-            .WithActors((system, _) => options.CheckInForce(system.Settings.Config))
+            .WithActors((system, _) => options.CheckInForce(system))
             .WithActors((system, _) => RaftPersistence.Get(system))
             .AddStartup((system, _) => HostedStart.Release(system))
             .AddStartup((system, _) => RaftPersistence.Get(system).Started.WaitAsync(Stopping(system)));

@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text.Json;
+using Akka.Actor;
 using Akka.Configuration;
 using RaftActors.Hosting;
 using RaftActors.Persistence.Client;
@@ -41,17 +42,18 @@ public sealed class RaftPersistenceOptions
         """));
 
     /// <summary>Other HOCON takes precedence, and the application would silently run on another journal than these name.</summary>
-    internal void CheckInForce(Config config)
+    internal void CheckInForce(ActorSystem system)
     {
+        Config config = system.Settings.Config;
         PersistenceSettings settings = PersistenceSettings.Read(config);
         if (Stream != DefaultStream && Stream != settings.Stream)
         {
             throw Overridden(nameof(Stream), Stream, $"'{settings.Stream}'");
         }
 
-        // AddRaftTestNode makes its node the only voter.
-        bool isTestNode = config.HasPath("raft-actors-test-node");
-        if (!isTestNode && Voters is { Count: > 0 } && !Voters.ToHashSet(StringComparer.Ordinal).SetEquals(settings.Voters))
+        // A test node and a copy are their own only voter.
+        bool isAlone = config.HasPath("raft-actors-test-node") || (system.TryGetExtension(out RaftStreams node) && node.IsCopy);
+        if (!isAlone && Voters is { Count: > 0 } && !Voters.ToHashSet(StringComparer.Ordinal).SetEquals(settings.Voters))
         {
             throw Overridden(nameof(Voters), string.Join(", ", Voters), $"[{string.Join(", ", settings.Voters)}]");
         }

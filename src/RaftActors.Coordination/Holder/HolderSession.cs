@@ -55,6 +55,9 @@ internal sealed class HolderSession(string owner, LeaseTimings timings, int maxL
     private TimeSpan _repeatAt;
     private TimeSpan _scanAt = TimeSpan.MaxValue;
 
+    /// <summary>The node <see cref="RaftStreams.IsCopy"/>, so every claim is refused.</summary>
+    public bool IsInCopy { get; init; }
+
     /// <summary>The voters keep no lock for this session, as far as it knows, and no ticket that it has given up.</summary>
     public bool IsEmpty => _held.Count == 0 && _releases.Count == 0 && _tickets.Leaves.Count == 0;
 
@@ -79,6 +82,7 @@ internal sealed class HolderSession(string owner, LeaseTimings timings, int maxL
     {
         Advance(now);
         string? refusal = _isClosed ? "the actor system is shutting down"
+            : IsInCopy ? "this node is a copy that was restored for reading, whose fencing tokens would fence production out"
             : _held.Count + _waitingCount >= maxLocks ? $"this node already holds or waits for {maxLocks} locks, which is the limit"
             : null;
         if (refusal is not null)

@@ -74,7 +74,9 @@ internal sealed class ClusterNode : IExtension
     private void Start()
     {
         DowningProvider? provider = DowningProvider.Of(_system);
-        if (!_system.Settings.HasCluster || (provider is null && !_joins))
+
+        // A copy founds no Akka.Cluster, so its singletons and shards never start.
+        if (!_system.Settings.HasCluster || (provider is null && !_joins) || RaftLocks.IsInCopy(_system))
         {
             return;
         }

@@ -37,7 +37,7 @@ internal sealed class TimerFiring : Feature
     /// <summary>The last entry that this member has appended for a timer, in any term.</summary>
     public LogIndex FiredUpTo { get; private set; }
 
-    private bool MayFire => _member.Leads && _member.Failure is null;
+    private bool MayFire => _member.Leads && _member.Failure is null && _member.Options.FiresTimers;
 
     private bool MayAppend => !_member.Conditions.IsReadOnly && !_member.Get<MigrationRound>().HoldsCommands;
 

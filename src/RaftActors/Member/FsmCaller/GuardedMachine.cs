@@ -37,7 +37,8 @@ internal sealed class GuardedMachine(CallerContext context, ObserverCalls observ
 
     public ObserverCalls Observer { get; } = observer;
 
-    public LeadershipCalls Leadership { get; } = new(context.NodeId, observer, context.Link.Status.Leading, context.Events);
+    public LeadershipCalls Leadership { get; } =
+        new(context.NodeId, observer, context.Link.Status.Leading, context.Events, context.Link.Definition.IsInCopy);
 
     public ReplayGuard Replays => field ??= new(context, this);
 

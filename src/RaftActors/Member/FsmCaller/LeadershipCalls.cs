@@ -5,8 +5,9 @@ namespace RaftActors.Internal.Members.FsmCaller;
 
 /// <summary>
 /// Tells the state machine and the observer who leads. What the state machine was told to begin, leading or following, it is told to end.
+/// On a copy it is never told that it leads, because applications start their side effects there.
 /// </summary>
-internal sealed class LeadershipCalls(NodeId self, ObserverCalls observer, LeaderTerm published, EventStream events)
+internal sealed class LeadershipCalls(NodeId self, ObserverCalls observer, LeaderTerm published, EventStream events, bool isInCopy)
 {
     private Term? _leading;
     private (NodeId Leader, Term Term)? _following;
@@ -43,7 +44,7 @@ internal sealed class LeadershipCalls(NodeId self, ObserverCalls observer, Leade
         if (Now is { Role: Role.Leader, TakesCare: false } && term == Now.Term && _leading is null)
         {
             _leading = term;
-            machine.OnLeaderStart(term);
+            UnlessInCopy(machine)?.OnLeaderStart(term);
             observer.Call(o => o.OnLeaderStart(term));
             published.SetApplied(term, events);
         }
@@ -55,7 +56,7 @@ internal sealed class LeadershipCalls(NodeId self, ObserverCalls observer, Leade
         if (_leading is { } term && !_isDismissed)
         {
             _isDismissed = true;
-            machine.OnLeaderStop(term, reason);
+            UnlessInCopy(machine)?.OnLeaderStop(term, reason);
         }
     }
 
@@ -65,7 +66,7 @@ internal sealed class LeadershipCalls(NodeId self, ObserverCalls observer, Leade
         _isDismissed = false;
         if (_leading is { } term)
         {
-            machine.OnLeaderStart(term);
+            UnlessInCopy(machine)?.OnLeaderStart(term);
         }
     }
 
@@ -79,7 +80,7 @@ internal sealed class LeadershipCalls(NodeId self, ObserverCalls observer, Leade
             _leading = null;
             published.SetApplied(Term.Zero, events);
             observer.Call(o => o.OnLeaderStop(led));
-            lastCall(machine => (_isDismissed ? null : machine)?.OnLeaderStop(led, reason));
+            lastCall(machine => (_isDismissed ? null : UnlessInCopy(machine))?.OnLeaderStop(led, reason));
         }
 
         if (_following is { } old)
@@ -89,6 +90,8 @@ internal sealed class LeadershipCalls(NodeId self, ObserverCalls observer, Leade
         }
     }
 
+    private IStateMachine? UnlessInCopy(IStateMachine machine) => isInCopy ? null : machine;
+
     private void Tell(IStateMachine machine)
     {
         if (_leading is { } led && (Now.Role != Role.Leader || Now.Term != led))
@@ -96,7 +99,7 @@ internal sealed class LeadershipCalls(NodeId self, ObserverCalls observer, Leade
             _leading = null;
             published.SetApplied(Term.Zero, events);
             observer.Call(o => o.OnLeaderStop(led));
-            machine.OnLeaderStop(led, Now.Reason);
+            UnlessInCopy(machine)?.OnLeaderStop(led, Now.Reason);
         }
 
         (NodeId Leader, Term Term)? follows =

@@ -28,6 +28,10 @@ internal sealed class TransportAdapter(Transport inner, ExtendedActorSystem syst
     private ICancelable? _ticks;
     private volatile bool _isShutDown;
 
+    // A copy answers on the connections that others open, and opens none. This also stops seed nodes, clients and actors of the
+    // application that still name production.
+    private volatile bool _isCopy;
+
     public override string SchemeIdentifier => inner.SchemeIdentifier;
 
     public override long MaximumPayloadBytes => inner.MaximumPayloadBytes;
@@ -68,6 +72,7 @@ internal sealed class TransportAdapter(Transport inner, ExtendedActorSystem syst
         AkkaRelease.Check(typeof(AssociationHandle).Assembly.GetName().Version!);
         TlsCheck.Check(config);
         Policy = AccessPolicy.Read(config, system.Name);
+        _isCopy = CopyMarker.Find(config) is not null;
         MayBypassAkka = config.GetStringList($"{TlsCheck.SectionOf(config)}.applied-adapters", []) is [AdapterProvider.Name];
 
         (Address address, TaskCompletionSource<IAssociationEventListener> below) = await inner.Listen().ConfigureAwait(false);
@@ -98,6 +103,11 @@ internal sealed class TransportAdapter(Transport inner, ExtendedActorSystem syst
         Association[] existing = Associations.With(peer);
         try
         {
+            if (_isCopy)
+            {
+                throw new InvalidAssociationException($"Cannot connect to [{remoteAddress}]: {CopyMarker.Reason}.");
+            }
+
             Association association = new(this, await DialAsync(remoteAddress, peer).ConfigureAwait(false), peer);
             return association.Admit(peer) is { } refusal
                 ? throw new InvalidAssociationException($"Cannot connect to [{remoteAddress}]: {refusal}.")

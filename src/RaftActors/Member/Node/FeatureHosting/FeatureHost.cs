@@ -81,7 +81,8 @@ internal sealed class FeatureHost(INode node, NodeEnvironment environment, Machi
     public void Start(VerdictRecovered stored)
     {
         OwnBuild build = BuildPublisher.BuildOf(node.Link.Definition, machine.Traits, environment.Catalogs, ports.Builds);
-        FeatureContext member = new(node.Core, node.Link.Settings.ToFeatureOptions(), machine.Traits, build, _rules, Conditions)
+        FeatureOptions options = node.Link.Settings.ToFeatureOptions() with { FiresTimers = !node.Link.Definition.IsInCopy };
+        FeatureContext member = new(node.Core, options, machine.Traits, build, _rules, Conditions)
         {
             Readers = ports.Held.Positions,
             Migrations = node.Link.Status.Migrations,
