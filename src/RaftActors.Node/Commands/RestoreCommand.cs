@@ -17,7 +17,7 @@ namespace RaftActors.Node.Commands;
 internal static class RestoreCommand
 {
     // Nobody talks to it: no port, no streams.
-    private static readonly Config Offline = ConfigurationFactory.ParseString("""
+    public static readonly Config Offline = ConfigurationFactory.ParseString("""
         akka.actor.provider = local
         akka.extensions = []
         akka.loglevel = OFF
@@ -44,6 +44,7 @@ internal static class RestoreCommand
             from, config, nodeId, dataPath, label, members, confirm,
         };
         RestoreMoment moment = new(command, from);
+        CopyOption copyOption = new(command, members);
         OptionRules.MustBe(
             members,
             "STREAM=ID,ID,.., such as stock=1,2,3",
@@ -52,9 +53,11 @@ internal static class RestoreCommand
         {
             try
             {
-                Config node = await LoadAsync(parsed.GetValue(config)!, parsed.GetValue(nodeId), parsed.GetValue(dataPath), token)
-                    .ConfigureAwait(false);
-                Request request = new(parsed.GetValue(from)!, parsed.GetValue(label), parsed.GetValue(members)!, parsed.GetValue(confirm));
+                (string path, uint? id, string? folder) = (parsed.GetValue(config)!, parsed.GetValue(nodeId), parsed.GetValue(dataPath));
+                CopyOption.Target? copy = await copyOption.LoadAsync(parsed, path, id, folder, token).ConfigureAwait(false);
+                Config node = copy?.Config ?? await LoadAsync(path, id, folder, token).ConfigureAwait(false);
+                Request request = new(
+                    parsed.GetValue(from)!, parsed.GetValue(label), parsed.GetValue(members)!, parsed.GetValue(confirm), copy);
                 if (!FolderRestore.AreFolders(request.Files))
                 {
                     return await RunAsync(node, request, null, token).ConfigureAwait(false);
@@ -157,6 +160,7 @@ internal static class RestoreCommand
             AllowIncomplete = words is not null,
             StreamMembers = ReadMembers(request.Members, plan.Streams, settings),
         };
+        options = request.Copy?.Apply(options) ?? options;
         using BackupOutput output = new("restoring", "checking the storage");
         ActorSystem system = await OpenStorageAsync(config, settings, cancellationToken).ConfigureAwait(false);
         IReadOnlyList<StreamBackup> streams;
@@ -172,6 +176,11 @@ internal static class RestoreCommand
 
         await Console.Error.WriteLineAsync($"Node {settings.NodeId} is restored, with its journal in {PlaceOf(config)}.")
             .ConfigureAwait(false);
+        if (request.Copy is { } copy)
+        {
+            await Console.Error.WriteLineAsync(copy.Advice).ConfigureAwait(false);
+        }
+
         foreach (StreamBackup unused in streams.Where(s => !settings.Streams.IsEmpty && !settings.Streams.Any(c => c.Id == s.Id)))
         {
             await Console.Error.WriteLineAsync($"Stream {unused.Id} is not in raft-actors.streams, so the node will not start it.")
@@ -217,5 +226,5 @@ internal static class RestoreCommand
         return members;
     }
 
-    private sealed record Request(string[] Files, string? Label, string[] Members, string? Confirmation);
+    private sealed record Request(string[] Files, string? Label, string[] Members, string? Confirmation, CopyOption.Target? Copy);
 }

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using RaftActors.Internal.Configuration;
 
 namespace RaftActors;
 
@@ -37,4 +38,7 @@ public sealed record RestoreOptions
 
     /// <summary>Which cluster to restore if a backup folder has several, by the name that <c>raftactors backup --list</c> shows.</summary>
     public string? History { get; init; }
+
+    /// <summary>The marker to write if the node is to be a copy.</summary>
+    internal CopyMarker? Copy { get; init; }
 }

@@ -41,6 +41,7 @@ public sealed partial class RaftStreams : IExtension
     private readonly RaftClock _clock;
     private readonly StreamDatabases _databases;
     private readonly RolloutWatch _rollout;
+    private readonly CopyMarker? _copy;
     private readonly TaskCompletionSource _supervisorEnded = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private volatile bool _stopping;
     private volatile bool _isShuttingDown;
@@ -76,6 +77,7 @@ public sealed partial class RaftStreams : IExtension
             }
 
             _nodeId = Settings.NodeId.Value;
+            _copy = ExtensionSetup.FindCopy(Settings, _log);
             _databases = new StreamDatabases(system, Settings);
             Environment = new NodeEnvironment(
                 Settings,
@@ -95,7 +97,7 @@ public sealed partial class RaftStreams : IExtension
             Builds = LocalBuilds.Of(system);
             (Backups, States, Purges) = (new BackupRequests(system, this), new StateCalls(this), new PurgeRequests(this));
             Environment.AskSnapshotStore = Backups.Pins.Guard(Environment.AskSnapshotStore);
-            ContinuousBackup = Settings.Backup is { } backup ? new ContinuousBackup(this, backup) : null;
+            ContinuousBackup = Settings.Backup is { } backup && !IsCopy ? new ContinuousBackup(this, backup) : null;
             Supervisor = system.ActorOf(RaftSupervisor.Props(this, Environment, operations), "raft");
             _transport.Start(Supervisor);
             CoordinatedShutdown shutdown = CoordinatedShutdown.Get(system);
@@ -123,6 +125,12 @@ public sealed partial class RaftStreams : IExtension
 
     /// <summary>This node: <c>raft-actors.node-id</c>, or the member of the first stream that was started; none before.</summary>
     public NodeId NodeId => new(Volatile.Read(ref _nodeId));
+
+    /// <summary>
+    /// True if this node's data was restored with <c>raftactors restore --copy</c>. Timers, durable readers, leader services and locks do
+    /// not run then. Check it in your own background services before they act on the world. See docs/reference/copies.md.
+    /// </summary>
+    public bool IsCopy => _copy is not null;
 
     /// <summary>The streams that have been started and not stopped, including failed ones.</summary>
     public IReadOnlyList<StreamId> Streams => [.. _streams.Keys.Order()];
@@ -152,6 +160,7 @@ public sealed partial class RaftStreams : IExtension
             throw new StreamStartException(definition.Id, "the node is shutting down");
         }
 
+        definition = _copy?.Confine(definition) ?? definition;
         Environment.Catalogs.CheckRange(definition.Id, definition.Label, definition.Catalog);
         StreamSettings settings = Check(definition);
         if (!_isFilterChecked)

@@ -18,6 +18,12 @@ internal static class BackupLogLines
             "Stream {Stream} node {Node}: restored a backup up to index {Index}, with {Membership} and the new identity {Identity}",
             backup.Id, node, backup.LastIndex, membership, membership.Identity);
 
+    public static void IsCopy(ILoggingAdapter log, NodeId node, string address) =>
+        log.Event(503).Warning(
+            "Node {Node} at {Address} is a copy that was restored for reading. It connects to no other node, and runs no timers, durable "
+            + "readers, leader services or locks. For production, restore again without --copy",
+            node, address);
+
     public static void FolderFails(ILoggingAdapter log, string folder, string reason) =>
         log.Event(504).Warning("Backups to {Folder} fail, and are retried: {Reason}", folder, reason);
 

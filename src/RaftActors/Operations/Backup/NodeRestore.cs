@@ -49,6 +49,7 @@ internal static class NodeRestore
             ExtensionSetup.CheckReplayFilter(system, settings, log);
             await databases.PrepareAsync(token).ConfigureAwait(false);
             Dictionary<StreamId, StreamRestore> free = await FindFreeAsync(system, settings, node, streams, token).ConfigureAwait(false);
+            CopyMarker.Prepare(settings.StateDirectory, options.Copy);
             await WriteAsync(plan.Inputs, cluster.Catalogs, free, progress, token).ConfigureAwait(false);
         }
         catch (Exception e)

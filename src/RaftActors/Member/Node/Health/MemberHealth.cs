@@ -1,3 +1,4 @@
+using RaftActors.Internal.Configuration;
 using RaftActors.Internal.Diagnostics.LogLines;
 using RaftActors.Internal.Members.Node.Apply;
 using RaftActors.Internal.Members.Node.Journaling;
@@ -27,6 +28,7 @@ internal sealed class MemberHealth(INode node, Applying applying, DiskWatch disk
         member => member.Degraded(),
         member => member.Uncompared(),
         member => member.NotBackedUp(),
+        member => member.InCopy(),
     ];
 
     private StreamHealth _logged = StreamHealth.Healthy;
@@ -241,6 +243,9 @@ internal sealed class MemberHealth(INode node, Applying applying, DiskWatch disk
 
     private Finding? NotBackedUp() =>
         node.Link.Definition.IsDeclared && node.Link.Resources.Backups?.Invoke().Problem is { } why ? (StreamHealth.Degraded, why) : null;
+
+    private Finding? InCopy() =>
+        node.Link.Definition is { IsInCopy: true, IsDeclared: true } ? (StreamHealth.Degraded, CopyMarker.Reason) : null;
 
     private Finding? SlowDisk() => disk.WhySlow is { } why ? (StreamHealth.SlowDisk, why) : null;
 
