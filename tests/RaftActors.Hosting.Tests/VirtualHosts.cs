@@ -41,16 +41,13 @@ internal sealed class VirtualHosts(
     public void Mount(int node, MemoryDisk disk) => _disks[node] = disk;
 
     /// <summary>Runs the <c>raftactors</c> program on a machine of its own.</summary>
-    public async Task<(int Code, string Output)> RunToolAsync(params string[] arguments)
-    {
-        int tool = NewOutsider();
-        string config = Folder.File($"{tool}.conf");
-        File.WriteAllText(config, $"{NewMachine(tool).Hocon}\n{ToolHocon}");
-        StringBuilder output = new();
-        int code = await ConsoleCapture.RunAsync(() => Node::RaftActors.Node.Program.Main([.. arguments, "--config", config]), output)
-            .WaitAsync(TimeSpan.FromMinutes(5));
-        return (code, output.ToString());
-    }
+    public Task<(int Code, string Output)> RunToolAsync(params string[] arguments) => RunToolAsync(NewOutsider(), ToolHocon, arguments);
+
+    /// <summary>Runs <c>raftactors restore</c> on the disk of a founder that is stopped.</summary>
+    public Task<(int Code, string Output)> RestoreAsync(int node, params string[] arguments) => RunToolAsync(
+        node,
+        $"raft-actors {{ node-id = {node}, nodes {{ {string.Join(", ", Founders.Select(n => $"{n} = \"{Address(n)}\""))} }} }}",
+        ["restore", .. arguments]);
 
     public override async ValueTask DisposeAsync()
     {
@@ -79,6 +76,16 @@ internal sealed class VirtualHosts(
             BaseAddress = new Uri("http://localhost"),
             Timeout = Timeout.InfiniteTimeSpan,
         };
+
+    private async Task<(int Code, string Output)> RunToolAsync(int machine, string hocon, string[] arguments)
+    {
+        string config = Folder.File($"{machine}.conf");
+        File.WriteAllText(config, $"{NewMachine(machine).Hocon}\n{hocon}");
+        StringBuilder output = new();
+        int code = await ConsoleCapture.RunAsync(() => Node::RaftActors.Node.Program.Main([.. arguments, "--config", config]), output)
+            .WaitAsync(TimeSpan.FromMinutes(5));
+        return (code, output.ToString());
+    }
 
     private Machine NewMachine(int node)
     {

@@ -16,7 +16,7 @@ internal sealed class FolderListing
     private readonly Option<string?> _history = HistoryOption();
     private readonly FormatOptions _format = new();
 
-    public Option<string[]> List { get; } = new("--list") { Description = "Show the periods that this backup folder can restore. Needs no node." };
+    public Option<string[]> List { get; } = new("--list") { Description = "Show the periods that this backup folder can restore." };
 
     /// <summary>The options that mean something only with <see cref="List"/>.</summary>
     public Option[] Details => [_around.Option, _seconds, _history];
@@ -63,7 +63,8 @@ internal sealed class FolderListing
         Timeline[] all = [.. histories.SelectMany(history => history.Timelines)];
         if (!all.Any(target.Names))
         {
-            throw new BackupException($"The folder has no stream '{stream}'. It has {BackupException.Names([.. all.Select(t => t.Label).Distinct()])}.");
+            string names = BackupException.Names([.. all.Select(timeline => timeline.Label).Distinct()]);
+            throw new BackupException($"The folder has no stream '{stream}'. It has {names}.");
         }
 
         await (around is { } time
@@ -124,10 +125,11 @@ internal sealed class FolderListing
 
     private async Task PrintCommandsAsync(IEnumerable<Timeline> streams, long time, ParseResult parsed, CancellationToken cancellation)
     {
-        (long margin, long count) = ((long)(1000 * parsed.GetValue(_seconds)), 0);
+        long margin = (long)(1000 * parsed.GetValue(_seconds));
+        (long from, long until, long count) = (time - margin, time + margin, 0);
         using (Listing listing = new(["TIME", "STREAM", "INDEX", "COMMAND"], _format.IsJson(parsed)))
         {
-            await foreach (LoggedCommand command in LoggedCommand.ReadAsync(streams, time - margin, time + margin, cancellation).ConfigureAwait(false))
+            await foreach (LoggedCommand command in LoggedCommand.ReadAsync(streams, from, until, cancellation).ConfigureAwait(false))
             {
                 count++;
                 (string at, string stream) = (Moments.Text(command.Time), command.Stream.Label);
@@ -146,6 +148,6 @@ internal sealed class FolderListing
 
         await Console.Error.WriteLineAsync(count > 0
             ? $"{count} commands. A restore includes those up to its --until, or its --stream and --until-index."
-            : $"The folder has no command from {Moments.Text(time - margin)} to {Moments.Text(time + margin)}. Try more --seconds.").ConfigureAwait(false);
+            : $"The folder has no command from {Moments.Text(from)} to {Moments.Text(until)}. Try more --seconds.").ConfigureAwait(false);
     }
 }

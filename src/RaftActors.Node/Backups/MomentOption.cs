@@ -9,7 +9,8 @@ namespace RaftActors.Node.Backups;
 internal sealed partial class MomentOption
 {
     // No form with slashes or only numbers in another order: 01/02/2027 is in January for some readers, and in February for others.
-    private static readonly string[] Dates = ["yyyy-M-d ", "yyyy/M/d ", "d.M.yyyy ", "d MMM yyyy ", "d MMMM yyyy ", "MMM d yyyy ", "MMMM d yyyy "];
+    private static readonly string[] Dates =
+        ["yyyy-M-d ", "yyyy/M/d ", "d.M.yyyy ", "d MMM yyyy ", "d MMMM yyyy ", "MMM d yyyy ", "MMMM d yyyy "];
     private static readonly string[] Times = ["H:mm", "H:mm:ss.FFFFFFF", "h:mm tt", "h:mm:ss.FFFFFFF tt", "h:mmtt"];
 
     // Without those that name several zones, such as CST, IST and BST.

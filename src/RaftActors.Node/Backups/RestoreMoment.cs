@@ -1,18 +1,21 @@
 using System.CommandLine;
+using System.Globalization;
 using RaftActors.Internal.Operations.PointInTime;
 using RaftActors.Node.Commands;
 using RaftActors.Node.Output;
 
 namespace RaftActors.Node.Backups;
 
-/// <summary>The options with which <c>raftactors restore</c> chooses a state in a backup folder, and what it says about that state.</summary>
+/// <summary>The options of <c>raftactors restore</c> that choose a state in a backup folder, and what it says about that state.</summary>
 internal sealed class RestoreMoment
 {
     private const int MaxNamed = 5;
 
-    private readonly MomentOption _until = new("--until", "Restore the state at this time, such as \"2027-01-02 14:02:59 UTC\". By default, the newest.");
-    private readonly Option<string> _stream = StreamOption.Create(required: false, "Restore only this stream of a backup folder, by its name or id.");
-    private readonly Option<long?> _index = new("--until-index") { Description = "With --stream: restore it up to and including this entry." };
+    private readonly MomentOption _until =
+        new("--until", "Restore the state at this time, such as \"2027-01-02 14:02:59 UTC\". By default, the newest.");
+    private readonly Option<string> _stream =
+        StreamOption.Create(required: false, "Restore only this stream of a backup folder, by its name or id.");
+    private readonly Option<long?> _index = new("--until-index") { Description = "With --stream: the last entry to restore." };
     private readonly Option<string?> _history = FolderListing.HistoryOption();
 
     /// <param name="command">Gets the options.</param>
@@ -29,7 +32,8 @@ internal sealed class RestoreMoment
             {
                 result.AddError("--until-index needs --stream, and takes the place of --until.");
             }
-            else if (Array.Find(options, Has) is { } given && result.GetResult(from)?.Tokens.FirstOrDefault(t => File.Exists(t.Value)) is { } file)
+            else if (Array.Find(options, Has) is { } given
+                && result.GetResult(from)?.Tokens.FirstOrDefault(t => File.Exists(t.Value)) is { } file)
             {
                 result.AddError($"{given.Name} needs a backup folder, but {file.Value} is a file, which holds one moment only.");
             }
@@ -61,12 +65,15 @@ internal sealed class RestoreMoment
         if (nodes > 1 && _until.IsRelative(parsed))
         {
             throw new RaftConfigurationException(
-                _until.Option.Name, null, $"must be the same moment for all {nodes} nodes. Write --until {Moments.Text(target.Until!.Value)}");
+                "--until", null, $"must be the same moment for all {nodes} nodes. Write --until {Moments.Text(target.Until!.Value)}");
         }
 
         using BackupOutput output = new("verifying", "reading the folder");
-        return await FolderRestore.OpenAsync(folders, target, DateTimeOffset.UtcNow, output.ShowCopying, cancellation).ConfigureAwait(false);
+        return await FolderRestore.OpenAsync(folders, target, DateTimeOffset.UtcNow, output.ShowCopying, cancellation)
+            .ConfigureAwait(false);
     }
+
+    private static string Seconds(long milliseconds) => (milliseconds / 1000.0).ToString("0.###", CultureInfo.InvariantCulture);
 
     private static IEnumerable<string> Describe(FolderRestore folder)
     {
@@ -84,12 +91,14 @@ internal sealed class RestoreMoment
         }
 
         string moment = Moments.Text(point.Moment);
-        string streams = target.Stream is not null ? $"only stream {target.Stream}" : point.Cuts.Count == 1 ? "1 stream" : $"{point.Cuts.Count} streams";
+        string streams = target.Stream is not null ? $"only stream {target.Stream}"
+            : point.Cuts.Count == 1 ? "1 stream" : $"{point.Cuts.Count} streams";
         yield return $"Restoring {streams} of history {point.History.Name} " + (
             target.Index is { } index ? $"up to entry {index}, which was committed at {moment}."
             : target.Until is not null ? $"to {moment}. Nothing that was committed later is included."
             : $"to the newest state. The last file was written at {moment}.");
-        StreamCut[] inexact = [.. point.Cuts.Where(cut => cut.CompleteUntil < point.Moment && target.Index is null).OrderBy(cut => cut.CompleteUntil)];
+        StreamCut[] inexact =
+            [.. point.Cuts.Where(cut => cut.CompleteUntil < point.Moment && target.Index is null).OrderBy(cut => cut.CompleteUntil)];
         if (inexact is [])
         {
             yield return target.Index is null ? "Precision: 1 ms, by the clocks of the nodes." : "Precision: that entry.";
@@ -101,12 +110,13 @@ internal sealed class RestoreMoment
         {
             yield return cut.CompleteUntil == 0
                 ? $"  {cut.Timeline.Label}: not known, because its entries were saved after a restart"
-                : $"  {cut.Timeline.Label}: {Moments.Text(cut.CompleteUntil)} ({(point.Moment - cut.CompleteUntil) / 1000.0:0.###} s earlier)";
+                : $"  {cut.Timeline.Label}: {Moments.Text(cut.CompleteUntil)} ({Seconds(point.Moment - cut.CompleteUntil)} s earlier)";
         }
 
         if (point.Cuts.Count - Math.Min(inexact.Length, MaxNamed) is > 0 and var others)
         {
-            yield return $"  the other {others}: " + (inexact.Length > MaxNamed ? $"{Moments.Text(inexact[MaxNamed].CompleteUntil)} or later" : moment);
+            yield return $"  the other {others}: "
+                + (inexact.Length > MaxNamed ? $"{Moments.Text(inexact[MaxNamed].CompleteUntil)} or later" : moment);
         }
     }
 }

@@ -166,7 +166,8 @@ internal static class RestoreCommand
         IReadOnlyList<StreamBackup> streams;
         try
         {
-            streams = await NodeRestore.RunAsync((ExtendedActorSystem)system, () => Task.FromResult(plan), options, output, cancellationToken)
+            streams = await NodeRestore
+                .RunAsync((ExtendedActorSystem)system, () => Task.FromResult(plan), options, output, cancellationToken)
                 .ConfigureAwait(false);
         }
         finally

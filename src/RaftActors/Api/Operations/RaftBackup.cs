@@ -95,11 +95,12 @@ public static class RaftBackup
             {
                 return options.Until is null
                     ? await RunAsync(() => BackupFile.VerifyAsync(files, null, cancellationToken)).ConfigureAwait(false)
-                    : throw new BackupException($"{files[0]} is no backup folder, so it has no moment to choose with {nameof(options.Until)}.");
+                    : throw new BackupException($"{nameof(options.Until)} needs a backup folder, and {files[0]} is none.");
             }
 
             RestoreTarget target = new() { Until = options.Until?.ToUnixTimeMilliseconds(), History = options.History };
-            FolderRestore folder = await FolderRestore.OpenAsync(files, target, system.Scheduler.Now, null, cancellationToken).ConfigureAwait(false);
+            FolderRestore folder =
+                await FolderRestore.OpenAsync(files, target, system.Scheduler.Now, null, cancellationToken).ConfigureAwait(false);
             await using (folder.ConfigureAwait(false))
             {
                 return folder.WhyGaps is { } gaps && !options.AllowIncomplete

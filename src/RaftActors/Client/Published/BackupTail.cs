@@ -236,7 +236,7 @@ internal sealed class BackupTail(StrongBox<long> nodeBytes)
         }
     }
 
-    /// <summary>Joins marks that are less than so many ticks apart, so that a folder that hangs costs precision instead of memory.</summary>
+    /// <summary>Joins marks that are at most so many ticks apart, so that a folder that hangs costs precision and no memory.</summary>
     private void Coarsen(long ticks)
     {
         int kept = 0;

@@ -40,7 +40,7 @@ internal sealed class BackupFeed(INode node, RaftClock clock, MemberHealth healt
         tail.Publish(position, hasMoved ? Mark(tail.Marked.Next, isUpToDate) : null, hasMoved ? node.Now : default);
     }
 
-    /// <summary>Only the leader of an entry's term knows when it was committed. A follower hears from it within an election timeout.</summary>
+    /// <summary>Only an entry's own leader knows when it was committed. A follower learns that within an election timeout.</summary>
     private CommitMark Mark(LogIndex first, bool isUpToDate)
     {
         RaftCore core = node.Core;

@@ -62,7 +62,8 @@ internal static class BackupFile
     /// <summary>Reads and checks whole files.</summary>
     /// <exception cref="BackupException">A file cannot be read, is no backup, or is truncated or damaged.</exception>
     public static Task<RestorePlan> VerifyAsync(string[] paths, IProgress<BackupProgress>? progress, CancellationToken cancellation) =>
-        RestorePlan.VerifyAsync([.. paths.Select<string, BackupInput>(path => (to, read) => ReadAsync(path, to, read))], progress, cancellation);
+        RestorePlan.VerifyAsync(
+            [.. paths.Select<string, BackupInput>(path => (to, read) => ReadAsync(path, to, read))], progress, cancellation);
 
     /// <exception cref="BackupException">The file cannot be read.</exception>
     public static async Task<T> ReadAsync<T>(string path, IProgress<BackupProgress>? progress, Func<BackupReader, Task<T>> read)

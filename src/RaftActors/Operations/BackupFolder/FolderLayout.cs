@@ -26,14 +26,14 @@ internal static partial class FolderLayout
 
     /// <summary>The folders of the nodes.</summary>
     public static IEnumerable<(string Name, NodeId Node)> NodesIn(string root) =>
-        from name in Find(root, NodeName(), Directory.GetDirectories)
+        from name in Find(root, NodeName(), areFolders: true)
         where uint.TryParse(name.Groups[1].ValueSpan, CultureInfo.InvariantCulture, out _)
         select (name.Value, new NodeId((uint)Number(name, 1)));
 
     /// <summary>A node's series of log files, oldest first.</summary>
     public static (string Name, int Counter, long Time)[] SeriesIn(string node) =>
     [
-        .. from name in Find(node, SeriesName(), Directory.GetDirectories)
+        .. from name in Find(node, SeriesName(), areFolders: true)
            let time = Time(name, 2)
            where time is not null
            orderby Number(name, 1)
@@ -41,30 +41,31 @@ internal static partial class FolderLayout
     ];
 
     /// <summary>The numbers of the files in a series, ascending.</summary>
-    public static int[] FilesIn(string series) => [.. Find(series, LogName(), Directory.GetFiles).Select(name => (int)Number(name, 1))];
+    public static int[] FilesIn(string series) => [.. Find(series, LogName()).Select(name => (int)Number(name, 1))];
 
     public static IEnumerable<WholeFile> WholesIn(string node) =>
-        from name in Find(Path.Combine(node, Wholes), WholeName(), Directory.GetFiles)
+        from name in Find(Path.Combine(node, Wholes), WholeName())
         let time = Time(name, 5)
         where time is not null
         let key = new StreamKey((uint)Number(name, 1), (uint)Number(name, 2), (ulong)Number(name, 3))
         select new WholeFile(Path.Combine(node, Wholes, name.Value), key, Number(name, 4), time.Value);
 
     public static IEnumerable<string> PartialsIn(string node) =>
-        Find(node, PartialName(), Directory.GetFiles).Select(name => Path.Combine(node, name.Value));
+        Find(node, PartialName()).Select(name => Path.Combine(node, name.Value));
 
     /// <summary>The files with which running restores keep retention from deleting what they read, and when each began.</summary>
     public static IEnumerable<(string Path, long Time)> HoldsIn(string root) =>
-        from name in Find(root, HoldName(), Directory.GetFiles)
+        from name in Find(root, HoldName())
         let time = Time(name, 1)
         where time is not null
         select (Path.Combine(root, name.Value), time.Value);
 
-    private static Match[] Find(string folder, Regex pattern, Func<string, string[]> list)
+    private static Match[] Find(string folder, Regex pattern, bool areFolders = false)
     {
         try
         {
-            return [.. list(folder).Order(StringComparer.Ordinal).Select(path => pattern.Match(Path.GetFileName(path))).Where(m => m.Success)];
+            string[] paths = areFolders ? Directory.GetDirectories(folder) : Directory.GetFiles(folder);
+            return [.. paths.Order(StringComparer.Ordinal).Select(path => pattern.Match(Path.GetFileName(path))).Where(m => m.Success)];
         }
         catch (DirectoryNotFoundException)
         {
@@ -74,7 +75,8 @@ internal static partial class FolderLayout
 
     private static string Token() => Guid.NewGuid().ToString("N")[..8];
 
-    private static string Format(long time) => DateTimeOffset.FromUnixTimeMilliseconds(time).ToString(TimeFormat, CultureInfo.InvariantCulture);
+    private static string Format(long time) =>
+        DateTimeOffset.FromUnixTimeMilliseconds(time).ToString(TimeFormat, CultureInfo.InvariantCulture);
 
     private static long Number(Match name, int group) => long.Parse(name.Groups[group].ValueSpan, CultureInfo.InvariantCulture);
 

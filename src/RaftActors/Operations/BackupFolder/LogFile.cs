@@ -162,7 +162,8 @@ internal static class LogFile
         (List<CommitMark> marks, List<EntryBatch> batches, CommitMark mark) = ([], [], default);
         for (int left = from.Read7BitEncodedInt(); left > 0; left--)
         {
-            marks.Add(mark = new(mark.Index + from.Read7BitEncodedInt64(), mark.Time + from.Read7BitEncodedInt64(), from.Read7BitEncodedInt()));
+            mark = new(mark.Index + from.Read7BitEncodedInt64(), mark.Time + from.Read7BitEncodedInt64(), from.Read7BitEncodedInt());
+            marks.Add(mark);
         }
 
         while (content.Position < bytes.Length)

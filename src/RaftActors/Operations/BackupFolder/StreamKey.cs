@@ -1,4 +1,4 @@
 namespace RaftActors.Internal.Operations.BackupFolder;
 
-/// <summary>One history of a stream. Within it, an index always means the same entry: a restore or a forced recovery begins another.</summary>
+/// <summary>One history of a stream, in which an index always means the same entry. A restore or a recovery begins another.</summary>
 internal readonly record struct StreamKey(uint Id, uint Identity, ulong Generation);

@@ -28,7 +28,7 @@ internal sealed record StreamRow
     /// <summary>The term of the leader that the member is up to date with; otherwise 0. Only nodes of one cluster share a term.</summary>
     public long Term { get; init; }
 
-    /// <summary>Set if the member has entries after the chain. They were committed after this time, which is 0 if it is not known.</summary>
+    /// <summary>Set if the member has entries after the chain: they were committed after this time, or it is 0 for not known.</summary>
     public long? BehindSince { get; init; }
 
     /// <summary>The node is taking a whole backup of the stream, or is about to.</summary>

@@ -18,9 +18,12 @@ internal sealed class BackupHealth(string folder, RaftClock clock, ILoggingAdapt
     {
         (State state, TimeSpan now) = (_state, clock.Now);
         TimeSpan age = now - (new[] { state.BusySince, state.UnsavedSince, state.Failure?.Since }.Min() ?? now);
+        TimeSpan busy = now - (state.BusySince ?? now);
         string? problem = state.Failure is (_, var reason) ? $"backups to {folder} fail: {reason}"
-            : now - state.BusySince is { } hung && hung > MaxAge ? $"the backup folder {folder} has not answered for {(long)hung.TotalSeconds} s"
-            : state.WhyNoWhole ?? (age > MaxAge ? $"the backups are {(long)age.TotalSeconds} s old: {state.WhyUnsaved ?? $"{folder} is slow"}" : null);
+            : busy > MaxAge ? $"the backup folder {folder} has not answered for {(long)busy.TotalSeconds} s"
+            : state.WhyNoWhole is { } why ? why
+            : age > MaxAge ? $"the backups in {folder} are {(long)age.TotalSeconds} s old: {state.WhyUnsaved}"
+            : null;
         return (age, problem);
     }
 
@@ -54,7 +57,7 @@ internal sealed class BackupHealth(string folder, RaftClock clock, ILoggingAdapt
         {
             UnsavedSince = oldest?.UnsavedSince,
             WhyUnsaved = oldest is null ? null
-                : $"stream {oldest.Stream.Definition.Label} {(oldest.IsUnrooted ? "waits for a whole backup" : $"has entries that {folder} lacks")}",
+                : $"stream {oldest.Stream.Definition.Label} {(oldest.IsUnrooted ? "waits for a whole backup" : "has later entries")}",
             WhyNoWhole = streams.Find(stream => stream.WhyNoWhole is not null) is { } failed
                 ? $"the whole backup of stream {failed.Stream.Definition.Label} has failed, and is retried: {failed.WhyNoWhole}"
                 : null,

@@ -26,7 +26,7 @@ internal sealed class ContinuousBackup
     /// <summary>How often a node looks at the folder while no entries wait.</summary>
     private static readonly TimeSpan LookInterval = TimeSpan.FromSeconds(3);
 
-    /// <summary>A node without news writes a file this often, so that a restore can tell an idle stream from files that are missing.</summary>
+    /// <summary>An idle node writes a file this often, so that a restore can tell an idle stream from files that are missing.</summary>
     private static readonly TimeSpan IdleInterval = TimeSpan.FromMinutes(1);
 
     private static readonly TimeSpan CopyingInterval = TimeSpan.FromSeconds(10);
@@ -143,7 +143,8 @@ internal sealed class ContinuousBackup
         bool isStarting = _node.Environment.Absent.Names.Length > 0
             || _all.Exists(s => s.Stream.Definition.IsDeclared && !s.Stream.Link.Gate.HasRun);
         (TimeSpan now, bool mayBegin) = (Now, streams.Count > 0 && (!isStarting || isFinal || Now - _started.Now >= StartTimeout));
-        return (_writer is not null || mayBegin) && (isFinal || now - _lookedAt >= LookInterval || streams.Exists(s => s.IsDue(now, isFinal)));
+        return (_writer is not null || mayBegin)
+            && (isFinal || now - _lookedAt >= LookInterval || streams.Exists(s => s.IsDue(now, isFinal)));
     }
 
     /// <summary>Learns what the folder holds, and adds a file if one is due. True if another is due at once.</summary>
@@ -234,9 +235,9 @@ internal sealed class ContinuousBackup
         foreach (StreamBackups stream in streams)
         {
             stream.Adopt(_view.Cluster, now, Date, isFinal);
-            if (stream.WholeFile is { } whole && _foundWholes.Add(whole) && Path.Combine(_settings.Folder, whole) is var path && !File.Exists(path))
+            if (stream.WholeFile is { } whole && _foundWholes.Add(whole) && !File.Exists(Path.Combine(_settings.Folder, whole)))
             {
-                BackupLogLines.FileLost(_log, Path.GetDirectoryName(path)!);
+                BackupLogLines.FileLost(_log, _settings.Folder);
                 stream.DistrustWhole();
                 stream.Adopt(_view.Cluster, now, Date, isFinal);
             }
@@ -250,7 +251,8 @@ internal sealed class ContinuousBackup
     /// <summary>Begins a pass of the retention, if it is time. It also runs while writes fail, because the folder may be full.</summary>
     private void Expire(List<StreamBackups> streams)
     {
-        if (_writer is null || streams.Count == 0 || _node.IsShuttingDown || !_expiring.IsCompleted || Now - _expiredAt < _settings.SeriesInterval)
+        if (_writer is null || streams.Count == 0 || _node.IsShuttingDown || !_expiring.IsCompleted
+            || Now - _expiredAt < _settings.SeriesInterval)
         {
             return;
         }
@@ -264,7 +266,8 @@ internal sealed class ContinuousBackup
         long longest = others.Select(node => node.Last!.Retention).Append((long)_settings.Retention.TotalMilliseconds).Max();
 
         // The streams of the previous process count until they have had time to start.
-        IEnumerable<NodeRows> previous = Now - _started.Now < StartTimeout + _settings.SeriesInterval ? _view.Cluster.Where(n => n.Name == _writer.Name) : [];
+        IEnumerable<NodeRows> previous =
+            Now - _started.Now < StartTimeout + _settings.SeriesInterval ? _view.Cluster.Where(n => n.Name == _writer.Name) : [];
         Retention pass = new(
             _settings with { Retention = TimeSpan.FromMilliseconds(longest) },
             [.. _view.Cluster.Select(node => node.Name).Union([_writer.Name])],

@@ -20,7 +20,8 @@ internal sealed class PartialFile : IDisposable
         _resources = resources;
         RequireSpace(node);
         CreateFolder(node);
-        _file = OwnerOnly.Open(Path.Combine(node, FolderLayout.NewPartial()), FileMode.CreateNew, FileAccess.Write, FileShare.Read, 0);
+        string path = Path.Combine(node, FolderLayout.NewPartial());
+        _file = OwnerOnly.Open(path, FileMode.CreateNew, FileAccess.ReadWrite, FileShare.Read, 0);
     }
 
     /// <summary>Unlike <see cref="DiskSync.CreateFolder"/>, it takes no lock: if the folder hangs, nothing else may wait for it.</summary>

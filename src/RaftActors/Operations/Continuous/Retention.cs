@@ -28,7 +28,8 @@ internal sealed class Retention(BackupSettings settings, string[] nodes, string[
         // A stream that was deleted after the cutoff is in the first file of a series since then.
         Lazy<HashSet<StreamKey>?> recent = new(() => ListedIn(series.Where(s => s.End >= cutoff).Select(s => s.Path)));
         Dictionary<StreamKey, long> floors = [];
-        foreach (IGrouping<StreamKey, WholeFile> old in folders.SelectMany(FolderLayout.WholesIn).Where(w => w.Time <= cutoff).GroupBy(w => w.Key))
+        IEnumerable<WholeFile> wholes = folders.SelectMany(FolderLayout.WholesIn);
+        foreach (IGrouping<StreamKey, WholeFile> old in wholes.Where(whole => whole.Time <= cutoff).GroupBy(whole => whole.Key))
         {
             WholeFile? kept = IsNeeded(old.Key) ? old.MaxBy(whole => (whole.Index, whole.Time)) : null;
             floors[old.Key] = kept?.Index ?? 0;
@@ -44,7 +45,7 @@ internal sealed class Retention(BackupSettings settings, string[] nodes, string[
             Expire(path, row => row.Runs is not [.., var last] || last.Last <= floors.GetValueOrDefault(row.Key) || !IsNeeded(row.Key));
         }
 
-        foreach (string former in folders.Where(folder => !members.Contains(Path.GetFileName(folder)) && FolderLayout.SeriesIn(folder) is []))
+        foreach (string former in folders.Where(f => !members.Contains(Path.GetFileName(f)) && FolderLayout.SeriesIn(f) is []))
         {
             Array.ForEach([.. FolderLayout.PartialsIn(former)], Delete);
             DeleteIfEmpty(Path.Combine(former, FolderLayout.Wholes));

@@ -37,7 +37,7 @@ internal sealed class SeriesWriter(BackupSettings settings, string name, NodeRes
         }
 
         string? lost = !File.Exists(Path.Combine(Folder, last.Name, FolderLayout.LogFile(last.Files - 1))) ? last.Name
-            : BeginsSeries(now) ? _written.Where(w => now - w.Began < settings.Retention).Select(w => w.Series).FirstOrDefault(LacksFiles)?.Name
+            : BeginsSeries(now) ? _written.Find(w => now - w.Began < settings.Retention && LacksFiles(w.Series)).Series?.Name
             : null;
         if (lost is null)
         {
@@ -58,7 +58,8 @@ internal sealed class SeriesWriter(BackupSettings settings, string name, NodeRes
     {
         _counter ??= Resume();
         bool begins = BeginsSeries(now);
-        (LogHeader.Series series, TimeSpan began) = begins ? (new(FolderLayout.NewSeries(_counter.Value + 1, header.Time), 0), now) : _written[^1];
+        (LogHeader.Series series, TimeSpan began) =
+            begins ? (new(FolderLayout.NewSeries(_counter.Value + 1, header.Time), 0), now) : _written[^1];
 
         // After a failure, a file with this number may exist or not.
         _isOpen = false;
@@ -82,7 +83,7 @@ internal sealed class SeriesWriter(BackupSettings settings, string name, NodeRes
 
         (string Name, int Counter, long)[] all = FolderLayout.SeriesIn(Folder);
         _previous = Enumerable.Reverse(all)
-            .Select(series => new LogHeader.Series(series.Name, FolderLayout.FilesIn(Path.Combine(Folder, series.Name)).LastOrDefault(-1) + 1))
+            .Select(one => new LogHeader.Series(one.Name, FolderLayout.FilesIn(Path.Combine(Folder, one.Name)).LastOrDefault(-1) + 1))
             .FirstOrDefault(series => series.Files > 0);
         return all is [.., var last] ? last.Counter : 0;
     }

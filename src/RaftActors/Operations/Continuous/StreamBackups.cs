@@ -66,15 +66,15 @@ internal sealed class StreamBackups(RaftStream stream, CatalogKey? catalog, Back
     public bool HasRow => _written is not null;
 
     /// <summary>The others, or a restore, should learn of a change before the next regular file.</summary>
-    public bool HasNews => _chain is not null && (_written is null || _written.IsCopying != IsCopying
-        || (_written.Chain.Whole is null) != (_chain.Whole is null) || _written.Chain.Start > _chain.Start || _written.Chain.End < _chain.Start);
+    public bool HasNews => _chain is not null && (_written is not { Chain: var known } || _written.IsCopying != IsCopying
+        || (known.Whole is null) != (_chain.Whole is null) || known.Start != _chain.Start);
 
     /// <summary>Since when the folder cannot restore the member's state; null while it can.</summary>
     public TimeSpan? UnsavedSince => _unrootedSince ?? (_chain is null && Term == 0 ? null : _tail.WaitingSince);
 
     public bool IsUnrooted => _unrootedSince is not null;
 
-    private bool HasAllEntries => !_position.HasSnapshot && _position.Base == LogIndex.Zero;
+    private bool HasAllEntries => (!_position.HasSnapshot && _position.Base == LogIndex.Zero) || IsInTail(0);
 
     /// <summary>Takes over the member's position. False if it has nothing to back up.</summary>
     public bool Update()
@@ -115,9 +115,10 @@ internal sealed class StreamBackups(RaftStream stream, CatalogKey? catalog, Back
     public void DistrustWhole() => Distrust(_chain!.Whole!.Time + 1);
 
     /// <summary>The row that this member, with the same disk, has written to a node's folder.</summary>
-    public StreamRow? OwnRowIn(NodeRows node) => node.Rows.GetValueOrDefault(Key) is { } row && row.Incarnation == _position.Incarnation ? row : null;
+    public StreamRow? OwnRowIn(NodeRows node) =>
+        node.Rows.GetValueOrDefault(Key) is { } row && row.Incarnation == _position.Incarnation ? row : null;
 
-    /// <summary>The member has started with less than it once had. What it writes from here on differs from what the folder holds.</summary>
+    /// <summary>The member has started with less than it once had, so its next entries differ from those in the folder.</summary>
     public bool IsRewound(NodeRows own) => !_hasLooked && OwnRowIn(own)?.Durable > _tail.Recovered?.Value;
 
     /// <summary>Entries have waited long enough. At the end of the process, all have.</summary>
@@ -131,7 +132,8 @@ internal sealed class StreamBackups(RaftStream stream, CatalogKey? catalog, Back
     public void Adopt(NodeRows[] cluster, TimeSpan now, long date, bool isFinal)
     {
         (_hasLooked, bool isDue) = (true, IsDue(now, isFinal));
-        Chain[] saved = [.. cluster.Select(node => node.Rows.GetValueOrDefault(Key)?.Chain).Append(_chain).OfType<Chain>().OrderBy(c => c.End)];
+        Chain[] saved =
+            [.. cluster.Select(node => node.Rows.GetValueOrDefault(Key)?.Chain).Append(_chain).OfType<Chain>().OrderBy(c => c.End)];
         Chain? chain = (_chain is { } own && MayContinue(own) ? own : Array.Find(saved, MayContinue))
             ?? (isDue && (Term > 0 || (stream.Link.Gate.Ended && HasAllEntries)) ? Begin(saved.LastOrDefault(), date) : _chain);
         _isCutOff = isDue && stream.Link.Gate.Ended && (chain is null || !MayContinue(chain));
@@ -188,7 +190,8 @@ internal sealed class StreamBackups(RaftStream stream, CatalogKey? catalog, Back
         while (maxBytes > 0 && chain.End < _position.Last.Value && await ReadAsync(new(chain.End)).ConfigureAwait(false) is [_, ..] batches)
         {
             (StreamRow.Run run, byte[] bytes) = LogFile.Encode(_tail.MarksOf(chain.End, batches[^1].LastIndex.Value), batches);
-            skips.AddRange(batches.Select(LogRules.Of).OfType<LogRules>().SelectMany(r => r.Skipped.Select(e => new SkippedEntry(e, r.Failure))));
+            skips.AddRange(batches.Select(LogRules.Of).OfType<LogRules>()
+                .SelectMany(r => r.Skipped.Select(e => new SkippedEntry(e, r.Failure))));
             added.Add(run);
             runs.Add(bytes);
             (chain, maxBytes) = (chain with { End = run.Last, Bytes = chain.Bytes + run.Size }, maxBytes - run.Size);
@@ -227,7 +230,9 @@ internal sealed class StreamBackups(RaftStream stream, CatalogKey? catalog, Back
 
     private StreamKey KeyOf(BackupPosition position) => new(stream.Id.Value, position.Identity.Value, position.Generation.Value);
 
-    private bool MayContinue(Chain chain) => chain.End >= _position.Last.Value || _tail.Read(new(chain.End), 1).Batches.Count > 0
+    private bool IsInTail(long after) => _tail.Read(new LogIndex(after), 1).Batches.Count > 0;
+
+    private bool MayContinue(Chain chain) => chain.End >= _position.Last.Value || IsInTail(chain.End)
         || (chain.End >= _position.Base.Value && !stream.Link.Gate.Ended);
 
     private bool NeedsWhole(long date) => _chain is { } chain && (chain.Whole is not { } whole || whole.Version < _position.Version
@@ -267,7 +272,8 @@ internal sealed class StreamBackups(RaftStream stream, CatalogKey? catalog, Back
         for (int i = 0; i < found.Count && after < last && found[i].FirstIndex <= after.Next; i++)
         {
             // A batch that was committed in part may have been replaced from there on by the next one.
-            LogIndex end = LogIndex.Min(LogIndex.Min(found[i].LastIndex, last), i + 1 < found.Count ? found[i + 1].FirstIndex.Previous : last);
+            LogIndex end = LogIndex.Min(found[i].LastIndex, last);
+            end = i + 1 < found.Count ? LogIndex.Min(end, found[i + 1].FirstIndex.Previous) : end;
             if (end > after && found[i].Slice(after.Next, end) is var batch && !joiner.TryAdd(batch))
             {
                 batches.Add(joiner.Take());

@@ -14,13 +14,14 @@ internal sealed class WholeBackups(RaftStreams node)
     private const int WriteBytes = 1 << 20;
     private const int Level = 3;
 
-    /// <summary>They run one at a time, but one that takes this long, such as for a state machine that hangs, lets the next begin.</summary>
+    /// <summary>They run one at a time, but one that takes this long, as with a state machine that hangs, lets the next begin.</summary>
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
 
     /// <summary>A backup keeps old snapshots on the node's disk, so it ends if the folder takes longer for a write.</summary>
     private static readonly TimeSpan WriteTimeout = TimeSpan.FromSeconds(30);
 
     private static readonly TimeSpan MinRetryPause = TimeSpan.FromSeconds(15);
+    private static readonly TimeSpan MaxUrgentPause = TimeSpan.FromMinutes(1);
 
     private readonly List<Job> _jobs = [];
 
@@ -41,10 +42,10 @@ internal sealed class WholeBackups(RaftStreams node)
                 continue;
             }
 
-            // Waiting for a quorum or for the disk of a node that is lost costs nothing, so the pause has a limit.
+            // A stream that cannot be restored at all does not wait for long, whatever the attempt has cost.
             TimeSpan pause = Backoff.AfterAttempt(Clock.Now - job.Began, MinRetryPause);
-            job.Stream.OnWholeFailed(
-                job.Task.Exception?.FullMessage(), Clock.Now + (job.Stream.IsUnrooted && pause > 4 * MinRetryPause ? 4 * MinRetryPause : pause));
+            pause = job.Stream.IsUnrooted && pause > MaxUrgentPause ? MaxUrgentPause : pause;
+            job.Stream.OnWholeFailed(job.Task.Exception?.FullMessage(), Clock.Now + pause);
         }
     }
 
@@ -56,7 +57,8 @@ internal sealed class WholeBackups(RaftStreams node)
             return;
         }
 
-        foreach (StreamBackups stream in streams.Where(s => s.IsCopying && !_jobs.Exists(job => job.Stream == s)).OrderBy(s => !s.IsUnrooted))
+        IEnumerable<StreamBackups> waiting = streams.Where(stream => stream.IsCopying && !_jobs.Exists(job => job.Stream == stream));
+        foreach (StreamBackups stream in waiting.OrderBy(stream => !stream.IsUnrooted))
         {
             if (stream is { Term: > 0, Key: var key })
             {
@@ -76,7 +78,8 @@ internal sealed class WholeBackups(RaftStreams node)
         try
         {
             BackupSource source = new(node.ActorSystem, node.Environment, node.Backups.Pins, [stream.Stream]);
-            StreamBackup backup = await BackupPipe.ReadAsync(source.WriteAsync, CompressAsync, CancellationToken.None).ConfigureAwait(false);
+            StreamBackup backup =
+                await BackupPipe.ReadAsync(source.WriteAsync, CompressAsync, CancellationToken.None).ConfigureAwait(false);
             string name = FolderLayout.NewWhole(key, backup.LastIndex.Value, time);
             await OwnThread.Run(() => file.Publish(Path.Combine(writer.Folder, FolderLayout.Wholes, name))).ConfigureAwait(false);
             return new(backup.LastIndex.Value, time, backup.EffectiveVersion, backup.Bytes, $"{writer.Name}/{FolderLayout.Wholes}/{name}");

@@ -12,47 +12,63 @@ internal static class FolderCheck
         foreach (History history in index.Histories)
         {
             StreamFiles[] streams = [.. history.Nodes.SelectMany(static node => node.Streams.Values)];
-            WholeFile[] wholes = [.. streams.SelectMany(static stream => stream.Wholes)];
-            (string Path, Func<Task> Read)[] parts =
-            [
-                .. streams.SelectMany(static stream => stream.Runs).Select(run => (run.Path, (Func<Task>)(() => run.ReadAsync(cancellation)))),
-                .. wholes.Select(whole => (whole.Path, (Func<Task>)(() => whole.ReadAsync(r => r.ReadToEndAsync(cancellation), cancellation)))),
-            ];
+            (int done, int all) = (0, streams.Sum(static stream => stream.Runs.Count + stream.Wholes.Count));
             HashSet<string> unusable = new(StringComparer.Ordinal);
-            foreach ((int done, (string path, Func<Task> read)) in parts.Index())
+            foreach (StoredRun run in streams.SelectMany(static stream => stream.Runs))
             {
-                onProgress?.Invoke($"verifying part {done + 1} of {parts.Length} of history {history.Name}");
-                try
-                {
-                    await read().ConfigureAwait(false);
-                }
-                catch (BackupException e) when (e.File is not null)
-                {
-                    // Retention may have deleted it meanwhile. If it is needed, that shows below.
-                    problems.AddRange(unusable.Add(path) && File.Exists(path) ? [e.Message] : []);
-                }
+                await CheckAsync(run.ReadAsync(cancellation)).ConfigureAwait(false);
+            }
+
+            foreach (WholeFile whole in streams.SelectMany(static stream => stream.Wholes))
+            {
+                await CheckAsync(whole.ReadAsync(reader => reader.ReadToEndAsync(cancellation), cancellation)).ConfigureAwait(false);
             }
 
             history.TryExclude([.. unusable]);
-            HashSet<string> names = [.. wholes.Select(static whole => whole.Path).Where(File.Exists).Select(static path => Path.GetFileName(path))];
-            var roots = streams.SelectMany(static s => s.Roots, static (s, root) => (s.Key, Whole: root.Key, root.Value.End, root.Value.Time))
-                .Where(root => root.Time >= history.Promised).ToArray();
-            problems.AddRange(history.Nodes.SelectMany(node => node.MissingSince(history.Promised))
-                .Concat(roots.Select(static root => root.Whole.File).OfType<string>().Where(file => !names.Contains(Path.GetFileName(file))))
-                .Distinct().Select(static path => $"{path} is missing."));
+            problems.AddRange(FindMissing(history, streams));
 
-            // The files of a whole node, or the newest of a node, are missed only by the rows of the others.
-            Dictionary<StreamKey, Timeline> timelines = history.Timelines.ToDictionary(static t => t.Row.Key);
-            problems.AddRange(
-                from root in roots
-                let timeline = timelines[root.Key]
-                let reached = timeline.Segments.Find(s => s.After <= root.Whole.Index && root.Whole.Index <= s.Last)?.Last ?? root.Whole.Index
-                where reached < root.End
-                group root by (timeline, reached) into lack
-                select $"The entries of stream {lack.Key.timeline.Label} after index {lack.Key.reached} are missing.");
+            async Task CheckAsync(Task reading)
+            {
+                onProgress?.Invoke($"verifying part {++done} of {all} of history {history.Name}");
+                try
+                {
+                    await reading.ConfigureAwait(false);
+                }
+                catch (BackupException e) when (e.File is { } path)
+                {
+                    // Retention may have deleted it meanwhile.
+                    problems.AddRange(unusable.Add(path) && File.Exists(path) ? [e.Message] : []);
+                }
+            }
         }
 
         onProgress?.Invoke(null);
         return problems;
+    }
+
+    /// <summary>What the files within the retention refer to, and the folder lacks.</summary>
+    private static IEnumerable<string> FindMissing(History history, StreamFiles[] streams)
+    {
+        HashSet<string> wholes = [.. streams.SelectMany(static s => s.Wholes).Select(static whole => Path.GetFileName(whole.Path))];
+        Dictionary<StreamKey, Timeline> timelines = history.Timelines.ToDictionary(static timeline => timeline.Row.Key);
+        (Timeline Stream, Chain.Root Whole, long End)[] chains =
+        [
+            .. from stream in streams
+               from root in stream.Roots
+               where root.Value.Time >= history.Promised
+               select (timelines[stream.Key], root.Key, root.Value.End),
+        ];
+        IEnumerable<string> files = chains.Select(static chain => chain.Whole.File).OfType<string>()
+            .Where(file => !wholes.Contains(Path.GetFileName(file)))
+            .Concat(history.Nodes.SelectMany(node => node.MissingSince(history.Promised)));
+
+        // A node's newest files, or all of them, are missed only by the rows of the others.
+        IEnumerable<string> entries =
+            from chain in chains
+            let start = chain.Whole.Index
+            let reached = chain.Stream.Segments.Find(segment => segment.After <= start && start <= segment.Last)?.Last ?? start
+            where reached < chain.End
+            select $"The entries of stream {chain.Stream.Label} after index {reached} are missing.";
+        return files.Select(static path => $"{path} is missing.").Concat(entries).Distinct();
     }
 }

@@ -30,24 +30,15 @@ internal sealed class FolderIndex
     /// <param name="onProgress">Hears what is being done.</param>
     /// <param name="cancellation">Cancels the reading.</param>
     /// <exception cref="BackupException">They cannot be read, or hold no backups.</exception>
-    public static Task<FolderIndex> ReadAsync(string[] folders, Action<string?>? onProgress, CancellationToken cancellation) => OwnThread.Run(() =>
+    public static async Task<FolderIndex> ReadAsync(string[] folders, Action<string?>? onProgress, CancellationToken cancellation)
     {
+        int files = 0;
         try
         {
-            List<NodeFiles> nodes = [.. folders.Select(Path.GetFullPath).Distinct().SelectMany(NodeFolders).Select(f => new NodeFiles(f))];
-            int files = 0;
-            nodes.ForEach(node => node.Read(() =>
-            {
-                cancellation.ThrowIfCancellationRequested();
-                onProgress?.Invoke($"reading the index of log file {++files}");
-            }));
-            Dictionary<StreamKey, long> known = nodes.SelectMany(node => node.Streams.Values).GroupBy(stream => stream.Key)
-                .ToDictionary(stream => stream.Key, stream => stream.SelectMany(s => s.Ends).Select(end => end.Index).DefaultIfEmpty().Max());
-            nodes.ForEach(node => node.CatchUp(known));
-            FolderIndex index = new(nodes);
+            FolderIndex index = await OwnThread.Run(() => Read(folders, OnFile)).ConfigureAwait(false);
+            string damage = index.Damage is [var first, ..] ? $" that can be read: {first.Message}" : ".";
             return index.Histories.Length > 0 ? index : throw new BackupException(
-                $"{string.Join(", ", folders)} holds no backups{(index.Damage is [var first, ..] ? $" that can be read: {first.Message}" : ".")} "
-                + "Give the folder that the nodes have as Raft:BackupPath, or a backup file.");
+                $"{string.Join(", ", folders)} holds no backups{damage} Give the folder that the nodes have as Raft:BackupPath.");
         }
         catch (UnauthorizedAccessException e)
         {
@@ -61,7 +52,13 @@ internal sealed class FolderIndex
         {
             onProgress?.Invoke(null);
         }
-    });
+
+        void OnFile()
+        {
+            cancellation.ThrowIfCancellationRequested();
+            onProgress?.Invoke($"reading the header of log file {++files}");
+        }
+    }
 
     /// <summary>The history that is meant.</summary>
     /// <param name="name">The folder of one of its nodes; null to go by the time.</param>
@@ -77,15 +74,26 @@ internal sealed class FolderIndex
             : moment is null ? [.. begun.Where(other => other == latest || other.End >= latest.Started || !latest.IsRestored)]
             : [.. begun.Where(other => other == latest || other.End >= Math.Min(moment.Value, latest.End))];
         return meant is [var only] ? only : throw new BackupException(
-            (name is null ? "The folder has the backups of several clusters. Choose one" : $"The folder has no history '{name}'. Choose one")
-            + $" with --history:{string.Concat(Histories.Select(h => $"{Environment.NewLine}  {h.Name}: {Describe(h)}"))}");
+            (name is null ? "The folder has the backups of several clusters" : $"The folder has no history '{name}'")
+            + $". Choose one with --history:{string.Concat(Histories.Select(h => $"{Environment.NewLine}  {h.Name}: {Describe(h)}"))}");
     }
 
     private static string Describe(History history) =>
-        $"{(history.IsRestored ? "restored" : "founded empty")}, {history.Streams.Length} streams, {Moments.Text(history.Periods(new()))}";
+        $"{(history.IsRestored ? "restored" : "founded")}, {history.Streams.Length} streams, {Moments.Text(history.Periods(new()))}";
+
+    private static FolderIndex Read(string[] folders, Action onFile)
+    {
+        List<NodeFiles> nodes = [.. folders.Select(Path.GetFullPath).Distinct().SelectMany(NodeFolders).Select(f => new NodeFiles(f))];
+        nodes.ForEach(node => node.Read(onFile));
+        Dictionary<StreamKey, long> known = nodes.SelectMany(static node => node.Streams.Values).Where(static s => s.Row is not null)
+            .GroupBy(static stream => stream.Key).ToDictionary(static s => s.Key, static s => s.Max(static f => f.Row!.Chain.End));
+        nodes.ForEach(node => node.CatchUp(known));
+        return new FolderIndex(nodes);
+    }
 
     private static IEnumerable<string> NodeFolders(string folder) =>
-        (FolderLayout.NodesIn(folder).Any() ? [folder] : Directory.GetDirectories(folder).Where(static f => Path.GetFileName(f) != "lost+found"))
+        (FolderLayout.NodesIn(folder).Any() ? [folder] : Directory.GetDirectories(folder))
+            .Where(static parent => Path.GetFileName(parent) != "lost+found")
             .SelectMany(FolderLayout.NodesIn, static (parent, node) => Path.Combine(parent, node.Name));
 
     // A cluster that starts from old copies of its disks repeats terms, but its nodes begin new folders.

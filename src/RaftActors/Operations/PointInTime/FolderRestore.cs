@@ -24,15 +24,17 @@ internal sealed class FolderRestore : IAsyncDisposable
 
     /// <summary>Null unless streams cannot be restored to the moment.</summary>
     public string? WhyGaps => Point.Gaps is [var first, ..] gaps
-        ? $"The backups have a gap at {Moments.Text(Point.Moment)} in {BackupException.Names([.. gaps.Select(g => g.Name ?? g.Id.ToString())])}: "
+        ? $"The backups have a gap at {Moments.Text(Point.Moment)} in "
+            + $"{BackupException.Names([.. gaps.Select(gap => gap.Name ?? gap.Id.ToString())])}: "
             + $"{(gaps.Count > 1 ? "for the first, " : "")}{first.Reason}. {Point.Nearest()}"
         : null;
 
     /// <summary>Whether these are backup folders rather than backup files.</summary>
     /// <exception cref="BackupException">They are some of each.</exception>
-    public static bool AreFolders(string[] paths) => Array.Exists(paths, Directory.Exists) && (Array.Find(paths, p => !Directory.Exists(p)) is { } other
-        ? throw new BackupException($"{other} is no folder. Give either backup folders or backup files.")
-        : true);
+    public static bool AreFolders(string[] paths) =>
+        Array.Find(paths, path => !Directory.Exists(path)) is not { } other || (Array.Exists(paths, Directory.Exists)
+            ? throw new BackupException($"{other} is no folder. Give either backup folders or backup files.")
+            : false);
 
     /// <param name="folders">The backup folders.</param>
     /// <param name="target">What to restore.</param>
@@ -60,7 +62,7 @@ internal sealed class FolderRestore : IAsyncDisposable
     }
 
     public async ValueTask DisposeAsync() =>
-        await OwnThread.Run(() => _holds.ForEach(File.Delete)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await OwnThread.Run(() => _holds.ForEach(HeldFiles.Delete)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
 
     private void Hold(string folder, DateTimeOffset now)
     {

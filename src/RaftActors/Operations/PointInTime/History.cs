@@ -91,7 +91,8 @@ internal sealed class History
         .. Nodes.SelectMany(static node => node.Streams.Values).GroupBy(static files => files.Key)
             .Where(static files => files.Any(static f => f.Row is not null))
             .Select(files => new Timeline([.. files], _unusable))
-            .GroupBy(static timeline => timeline.Id, static (_, stream) => stream.OrderBy(static t => (t.Begin, t.Row.Key.Generation)).ToArray())
+            .GroupBy(static timeline => timeline.Id)
+            .Select(static stream => stream.OrderBy(static timeline => (timeline.Begin, timeline.Row.Key.Generation)).ToArray())
             .OrderBy(static stream => stream[0].Id),
     ];
 }

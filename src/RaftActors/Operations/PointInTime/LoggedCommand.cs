@@ -55,10 +55,11 @@ internal sealed record LoggedCommand(Timeline Stream, long Index, long Time, Rea
         {
             (List<CommitMark> marks, List<EntryBatch> batches) = await piece.Stored.ReadAsync(cancellation).ConfigureAwait(false);
             int mark = 0;
-            foreach (LogEntry entry in piece.Select(batches).SelectMany(static batch => batch).Where(static e => e.Kind == EntryKind.Normal))
+            foreach (LogEntry entry in piece.Select(batches).SelectMany(static batch => batch))
             {
                 mark = marks.FindIndex(mark, one => one.Index >= entry.Id.Index.Value);
-                if (marks[mark].Time is var time && time >= from && time <= until && (!stream.Row.IsTyped || CommandEnvelope.HasCommand(entry.Data)))
+                bool isCommand = entry.Kind == EntryKind.Normal && (!stream.Row.IsTyped || CommandEnvelope.HasCommand(entry.Data));
+                if (isCommand && marks[mark].Time is var time && time >= from && time <= until)
                 {
                     yield return new LoggedCommand(stream, entry.Id.Index.Value, time, entry.Data);
                 }

@@ -47,7 +47,7 @@ internal sealed class NodeFiles(string folder)
     /// </summary>
     public void CatchUp(Dictionary<StreamKey, long> known)
     {
-        foreach ((string series, _, _) in FolderLayout.SeriesIn(folder).SkipWhile(s => _counts.ContainsKey(s.Name) && s.Name != _counts.Keys.Last()))
+        foreach ((string series, _, _) in FolderLayout.SeriesIn(folder))
         {
             for (int number = _counts.GetValueOrDefault(series); ReadFile(series, number, known) is not null;)
             {
@@ -145,7 +145,8 @@ internal sealed class NodeFiles(string folder)
 
             if (offset != length)
             {
-                Damage.Add(LogFile.Unusable(path, offset > length ? new EndOfStreamException() : new InvalidDataException("bytes follow its end")));
+                Exception cause = offset > length ? new EndOfStreamException() : new InvalidDataException("bytes follow its end");
+                Damage.Add(LogFile.Unusable(path, cause));
             }
 
             return header;

@@ -9,13 +9,14 @@ internal readonly record struct Piece(StoredRun Stored, long After, long Last)
     public static List<Piece> Cover(IEnumerable<StoredRun> runs)
     {
         List<Piece> pieces = [];
-        foreach (IGrouping<int, StoredRun> alike in runs.GroupBy(static r => r.Run.Slack switch { 0 => 0, < CommitMark.Unknown => 1, _ => 2 })
-            .OrderBy(static group => group.Key))
+        foreach (IGrouping<int, StoredRun> alike in runs.GroupBy(InexactnessOf).OrderBy(static group => group.Key))
         {
             pieces = [.. pieces.Concat(Uncovered(alike, pieces)).OrderBy(static piece => piece.After)];
         }
 
         return pieces;
+
+        static int InexactnessOf(StoredRun stored) => stored.Run.Slack switch { 0 => 0, < CommitMark.Unknown => 1, _ => 2 };
     }
 
     /// <summary>The marks of these entries.</summary>

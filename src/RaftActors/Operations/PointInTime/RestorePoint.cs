@@ -4,7 +4,7 @@ using RaftActors.Internal.Operations.Backup;
 
 namespace RaftActors.Internal.Operations.PointInTime;
 
-/// <summary>The state of a cluster at one moment, as far as a history has it: where each stream is cut, and which have a gap there.</summary>
+/// <summary>The state of a cluster at one moment of its history: where each stream is cut, and which have a gap there.</summary>
 internal sealed class RestorePoint(History history, RestoreTarget target)
 {
     /// <summary>A stream that its catalog has listed for a shorter time need not be in the folder yet.</summary>
@@ -34,7 +34,8 @@ internal sealed class RestorePoint(History history, RestoreTarget target)
         StreamCut? atIndex = target.Index is { } index ? await CutAtAsync(index, cancellation).ConfigureAwait(false) : null;
         if (Moment > history.End && atIndex is null)
         {
-            throw new BackupException($"The backups end before {Moments.Text(Moment)}. {Nearest()} Leave out --until for the newest state.");
+            throw new BackupException(
+                $"The backups end before {Moments.Text(Moment)}. {Nearest()} Leave out --until for the newest state.");
         }
 
         HashSet<Timeline> needed = history.NeededBy(target);
@@ -46,7 +47,8 @@ internal sealed class RestorePoint(History history, RestoreTarget target)
             onProgress?.Invoke($"reading the log of stream {stream.Label}");
             CatalogListing? listing = stream.Row.Catalog is { } key ? catalogs.GetValueOrDefault(key.Name) : null;
             bool isListed = listing?.Streams.ContainsKey(stream.Id) == true;
-            if (listing is not null && !isListed && (stream.Id.Value < listing.NextId || target.Until is not null) && stream != atIndex?.Timeline)
+            if (listing is not null && !isListed && (stream.Id.Value < listing.NextId || target.Until is not null)
+                && stream != atIndex?.Timeline)
             {
                 continue;
             }
@@ -71,7 +73,8 @@ internal sealed class RestorePoint(History history, RestoreTarget target)
 
         if (!Cuts.Exists(cut => target.Names(cut.Timeline)))
         {
-            throw new BackupException($"{(target.Stream is null ? "Nothing can" : $"No stream '{target.Stream}' can")} be restored to {Moments.Text(Moment)}. {Nearest()}");
+            string what = target.Stream is null ? "Nothing" : $"No stream '{target.Stream}'";
+            throw new BackupException($"{what} can be restored to {Moments.Text(Moment)}. {Nearest()}");
         }
     }
 
@@ -113,7 +116,8 @@ internal sealed class RestorePoint(History history, RestoreTarget target)
     {
         return (await BackupPipe.ReadAsync(WriteAsync, ScanAsync, cancellation).ConfigureAwait(false))[0].Listing;
 
-        Task<List<HeldStream>> ScanAsync(Stream bytes) => StreamScan.ReadAllAsync(new BackupReader(bytes, "The catalog", null), null, cancellation);
+        Task<List<HeldStream>> ScanAsync(Stream bytes) =>
+            StreamScan.ReadAllAsync(new BackupReader(bytes, "The catalog", null), null, cancellation);
 
         async Task WriteAsync(PipeWriter to, CancellationToken stop)
         {
@@ -132,12 +136,13 @@ internal sealed class RestorePoint(History history, RestoreTarget target)
         }
 
         (long index, long complete) = await segment.FindAsync(time, stream.ConfirmedAt, cancellation).ConfigureAwait(false);
-        return index == 0 ? null : (new StreamCut(stream, segment, index, Math.Max(complete, segment.After == 0 ? 0 : segment.From)), segment);
+        return index == 0 ? null : (new StreamCut(stream, segment, index, complete), segment);
     }
 
     private async Task<StreamCut?> CutAsync(Timeline stream, bool isRequired, CancellationToken cancellation)
     {
-        (StreamCut Cut, Segment Segment)? latest = await LatestAsync(stream, IsNewest ? long.MaxValue : Moment, cancellation).ConfigureAwait(false);
+        (StreamCut Cut, Segment Segment)? latest =
+            await LatestAsync(stream, IsNewest ? long.MaxValue : Moment, cancellation).ConfigureAwait(false);
         bool isCovered = latest?.Segment is { } segment && (IsNewest
             ? segment.Last == stream.Last && Math.Max(segment.Until, segment.Confirmed + Timeline.MaxSilence) >= Moment
             : segment.Until >= Moment);
@@ -145,7 +150,7 @@ internal sealed class RestorePoint(History history, RestoreTarget target)
         {
             MissingStream gap = new(stream.Id, stream.Row.Name, latest is null
                 ? "no whole backup of it from before then can be read"
-                : $"the folder lacks its entries after {Moments.Text(Math.Min(latest.Value.Segment.Until, latest.Value.Cut.CompleteUntil))}");
+                : $"the folder lacks its entries after {Moments.Text(latest.Value.Segment.Until)}");
             Gaps.Add(gap);
             _missing.AddRange(latest is null ? [gap] : []);
         }
@@ -163,7 +168,8 @@ internal sealed class RestorePoint(History history, RestoreTarget target)
             throw new BackupException(named is [] ? $"No stream '{target.Stream}' can be restored. {Nearest()}"
                 : found is [] ? $"Stream {target.Stream} cannot be restored to index {index}. The indexes that can be restored are "
                     + $"{string.Join(", ", named.Select(static one => $"{Math.Max(1, one.Segment.Root!.Value)} to {one.Segment.Last}"))}."
-                : $"Several streams were named '{target.Stream}'. Give one of the ids {string.Join(", ", found.Select(static one => one.Stream.Id).Distinct())}.");
+                : $"Several streams were named '{target.Stream}'. Give one of the ids "
+                    + $"{string.Join(", ", found.Select(static one => one.Stream.Id).Distinct())}.");
         }
 
         // Its catalog is restored to the time of that entry.
@@ -177,7 +183,7 @@ internal sealed class RestorePoint(History history, RestoreTarget target)
         return new StreamCut(stream, segment, index, mark.After);
     }
 
-    /// <summary>Takes the streams that are not wanted, or were only being created, out of a catalog. Any other that has no cut is a gap.</summary>
+    /// <summary>Takes the streams that are not wanted, or were being created, out of a catalog. Any other without a cut is a gap.</summary>
     private async Task CompareAsync(CatalogListing listing, CancellationToken cancellation)
     {
         HashSet<StreamId> known = [.. Cuts.Select(static cut => cut.Timeline.Id), .. Gaps.Select(static gap => gap.Id)];
@@ -199,8 +205,7 @@ internal sealed class RestorePoint(History history, RestoreTarget target)
 
         foreach ((StreamId id, string name) in absent)
         {
-            bool isFoundedLater = history.Streams.Any(s => s[0].Id == id && s[0].Segments is [{ After: 0, Pieces: [{ Stored.Run.Slack: 0 }, ..] }, ..]);
-            if (id.Value >= firstNew || isFoundedLater)
+            if (id.Value >= firstNew || history.Streams.Any(stream => stream[0].Id == id && stream[0].HasFirstEntry))
             {
                 _unlisted.Add(id);
             }

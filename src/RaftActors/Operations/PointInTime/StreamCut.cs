@@ -44,7 +44,8 @@ internal sealed class StreamCut
     public async Task MeasureAsync(string request, CancellationToken cancellation)
     {
         StreamBackup backup = new() { Id = Timeline.Id, Identity = new StreamIdentity(Timeline.Row.Key.Identity) };
-        await (_whole?.ReadAsync(reader => Task.FromResult(backup = reader.Streams[0]), cancellation) ?? Task.CompletedTask).ConfigureAwait(false);
+        await (_whole?.ReadAsync(reader => Task.FromResult(backup = reader.Streams[0]), cancellation) ?? Task.CompletedTask)
+            .ConfigureAwait(false);
         (EntryId last, long bytes, int version) = (new(backup.Term, backup.LastIndex), backup.Bytes, backup.EffectiveVersion);
         HashSet<long> decided = [];
         await foreach (EntryBatch batch in ReadAsync(cancellation).ConfigureAwait(false))
@@ -55,7 +56,8 @@ internal sealed class StreamCut
         }
 
         // A whole backup has the decisions about its own entries.
-        long[] undecided = [.. Timeline.Skips.Keys.Where(entry => entry > backup.LastIndex.Value && entry <= last.Index.Value).Except(decided).Order()];
+        long[] undecided =
+            [.. Timeline.Skips.Keys.Where(entry => entry > backup.LastIndex.Value && entry <= last.Index.Value).Except(decided).Order()];
         _decisions = [.. Decide(undecided, last)];
         last = _decisions is [.., var decision] ? decision.LastId : last;
         string content = $"{Timeline.Row.Key.Id} {Timeline.Row.Key.Identity} {last.Index.Value} {string.Join(',', undecided)} {request}";
@@ -120,7 +122,8 @@ internal sealed class StreamCut
     /// </summary>
     private IEnumerable<EntryBatch> Decide(long[] entries, EntryId last)
     {
-        ImmutableArray<LogIndex> byOperator = [.. entries.Where(entry => Timeline.Skips[entry] is null).Select(static entry => new LogIndex(entry))];
+        ImmutableArray<LogIndex> byOperator =
+            [.. entries.Where(entry => Timeline.Skips[entry] is null).Select(static entry => new LogIndex(entry))];
         IEnumerable<LogRules> decisions = entries.Where(entry => Timeline.Skips[entry] is not null)
             .Select(entry => LogRules.Skip(new LogIndex(entry)) with { Failure = Timeline.Skips[entry] })
             .Concat(byOperator.IsEmpty ? [] : [LogRules.None with { Skipped = byOperator }]);

@@ -16,7 +16,8 @@ internal sealed class Timeline
     {
         StreamFiles holder = files.MaxBy(static f => f.LastListed)!;
         (Row, LastListed, IsRemoved) = (holder.Row!, holder.LastListed, holder.Node.LastTime - holder.LastListed > MaxSilence);
-        Skips = files.SelectMany(static f => f.Skips).DistinctBy(static skip => skip.Index).ToDictionary(static s => s.Index, static s => s.Failure);
+        Skips = files.SelectMany(static f => f.Skips).DistinctBy(static skip => skip.Index)
+            .ToDictionary(static s => s.Index, static s => s.Failure);
         foreach ((long index, long time, _) in files.SelectMany(static f => f.Ends))
         {
             _confirmed[index] = Math.Max(time, ConfirmedAt(index));
@@ -56,6 +57,9 @@ internal sealed class Timeline
 
     /// <summary>By their indexes. Entries are missing between any two.</summary>
     public List<Segment> Segments { get; } = [];
+
+    /// <summary>Its first leader has saved its first entry, so it has had no state before <see cref="Begin"/>.</summary>
+    public bool HasFirstEntry => Segments is [{ After: 0, Pieces: [{ Stored.Run.Slack: 0 }, ..] }, ..];
 
     public IEnumerable<Segment> Restorable => Segments.Where(static segment => segment.Root is not null);
 

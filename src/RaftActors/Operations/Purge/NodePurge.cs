@@ -152,7 +152,8 @@ internal sealed class NodePurge(RaftStreams node, NodePurge.Step step, string on
             yield break;
         }
 
-        string until = (node.Environment.Clock.Date + settings.ErasedAfter).UtcDateTime.ToString("yyyy-MM-dd HH:mm", CultureInfo.InvariantCulture);
+        DateTime erased = (node.Environment.Clock.Date + settings.ErasedAfter).UtcDateTime;
+        string until = erased.ToString("yyyy-MM-dd HH:mm", CultureInfo.InvariantCulture);
         yield return new($"the backup folder {settings.Folder}", $"its files keep the data until {until} UTC, if the backups go on working")
         {
             IsOutOfReach = true,
