@@ -31,8 +31,9 @@ internal sealed class FolderListing
     {
         FolderIndex index;
         List<string> problems;
-        using (BackupOutput output = new("verifying", "verifying"))
+        await using ((await RetentionHold.TakeAsync(folders, DateTimeOffset.UtcNow).ConfigureAwait(false)).ConfigureAwait(false))
         {
+            using BackupOutput output = new("verifying", "verifying");
             index = await FolderIndex.ReadAsync(folders, output.ShowCopying, cancellation).ConfigureAwait(false);
             problems = await FolderCheck.RunAsync(index, output.ShowCopying, cancellation).ConfigureAwait(false);
         }

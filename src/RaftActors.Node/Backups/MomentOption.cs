@@ -68,7 +68,8 @@ internal sealed partial class MomentOption
     {
         Match parts = Zoned().Match(text);
         string local = Weekday().Replace(parts.Groups["local"].Value, "").Replace(", ", " ", StringComparison.Ordinal).Replace(',', '.');
-        local = Separator().Replace(local, " ");
+        Match day = NamedDay().Match(local);
+        local = Fraction().Replace(Separator().Replace(local[day.Length..], " "), "$1");
         bool hasDate = TryRead([.. Dates.SelectMany(_ => Times, (date, time) => date + time)], out DateTime time);
         if (!hasDate && !TryRead(Times, out time))
         {
@@ -82,7 +83,8 @@ internal sealed partial class MomentOption
 
         // A time alone is the latest one that has passed.
         DateTime today = TimeZoneInfo.ConvertTime(now, zone).DateTime;
-        time = hasDate ? time : today.Date.AddDays(time.TimeOfDay > today.TimeOfDay ? -1 : 0) + time.TimeOfDay;
+        bool isYesterday = day.Success ? day.Groups["yesterday"].Success : time.TimeOfDay > today.TimeOfDay;
+        time = hasDate ? time : today.Date.AddDays(isYesterday ? -1 : 0) + time.TimeOfDay;
         return time.Year is < 1970 or > 9000 ? (null, "is out of range")
             : zone.IsAmbiguousTime(time) || zone.IsInvalidTime(time) ? (null, "falls into a change of the clocks, so it needs an offset")
             : (new DateTimeOffset(time, zone.GetUtcOffset(time)), "");
@@ -120,12 +122,18 @@ internal sealed partial class MomentOption
 
     [GeneratedRegex(
         "^(?<local>.*?:[0-9]{2}(:[0-9]{2}([.,][0-9]+)?)?( ?[AP]M\\b)?) ?"
-        + "(?<zone>(UTC|GMT)?(?<sign>[+-])(?<hours>[0-9]{1,2}):?(?<minutes>[0-5][0-9])?|[A-Z].*|)$",
+        + "(?<zone>(UTC|GMT)?(?<sign>[+-])(?<hours>[0-9]{1,2}):?(?<minutes>[0-5][0-9])?( [A-Z]{3,4})?|[A-Z].*|)$",
         RegexOptions.IgnoreCase | RegexOptions.ExplicitCapture)]
     private static partial Regex Zoned();
 
     [GeneratedRegex("^(Mon|Tue|Wed|Thu|Fri|Sat|Sun)[a-z]*,? ", RegexOptions.IgnoreCase | RegexOptions.ExplicitCapture)]
     private static partial Regex Weekday();
+
+    [GeneratedRegex("^(today|(?<yesterday>yesterday)) (at )?", RegexOptions.IgnoreCase | RegexOptions.ExplicitCapture)]
+    private static partial Regex NamedDay();
+
+    [GeneratedRegex(@"(:[0-9]{2}\.[0-9]{3})[0-9]+")]
+    private static partial Regex Fraction();
 
     [GeneratedRegex("(?<=[0-9])[Tt_](?=[0-9])")]
     private static partial Regex Separator();

@@ -85,7 +85,11 @@ internal sealed class RestoreMoment
 
         if (folder.WhyGaps is { } gaps)
         {
-            yield return gaps;
+            foreach (string line in gaps.Split('\n'))
+            {
+                yield return line;
+            }
+
             yield return "With the confirmation, such a stream gets its last state before the gap, or starts empty.";
             yield break;
         }

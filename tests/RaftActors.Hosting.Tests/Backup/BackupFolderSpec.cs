@@ -2,7 +2,8 @@ using System.Text.Json.Nodes;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using RaftActors.Determinism;
 using RaftActors.Hosting.Tests.Catalog;
-using RaftActors.Internal.Operations.BackupFolder;
+using RaftActors.Internal.Diagnostics.Resources;
+using RaftActors.Internal.Operations.Backup;
 using RaftActors.Internal.Operations.PointInTime;
 using RaftActors.Tests.Shared;
 using RaftActors.Tests.Shared.Virtual;
@@ -112,6 +113,36 @@ public sealed class BackupFolderSpec
     }
 
     [Fact]
+    public async Task A_node_whose_disk_space_is_low_must_not_hold_its_log_for_the_folder()
+    {
+        await using BackedUpBank bank = await new BackedUpBank().StartAsync();
+        await bank.DepositAsync(30);
+        await WaitAsync(10);
+        _ = Break(bank, "gone");
+        RaftStreams.Get(bank.Hosts.System(1)).Environment.Resources.Watch(new Volume("journal", "disk", null, _ => new(512 << 20, 10L << 30)));
+
+        await bank.DepositAsync(60);
+
+        Assert.IsType<CommittedEntryUnavailable>(await bank.Hosts.System(1).GetRaftStream(Main).ReadCommittedAsync(new(40)));
+        Assert.IsType<CommittedEntryFound>(await bank.Hosts.System(2).GetRaftStream(Main).ReadCommittedAsync(new(40)));
+    }
+
+    [Fact]
+    public async Task A_purge_must_leave_no_gap()
+    {
+        await using BackedUpBank bank = await new BackedUpBank().StartAsync();
+        (long balance, string moment) = await bank.DepositAsync(50);
+        await bank.DepositAsync();
+
+        Expect(await bank.Hosts.RunToolAsync("purge", "--node", bank.Hosts.Address(1), "--confirm", "purge deleted data"), 0, "Purged 3");
+        await WaitAsync(10);
+
+        Assert.Equal("restorable", (string?)Assert.Single(await bank.ListAsync())["outcome"]);
+        await bank.RestoreAsync("--until", moment);
+        Assert.Equal(balance, await bank.BalanceAsync());
+    }
+
+    [Fact]
     public async Task A_folder_that_was_emptied_must_get_new_whole_backups()
     {
         await using BackedUpBank bank = await new BackedUpBank().StartAsync();
@@ -123,6 +154,7 @@ public sealed class BackupFolderSpec
         await WaitAsync(30);
 
         Assert.True(bank.Hosts.HasLogged("has lost files"));
+        Expect(await bank.VerifyAsync(), 0);
         await bank.RestoreAsync();
         Assert.Equal((balance, "idle=2"), (await bank.BalanceAsync(), await bank.TenantsAsync()));
     }
@@ -240,7 +272,7 @@ public sealed class BackupFolderSpec
         {
             await bank.DepositAsync(600);
             Assert.Null(restore.WhyGaps);
-            Assert.Equal(restore.Plan.Streams, (await Internal.Operations.Backup.RestorePlan.VerifyAsync([.. restore.Plan.Inputs], null, default)).Streams);
+            Assert.Equal(restore.Plan.Streams, (await RestorePlan.VerifyAsync([.. restore.Plan.Inputs], null, default)).Streams);
         }
 
         await bank.DepositAsync(100);

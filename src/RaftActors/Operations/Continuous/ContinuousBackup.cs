@@ -94,14 +94,9 @@ internal sealed class ContinuousBackup
             Task tick = isBehind ? Task.CompletedTask : Task.Delay(_hasFailed ? LookInterval : Tick);
             await Task.WhenAny(tick, _wholes.Next ?? tick, _stopping.Task).ConfigureAwait(false);
             isFinal = _stopping.Task.IsCompleted;
-            List<StreamBackups> streams = Survey();
             try
             {
-                isBehind = MustLook(streams, isFinal) && await SaveAsync(streams, isFinal).ConfigureAwait(false);
-                if (_writtenAt is not null && !_hasFailed && !isFinal)
-                {
-                    _wholes.Continue(streams, _writer!);
-                }
+                isBehind = await RunOnceAsync(isFinal).ConfigureAwait(false);
             }
             catch (Exception e)
             {
@@ -109,7 +104,25 @@ internal sealed class ContinuousBackup
                 (isBehind, _hasFailed) = (false, true);
                 _health.OnFailed(e.FullMessage());
             }
+        }
+    }
 
+    /// <summary>True if the next round is due at once.</summary>
+    private async Task<bool> RunOnceAsync(bool isFinal)
+    {
+        List<StreamBackups> streams = Survey();
+        try
+        {
+            bool isBehind = MustLook(streams, isFinal) && await SaveAsync(streams, isFinal).ConfigureAwait(false);
+            if (_writtenAt is not null && !_hasFailed && !isFinal)
+            {
+                _wholes.Continue(streams, _writer!);
+            }
+
+            return isBehind;
+        }
+        finally
+        {
             _health.Review(streams);
             Expire(streams);
         }
@@ -164,14 +177,17 @@ internal sealed class ContinuousBackup
         }
 
         // A row that says that nothing is behind it speaks for this time, so the positions are taken after it.
-        (long time, List<byte[]> runs, List<(StreamBackups Stream, StreamRow Row)> rows, long room) = (Date, [], [], MaxFileBytes);
+        (long time, List<byte[]> runs, List<(StreamBackups Stream, StreamRow Row)> rows, long bytes) = (Date, [], [], 0);
+
+        // While the folder fails, each attempt compresses only one run.
+        long room = _hasFailed && !isFinal ? 1 : MaxFileBytes;
         foreach (StreamBackups stream in streams.Where(stream => stream.Update()).OrderBy(stream => stream.UnsavedSince))
         {
-            long share = stream.Leads || stream.IsDue(now, isFinal) ? Math.Min(room, MaxStreamBytes) : 0;
+            long share = stream.Leads || stream.IsDue(now, isFinal) ? Math.Min(room - bytes, MaxStreamBytes) : 0;
             if (await stream.NextRowAsync(share, beginsSeries, runs).ConfigureAwait(false) is { } row)
             {
                 rows.Add((stream, row));
-                room -= row.Runs?.Sum(run => (long)run.Size) ?? 0;
+                bytes += row.Runs?.Sum(run => (long)run.Size) ?? 0;
             }
         }
 
@@ -194,7 +210,7 @@ internal sealed class ContinuousBackup
         }
 
         _health.OnWorked();
-        return MaxFileBytes - room >= MaxStreamBytes;
+        return bytes >= Math.Min(room, MaxStreamBytes);
     }
 
     /// <summary>Brings the streams' chains up to date with the folder. It blocks.</summary>

@@ -44,8 +44,9 @@ internal sealed class SeriesWriter(BackupSettings settings, string name, NodeRes
             return null;
         }
 
+        // A folder that was emptied begins anew.
         _written.Clear();
-        _isOpen = false;
+        (_isOpen, _previous) = (false, Directory.Exists(Folder) ? _previous : null);
         return Path.Combine(Folder, lost);
 
         bool LacksFiles(LogHeader.Series series) => FolderLayout.FilesIn(Path.Combine(Folder, series.Name)).Length < series.Files;

@@ -24,7 +24,7 @@ internal sealed class StreamBackups(RaftStream stream, CatalogKey? catalog, Back
     private static readonly TimeSpan FollowerDelay = TimeSpan.FromSeconds(6);
 
     /// <summary>How long a follower leaves a whole backup to the leader.</summary>
-    private static readonly TimeSpan FollowerPatience = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan FollowerPatience = TimeSpan.FromSeconds(6);
 
     /// <summary>A node that says that it is copying writes a file more often than this.</summary>
     private static readonly TimeSpan CopyingExpires = TimeSpan.FromSeconds(40);

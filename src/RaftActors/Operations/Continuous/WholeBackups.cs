@@ -20,6 +20,9 @@ internal sealed class WholeBackups(RaftStreams node)
     /// <summary>A backup keeps old snapshots on the node's disk, so it ends if the folder takes longer for a write.</summary>
     private static readonly TimeSpan WriteTimeout = TimeSpan.FromSeconds(30);
 
+    /// <summary>A member that gives nothing for this long, as when its snapshot never ends, leaves its turn to the other streams.</summary>
+    private static readonly TimeSpan MaxSilence = TimeSpan.FromMinutes(15);
+
     private static readonly TimeSpan MinRetryPause = TimeSpan.FromSeconds(15);
     private static readonly TimeSpan MaxUrgentPause = TimeSpan.FromMinutes(1);
 
@@ -75,14 +78,21 @@ internal sealed class WholeBackups(RaftStreams node)
         (TimeSpan began, long time, NodeResources resources) = (Clock.Now, 0, node.Environment.Resources);
         PartialFile file = await OwnThread.Run(() => new PartialFile(writer.Folder, resources)).ConfigureAwait(false);
         Task writing = Task.CompletedTask;
+        using CancellationTokenSource silence = new(MaxSilence);
         try
         {
-            BackupSource source = new(node.ActorSystem, node.Environment, node.Backups.Pins, [stream.Stream]);
-            StreamBackup backup =
-                await BackupPipe.ReadAsync(source.WriteAsync, CompressAsync, CancellationToken.None).ConfigureAwait(false);
+            BackupSource source = new(node.ActorSystem, node.Environment, node.Backups.Pins, [stream.Stream])
+            {
+                OnCopying = _ => silence.CancelAfter(MaxSilence),
+            };
+            StreamBackup backup = await BackupPipe.ReadAsync(source.WriteAsync, CompressAsync, silence.Token).ConfigureAwait(false);
             string name = FolderLayout.NewWhole(key, backup.LastIndex.Value, time);
             await OwnThread.Run(() => file.Publish(Path.Combine(writer.Folder, FolderLayout.Wholes, name))).ConfigureAwait(false);
             return new(backup.LastIndex.Value, time, backup.EffectiveVersion, backup.Bytes, $"{writer.Name}/{FolderLayout.Wholes}/{name}");
+        }
+        catch (OperationCanceledException) when (silence.IsCancellationRequested)
+        {
+            throw new BackupException($"the member has given nothing of its state for {MaxSilence.TotalMinutes} minutes");
         }
         finally
         {
@@ -113,6 +123,7 @@ internal sealed class WholeBackups(RaftStreams node)
                 ? throw new BackupException($"it keeps old snapshots, and {resources.WhyDiskLow}")
                 : packed.ToArray();
             packed.SetLength(0);
+            silence.CancelAfter(MaxSilence);
             return (writing = OwnThread.Run(() => file.Write(bytes))).WaitAsync(WriteTimeout);
         }
     }

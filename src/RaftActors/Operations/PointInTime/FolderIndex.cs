@@ -75,11 +75,13 @@ internal sealed class FolderIndex
             : [.. begun.Where(other => other == latest || other.End >= Math.Min(moment.Value, latest.End))];
         return meant is [var only] ? only : throw new BackupException(
             (name is null ? "The folder has the backups of several clusters" : $"The folder has no history '{name}'")
-            + $". Choose one with --history:{string.Concat(Histories.Select(h => $"{Environment.NewLine}  {h.Name}: {Describe(h)}"))}");
+            + $". Choose one with --history:{Describe(Histories)}");
     }
 
-    private static string Describe(History history) =>
-        $"{(history.IsRestored ? "restored" : "founded")}, {history.Streams.Length} streams, {Moments.Text(history.Periods(new()))}";
+    /// <summary>A new line for each.</summary>
+    public static string Describe(IEnumerable<History> histories) => string.Concat(histories.Select(static history =>
+        $"\n  {history.Name}: {(history.IsRestored ? "restored" : "founded")}, {history.Streams.Length} streams, "
+        + Moments.Text(history.Periods(new()))));
 
     private static FolderIndex Read(string[] folders, Action onFile)
     {

@@ -1,4 +1,3 @@
-using RaftActors.Disk;
 using RaftActors.Internal.Operations.Backup;
 using RaftActors.Internal.Operations.BackupFolder;
 using RaftActors.Threads;
@@ -8,11 +7,10 @@ namespace RaftActors.Internal.Operations.PointInTime;
 /// <summary>Prepares a restore from backup folders, and keeps their retention from deleting what it reads until it is disposed.</summary>
 internal sealed class FolderRestore : IAsyncDisposable
 {
-    private readonly List<string> _holds = [];
+    private readonly RetentionHold _hold;
+    private string _others = "";
 
-    private FolderRestore()
-    {
-    }
+    private FolderRestore(RetentionHold hold) => _hold = hold;
 
     public RestorePoint Point { get; private set; } = null!;
 
@@ -26,7 +24,7 @@ internal sealed class FolderRestore : IAsyncDisposable
     public string? WhyGaps => Point.Gaps is [var first, ..] gaps
         ? $"The backups have a gap at {Moments.Text(Point.Moment)} in "
             + $"{BackupException.Names([.. gaps.Select(gap => gap.Name ?? gap.Id.ToString())])}: "
-            + $"{(gaps.Count > 1 ? "for the first, " : "")}{first.Reason}. {Point.Nearest()}"
+            + $"{(gaps.Count > 1 ? "for the first, " : "")}{first.Reason}. {Point.Nearest()}{_others}"
         : null;
 
     /// <summary>Whether these are backup folders rather than backup files.</summary>
@@ -45,13 +43,15 @@ internal sealed class FolderRestore : IAsyncDisposable
     public static async Task<FolderRestore> OpenAsync(
         string[] folders, RestoreTarget target, DateTimeOffset now, Action<string?>? onProgress, CancellationToken cancellation)
     {
-        FolderRestore restore = new();
+        FolderRestore restore = new(await RetentionHold.TakeAsync(folders, now).ConfigureAwait(false));
         try
         {
-            await OwnThread.Run(() => Array.ForEach(folders, folder => restore.Hold(folder, now))).ConfigureAwait(false);
             FolderIndex index = await FolderIndex.ReadAsync(folders, onProgress, cancellation).ConfigureAwait(false);
             restore.Damage.AddRange(index.Damage);
-            await restore.PlanAsync(index.Choose(target.History, target.Until), target, onProgress, cancellation).ConfigureAwait(false);
+            History history = index.Choose(target.History, target.Until);
+            restore._others = index.Histories.Length == 1 ? ""
+                : $" That is history {history.Name}. The others, for --history, are:{FolderIndex.Describe(index.Histories.Except([history]))}";
+            await restore.PlanAsync(history, target, onProgress, cancellation).ConfigureAwait(false);
             return restore;
         }
         catch
@@ -61,22 +61,7 @@ internal sealed class FolderRestore : IAsyncDisposable
         }
     }
 
-    public async ValueTask DisposeAsync() =>
-        await OwnThread.Run(() => _holds.ForEach(HeldFiles.Delete)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-
-    private void Hold(string folder, DateTimeOffset now)
-    {
-        string path = Path.Combine(folder, FolderLayout.NewHold(now.ToUnixTimeMilliseconds()));
-        try
-        {
-            OwnerOnly.Open(path, FileMode.CreateNew, FileAccess.Write, FileShare.Read).Dispose();
-            _holds.Add(path);
-        }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-        {
-            // The folder is full or mounted read-only. The retention's margin remains.
-        }
-    }
+    public ValueTask DisposeAsync() => _hold.DisposeAsync();
 
     /// <summary>Plans again without each file that turns out to be damaged: another node's file or an older backup may do.</summary>
     private async Task PlanAsync(History history, RestoreTarget target, Action<string?>? onProgress, CancellationToken cancellation)
@@ -97,9 +82,9 @@ internal sealed class FolderRestore : IAsyncDisposable
             {
                 Damage.Add(e);
             }
-            catch (BackupException e) when (Damage is [var first, ..])
+            catch (BackupException e)
             {
-                throw new BackupException($"{e.Message} {first.Message}", e);
+                throw new BackupException($"{e.Message}{(Damage is [var first, ..] ? $" {first.Message}" : "")}{_others}", e);
             }
             finally
             {
