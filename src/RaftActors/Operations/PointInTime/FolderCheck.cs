@@ -55,7 +55,7 @@ internal static class FolderCheck
         [
             .. from stream in streams
                from root in stream.Roots
-               where root.Value.Time >= history.Promised
+               where root.Value.Time >= history.Promised && !IsReplaced(stream.Key, root.Key)
                select (timelines[stream.Key], root.Key, root.Value.End),
         ];
         IEnumerable<string> files = chains.Select(static chain => chain.Whole.File).OfType<string>()
@@ -70,5 +70,9 @@ internal static class FolderCheck
             where reached < chain.End
             select $"The entries of stream {chain.Stream.Label} after index {reached} are missing.";
         return files.Select(static path => $"{path} is missing.").Concat(entries).Distinct();
+
+        // A row names a whole backup until its node has learned of the next one, but the retention goes by when that one was taken.
+        bool IsReplaced(StreamKey stream, Chain.Root root) => timelines[stream].Segments.SelectMany(static segment => segment.Wholes)
+            .Any(whole => whole.Time <= history.Promised && (whole.Index, whole.Time).CompareTo((root.Index, root.Time)) > 0);
     }
 }
