@@ -55,8 +55,8 @@ internal static class FolderCheck
         [
             .. from stream in streams
                from root in stream.Roots
-               where root.Value.Time >= history.Promised && !IsReplaced(stream.Key, root.Key)
-               select (timelines[stream.Key], root.Key, root.Value.End),
+               where root.Value.Time >= history.Promised
+               select (timelines[stream.Key], NeededFor(timelines[stream.Key], root.Key), root.Value.End),
         ];
         IEnumerable<string> files = chains.Select(static chain => chain.Whole.File).OfType<string>()
             .Where(file => !wholes.Contains(Path.GetFileName(file)))
@@ -72,7 +72,10 @@ internal static class FolderCheck
         return files.Select(static path => $"{path} is missing.").Concat(entries).Distinct();
 
         // A row names a whole backup until its node has learned of the next one, but the retention goes by when that one was taken.
-        bool IsReplaced(StreamKey stream, Chain.Root root) => timelines[stream].Segments.SelectMany(static segment => segment.Wholes)
-            .Any(whole => whole.Time <= history.Promised && (whole.Index, whole.Time).CompareTo((root.Index, root.Time)) > 0);
+        Chain.Root NeededFor(Timeline stream, Chain.Root root) =>
+            stream.Segments.SelectMany(static segment => segment.Wholes).LastOrDefault(whole => whole.Time <= history.Promised) is { } kept
+            && (kept.Index, kept.Time).CompareTo((root.Index, root.Time)) >= 0
+                ? root with { Index = kept.Index, File = kept.Path }
+                : root;
     }
 }
