@@ -15,7 +15,10 @@ internal sealed class Timeline
     public Timeline(StreamFiles[] files, HashSet<string> unusable)
     {
         StreamFiles holder = files.MaxBy(static f => f.LastListed)!;
-        (Row, LastListed, IsRemoved) = (holder.Row!, holder.LastListed, holder.Node.LastTime - holder.LastListed > MaxSilence);
+        (Row, LastListed) = (holder.Row!, holder.LastListed);
+
+        // The files of a deleted stream expire after the retention, also if that is shorter.
+        IsRemoved = holder.Node.LastTime - LastListed > Math.Min(MaxSilence, holder.Node.Retention);
         Skips = files.SelectMany(static f => f.Skips).DistinctBy(static skip => skip.Index)
             .ToDictionary(static s => s.Index, static s => s.Failure);
         foreach ((long index, long time, _) in files.SelectMany(static f => f.Ends))
