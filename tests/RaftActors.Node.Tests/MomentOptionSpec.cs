@@ -34,6 +34,7 @@ public sealed class MomentOptionSpec
     [InlineData("Yesterday 14:03 UTC", "01-01 14:03:00.000")]
     [InlineData("10 minutes ago", "01-02 14:50:00.000")]
     [InlineData("2h ago", "01-02 13:00:00.000")]
+    [InlineData("an hour ago", "01-02 14:00:00.000")]
     public void A_time_with_a_zone_must_be_read(string text, string utc) =>
         Assert.Equal(DateTimeOffset.Parse($"2027-{utc}Z", CultureInfo.InvariantCulture), MomentOption.Parse(text, Now, out _));
 

@@ -94,6 +94,7 @@ internal sealed class CatalogLink(ActorSystem system, string name, RaftCatalogOp
         catalogs.Add(new LocalCatalog(key, build, whyNotReady, IsDrained, beginDrain)
         {
             IsOnDisk = isOnDisk,
+            MayHold = id => View.State is var state && (id.Value >= state.NextId || state.Find(id.Value)?.IsHeldBy(Self) == true),
             WhyUnfit = finalized => lacksImport && WrongKindOfStateException.IsBuildInMemory(finalized.Version, finalized.Schema)
                 ? WrongKindOfStateException.NeedsMove
                 : null,

@@ -1,5 +1,6 @@
 using System.CommandLine;
 using RaftActors.Internal.Diagnostics;
+using RaftActors.Internal.Host;
 using RaftActors.Internal.Operations.PointInTime;
 using RaftActors.Node.Commands;
 using RaftActors.Node.Output;
@@ -10,6 +11,7 @@ namespace RaftActors.Node.Backups;
 internal sealed class FolderListing
 {
     private const int MaxProblems = 100;
+    private const long MaxDelay = 10_000;
 
     private readonly MomentOption _around = new("--around", "With --list: show the commands around this time, such as \"14:03 UTC\".");
     private readonly Option<double> _seconds = OptionRules.Seconds("--seconds", "How many seconds before and after that time.", 10);
@@ -45,7 +47,7 @@ internal sealed class FolderListing
         }
 
         return problems.Count == 0 ? ExitCode.Ok : await ExitCode.FailAsync(
-            $"The folder has {problems.Count} problem{(problems.Count > 1 ? "s" : "")}. The periods above can still be restored.",
+            $"The folder has {problems.Count} problem{(problems.Count > 1 ? "s" : "")}. The list shows what can still be restored.",
             ExitCode.Failure).ConfigureAwait(false);
     }
 
@@ -53,14 +55,14 @@ internal sealed class FolderListing
     public async Task<int> ListAsync(ParseResult parsed, string? stream, CancellationToken cancellation)
     {
         (string[] folders, string? name, long? around) = (parsed.GetValue(List)!, parsed.GetValue(_history), _around.Read(parsed));
-        RestoreTarget target = new() { Stream = stream };
+        RestoreTarget target = new() { Stream = stream, History = name, Until = around };
         FolderIndex index;
         using (BackupOutput output = new("reading", "reading the folder"))
         {
             index = await FolderIndex.ReadAsync(folders, output.ShowCopying, cancellation).ConfigureAwait(false);
         }
 
-        History[] histories = name is null && around is null ? index.Histories : [index.Choose(name, around)];
+        History[] histories = name is null && around is null ? index.Histories : [index.Choose(target)];
         Timeline[] all = [.. histories.SelectMany(history => history.Timelines)];
         if (!all.Any(target.Names))
         {
@@ -68,8 +70,10 @@ internal sealed class FolderListing
             throw new BackupException($"The folder has no stream '{stream}'. It has {names}.");
         }
 
+        // Every lease is renewed every few seconds.
+        IEnumerable<Timeline> shown = all.Where(timeline => stream is null ? timeline.Id != CopyStreams.Locks : target.Names(timeline));
         await (around is { } time
-            ? PrintCommandsAsync(all.Where(target.Names), time, parsed, cancellation)
+            ? PrintCommandsAsync(shown, time, parsed, cancellation)
             : PrintPeriodsAsync(histories, target, _format.IsJson(parsed))).ConfigureAwait(false);
         return ExitCode.Ok;
     }
@@ -83,7 +87,10 @@ internal sealed class FolderListing
         long after = periods is [var first, ..] ? first.From : history.Started;
         foreach ((long from, long until) in periods.Append((history.End + 1, history.End)))
         {
-            if (after < from && gaps.Where(gap => gap.After < from - 1 && gap.Before > after).ToArray() is [_, ..] within)
+            // The nodes write their files in turn, so on a running cluster some stream is always a few seconds behind the newest.
+            bool isBeingWritten = from > until && periods is not [] && from - after <= MaxDelay;
+            if (after < from && !isBeingWritten
+                && gaps.Where(gap => gap.After < from - 1 && gap.Before > after).ToArray() is [_, ..] within)
             {
                 yield return (after, from - 1, [.. within.Select(gap => gap.Stream.Label).Distinct()]);
             }
@@ -148,7 +155,7 @@ internal sealed class FolderListing
         }
 
         await Console.Error.WriteLineAsync(count > 0
-            ? $"{count} commands. A restore includes those up to its --until, or its --stream and --until-index."
+            ? $"{count} command{(count > 1 ? "s" : "")}. A restore includes those up to its --until, or its --stream and --until-index."
             : $"The folder has no command from {Moments.Text(from)} to {Moments.Text(until)}. Try more --seconds.").ConfigureAwait(false);
     }
 }

@@ -42,7 +42,7 @@ internal sealed partial class MomentOption
     {
         text = Spaces().Replace(text.Trim(), " ");
         (DateTimeOffset? moment, string why) = Ago().Match(text) is { Success: true } ago
-            ? (now - (double.Parse(ago.Groups[1].Value, CultureInfo.InvariantCulture) * UnitOf(ago.Groups[2].Value)), "")
+            ? (now - (CountOf(ago.Groups[1]) * UnitOf(ago.Groups[2].Value)), "")
             : ParseDate(OfDateCommand().Replace(text, "$1 $4 $2 $3"), now);
         string day = now.UtcDateTime.ToString("yyyy-MM-dd", CultureInfo.InvariantCulture);
         problem = $"'{TerminalText.Short(text)}' {(moment is null ? why : "is out of range")}. Write for example \"{day} 14:02:59 UTC\", "
@@ -55,6 +55,8 @@ internal sealed partial class MomentOption
 
     /// <summary>The same words would mean another moment a little later.</summary>
     public bool IsRelative(ParseResult parsed) => TextIn(parsed) is { } text && Ago().IsMatch(text.Trim());
+
+    private static int CountOf(Group digits) => digits.Success ? int.Parse(digits.Value, CultureInfo.InvariantCulture) : 1;
 
     private static TimeSpan UnitOf(string unit) => char.ToLowerInvariant(unit[0]) switch
     {
@@ -102,8 +104,9 @@ internal sealed partial class MomentOption
             : null;
         return offset is { } fixedOffset
             ? fixedOffset.Duration().TotalHours <= 14 ? TimeZoneInfo.CreateCustomTimeZone(name, fixedOffset, name, name) : null
-            : name.Contains('/', StringComparison.Ordinal) && TimeZoneInfo.TryFindSystemTimeZoneById(name, out TimeZoneInfo? zone) ? zone
-            : null;
+            : !name.Contains('/', StringComparison.Ordinal) ? null
+            : TimeZoneInfo.TryFindSystemTimeZoneById(name, out TimeZoneInfo? zone) ? zone
+            : TimeZoneInfo.GetSystemTimeZones().FirstOrDefault(known => known.Id.Equals(name, StringComparison.OrdinalIgnoreCase));
 
         int Number(string group) => int.Parse($"0{parts.Groups[group].Value}", CultureInfo.InvariantCulture);
     }
@@ -113,7 +116,7 @@ internal sealed partial class MomentOption
     [GeneratedRegex(@"\s+")]
     private static partial Regex Spaces();
 
-    [GeneratedRegex("^([0-9]{1,5}) *(s|secs?|seconds?|m|mins?|minutes?|h|hours?|d|days?) +ago$", RegexOptions.IgnoreCase)]
+    [GeneratedRegex("^(?:([0-9]{1,5}) *|an? )(s|secs?|seconds?|m|mins?|minutes?|h|hours?|d|days?) +ago$", RegexOptions.IgnoreCase)]
     private static partial Regex Ago();
 
     // As in "Sat Jan 2 14:02:59 UTC 2027".

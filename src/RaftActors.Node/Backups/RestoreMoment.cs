@@ -101,6 +101,11 @@ internal sealed class RestoreMoment
             target.Index is { } index ? $"up to entry {index}, which was committed at {moment}."
             : target.Until is not null ? $"to {moment}. Nothing that was committed later is included."
             : $"to the newest state. The last file was written at {moment}.");
+        if (point.TooNew.Count > 0)
+        {
+            yield return $"Left out, because they had just been created and were not saved yet: {BackupException.Names(point.TooNew)}.";
+        }
+
         StreamCut[] inexact =
             [.. point.Cuts.Where(cut => cut.CompleteUntil < point.Moment && target.Index is null).OrderBy(cut => cut.CompleteUntil)];
         if (inexact is [])

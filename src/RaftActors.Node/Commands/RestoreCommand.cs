@@ -149,7 +149,8 @@ internal static class RestoreCommand
             ?? await AnnounceGapsAsync(plan).ConfigureAwait(false);
         if (words is not null && words != request.Confirmation)
         {
-            await Console.Error.WriteLineAsync($"Nothing was changed. Add the missing files, or to continue: --confirm \"{words}\"")
+            string advice = folder is null ? "Add the missing files" : "Choose another time";
+            await Console.Error.WriteLineAsync($"Nothing was changed. {advice}, or to continue: --confirm \"{words}\"")
                 .ConfigureAwait(false);
             return ExitCode.Usage;
         }

@@ -6,7 +6,7 @@ namespace RaftActors.Internal.Host;
 /// <summary>Changes the definitions of the streams that start on a copy, wherever they come from: code, HOCON or a catalog.</summary>
 internal static class CopyStreams
 {
-    private static readonly StreamId Locks = RaftSettings.IdOf("raft-locks");
+    public static readonly StreamId Locks = RaftSettings.IdOf("raft-locks");
 
     /// <summary>The same stream without peers, and without the parts that exist only for their side effects.</summary>
     public static StreamDefinition Confine(this CopyMarker copy, StreamDefinition stream) => stream with

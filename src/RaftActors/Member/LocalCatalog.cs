@@ -17,6 +17,9 @@ internal sealed record LocalCatalog(
     /// <summary>Its streams keep their state on disk.</summary>
     public bool IsOnDisk { get; init; }
 
+    /// <summary>False once this node knows that a stream is deleted, or placed on other nodes.</summary>
+    public Func<StreamId, bool> MayHold { get; init; } = static _ => true;
+
     /// <summary>Why this node cannot run the streams of a finalized build, whatever its version; null if it can.</summary>
     public Func<Build, string?> WhyUnfit { get; init; } = static _ => null;
 

@@ -17,7 +17,8 @@ internal sealed class BackedUpBank : IAsyncDisposable
     /// <param name="nodes">The founders.</param>
     /// <param name="isShared">False for a folder on each node.</param>
     /// <param name="retention">As appsettings.json has it.</param>
-    public BackedUpBank(int nodes = 3, bool isShared = true, string retention = "7d")
+    /// <param name="snapshotEvery">After so many entries, a log is compacted.</param>
+    public BackedUpBank(int nodes = 3, bool isShared = true, string retention = "7d", int snapshotEvery = 20)
     {
         _isShared = isShared;
         Hosts = new VirtualHosts(
@@ -27,12 +28,12 @@ internal sealed class BackedUpBank : IAsyncDisposable
                 host.Configuration["Raft:BackupPath"] = IsOn ? Path.Combine(Folder, isShared ? "" : "{NodeId}") : null;
                 host.Configuration["Raft:BackupRetention"] = retention;
                 host.Services.AddRaftStream<Deposit>(Main).AddHealthChecks();
-                host.Services.AddRaftCatalog<Account, Deposit>("accounts");
+                AddCatalog(host.Services);
             },
             akka => akka.WithRaftStream<Account>(Main))
         {
             Timeouts = HostCluster.ProductDefaults,
-            Settings = "raft-actors.stream-defaults { snapshot-every-entries = 20, snapshot-reserved-entries = 2 }",
+            Settings = $"raft-actors.stream-defaults {{ snapshot-every-entries = {snapshotEvery}, snapshot-reserved-entries = 2 }}",
         };
     }
 
@@ -40,6 +41,9 @@ internal sealed class BackedUpBank : IAsyncDisposable
 
     /// <summary>For the nodes that start from now on.</summary>
     public bool IsOn { get; set; } = true;
+
+    /// <inheritdoc cref="IsOn"/>
+    public Action<IServiceCollection> AddCatalog { get; set; } = services => services.AddRaftCatalog<Account, Deposit>("accounts");
 
     public string Folder => Hosts.Folder.File("backups");
 
@@ -57,6 +61,10 @@ internal sealed class BackedUpBank : IAsyncDisposable
         Assert.True(run.Code == code, $"exit code {run.Code}: {run.Output}");
         Assert.All(patterns, pattern => Assert.Matches(pattern, run.Output));
     }
+
+    /// <summary>The tenants with their balances, such as <c>a=1 b=2</c>.</summary>
+    public static async Task<string> TenantsAsync(HostCluster hosts) => string.Join(' ', await Task.WhenAll(
+        (await hosts.Catalog(1).ListAsync()).Select(async tenant => $"{tenant.Name}={await tenant.QueryAsync(new Balance())}")));
 
     public string[] Files(string pattern) => Directory.GetFiles(Folder, pattern, SearchOption.AllDirectories);
 
@@ -88,9 +96,7 @@ internal sealed class BackedUpBank : IAsyncDisposable
 
     public Task<long> BalanceAsync() => Stream.QueryAsync(new Balance());
 
-    /// <summary>The tenants with their balances, such as <c>a=1 b=2</c>.</summary>
-    public async Task<string> TenantsAsync() => string.Join(' ', await Task.WhenAll(
-        (await Hosts.Catalog(1).ListAsync()).Select(async tenant => $"{tenant.Name}={await tenant.QueryAsync(new Balance())}")));
+    public Task<string> TenantsAsync() => TenantsAsync(Hosts);
 
     public async Task<HealthReportEntry> HealthAsync(int node) => (await Hosts.ReadinessAsync(node)).Entries["raft-ready"];
 

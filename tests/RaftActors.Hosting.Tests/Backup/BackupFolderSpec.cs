@@ -119,7 +119,8 @@ public sealed class BackupFolderSpec
         await bank.DepositAsync(30);
         await WaitAsync(10);
         _ = Break(bank, "gone");
-        RaftStreams.Get(bank.Hosts.System(1)).Environment.Resources.Watch(new Volume("journal", "disk", null, _ => new(512 << 20, 10L << 30)));
+        Volume low = new("journal", "disk", null, _ => new(512 << 20, 10L << 30));
+        RaftStreams.Get(bank.Hosts.System(1)).Environment.Resources.Watch(low);
 
         await bank.DepositAsync(60);
 
@@ -205,7 +206,8 @@ public sealed class BackupFolderSpec
         (long balance, _) = await bank.DepositAsync(400);
         await WaitAsync(8);
         await bank.KillAsync(losesDisks: true);
-        foreach (string path in bank.Files("*.zst").Concat(bank.Files("*.raftlog").Where(f => !f.Contains("node-3-", StringComparison.Ordinal))))
+        IEnumerable<string> logs = bank.Files("*.raftlog").Where(path => !path.Contains("node-3-", StringComparison.Ordinal));
+        foreach (string path in bank.Files("*.zst").Concat(logs))
         {
             byte[] bytes = File.ReadAllBytes(path);
             bytes[^8] ^= 1;
@@ -265,7 +267,7 @@ public sealed class BackupFolderSpec
     {
         await using BackedUpBank bank = await new BackedUpBank(retention: "20s").StartAsync();
         await bank.DepositAsync(300);
-        string[] needed = bank.Files("*.zst");
+        string[] needed = bank.Files($"{RaftStreamOptions.IdOf(Main)}-*.zst");
         RestoreTarget target = new() { Until = bank.Now.AddSeconds(-15).ToUnixTimeMilliseconds() };
 
         await using (FolderRestore restore = await FolderRestore.OpenAsync([bank.Folder], target, bank.Now, null, default))
@@ -276,7 +278,8 @@ public sealed class BackupFolderSpec
         }
 
         await bank.DepositAsync(100);
-        Assert.DoesNotContain(needed, path => Path.GetFileName(path).StartsWith($"{RaftStreamOptions.IdOf(Main)}-", StringComparison.Ordinal) && File.Exists(path));
+        Assert.NotEmpty(needed);
+        Assert.DoesNotContain(needed, path => File.Exists(path));
     }
 
     [Fact]

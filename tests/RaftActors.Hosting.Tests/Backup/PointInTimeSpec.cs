@@ -164,6 +164,7 @@ public sealed class PointInTimeSpec
         JsonNode[] periods = await bank.ListAsync();
         Assert.Equal(3, periods.Select(period => (string?)period["history"]).Distinct().Count());
         Expect(await bank.VerifyAsync(), 0);
+        Expect(await bank.TryRestoreAsync("--stream", Main, "--until-index", "3"), 5, "several clusters. Choose one with --history");
         bank.IsOn = false;
         await bank.RestoreAsync();
         Assert.Equal(common + 2000, await bank.BalanceAsync());

@@ -29,8 +29,8 @@ public sealed class WholeBackupSpec
 
         await WaitAsync(32 * 60);
 
-        string[] wholes = [.. Directory.GetFiles(folder.Path, "*.zst", SearchOption.AllDirectories).Select(f => Path.GetFileName(f))];
-        Assert.All(Others, name => Assert.Contains(wholes, file => file.StartsWith($"{RaftStreamOptions.IdOf(name)}-", StringComparison.Ordinal)));
+        Assert.All(Others, name =>
+            Assert.NotEmpty(Directory.GetFiles(folder.Path, $"{RaftStreamOptions.IdOf(name)}-*.zst", SearchOption.AllDirectories)));
         HealthReportEntry health = (await hosts.ReadinessAsync(1)).Entries["raft-ready"];
         Assert.Matches("whole backup of stream hangs. has failed, and is retried: the member has given nothing", health.Description);
         Assert.Equal(Hanging.Length + Others.Length, (await RestoreAsync()).Split("\"outcome\":\"done\"").Length - 1);

@@ -44,7 +44,7 @@ internal sealed class BackupTail(StrongBox<long> nodeBytes)
     /// <summary>The end of the log that the member has started with. Set before the first <see cref="Position"/>.</summary>
     public LogIndex? Recovered { get; set; }
 
-    /// <summary>The index of the latest mark. Only for the node's actor.</summary>
+    /// <summary>The index of the latest mark.</summary>
     public LogIndex Marked { get; private set; }
 
     /// <summary>When the oldest entry that the folder lacks was committed, on the node's clock; null if it lacks none.</summary>
@@ -84,8 +84,8 @@ internal sealed class BackupTail(StrongBox<long> nodeBytes)
             _position = position;
             if (mark is { } added)
             {
-                Marked = new LogIndex(added.Index);
                 Add(added, now);
+                Marked = new LogIndex(added.Index);
             }
         }
     }

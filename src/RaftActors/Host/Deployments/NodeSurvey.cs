@@ -43,7 +43,7 @@ internal sealed class NodeSurvey(RaftStreams streams, NodeEnvironment environmen
         string trouble = streams.IsShuttingDown ? "is shutting down" : absent is null ? "" : $"has not started catalog {absent}";
         return new NodeReport(
             streams.NodeId,
-            environment.Settings.HoldsFinalization,
+            environment.Settings.HoldsFinalization || streams.IsCopy,
             LogRules.CurrentFormat,
             trouble,
             streams.Builds.Latest,

@@ -24,6 +24,11 @@ internal static partial class FolderLayout
 
     public static string NewHold(long time) => $"restore-{Format(time)}-{Token()}.hold";
 
+    /// <summary>The backup folder itself, or those directly below a folder into which several were copied.</summary>
+    public static string[] RootsIn(string folder) => NodesIn(folder).Any() || !Directory.Exists(folder)
+        ? [folder]
+        : [.. Directory.GetDirectories(folder).Where(below => Path.GetFileName(below) != "lost+found" && NodesIn(below).Any())];
+
     /// <summary>The folders of the nodes.</summary>
     public static IEnumerable<(string Name, NodeId Node)> NodesIn(string root) =>
         from name in Find(root, NodeName(), areFolders: true)

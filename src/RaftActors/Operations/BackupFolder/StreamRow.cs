@@ -28,6 +28,9 @@ internal sealed record StreamRow
     /// <summary>The term of the leader that the member is up to date with; otherwise 0. Only nodes of one cluster share a term.</summary>
     public long Term { get; init; }
 
+    /// <summary>How many milliseconds after its leader the member may learn of a commit.</summary>
+    public int Slack { get; init; }
+
     /// <summary>Set if the member has entries after the chain: they were committed after this time, or it is 0 for not known.</summary>
     public long? BehindSince { get; init; }
 

@@ -11,6 +11,22 @@ namespace RaftActors.Internal.Operations.BackupFolder;
 /// <param name="Time">When it was taken. That entry was committed before.</param>
 internal sealed record WholeFile(string Path, StreamKey Key, long Index, long Time)
 {
+    /// <summary>Reads the file, and checks the checksum of its frame. It blocks.</summary>
+    public bool IsIntact()
+    {
+        try
+        {
+            using FileStream file = LogFile.Open(Path);
+            using DecompressionStream content = new(file);
+            content.CopyTo(Stream.Null);
+            return file.Length > 0;
+        }
+        catch (Exception e) when (e is ZstdException or IOException)
+        {
+            return false;
+        }
+    }
+
     /// <summary>Opens the file, and passes a reader that is at its stream record.</summary>
     /// <exception cref="BackupException">It names the file if that is missing or damaged.</exception>
     public async Task ReadAsync(Func<BackupReader, Task> read, CancellationToken cancellation)

@@ -43,13 +43,14 @@ internal sealed class ContinuousBackup
     private readonly BackupHealth _health;
     private readonly FolderView _view;
     private readonly WholeBackups _wholes;
+    private readonly DormantStreams _dormant;
     private readonly (long Date, TimeSpan Now) _started;
     private readonly StrongBox<long> _tailBytes = new();
     private readonly ConcurrentQueue<RaftStream> _added = new();
     private readonly TaskCompletionSource _stopping = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly List<StreamBackups> _all = [];
-    private readonly HashSet<StreamKey> _stopped = [];
     private readonly HashSet<string> _foundWholes = [];
+    private readonly HashSet<string> _intactWholes = [];
     private readonly Task _loop;
     private Task _expiring = Task.CompletedTask;
     private SeriesWriter? _writer;
@@ -62,7 +63,7 @@ internal sealed class ContinuousBackup
     {
         (_node, _settings, _log) = (node, settings, Logging.GetLogger(node.ActorSystem, this));
         (_started, _lookedAt) = ((Date, Now), Now);
-        (_view, _wholes) = (new FolderView(settings.Folder, Date), new WholeBackups(node));
+        (_view, _wholes, _dormant) = (new FolderView(settings.Folder, Date), new WholeBackups(node), new DormantStreams(node));
         _health = new BackupHealth(settings.Folder, node.Environment.Clock, _log);
         node.Environment.Resources.Backups = _health.Read;
         _loop = Task.Run(RunAsync);
@@ -139,10 +140,13 @@ internal sealed class ContinuousBackup
         _wholes.Collect();
         List<StreamBackups> streams = _all.FindAll(stream => stream.Update());
 
-        // The last file of a process lists its streams: a restore must know that they have not been removed.
         foreach (StreamBackups over in _node.IsShuttingDown ? [] : _all.FindAll(stream => stream.IsOver))
         {
-            _stopped.UnionWith(over.HasRow ? [over.Key] : []);
+            if (over.LastRow is { } row)
+            {
+                _dormant.Add(row);
+            }
+
             _all.Remove(over);
             streams.Remove(over);
             over.End();
@@ -191,6 +195,7 @@ internal sealed class ContinuousBackup
             }
         }
 
+        _dormant.Review(streams, now - _started.Now < StartTimeout);
         if (rows.Count > 0 || isRegular)
         {
             LogHeader header = new()
@@ -200,12 +205,12 @@ internal sealed class ContinuousBackup
                 Started = _started.Date,
                 Retention = (long)_settings.Retention.TotalMilliseconds,
                 Peers = [.. _view.Cluster.Select(node => node.Name)],
-                Streams = [.. rows.Select(row => row.Row)],
-                Stopped = _stopped.Except(streams.Select(stream => stream.Key)).ToArray() is [_, ..] stopped ? stopped : null,
+                Streams = [.. rows.Select(row => row.Row), .. _dormant.NextRows(beginsSeries)],
+                Stopped = _dormant.Stopped.ToArray() is [_, ..] stopped ? stopped : null,
             };
             await OwnThread.Run(() => writer.Write(header, runs, now)).ConfigureAwait(false);
             rows.ForEach(row => row.Stream.OnWritten(row.Row));
-            _stopped.Clear();
+            _dormant.OnWritten();
             (_writtenAt, _hasFailed) = (now, false);
         }
 
@@ -216,30 +221,35 @@ internal sealed class ContinuousBackup
     /// <summary>Brings the streams' chains up to date with the folder. It blocks.</summary>
     private SeriesWriter Look(List<StreamBackups> streams, TimeSpan now, bool isFinal)
     {
-        if (_writtenAt is null)
-        {
-            PartialFile.CreateFolder(_settings.Folder);
-        }
-        else if (!Directory.Exists(_settings.Folder))
+        if (!Directory.Exists(_settings.Folder))
         {
             // It may have been a mount, and a new folder in its place would be on the node's own disk.
-            throw new IOException("the folder is gone. Mount or create it again");
+            bool isGone = _writer is not null || FolderMemo.Names(_node.Environment.StateDirectory, _settings.Folder);
+            PartialFile.CreateFolder(isGone ? throw new IOException("the folder is gone. Mount or create it again") : _settings.Folder);
         }
 
-        _view.Refresh(_writer?.Name);
-        _writer ??= NewWriter(_view.FindOwn(_node.NodeId, streams));
+        string? lost = _view.Refresh(_writer?.Name, Date - (long)_settings.Retention.TotalMilliseconds);
+        if (_writer is null)
+        {
+            FolderMemo.Write(_node.Environment.StateDirectory, _settings.Folder);
+            NodeRows? previous = _view.FindOwn(_node.NodeId, streams);
+            Array.ForEach([.. previous?.Rows.Values.AsEnumerable() ?? []], _dormant.Add);
+            _writer = NewWriter(previous?.Name);
+        }
+
         _view.Recognize(_writer.Name, streams);
         if (Array.Find(_view.Cluster, node => node.Name == _writer.Name) is { } own && streams.Exists(stream => stream.IsRewound(own)))
         {
             _writer = NewWriter(null);
+            _dormant.Clear();
             _view.Reset();
             _view.Recognize(_writer.Name, streams);
             streams.ForEach(stream => stream.Forget());
         }
 
-        if (_writer.FindLoss(now) is { } lost)
+        if ((_writer.FindLoss(now) ?? lost) is { } path)
         {
-            BackupLogLines.FileLost(_log, lost);
+            BackupLogLines.FileLost(_log, path);
             _all.ForEach(stream => stream.Distrust(Date));
         }
 
@@ -280,15 +290,12 @@ internal sealed class ContinuousBackup
                 .GroupBy(node => node.Node, (_, folders) => folders.MaxBy(node => node.Last!.Time)!),
         ];
         long longest = others.Select(node => node.Last!.Retention).Append((long)_settings.Retention.TotalMilliseconds).Max();
-
-        // The streams of the previous process count until they have had time to start.
-        IEnumerable<NodeRows> previous =
-            Now - _started.Now < StartTimeout + _settings.SeriesInterval ? _view.Cluster.Where(n => n.Name == _writer.Name) : [];
         Retention pass = new(
             _settings with { Retention = TimeSpan.FromMilliseconds(longest) },
             [.. _view.Cluster.Select(node => node.Name).Union([_writer.Name])],
             [.. others.Select(node => node.Name), _writer.Name],
-            [.. others.Concat(previous).SelectMany(node => node.Rows.Keys), .. streams.Select(stream => stream.Key)]);
+            [.. others.SelectMany(node => node.Rows.Keys), .. streams.Select(stream => stream.Key), .. _dormant.Keys],
+            _intactWholes);
 
         // A date that jumps ahead while the process runs expires nothing.
         long date = Math.Min(Date, _started.Date + (long)(Now - _started.Now).TotalMilliseconds);

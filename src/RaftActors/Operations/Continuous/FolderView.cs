@@ -20,11 +20,14 @@ internal sealed class FolderView(string root, long started)
     public string[] Foreign { get; private set; } = [];
 
     /// <summary>Reads the new files of all nodes but one. It blocks.</summary>
-    public void Refresh(string? own)
+    /// <returns>A folder of this cluster that is gone, although it was written after <paramref name="promised"/>; otherwise null.</returns>
+    public string? Refresh(string? own, long promised)
     {
+        string? lost = null;
         Dictionary<string, NodeId> found = FolderLayout.NodesIn(root).ToDictionary(StringComparer.Ordinal);
         foreach (string gone in _nodes.Keys.Except(found.Keys).ToArray())
         {
+            lost = _ours.Contains(gone) && _nodes[gone].Last?.Time >= promised ? Path.Combine(root, gone) : lost;
             _nodes.Remove(gone);
         }
 
@@ -36,12 +39,14 @@ internal sealed class FolderView(string root, long started)
                 _nodes[name].Refresh();
             }
         }
+
+        return lost;
     }
 
     /// <summary>The folder that this node has written to with the same disk; null if there is none.</summary>
-    public string? FindOwn(NodeId self, IReadOnlyCollection<StreamBackups> streams) => _nodes.Values
+    public NodeRows? FindOwn(NodeId self, IReadOnlyCollection<StreamBackups> streams) => _nodes.Values
         .Where(node => node.Node == self && streams.Any(stream => stream.OwnRowIn(node) is not null))
-        .MaxBy(node => node.Last!.Time)?.Name;
+        .MaxBy(node => node.Last!.Time);
 
     /// <summary>
     /// Finds the folders of this cluster. One that is being written is ours if it has a stream in the same term as this node has it. The

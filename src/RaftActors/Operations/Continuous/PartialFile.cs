@@ -63,12 +63,16 @@ internal sealed class PartialFile : IDisposable
         }
     }
 
-    /// <summary>A folder on a disk of the node's own leaves the last space to the streams. Their sizes tell whether it is one.</summary>
+    /// <summary>A folder on a disk of the node's own leaves the last space to the streams. Size and free space tell if it is.</summary>
     private void RequireSpace(string path)
     {
-        if (_resources.Volumes.FirstOrDefault(volume => volume.IsLow && volume.Usage?.Total == DiskUsage.Of(path)?.Total) is { } shared)
+        if (_resources.Volumes.FirstOrDefault(volume => volume.IsLow && IsSameDisk(volume.Usage, DiskUsage.Of(path))) is { } shared)
         {
             throw new IOException($"it is on the disk of the node's data, whose space is low: {shared}");
         }
+
+        // The two were measured at different times.
+        static bool IsSameDisk(DiskUsage? data, DiskUsage? backups) =>
+            data is not null && backups?.Total == data.Total && backups.Free <= data.Free + (data.Total / 100);
     }
 }

@@ -13,7 +13,9 @@ namespace RaftActors.Internal.Operations.Continuous;
 /// <param name="nodes">The names of the folders.</param>
 /// <param name="members">Those of them whose nodes are still members. Their newest series stays, however long they are down.</param>
 /// <param name="running">The streams of those nodes.</param>
-internal sealed class Retention(BackupSettings settings, string[] nodes, string[] members, HashSet<StreamKey> running)
+/// <param name="intact">The whole backups that earlier passes have read. This one updates it.</param>
+internal sealed class Retention(
+    BackupSettings settings, string[] nodes, string[] members, HashSet<StreamKey> running, HashSet<string> intact)
 {
     /// <summary>A restore that was killed has left its hold.</summary>
     private static readonly TimeSpan MaxHold = TimeSpan.FromDays(1);
@@ -28,12 +30,16 @@ internal sealed class Retention(BackupSettings settings, string[] nodes, string[
         // A stream that was deleted after the cutoff is in the first file of a series since then.
         Lazy<HashSet<StreamKey>?> recent = new(() => ListedIn(series.Where(s => s.End >= cutoff).Select(s => s.Path)));
         Dictionary<StreamKey, long> floors = [];
-        IEnumerable<WholeFile> wholes = folders.SelectMany(FolderLayout.WholesIn);
+        WholeFile[] wholes = [.. folders.SelectMany(FolderLayout.WholesIn)];
+        intact.IntersectWith(wholes.Select(whole => whole.Path));
         foreach (IGrouping<StreamKey, WholeFile> old in wholes.Where(whole => whole.Time <= cutoff).GroupBy(whole => whole.Key))
         {
-            WholeFile? kept = IsNeeded(old.Key) ? old.MaxBy(whole => (whole.Index, whole.Time)) : null;
+            // A damaged backup replaces nothing.
+            bool isNeeded = IsNeeded(old.Key);
+            WholeFile[] usable = [.. old.OrderByDescending(w => (w.Index, w.Time)).SkipWhile(w => isNeeded && !IsIntact(w))];
+            WholeFile? kept = isNeeded ? usable.FirstOrDefault() : null;
             floors[old.Key] = kept?.Index ?? 0;
-            foreach (WholeFile whole in old.Where(whole => whole != kept))
+            foreach (WholeFile whole in usable.Where(whole => whole != kept))
             {
                 Delete(whole.Path);
             }
@@ -134,6 +140,8 @@ internal sealed class Retention(BackupSettings settings, string[] nodes, string[
             // It has files, perhaps not ours, or another node was faster.
         }
     }
+
+    private bool IsIntact(WholeFile whole) => intact.Contains(whole.Path) || (whole.IsIntact() && intact.Add(whole.Path));
 
     /// <summary>While a restore runs, time stands still for the retention.</summary>
     private long HeldAt(long now)

@@ -63,7 +63,9 @@ internal sealed class StreamBackups(RaftStream stream, CatalogKey? catalog, Back
     /// <summary>The member has stopped, and nothing of it is left to save.</summary>
     public bool IsOver => stream.Link.Gate.Ended && (_tail.WaitingSince is null || _isCutOff);
 
-    public bool HasRow => _written is not null;
+    public bool HasChain => _chain is not null;
+
+    public StreamRow? LastRow => _written;
 
     /// <summary>The others, or a restore, should learn of a change before the next regular file.</summary>
     public bool HasNews => _chain is not null && (_written is not { Chain: var known } || _written.IsCopying != IsCopying
@@ -197,6 +199,9 @@ internal sealed class StreamBackups(RaftStream stream, CatalogKey? catalog, Back
             (chain, maxBytes) = (chain with { End = run.Last, Bytes = chain.Bytes + run.Size }, maxBytes - run.Size);
         }
 
+        // A leader answers for an entry only when it has applied it, but a follower that is slow to apply must not deny the entry.
+        bool follows = Term > 0 && !Leads;
+        bool isBehind = chain.End < (follows ? _tail.Marked : _tail.Position!.Value.Last).Value;
         StreamRow row = new()
         {
             Key = Key,
@@ -208,7 +213,8 @@ internal sealed class StreamBackups(RaftStream stream, CatalogKey? catalog, Back
             Incarnation = _position.Incarnation,
             Durable = _position.Durable.Value,
             Term = Term,
-            BehindSince = chain.End < _tail.Position!.Value.Last.Value ? _tail.MarksOf(chain.End, chain.End + 1)[0].After : null,
+            Slack = follows ? (int)stream.Link.Settings.ElectionTimeoutMin.TotalMilliseconds : 0,
+            BehindSince = isBehind ? _tail.MarksOf(chain.End, chain.End + 1)[0].After : null,
             IsCopying = IsCopying,
         };
         skips = [.. skips.Union(added.Count == 0 ? [] : _tail.SkipsUpTo(new(chain.End)))];

@@ -4,6 +4,7 @@ using RaftActors.Internal.Operations.BackupFolder;
 using RaftActors.Internal.Scheduling;
 using RaftActors.Threads;
 using ZstdSharp;
+using ZstdSharp.Unsafe;
 
 namespace RaftActors.Internal.Operations.Continuous;
 
@@ -104,6 +105,7 @@ internal sealed class WholeBackups(RaftStreams node)
         {
             using MemoryStream packed = new();
             CompressionStream zstd = new(packed, Level);
+            zstd.SetParameter(ZSTD_cParameter.ZSTD_c_checksumFlag, 1);
             BackupReader reader = new(bytes, "The backup", null, zstd) { OnStream = _ => time = Clock.Date.ToUnixTimeMilliseconds() + 1 };
             await using (zstd.ConfigureAwait(false))
             {

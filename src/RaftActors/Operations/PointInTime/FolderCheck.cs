@@ -42,8 +42,28 @@ internal static class FolderCheck
             }
         }
 
+        // Only its catalog knows of a stream whose files are all gone.
+        if (problems.Count == 0)
+        {
+            problems.AddRange(await FindGapsAsync(index.Histories[^1], onProgress, cancellation).ConfigureAwait(false));
+        }
+
         onProgress?.Invoke(null);
         return problems;
+    }
+
+    private static async Task<string[]> FindGapsAsync(History history, Action<string?>? onProgress, CancellationToken cancellation)
+    {
+        try
+        {
+            RestorePoint newest = new(history, new RestoreTarget());
+            await newest.FindAsync(onProgress, cancellation).ConfigureAwait(false);
+            return [.. newest.Gaps.Select(static gap => $"Stream {gap.Name ?? $"{gap.Id}"} has no newest state: {gap.Reason}.")];
+        }
+        catch (BackupException e)
+        {
+            return [e.Message];
+        }
     }
 
     /// <summary>What the files within the retention refer to, and the folder lacks.</summary>
@@ -60,7 +80,7 @@ internal static class FolderCheck
         ];
         IEnumerable<string> files = chains.Select(static chain => chain.Whole.File).OfType<string>()
             .Where(file => !wholes.Contains(Path.GetFileName(file)))
-            .Concat(history.Nodes.SelectMany(node => node.MissingSince(history.Promised)));
+            .Concat(history.MissingFiles);
 
         // A node's newest files, or all of them, are missed only by the rows of the others.
         IEnumerable<string> entries =

@@ -61,16 +61,16 @@ internal sealed class FolderIndex
     }
 
     /// <summary>The history that is meant.</summary>
-    /// <param name="name">The folder of one of its nodes; null to go by the time.</param>
-    /// <param name="moment">Null for the newest state.</param>
     /// <exception cref="BackupException">There is none of that name, or several could be meant.</exception>
-    public History Choose(string? name, long? moment)
+    public History Choose(RestoreTarget target)
     {
+        (string? name, long? moment) = (target.History, target.Until);
         History[] begun = [.. Histories.Where(history => !(history.Started > moment)).DefaultIfEmpty(Histories[0])];
         History latest = begun[^1];
 
         // A cluster that has lost its disks and started empty writes to the folder too, and its state is not the one that is wanted.
         History[] meant = name is not null ? [.. Histories.Where(history => history.Nodes.Any(node => node.Name == name))]
+            : target.Index is not null ? Histories
             : moment is null ? [.. begun.Where(other => other == latest || other.End >= latest.Started || !latest.IsRestored)]
             : [.. begun.Where(other => other == latest || other.End >= Math.Min(moment.Value, latest.End))];
         return meant is [var only] ? only : throw new BackupException(
@@ -94,9 +94,7 @@ internal sealed class FolderIndex
     }
 
     private static IEnumerable<string> NodeFolders(string folder) =>
-        (FolderLayout.NodesIn(folder).Any() ? [folder] : Directory.GetDirectories(folder))
-            .Where(static parent => Path.GetFileName(parent) != "lost+found")
-            .SelectMany(FolderLayout.NodesIn, static (parent, node) => Path.Combine(parent, node.Name));
+        FolderLayout.RootsIn(folder).SelectMany(FolderLayout.NodesIn, static (parent, node) => Path.Combine(parent, node.Name));
 
     // A cluster that starts from old copies of its disks repeats terms, but its nodes begin new folders.
     private static bool AreOneCluster(NodeFiles a, NodeFiles b) => a.Name == b.Name || a.Peers.Contains(b.Name) || b.Peers.Contains(a.Name)

@@ -48,9 +48,10 @@ internal sealed class FolderRestore : IAsyncDisposable
         {
             FolderIndex index = await FolderIndex.ReadAsync(folders, onProgress, cancellation).ConfigureAwait(false);
             restore.Damage.AddRange(index.Damage);
-            History history = index.Choose(target.History, target.Until);
-            restore._others = index.Histories.Length == 1 ? ""
-                : $" That is history {history.Name}. The others, for --history, are:{FolderIndex.Describe(index.Histories.Except([history]))}";
+            History history = index.Choose(target);
+            restore.Damage.AddRange(history.MissingFiles.Select(static path => new BackupException($"{path} is missing.")));
+            string others = FolderIndex.Describe(index.Histories.Except([history]));
+            restore._others = others.Length == 0 ? "" : $" That is history {history.Name}. The others, for --history, are:{others}";
             await restore.PlanAsync(history, target, onProgress, cancellation).ConfigureAwait(false);
             return restore;
         }

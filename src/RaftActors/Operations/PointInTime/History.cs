@@ -36,6 +36,9 @@ internal sealed class History
 
     public IEnumerable<Timeline> Timelines => Streams.SelectMany(static stream => stream);
 
+    /// <summary>The log files within the retention that are not there, although later ones are.</summary>
+    public IEnumerable<string> MissingFiles => Nodes.SelectMany(node => node.MissingSince(Promised));
+
     /// <summary>Goes on without files that are damaged or missing. False if they have been left out already.</summary>
     public bool TryExclude(params string[] paths)
     {

@@ -8,6 +8,11 @@ internal sealed class NodeFiles(string folder)
     private readonly Dictionary<string, int> _counts = new(StringComparer.Ordinal);
     private readonly List<(string Series, int From, int To, long NextAt)> _absent = [];
 
+    // While the files are read in their order: the streams that have a row, and the time of the previous file.
+    private readonly HashSet<StreamKey> _listed = [];
+    private long _time;
+    private bool _isAfterHole;
+
     public string Name { get; } = Path.GetFileName(folder);
 
     public Dictionary<StreamKey, StreamFiles> Streams { get; } = [];
@@ -38,6 +43,8 @@ internal sealed class NodeFiles(string folder)
             ReadSeries(series, onFile);
         }
 
+        DoubtAfterHole(_time + 1);
+        Close([.. _listed]);
         ReadWholes();
     }
 
@@ -77,48 +84,63 @@ internal sealed class NodeFiles(string folder)
 
     private void ReadSeries(string series, Action onFile)
     {
-        HashSet<StreamFiles> listed = [];
-        (int next, int expected, long time) = (0, 0, 0);
+        int next = 0;
         foreach (int number in FolderLayout.FilesIn(Path.Combine(folder, series)))
         {
             onFile();
-            int before = next;
-            next = number + 1;
             LogHeader? header = ReadFile(series, number, null);
-            _absent.AddRange(number > before ? [(series, before, number, header?.Time ?? long.MaxValue)] : []);
-            if (header is null)
-            {
-                continue;
-            }
-
-            // Rows hold until the next one, so after a file that is not there, none is known to hold.
-            Close(number == expected ? header.Streams.Select(row => row.Key).Concat(header.Stopped ?? []) : listed.Select(s => s.Key));
-            foreach (StreamRow row in header.Streams)
-            {
-                Of(row.Key).Take(row, header.Time);
-                listed.Add(Of(row.Key));
-                Terms.UnionWith(row.Term > 0 ? [(row.Key, row.Term)] : []);
-            }
-
-            if (header.Previous is var (name, files) && _counts.GetValueOrDefault(name) is var found && found < files)
+            int absent = _absent.Count;
+            _absent.AddRange(number > next ? [(series, next, number, header?.Time ?? long.MaxValue)] : []);
+            if (header?.Previous is var (name, files) && _counts.GetValueOrDefault(name) is var found && found < files)
             {
                 _absent.Add((name, found, files, header.Time));
             }
 
-            Peers.UnionWith(header.Peers);
-            (expected, time, Retention) = (next, header.Time, Math.Min(Retention, header.Retention));
-            (Started, FirstTime, LastTime) = (Math.Min(Started, header.Started), Math.Min(FirstTime, time), Math.Max(LastTime, time));
+            _isAfterHole |= header is null || _absent.Count > absent;
+            next = number + 1;
+            if (header is not null)
+            {
+                Take(header);
+            }
         }
 
-        Close(listed.Select(stream => stream.Key));
         _counts[series] = next;
+    }
 
-        void Close(IEnumerable<StreamKey> keys)
+    private void Take(LogHeader header)
+    {
+        DoubtAfterHole(header.Time);
+        Close(header.Number == 0 ? [.. _listed] : [.. header.Streams.Select(row => row.Key), .. header.Stopped ?? []]);
+        foreach (StreamRow row in header.Streams)
         {
-            foreach (StreamFiles stream in keys.Select(Streams.GetValueOrDefault).OfType<StreamFiles>().ToArray().Where(listed.Remove))
-            {
-                stream.HoldsAt(time);
-            }
+            Of(row.Key).Take(row, header.Time);
+            _listed.Add(row.Key);
+            Terms.UnionWith(row.Term > 0 ? [(row.Key, row.Term)] : []);
+        }
+
+        Peers.UnionWith(header.Peers);
+        (_time, Retention) = (header.Time, Math.Min(Retention, header.Retention));
+        (Started, FirstTime, LastTime) = (Math.Min(Started, header.Started), Math.Min(FirstTime, _time), Math.Max(LastTime, _time));
+    }
+
+    /// <summary>A row holds until the next one, so after a file that cannot be read, none is known to hold.</summary>
+    private void DoubtAfterHole(long until)
+    {
+        foreach (StreamKey key in _isAfterHole ? _listed : [])
+        {
+            Of(key).HoldsAt(_time);
+            Of(key).Doubt(until);
+        }
+
+        _isAfterHole = false;
+    }
+
+    /// <summary>The rows of these streams have held until the previous file.</summary>
+    private void Close(StreamKey[] keys)
+    {
+        foreach (StreamKey key in keys.Where(_listed.Remove))
+        {
+            Of(key).HoldsAt(_time);
         }
     }
 

@@ -8,10 +8,34 @@ internal readonly record struct Piece(StoredRun Stored, long After, long Last)
     /// <summary>Covers all entries of the runs once. Of runs that overlap, the one with the most exact times is used.</summary>
     public static List<Piece> Cover(IEnumerable<StoredRun> runs)
     {
+        StoredRun[] sorted = [.. runs.OrderBy(static stored => stored.Run.After)];
+        PriorityQueue<StoredRun, (int, long, int)> open = new();
         List<Piece> pieces = [];
-        foreach (IGrouping<int, StoredRun> alike in runs.GroupBy(InexactnessOf).OrderBy(static group => group.Key))
+        for ((long at, int next) = (0, 0); next < sorted.Length || open.Count > 0;)
         {
-            pieces = [.. pieces.Concat(Uncovered(alike, pieces)).OrderBy(static piece => piece.After)];
+            // A member that has caught up late has only late times, so of two that are alike the earlier one is better.
+            for (; next < sorted.Length && sorted[next].Run.After <= at; next++)
+            {
+                open.Enqueue(sorted[next], (InexactnessOf(sorted[next]), sorted[next].Run.LastTime, next));
+            }
+
+            long nextBegins = next < sorted.Length ? sorted[next].Run.After : long.MaxValue;
+            if (!open.TryPeek(out StoredRun? best, out _))
+            {
+                at = nextBegins;
+            }
+            else if (best.Run.Last <= at)
+            {
+                open.Dequeue();
+            }
+            else if (pieces is [.., var last] && ReferenceEquals(last.Stored, best))
+            {
+                pieces[^1] = last with { Last = at = Math.Min(best.Run.Last, nextBegins) };
+            }
+            else
+            {
+                pieces.Add(new Piece(best, at, at = Math.Min(best.Run.Last, nextBegins)));
+            }
         }
 
         return pieces;
@@ -39,25 +63,5 @@ internal readonly record struct Piece(StoredRun Stored, long After, long Last)
         (LogIndex first, LogIndex last) = (new(After + 1), new(Last));
         return batches.Where(batch => batch.LastIndex >= first && batch.FirstEntryIndex <= last)
             .Select(batch => batch.Slice(LogIndex.Max(first, batch.FirstIndex), LogIndex.Min(last, batch.LastIndex)));
-    }
-
-    private static IEnumerable<Piece> Uncovered(IEnumerable<StoredRun> runs, List<Piece> covered)
-    {
-        (long at, int next) = (0, 0);
-        foreach (StoredRun stored in runs.OrderBy(static r => r.Run.After))
-        {
-            for (at = Math.Max(at, stored.Run.After); at < stored.Run.Last;)
-            {
-                if (next < covered.Count && covered[next].After <= at)
-                {
-                    at = Math.Max(at, covered[next++].Last);
-                    continue;
-                }
-
-                long end = next < covered.Count ? Math.Min(stored.Run.Last, covered[next].After) : stored.Run.Last;
-                yield return new Piece(stored, at, end);
-                at = end;
-            }
-        }
     }
 }

@@ -25,6 +25,9 @@ internal sealed class RestorePoint(History history, RestoreTarget target)
     /// <summary>The streams that cannot be restored to the moment. Those that have an earlier state are cut there.</summary>
     public List<MissingStream> Gaps { get; } = [];
 
+    /// <summary>The streams that a catalog was creating at the moment, and which the folder does not have yet.</summary>
+    public List<string> TooNew { get; } = [];
+
     private bool IsNewest => target is { Until: null, Index: null };
 
     /// <summary>Finds the cuts.</summary>
@@ -69,6 +72,12 @@ internal sealed class RestorePoint(History history, RestoreTarget target)
         foreach (CatalogListing listing in catalogs.Values)
         {
             await CompareAsync(listing, cancellation).ConfigureAwait(false);
+        }
+
+        if (atIndex?.Backup.LastIndex.Value is { } last && last < target.Index)
+        {
+            throw new BackupException(
+                $"Stream {target.Stream} has no entry {target.Index}: a restore has left out these indexes. The entry before is {last}.");
         }
 
         if (!Cuts.Exists(cut => target.Names(cut.Timeline)))
@@ -144,13 +153,13 @@ internal sealed class RestorePoint(History history, RestoreTarget target)
         (StreamCut Cut, Segment Segment)? latest =
             await LatestAsync(stream, IsNewest ? long.MaxValue : Moment, cancellation).ConfigureAwait(false);
         bool isCovered = latest?.Segment is { } segment && (IsNewest
-            ? segment.Last == stream.Last && Math.Max(segment.Until, segment.Confirmed + Timeline.MaxSilence) >= Moment
+            ? stream.HasEnd && segment.Last == stream.Last && Math.Max(segment.Until, segment.Confirmed + Timeline.MaxSilence) >= Moment
             : segment.Until >= Moment);
         if (!isCovered && isRequired)
         {
             MissingStream gap = new(stream.Id, stream.Row.Name, latest is null
                 ? "no whole backup of it from before then can be read"
-                : $"the folder lacks its entries after {Moments.Text(latest.Value.Segment.Until)}");
+                : $"the folder may lack its entries after {Moments.Text(latest.Value.Segment.Until)}");
             Gaps.Add(gap);
             _missing.AddRange(latest is null ? [gap] : []);
         }
@@ -208,6 +217,7 @@ internal sealed class RestorePoint(History history, RestoreTarget target)
             if (id.Value >= firstNew || history.Streams.Any(stream => stream[0].Id == id && stream[0].HasFirstEntry))
             {
                 _unlisted.Add(id);
+                TooNew.AddRange(target.Stream is null ? [name] : []);
             }
             else
             {

@@ -21,11 +21,14 @@ internal sealed class RetentionHold : IAsyncDisposable
 
     private void Add(string folder, DateTimeOffset now)
     {
-        string path = Path.Combine(folder, FolderLayout.NewHold(now.ToUnixTimeMilliseconds()));
         try
         {
-            OwnerOnly.Open(path, FileMode.CreateNew, FileAccess.Write, FileShare.Read).Dispose();
-            _files.Add(path);
+            foreach (string root in FolderLayout.RootsIn(folder))
+            {
+                string path = Path.Combine(root, FolderLayout.NewHold(now.ToUnixTimeMilliseconds()));
+                OwnerOnly.Open(path, FileMode.CreateNew, FileAccess.Write, FileShare.Read).Dispose();
+                _files.Add(path);
+            }
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {

@@ -38,7 +38,9 @@ internal sealed class Segment(long after)
         (int score, int best, int first) = (0, 0, 0);
         foreach ((int i, Piece piece) in Pieces.Index())
         {
-            score += piece.Stored.Run.LastTime <= moment ? 1 : piece.Stored.Run.FirstTime > moment ? -1 : 0;
+            StreamRow.Run run = piece.Stored.Run;
+            bool beginsBefore = (piece.After == run.After ? run.FirstTime : run.LastTime) <= moment;
+            score += beginsBefore ? 1 : run.FirstTime > moment && run.Slack != CommitMark.Unknown ? -1 : 0;
             (best, first) = score > best ? (score, i) : (best, first);
         }
 

@@ -16,6 +16,9 @@ internal sealed class StreamFiles(NodeFiles node, StreamKey key)
 
     public long LastListed { get; private set; }
 
+    /// <summary>Files from before this time cannot be read, and may have had entries that no later row speaks of; 0 for none.</summary>
+    public long DoubtUntil { get; private set; }
+
     public List<StoredRun> Runs { get; } = [];
 
     public List<WholeFile> Wholes { get; } = [];
@@ -31,18 +34,27 @@ internal sealed class StreamFiles(NodeFiles node, StreamKey key)
     public void Take(StreamRow row, long time)
     {
         (Row, FirstListed) = (row with { Runs = null, Skips = null }, Math.Min(FirstListed, time));
+        DoubtUntil = 0;
         Skips.AddRange(row.Skips ?? []);
         Ends.Add((row.Chain.End, row.BehindSince ?? 0, row.BehindSince is not null));
         HoldsAt(time);
     }
 
+    /// <summary>The latest row may have been replaced in a file from before this time, which cannot be read.</summary>
+    public void Doubt(long until) => DoubtUntil = Math.Max(DoubtUntil, until);
+
     /// <summary>The latest row still held when a file was written at this time.</summary>
     public void HoldsAt(long time)
     {
         LastListed = Math.Max(LastListed, time);
+        if (DoubtUntil > 0)
+        {
+            return;
+        }
+
         if (Row is { Term: > 0, BehindSince: null })
         {
-            Ends[^1] = (Row.Chain.End, time, false);
+            Ends[^1] = (Row.Chain.End, time - Row.Slack, false);
         }
 
         if (Row?.Chain.Whole is { } whole)

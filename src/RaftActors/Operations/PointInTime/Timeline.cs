@@ -23,16 +23,17 @@ internal sealed class Timeline
             .ToDictionary(static s => s.Index, static s => s.Failure);
         foreach ((long index, long time, _) in files.SelectMany(static f => f.Ends))
         {
-            _confirmed[index] = Math.Max(time, ConfirmedAt(index));
+            _confirmed[index] = Math.Max(time, _confirmed.GetValueOrDefault(index));
         }
 
         AddSegments(
             Piece.Cover(files.SelectMany(static f => f.Runs).Where(run => !unusable.Contains(run.Path))),
             files.SelectMany(static f => f.Wholes).Where(whole => !unusable.Contains(whole.Path)));
         Last = _confirmed.Keys.Concat(Segments.Select(static segment => segment.Last)).Max();
-        if (Segments is [.., var newest] && newest.Last == Last && !files.Any(f => f.Ends.Exists(end => end.IsBehind && end.Index == Last)))
+        HasEnd = Segments is [.., var last] && last.Last == Last && last.Confirmed >= files.Max(static f => f.DoubtUntil);
+        if (HasEnd && !files.Any(f => f.Ends.Exists(end => end.IsBehind && end.Index == Last)))
         {
-            newest.Until = Math.Max(newest.Confirmed, LastListed + MaxSilence);
+            Segments[^1].Until = Math.Max(Segments[^1].Confirmed, LastListed + MaxSilence);
         }
 
         Begin = Segments.SelectMany(static s => s.Pieces.Take(1)).Take(1).Select(static piece => piece.Stored.Run.FirstTime)
@@ -58,6 +59,9 @@ internal sealed class Timeline
     /// <summary>The highest index that the folder has or should have.</summary>
     public long Last { get; }
 
+    /// <summary>The last segment ends with the last entry that was saved. No file that is missing or damaged can have had more.</summary>
+    public bool HasEnd { get; }
+
     /// <summary>By their indexes. Entries are missing between any two.</summary>
     public List<Segment> Segments { get; } = [];
 
@@ -70,7 +74,7 @@ internal sealed class Timeline
     public Dictionary<long, string?> Skips { get; }
 
     /// <summary>The time up to which no entry after this one was committed; 0 if no row says so.</summary>
-    public long ConfirmedAt(long index) => _confirmed.GetValueOrDefault(index);
+    public long ConfirmedAt(long index) => _confirmed.Where(end => end.Key <= index).Max(static end => (long?)end.Value) ?? 0;
 
     /// <summary>The periods within these times that cannot be restored. Both ends are excluded.</summary>
     public IEnumerable<(long After, long Before)> GapsWithin(long after, long before)
