@@ -1,4 +1,3 @@
-using System.Text.Json;
 using RaftActors.Persistence.Format;
 
 namespace RaftActors.Node.Backups;
@@ -6,20 +5,26 @@ namespace RaftActors.Node.Backups;
 /// <summary>Describes the commands of the replicated journal, which are bytes, as what the persistent actors have asked for.</summary>
 internal static class JournalCommandText
 {
-    /// <summary>Null for a command of any other stream.</summary>
+    /// <summary>What precedes a byte array in the log: the kind of format, the ID of Akka's serializer, and an empty manifest.</summary>
+    private static ReadOnlySpan<byte> Header => [4, 4, 0, 0, 0, 0, 0];
+
+    /// <summary>Null for a command of any other stream. A journal may have any name, so its commands are known by their format.</summary>
     public static string? Of(ReadOnlySpan<byte> command)
     {
-        if (!command.StartsWith("\u0003byte[] \""u8))
+        if (!command.StartsWith(Header))
         {
             return null;
         }
 
         try
         {
-            byte[] bytes = JsonSerializer.Deserialize<byte[]>(command[command.IndexOf((byte)'"')..])!;
-            return Operation.Decode(bytes) is [_, ..] operations ? string.Join("; ", operations.Select(Describe)) : null;
+            ReadOnlySpan<byte> bytes = command[Header.Length..];
+            return Operation.Decode(bytes.ToArray()) is [_, ..] operations
+                && bytes.SequenceEqual(Operation.Command([.. operations.Select(operation => operation.Encode())]))
+                    ? string.Join("; ", operations.Select(Describe))
+                    : null;
         }
-        catch (Exception e) when (e is JsonException or MalformedException)
+        catch (MalformedException)
         {
             return null;
         }
