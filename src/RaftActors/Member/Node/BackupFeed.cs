@@ -9,6 +9,14 @@ namespace RaftActors.Internal.Members.Node;
 /// <summary>Tells a member's <see cref="BackupTail"/> where the member is, and when its commit index has moved.</summary>
 internal sealed class BackupFeed(INode node, RaftClock clock, MemberHealth health, MachineView machine, FeatureHost features)
 {
+    /// <summary>
+    /// The date at which the current message was taken up. A commit gets this date: by the end of the message, another thread may have
+    /// answered the caller, and a restore to a moment between the two would lack an acknowledged write.
+    /// </summary>
+    private DateTimeOffset _began;
+
+    public void BeforeMessage() => _began = node.Link.BackupTail is null ? default : clock.Date;
+
     public void AfterMessage()
     {
         if (node.Link.BackupTail is not { } tail)
@@ -48,7 +56,7 @@ internal sealed class BackupFeed(INode node, RaftClock clock, MemberHealth healt
             : core.Role == Role.Leader ? 0
             : isUpToDate ? (int)node.Link.Settings.ElectionTimeoutMin.TotalMilliseconds
             : CommitMark.Unknown;
-        long roundedUp = clock.Date.AddTicks(TimeSpan.TicksPerMillisecond - 1).ToUnixTimeMilliseconds();
+        long roundedUp = _began.AddTicks(TimeSpan.TicksPerMillisecond - 1).ToUnixTimeMilliseconds();
         return new CommitMark(core.CommitIndex.Value, roundedUp, slack);
     }
 }

@@ -197,6 +197,7 @@ internal sealed class NodeActor : UntypedActor, IWithTimers, INode
 
     protected override void OnReceive(object message)
     {
+        _backups.BeforeMessage();
         if (IsEnding)
         {
             OnEnding(message);
