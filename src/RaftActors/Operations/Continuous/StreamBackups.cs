@@ -16,7 +16,10 @@ internal sealed class StreamBackups(RaftStream stream, CatalogKey? catalog, Back
 {
     private const int RunBytes = 1 << 20;
 
-    /// <summary>A restore replays the entries since a whole backup, so that many of them cause a new one.</summary>
+    /// <summary>
+    /// A restore replays the entries since a whole backup, so that many of them cause a new one. Not so for a stream without snapshots,
+    /// whose whole backup is only another copy of its log.
+    /// </summary>
     private const long MinBytesForWhole = 256 << 20;
 
     // A follower waits until the leader's file would be there. Both leave time for the write within the ten seconds that may be lost.
@@ -243,7 +246,7 @@ internal sealed class StreamBackups(RaftStream stream, CatalogKey? catalog, Back
 
     private bool NeedsWhole(long date) => _chain is { } chain && (chain.Whole is not { } whole || whole.Version < _position.Version
         || (chain.End > whole.Index && (Math.Abs(date - whole.Time) >= settings.WholeInterval.TotalMilliseconds
-            || chain.Bytes > Math.Max(MinBytesForWhole, 2 * whole.Bytes))));
+            || (_position.HasSnapshot && chain.Bytes > Math.Max(MinBytesForWhole, 2 * whole.Bytes)))));
 
     /// <summary>A stream that has all its entries needs no whole backup, so a new one can be restored from its first entry on.</summary>
     private Chain Begin(Chain? broken, long date)
