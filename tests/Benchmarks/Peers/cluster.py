@@ -70,6 +70,10 @@ class Processes:
         self.nodes[node].kill()
         self.nodes[node].wait()
 
+    def kill_all(self) -> None:
+        for node in self.nodes:
+            self.kill(node)
+
     def check(self) -> None:
         for node, process in self.nodes.items():
             if process.poll() is not None:
@@ -83,8 +87,7 @@ class Processes:
         return "\n".join(lines)
 
     def stop(self) -> None:
-        for node in self.nodes:
-            self.kill(node)
+        self.kill_all()
         shutil.rmtree(self.data, ignore_errors=True)
 
 
@@ -96,7 +99,10 @@ class Cluster(Processes):
         self.command, self.ports = command, [base + i for i in range(size)]
         self.writers: list[int] = []  # Where loads run; at the leader if empty.
         self.has_counters = False
-        for node in range(size):
+        self.start_all()
+
+    def start_all(self) -> None:
+        for node in range(len(self.ports)):
             self.start(node)
 
     def start(self, node: int, *options: str) -> None:

@@ -8,6 +8,9 @@ compare  Each system keeps three copies, and answers when two have synced the wr
 cloud    Our journal with the disks and links of a cloud. The limit is one sync plus one round trip, as measured before each load.
 profile  Where the processor time of our journal goes, by thread, module and method. It needs perf.
 large    Fills our journal, 100 events for each entity, and measures it at each size.
+backups  Our journal with continuous backups and without, in turns, as Peers/backups.py describes.
+restore  Fills our journal up to the first of --sizes, with backups. Then all nodes lose their data and are restored: from the log
+         alone, and from a whole backup. The log must stay below 256 MiB, as a million events do with --serializer own.
 
 Progress goes to stderr. The exit code is 1 if a measurement fails; a missed goal is only reported.
 """
@@ -17,6 +20,7 @@ from typing import Callable, Iterator, Sequence
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.dont_write_bytecode = True
 sys.path += [os.path.join(HERE, "..", "Peers"), os.path.join(HERE, "..", "LargeState")]
+from backups import FOLDERS, TOOL, bytes_of, files_in, folder_of, ratio_row, ratio_table, restore, wholes_in, with_backups
 from cloud import GOALS, latency_rows, latency_table
 from cluster import PLACE, Cluster, Failure, Run, proc_number, wait_until
 from cost import FOR_PERF, profiled
@@ -32,13 +36,14 @@ EVENTS_OF_ENTITY = 100
 
 def options() -> argparse.Namespace:
     a = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    a.add_argument("mode", choices=["compare", "cloud", "profile", "large"])
+    a.add_argument("mode", choices=["compare", "cloud", "profile", "large", "backups", "restore"])
     a.add_argument("--rounds", type=int, default=3)
     a.add_argument("--seconds", type=float, default=3, help="for each load")
     a.add_argument("--warm-up", type=float, default=30, help="seconds for each system")
     a.add_argument("--rows", nargs="+", choices=["writes", "recovery", "queries"], default=["writes", "recovery", "queries"])
     a.add_argument("--recover", type=int, default=100_000, metavar="EVENTS")
-    a.add_argument("--sizes", type=int, nargs="+", default=[100_000, 1_000_000, 10_000_000], metavar="EVENTS", help="for large")
+    a.add_argument("--sizes", type=int, nargs="+", default=[100_000, 1_000_000, 10_000_000], metavar="EVENTS", help="large, restore")
+    a.add_argument("--folder", choices=FOLDERS, default="shared", help="for backups: one folder for all nodes, or one for each")
     a.add_argument("--serializer", choices=["default", "own"], default="default", help="Akka's, or one with System.Text.Json")
     a.add_argument(
         "--tags", choices=["column", "table"], default="column",
@@ -243,15 +248,21 @@ def measure_large(o: argparse.Namespace, journal: Journal, entities: int) -> lis
         size(state), size(disk)]
 
 
+def fill(journal: Journal, entities: int, events: int) -> int:
+    """Adds entities to so many until the journal has these events, and returns their number."""
+    while (count := min(events // EVENTS_OF_ENTITY - entities, 5000)) > 0:
+        run = journal.call(journal.leader(), f"fill filled {entities} {count} {EVENTS_OF_ENTITY}")
+        entities += count
+        say(f"{entities * EVENTS_OF_ENTITY:,} events, {run['per_s'] * EVENTS_OF_ENTITY:,.0f} a second")
+    return entities
+
+
 def large(o: argparse.Namespace, data: str) -> None:
     rows, entities = [], 0
     try:
         with replicated(o, data) as journal:
             for events in o.sizes:
-                while (count := min(events // EVENTS_OF_ENTITY - entities, 5000)) > 0:
-                    run = journal.call(journal.leader(), f"fill filled {entities} {count} {EVENTS_OF_ENTITY}")
-                    entities += count
-                    say(f"{entities * EVENTS_OF_ENTITY:,} events, {run['per_s'] * EVENTS_OF_ENTITY:,.0f} a second")
+                entities = fill(journal, entities, events)
                 if not rows:
                     journal.write(journal.leader(), 200, o.warm_up / 3)
                 rows.append([f"{events:,}", *measure_large(o, journal, entities)])
@@ -262,11 +273,66 @@ def large(o: argparse.Namespace, data: str) -> None:
              f"Recovery of {EVENTS_OF_ENTITY} events, p50", "Events a second, 200 actors", "state.db", "Disk of a node"], rows)
 
 
+def backups(o: argparse.Namespace, data: str) -> None:
+    def write(cluster: Cluster, seconds: float) -> Run:
+        journal = Journal(cluster)
+        return journal.write(journal.leader(), 200, seconds)
+
+    with replicated(o, data) as plain, Cluster("backed-up", [*with_backups(o.folder), *program(o)], data, o.port + 3) as backed_up:
+        for cluster in (backed_up, plain.cluster):
+            write(cluster, o.warm_up)
+        ratio_table([("200 actors", ratio_row("200 actors", o.rounds, o.seconds, plain.cluster, backed_up, write))])
+
+
+def restored(o: argparse.Namespace, data: str) -> None:
+    def indexes(node: int) -> list[int]:
+        """Those committed and applied."""
+        return [int(word) for word in cluster.ask(node, "state", 30).split()[2:]]
+
+    def move_backups(title: str) -> None:
+        """The nodes then find their files gone, and take a whole backup."""
+        os.mkdir(target := folders.setdefault(title, os.path.join(cluster.data, title)))
+        for name in os.listdir(folder):
+            os.rename(os.path.join(folder, name), os.path.join(target, name))
+
+    tool, rows = build(TOOL, o.no_build), []
+    folders: dict[str, str] = {}
+    with replicated(o, data, with_backups()) as journal:
+        cluster, folder = journal.cluster, folder_of(journal.cluster)
+        entities = fill(journal, 0, o.sizes[0])
+        last = indexes(journal.leader())[0]
+        time.sleep(10)  # What a backup may lag behind.
+        if bytes_of(wholes_in(folder)) > bytes_of(files_in(folder)) / 100:
+            raise Failure("the folder has a whole backup of these events already")
+        move_backups("the log alone")
+        wait_until(lambda: wholes_in(folder), "a whole backup", 600)
+        time.sleep(4)  # Until a log file names it.
+        cluster.kill_all()
+        move_backups("a whole backup")
+        for title, source in folders.items():
+            seconds, memory = zip(*(restore(tool, cluster, node, source) for node in cluster.nodes))
+            began = time.monotonic()
+            cluster.start_all()
+            for node in cluster.nodes:
+                # The indexes of a restored stream continue above all earlier ones.
+                wait_until(lambda: cluster.check() or indexes(node)[1] > last, f"node {node} to apply its log", 600)
+                journal.recover(node, "filled", EVENTS_OF_ENTITY, [entities - 1])
+            serving = time.monotonic() - began
+            journal.recover(0, "filled", EVENTS_OF_ENTITY, random.choices(range(entities), k=100))
+            cluster.kill_all()
+            rows.append([
+                title, size(bytes_of(files_in(source))), f"{statistics.median(seconds):.1f} s ({min(seconds):.1f} to {max(seconds):.1f})",
+                size(max(memory)), duration(serving * 1000)])
+            say(" | ".join(rows[-1]))
+    table([f"{o.sizes[0]:,} events, from", "Folder", "The tool, for each node", "Its peak memory", "From the start until all serve"], rows)
+
+
 def main() -> int:
     o = options()
     with tempfile.TemporaryDirectory(prefix="raftactors-journals-", dir=o.data) as data:
         try:
-            {"compare": compare, "cloud": cloud, "profile": profile, "large": large}[o.mode](o, data)
+            modes = {"compare": compare, "cloud": cloud, "profile": profile, "large": large, "backups": backups, "restore": restored}
+            modes[o.mode](o, data)
         except Failure as failure:
             sys.exit("\n".join([str(failure), *getattr(failure, "__notes__", [])]))
     return 0

@@ -20,15 +20,21 @@ internal sealed class CatalogNode(RaftCatalog<Order> catalog, int streams) : IMe
         return async () => await (await catalog.FindAsync(_names[Random.Shared.Next(_names.Length)]))!.ProposeAsync(order);
     }
 
-    /// <summary><c>create</c> creates the streams and writes to each; <c>read</c> waits until every local replica is up to date.</summary>
+    /// <summary>
+    /// <c>create</c> creates the streams and writes to each; <c>read</c> waits until every local replica is up to date; <c>snapshot</c>
+    /// takes one of each.
+    /// </summary>
     public Task<string>? AnswerAsync(string command) => command switch
     {
         "create" => EachAsync(async name => await (await catalog.CreateAsync(name)).ProposeAsync(Order.OfSize(0))),
-        "read" => EachAsync(name => (Local(name) ?? throw new TimeoutException($"{name} has not started.")).QueryAsync(new Total())),
+        "read" => EachAsync(name => Started(name).QueryAsync(new Total())),
+        "snapshot" => EachAsync(name => Started(name).Stream.TakeSnapshotAsync()),
         _ => null,
     };
 
     private RaftStream<Order>? Local(string name) => catalog.TryGet(name, out CatalogStream<Order>? stream) ? stream.Local : null;
+
+    private RaftStream<Order> Started(string name) => Local(name) ?? throw new TimeoutException($"{name} has not started.");
 
     // Repeats a call until it succeeds. The script that waits for the answer has the time limit.
     private async Task<string> EachAsync(Func<string, Task> call)

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Globalization;
 using Akka.Actor;
 using RaftActors;
@@ -8,6 +9,7 @@ namespace Peers;
 /// <summary>Writes orders through the stream, or through a <see cref="StreamClient"/> if there is one.</summary>
 internal sealed class OrdersNode(RaftStream<Order> orders, IActorRef? client, NodeArguments arguments) : IMeasuredNode
 {
+    private readonly ConcurrentDictionary<int, Order[]> _varied = new();
     private Member? _removed;
 
     public static async Task<NodeState> StateOfAsync(RaftStream<Order> orders)
@@ -23,6 +25,12 @@ internal sealed class OrdersNode(RaftStream<Order> orders, IActorRef? client, No
 
     public Func<ValueTask> Writer(int bytes)
     {
+        if (arguments.Has("--varied"))
+        {
+            Order[] all = _varied.GetOrAdd(bytes, Order.Varied);
+            return () => new ValueTask(orders.ProposeAsync(all[Random.Shared.Next(all.Length)]));
+        }
+
         Order order = Order.OfSize(bytes);
 
         // Kestrel, too, reuses one token source for the requests of a connection.

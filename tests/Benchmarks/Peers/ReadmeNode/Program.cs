@@ -4,6 +4,7 @@
 //   ReadmeNode --id 3 --data DIR --ports P0,P1,P2,P3 --remote [--count]
 //
 // --client writes through the exactly-once StreamClient; --token passes a cancellation token, as a web endpoint does.
+// --varied writes orders with random text through the stream, instead of the same one again and again.
 // --ask makes a client use Ask instead of ProposeAsync.
 // --snapshots runs a state machine that takes them, and --keep one whose state grows with every order.
 // --join waits to be added to the stream; --remote is no member, but a client of the three.
