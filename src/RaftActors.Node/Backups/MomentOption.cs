@@ -8,6 +8,8 @@ namespace RaftActors.Node.Backups;
 /// <summary>An option that takes a time as people type it. It needs a zone, because the nodes and the operator rarely share one.</summary>
 internal sealed partial class MomentOption
 {
+    private const RegexOptions Named = RegexOptions.IgnoreCase | RegexOptions.ExplicitCapture;
+
     // No form with slashes or only numbers in another order: 01/02/2027 is in January for some readers, and in February for others.
     private static readonly string[] Dates =
         ["yyyy-M-d ", "yyyy/M/d ", "d.M.yyyy ", "d MMM yyyy ", "d MMMM yyyy ", "MMM d yyyy ", "MMMM d yyyy "];
@@ -113,31 +115,32 @@ internal sealed partial class MomentOption
 
     private string? TextIn(ParseResult parsed) => parsed.GetValue(Option) is [_, ..] words ? string.Join(' ', words) : null;
 
-    [GeneratedRegex(@"\s+")]
+    [GeneratedRegex(@"\s+", RegexOptions.None, Timeout.Infinite)]
     private static partial Regex Spaces();
 
-    [GeneratedRegex("^(?:([0-9]{1,5}) *|an? )(s|secs?|seconds?|m|mins?|minutes?|h|hours?|d|days?) +ago$", RegexOptions.IgnoreCase)]
+    [GeneratedRegex(
+        "^(?:([0-9]{1,5}) *|an? )(s|secs?|seconds?|m|mins?|minutes?|h|hours?|d|days?) +ago$", RegexOptions.IgnoreCase, Timeout.Infinite)]
     private static partial Regex Ago();
 
     // As in "Sat Jan 2 14:02:59 UTC 2027".
-    [GeneratedRegex("^[A-Za-z]{3} ([A-Za-z]{3} [0-9]{1,2}) ([0-9:]+(?: [AP]M)?) ([^ ]+) ([0-9]{4})$")]
+    [GeneratedRegex("^[A-Za-z]{3} ([A-Za-z]{3} [0-9]{1,2}) ([0-9:]+(?: [AP]M)?) ([^ ]+) ([0-9]{4})$", RegexOptions.None, Timeout.Infinite)]
     private static partial Regex OfDateCommand();
 
     [GeneratedRegex(
         "^(?<local>.*?:[0-9]{2}(:[0-9]{2}([.,][0-9]+)?)?( ?[AP]M\\b)?) ?"
         + "(?<zone>(UTC|GMT)?(?<sign>[+-])(?<hours>[0-9]{1,2}):?(?<minutes>[0-5][0-9])?( [A-Z]{3,4})?|[A-Z].*|)$",
-        RegexOptions.IgnoreCase | RegexOptions.ExplicitCapture)]
+        Named, Timeout.Infinite)]
     private static partial Regex Zoned();
 
-    [GeneratedRegex("^(Mon|Tue|Wed|Thu|Fri|Sat|Sun)[a-z]*,? ", RegexOptions.IgnoreCase | RegexOptions.ExplicitCapture)]
+    [GeneratedRegex("^(Mon|Tue|Wed|Thu|Fri|Sat|Sun)[a-z]*,? ", Named, Timeout.Infinite)]
     private static partial Regex Weekday();
 
-    [GeneratedRegex("^(today|(?<yesterday>yesterday)) (at )?", RegexOptions.IgnoreCase | RegexOptions.ExplicitCapture)]
+    [GeneratedRegex("^(today|(?<yesterday>yesterday)) (at )?", Named, Timeout.Infinite)]
     private static partial Regex NamedDay();
 
-    [GeneratedRegex(@"(:[0-9]{2}\.[0-9]{3})[0-9]+")]
+    [GeneratedRegex(@"(:[0-9]{2}\.[0-9]{3})[0-9]+", RegexOptions.None, Timeout.Infinite)]
     private static partial Regex Fraction();
 
-    [GeneratedRegex("(?<=[0-9])[Tt_](?=[0-9])")]
+    [GeneratedRegex("(?<=[0-9])[Tt_](?=[0-9])", RegexOptions.None, Timeout.Infinite)]
     private static partial Regex Separator();
 }

@@ -90,21 +90,24 @@ internal static partial class FolderLayout
             ? time.ToUnixTimeMilliseconds()
             : null;
 
-    [GeneratedRegex("^node-([0-9]{1,10})-[0-9a-f]{8}$")]
+    [GeneratedRegex("^node-([0-9]{1,10})-[0-9a-f]{8}$", RegexOptions.None, Timeout.Infinite)]
     private static partial Regex NodeName();
 
-    [GeneratedRegex("^log-([0-9]{6,9})-([0-9TZ]{19})-[0-9a-f]{8}$")]
+    [GeneratedRegex("^log-([0-9]{6,9})-([0-9TZ]{19})-[0-9a-f]{8}$", RegexOptions.None, Timeout.Infinite)]
     private static partial Regex SeriesName();
 
-    [GeneratedRegex(@"^([0-9]{4})\.raftlog$")]
+    [GeneratedRegex(@"^([0-9]{4})\.raftlog$", RegexOptions.None, Timeout.Infinite)]
     private static partial Regex LogName();
 
-    [GeneratedRegex(@"^([0-9]{1,10})-([0-9]{1,8})-([0-9]{1,18})-([0-9]{1,18})-([0-9TZ]{19})-[0-9a-f]{8}\.backup\.zst$")]
+    [GeneratedRegex(
+        @"^([0-9]{1,10})-([0-9]{1,8})-([0-9]{1,18})-([0-9]{1,18})-([0-9TZ]{19})-[0-9a-f]{8}\.backup\.zst$",
+        RegexOptions.None,
+        Timeout.Infinite)]
     private static partial Regex WholeName();
 
-    [GeneratedRegex(@"^\.[0-9a-f]{8}\.partial$")]
+    [GeneratedRegex(@"^\.[0-9a-f]{8}\.partial$", RegexOptions.None, Timeout.Infinite)]
     private static partial Regex PartialName();
 
-    [GeneratedRegex(@"^restore-([0-9TZ]{19})-[0-9a-f]{8}\.hold$")]
+    [GeneratedRegex(@"^restore-([0-9TZ]{19})-[0-9a-f]{8}\.hold$", RegexOptions.None, Timeout.Infinite)]
     private static partial Regex HoldName();
 }

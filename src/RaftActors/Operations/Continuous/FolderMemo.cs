@@ -1,6 +1,5 @@
 using System.Text;
 using RaftActors.Disk;
-using RaftActors.Storage;
 
 namespace RaftActors.Internal.Operations.Continuous;
 

@@ -126,7 +126,7 @@ internal sealed class WholeBackups(RaftStreams node)
                 : packed.ToArray();
             packed.SetLength(0);
             silence.CancelAfter(MaxSilence);
-            return (writing = OwnThread.Run(() => file.Write(bytes))).WaitAsync(WriteTimeout);
+            return (writing = OwnThread.Run(() => file.Write(bytes))).WaitAsync(WriteTimeout, CancellationToken.None);
         }
     }
 

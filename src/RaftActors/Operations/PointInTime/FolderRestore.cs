@@ -1,6 +1,4 @@
 using RaftActors.Internal.Operations.Backup;
-using RaftActors.Internal.Operations.BackupFolder;
-using RaftActors.Threads;
 
 namespace RaftActors.Internal.Operations.PointInTime;
 
