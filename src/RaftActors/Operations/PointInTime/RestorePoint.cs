@@ -197,14 +197,16 @@ internal sealed class RestorePoint(History history, RestoreTarget target)
     {
         HashSet<StreamId> known = [.. Cuts.Select(static cut => cut.Timeline.Id), .. Gaps.Select(static gap => gap.Id)];
         KeyValuePair<StreamId, string>[] absent = [.. listing.Streams.Where(stream => !known.Contains(stream.Key))];
-        uint firstNew = listing.Key.First;
+        (uint firstNew, long newAfter) = (listing.Key.First, 0);
+        StreamCut own = Cuts.First(cut => cut.Timeline.Row is { IsCatalog: true } row && row.Name == listing.Key.Name);
         if (absent.Length > 0 && target.Stream is null)
         {
-            Timeline catalog = Cuts.First(cut => cut.Timeline.Row is { IsCatalog: true } row && row.Name == listing.Key.Name).Timeline;
+            Timeline catalog = own.Timeline;
             if (await LatestAsync(catalog, Moment - MaxCreationTime, cancellation).ConfigureAwait(false) is var (earlier, _))
             {
                 await earlier.MeasureAsync("", cancellation).ConfigureAwait(false);
                 firstNew = (await ListAsync(earlier, cancellation).ConfigureAwait(false))?.NextId ?? firstNew;
+                newAfter = earlier.CompleteUntil;
             }
             else if (catalog.Restorable.First().After > 0)
             {
@@ -214,10 +216,16 @@ internal sealed class RestorePoint(History history, RestoreTarget target)
 
         foreach ((StreamId id, string name) in absent)
         {
-            if (id.Value >= firstNew || history.Streams.Any(stream => stream[0].Id == id && stream[0].HasFirstEntry))
+            if (target.Stream is not null || history.Streams.Any(stream => stream[0].Id == id && stream[0].HasFirstEntry))
             {
                 _unlisted.Add(id);
                 TooNew.AddRange(target.Stream is null ? [name] : []);
+            }
+            else if (id.Value >= firstNew)
+            {
+                // Its first entries are missing, or were saved after a restart, so it may already have acknowledged writes.
+                _unlisted.Add(id);
+                own.DoubtAfter(newAfter);
             }
             else
             {

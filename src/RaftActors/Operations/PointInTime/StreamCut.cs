@@ -32,7 +32,7 @@ internal sealed class StreamCut
 
     public Timeline Timeline { get; }
 
-    public long CompleteUntil { get; }
+    public long CompleteUntil { get; private set; }
 
     /// <summary>Known after <see cref="MeasureAsync"/>.</summary>
     public StreamBackup Backup { get => field ?? throw new InvalidOperationException("The cut has not been measured."); private set; }
@@ -72,6 +72,13 @@ internal sealed class StreamCut
             Bytes = bytes + _decisions.Sum(static batch => batch.Encoded.Length),
             EffectiveVersion = version,
         };
+    }
+
+    /// <summary>Takes back the promise for what was committed after this time. It must have been measured.</summary>
+    public void DoubtAfter(long time)
+    {
+        CompleteUntil = Math.Min(CompleteUntil, time);
+        Backup = Backup with { TakenAt = DateTimeOffset.FromUnixTimeMilliseconds(CompleteUntil) };
     }
 
     /// <exception cref="BackupException">It names a file that cannot be used.</exception>
