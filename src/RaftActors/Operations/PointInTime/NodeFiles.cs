@@ -17,7 +17,10 @@ internal sealed class NodeFiles(string folder)
 
     public Dictionary<StreamKey, StreamFiles> Streams { get; } = [];
 
-    /// <summary>What only nodes of the same cluster have: a stream with the term of its leader.</summary>
+    /// <summary>
+    /// What only nodes of the same cluster have: a stream with the term of its leader. A stream that was never restored is also listed
+    /// with 0, because no other cluster has its identity.
+    /// </summary>
     public HashSet<(StreamKey Stream, long Term)> Terms { get; } = [];
 
     public HashSet<string> Peers { get; } = new(StringComparer.Ordinal);
@@ -116,6 +119,7 @@ internal sealed class NodeFiles(string folder)
             Of(row.Key).Take(row, header.Time);
             _listed.Add(row.Key);
             Terms.UnionWith(row.Term > 0 ? [(row.Key, row.Term)] : []);
+            Terms.UnionWith(Epochs.IsAfterLeap(new(row.Term)) || Epochs.IsAfterGap(new(row.Chain.End)) ? [] : [(row.Key, 0)]);
         }
 
         Peers.UnionWith(header.Peers);
