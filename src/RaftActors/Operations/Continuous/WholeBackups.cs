@@ -49,6 +49,7 @@ internal sealed class WholeBackups(RaftStreams node)
             // A stream that cannot be restored at all does not wait for long, whatever the attempt has cost.
             TimeSpan pause = Backoff.AfterAttempt(Clock.Now - job.Began, MinRetryPause);
             pause = job.Stream.IsUnrooted && pause > MaxUrgentPause ? MaxUrgentPause : pause;
+            pause = pause > node.Settings.Backup!.WholeInterval ? node.Settings.Backup.WholeInterval : pause;
             job.Stream.OnWholeFailed(job.Task.Exception?.FullMessage(), Clock.Now + pause);
         }
     }
