@@ -95,7 +95,10 @@ internal sealed class RestorePoint(History history, RestoreTarget target)
             return $"The folder has the streams {BackupException.Names([.. history.Timelines.Select(static t => t.Label).Distinct()])}.";
         }
 
+        // The periods do not know of a tenant that its catalog lists before the folder has anything of it.
+        long begin = Gaps.Max(gap => history.Timelines.Where(t => t.Id == gap.Id).Min(static t => (long?)t.Begin)) ?? 0;
         List<(long From, long Until)> periods = history.Periods(target);
+        periods = begin <= Moment ? periods : [.. periods.Where(p => p.Until >= begin).Select(p => (Math.Max(p.From, begin), p.Until))];
         string[] times =
         [
             .. periods.Where(p => p.Until < Moment).TakeLast(1).Select(static p => Moments.Text(p.Until)),
