@@ -6,6 +6,7 @@ namespace RaftActors.Determinism;
 /// <summary>A real folder whose syncs take virtual time. It knows what has been synced, and so what a loss of power may leave.</summary>
 public sealed class Drive
 {
+    public const long UsualTotalBytes = 100L << 30;
     public const long UsualFreeBytes = 50L << 30;
 
     private const int SectorBytes = 512;
@@ -22,6 +23,8 @@ public sealed class Drive
     }
 
     public string Folder { get; }
+
+    public long TotalBytes { get; init; } = UsualTotalBytes;
 
     /// <summary>What the system reports. At zero, reserving space fails.</summary>
     public long FreeBytes { get; set; } = UsualFreeBytes;

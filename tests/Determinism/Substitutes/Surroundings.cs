@@ -24,7 +24,7 @@ public static class Surroundings
 
     public static long GetTotalMemory(bool forceFullCollection) => 100 << 20;
 
-    public static long TotalSize(DriveInfo drive) => 100L << 30;
+    public static long TotalSize(DriveInfo drive) => Drive.At(drive.Name)?.TotalBytes ?? Drive.UsualTotalBytes;
 
     public static long AvailableFreeSpace(DriveInfo drive) => Drive.At(drive.Name)?.FreeBytes ?? Drive.UsualFreeBytes;
 

@@ -131,6 +131,7 @@ internal sealed class Additions(Cluster cluster, Tool tool, Deployments deployme
         cluster.Broker.IsAway = true;
         await clients.WriteAsync(tenant.Name);
         int acknowledged = tenant.MinCount;
+        cluster.Model.Changing(tenant.Name);
         Task deletion = cluster.AnyNode().Client.DeleteAsync(tenant.Name);
         await EventLoop.DelayAsync(3);
         cluster.Broker.IsAway = false;

@@ -16,6 +16,8 @@ internal sealed class Cluster(Plan plan, Trace trace) : IAsyncDisposable
     /// <summary>How long anything may take, in virtual time.</summary>
     public static readonly TimeSpan Patience = TimeSpan.FromSeconds(150);
 
+    private static readonly int[] Sizes = [3, 4, 5, 1];
+
     private readonly TemporaryFolder _folder = new();
     private readonly List<ServiceNode> _all = [];
     private readonly List<Machine> _machines = [];
@@ -40,6 +42,11 @@ internal sealed class Cluster(Plan plan, Trace trace) : IAsyncDisposable
 
     /// <summary>It runs only in a life with Akka.Cluster.</summary>
     public Guest Guest => field ??= new(this);
+
+    /// <summary>Null in a life without continuous backups.</summary>
+    public BackupFolder? Folder => plan.HasBackups ? field ??= new(this) : null;
+
+    public Past Past { get; } = new();
 
     public ServiceModel Model { get; private set; } = new();
 
@@ -175,6 +182,22 @@ internal sealed class Cluster(Plan plan, Trace trace) : IAsyncDisposable
     {
         Guest.Kill();
         (Model, History) = (model, History + 1);
+        Past.OnHistory(model);
+    }
+
+    /// <summary>Lists new nodes for a restore in place of the old ones, which are down. The pick chooses their number and ids.</summary>
+    public void ReplaceNodes(int pick, Build build)
+    {
+        ServiceNode[] old = [.. Nodes];
+        Nodes.Clear();
+        for (int i = 0; i < Sizes[pick % Sizes.Length]; i++)
+        {
+            Nodes.Add(pick / 4 % 2 == 1 && i < old.Length ? NewNode(old[i].Id, build, old[i].Address) : NewNode(NextId, build));
+        }
+
+        Forbidden.UnionWith(Network.Dialled.Keys.Where(a => a.StartsWith("host", StringComparison.Ordinal)));
+        Forbidden.ExceptWith(Nodes.Select(n => n.Address));
+        Network.Dialled.Clear();
     }
 
     /// <param name="disk">Null for the tool on a machine that has no data.</param>

@@ -50,4 +50,7 @@ internal enum Disturbance
 
     /// <summary>The SQLite stores of one node find the disk full, or their files damaged.</summary>
     StoreError = 1 << 22,
+
+    /// <summary>The backup folder of one node or of all is gone, hangs, or fails its syncs.</summary>
+    FolderFault = 1 << 23,
 }

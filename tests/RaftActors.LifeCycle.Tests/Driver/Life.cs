@@ -18,6 +18,7 @@ internal sealed class Life
     private readonly Deployments _deployments;
     private readonly NodeChanges _nodes;
     private readonly Repairs _repairs;
+    private readonly MomentRestores _moments;
     private readonly BadCommands _badCommands;
     private readonly Mistakes _mistakes;
     private readonly Failures _failures;
@@ -38,6 +39,7 @@ internal sealed class Life
         _nodes = new NodeChanges(cluster, _tool, _deployments, _clients, _inspector);
         _badCommands = new BadCommands(cluster, _clients);
         _repairs = new Repairs(cluster, _tool, _deployments, _nodes, _clients, _outbox, _inspector, _badCommands);
+        _moments = new MomentRestores(cluster, _tool, _deployments, _repairs, _clients, _outbox, _inspector);
         Callers callers = new(cluster, _clients);
         _mistakes = new Mistakes(cluster, _tool, _nodes, _clients, _badCommands, callers);
         _faults = new MachineFaults(cluster);
@@ -104,8 +106,10 @@ internal sealed class Life
 
         await Task.WhenAll(_cluster.Nodes.Select(n => n.StartAsync()));
         await _outbox.HoldAsync();
+        _cluster.Past.OnHistory(_cluster.Model);
         await CreateTenantsAsync();
         await _inspector.CheckAsync();
+        _cluster.Past.OnStepEnded(Procedure.Wait, _deployments.Finalized);
         foreach (Step step in _cluster.Plan.Steps)
         {
             await TakeAsync(step);
@@ -114,6 +118,7 @@ internal sealed class Life
         _cluster.Trace.Note("End");
         await _nodes.GrowAndSettleAsync(3);
         await _inspector.CheckEndAsync();
+        await (_cluster.Folder?.VerifyAsync() ?? Task.CompletedTask);
         _telemetry?.Verify();
     }
 
@@ -128,6 +133,7 @@ internal sealed class Life
             Procedure.Restore when !_repairs.HasBackup => TakeAsync(new Step(Procedure.Backup, step.Pick, Disturbance.None)),
             _ => Task.CompletedTask,
         });
+        await (step.Procedure == Procedure.RestoreMoment ? _moments.AgeAsync() : Task.CompletedTask);
         _cluster.Trace.Note($"{step}");
         _procedures += (step.Procedure == Procedure.Storm ? 0 : 1) + (step.Has(Disturbance.Rollout) ? 1 : 0);
         Task disturbances = DisturbAsync(step);
@@ -146,6 +152,7 @@ internal sealed class Life
         _cluster.Incidents.OnStepEnded();
         await _deployments.CheckAsync();
         _repairs.OnStepEnded();
+        _cluster.Past.OnStepEnded(step.Procedure, _deployments.Finalized);
         await EventLoop.DelayAsync(_cluster.Plan.Setup.HasFlag(Setup.Brief) ? _cluster.UpTo(2) : 2);
     }
 
@@ -175,6 +182,7 @@ internal sealed class Life
             Procedure.Snapshot => _deployments.SnapshotAsync(),
             Procedure.Backup => _repairs.BackUpAsync(pick),
             Procedure.Restore => _repairs.RestoreAsync(pick),
+            Procedure.RestoreMoment => _moments.RestoreAsync(pick),
             Procedure.Add => _nodes.GrowToAsync(_cluster.Nodes.Count + 1),
             Procedure.Drain => _nodes.DrainAsync(pick),
             Procedure.Replace => _nodes.ReplaceAsync(pick),
@@ -215,6 +223,7 @@ internal sealed class Life
         if (_cluster.Model.Tenants.ToArray() is { Length: > 0 } tenants && tenants[_cluster.Random.Next(tenants.Length)].Name is var name)
         {
             _cluster.Trace.Note($"  {name} is deleted and created again");
+            _cluster.Model.Changing(name);
             await Cluster.RetryAsync(
                 "a tenant cannot be deleted", () => _cluster.AnyNode().CallAsync(client => client.DeleteAsync(name, _outbox.IsAway)));
             _cluster.Model.Deleted(name);
@@ -229,6 +238,7 @@ internal sealed class Life
         string[] missing = [.. Enumerable.Range(1, count).Select(n => $"t{n}").Except(_cluster.Model.Tenants.Select(t => t.Name))];
         foreach (string name in missing)
         {
+            _cluster.Model.Changing(name);
             await Cluster.RetryAsync(
                 "a tenant cannot be created",
                 async () => _cluster.Model.Created(await _cluster.AnyNode().CallAsync(client => client.CreateAsync(name)), name));

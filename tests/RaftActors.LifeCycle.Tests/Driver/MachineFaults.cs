@@ -43,12 +43,14 @@ internal sealed class MachineFaults(Cluster cluster)
         }
 
         Count++;
+        cluster.Past.OnFault(2 * seconds);
         await (fault switch
         {
             Disturbance.Crash => nodes[0].RestartAsync(kill: true, seconds),
             Disturbance.Stop => nodes[0].RestartAsync(kill: false, seconds),
             Disturbance.CrashTwice => CrashTwiceAsync(nodes[0], seconds),
             Disturbance.PowerLoss => LosePowerAsync(cluster.Random.Next(2) == 0 ? nodes : nodes[..1], seconds),
+            Disturbance.FolderFault => cluster.Folder!.FailAsync(cluster.Random.Next(2) == 0 ? nodes : nodes[..1], 3 * seconds),
             Disturbance.Cut => Task.WhenAll(
                 CutAsync(nodes[0], nodes[^1], seconds),
                 cluster.Random.Next(2) == 0 ? CutAsync(nodes[^1], nodes[0], seconds) : Task.CompletedTask),
@@ -89,6 +91,8 @@ internal sealed class MachineFaults(Cluster cluster)
             || (fault is Disturbance.HungDisk or Disturbance.SlowDisk && cluster.HasShortDiskTimeout);
         _lasting[(machine, fault)] = _lasting.GetValueOrDefault((machine, fault)) + 1;
         set(true);
+        cluster.Past.OnFault(seconds);
+        cluster.Past.OnClockError(machine.ClockOffset);
         string size = fault == Disturbance.ClockJump ? $" by {machine.ClockOffset.TotalSeconds} s" : "";
         cluster.Trace.Note($"  {fault} of {node}{size} for {seconds:0.0} s");
         await EventLoop.DelayAsync(seconds);

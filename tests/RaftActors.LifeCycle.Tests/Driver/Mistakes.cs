@@ -138,6 +138,8 @@ internal sealed partial class Mistakes(Cluster cluster, Tool tool, NodeChanges n
     private async Task HangTenantsAsync()
     {
         string[] names = [.. Enumerable.Range(1, 6).Select(n => $"hung{n}")];
+        string[] all = [.. names, "newcomer"];
+        Array.ForEach(all, cluster.Model.Changing);
         await Task.WhenAll(names.Select(name => cluster.AnyNode().Client.CreateAsync(name)));
         await callers.WitnessAsync(Degrades, async () =>
         {
@@ -146,7 +148,8 @@ internal sealed partial class Mistakes(Cluster cluster, Tool tool, NodeChanges n
             await MustSayAsync((await cluster.MembersAsync(IAppClient.FullNameOf(names[0]))).Select(member => member.Node), "hung");
             await cluster.AnyNode().Client.CreateAsync("newcomer");
             await clients.CallOnceAsync(cluster.AnyNode(), "newcomer", CommandKind.Plain);
-            await Task.WhenAll(names.Append("newcomer").Select(name => cluster.AnyNode().Client.DeleteAsync(name, isForced: true)));
+            await Task.WhenAll(all.Select(name => cluster.AnyNode().Client.DeleteAsync(name, isForced: true)));
+            Array.ForEach(all, cluster.Model.Deleted);
         });
     }
 

@@ -44,7 +44,8 @@ internal sealed partial class OnCall(Cluster cluster)
     private static partial Regex BadCommand();
 
     private static async Task<bool> HoldsMigrationBackAsync(ServiceNode node) => (await node.StatusAsync())
-        .Any(status => status.HealthReason?.Contains($"failed on {node}: CallHeldException", StringComparison.Ordinal) == true);
+        .Any(status => status.HealthReason?.Contains($"failed on {node}: CallHeldException", StringComparison.Ordinal) == true
+            || status.FailureReason?.Contains("died repeatedly while running OnVersionRaised", StringComparison.Ordinal) == true);
 
     private async Task VisitAsync(ServiceNode node)
     {

@@ -19,6 +19,8 @@ internal sealed class Outbox(Cluster cluster)
         set => cluster.Broker.IsAway = value;
     }
 
+    public LogIndex Position => _position;
+
     public Task HoldAsync() => Cluster.RetryAsync("the log cannot be held", () => cluster.AnyNode().Client.HoldAsync(_position));
 
     /// <param name="kept">The new history has the old one up to this index.</param>

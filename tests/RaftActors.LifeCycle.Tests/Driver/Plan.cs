@@ -16,6 +16,8 @@ internal sealed record Plan(int Seed, int Nodes, bool IsManual, int SnapshotEver
 
     public bool HasJournal => IsOnDisk || IsSharded;
 
+    public bool HasBackups => Setup.HasFlag(Setup.Backups);
+
     public AppKind App => new(
         IsOnDisk ? StateKind.OnDisk
             : Setup.HasFlag(Setup.Bare) ? StateKind.Bare
@@ -33,6 +35,11 @@ internal sealed record Plan(int Seed, int Nodes, bool IsManual, int SnapshotEver
         get
         {
             Plan moved = Steps.Any(step => step.Procedure == Procedure.DeployMove) ? this with { Setup = Setup | Setup.Disk } : this;
+            if (!HasBackups && ((Setup & (Setup.Unshared | Setup.Expiring)) != 0 || Steps.Any(step => step.Has(Disturbance.FolderFault))))
+            {
+                return "'unshared', 'expiring' and FolderFault need 'backups'.";
+            }
+
             return Setup.HasFlag(Setup.Seeds) && !IsSharded ? "'seeds' needs 'sharded'." : Steps.Select(step => step.Procedure)
                 .Where(procedure => !RandomPlans.Fits(procedure, this) && !RandomPlans.Fits(procedure, moved))
                 .Select(procedure => $"{procedure} does not fit this setup; see RandomPlans.Fits.")
@@ -75,7 +82,7 @@ internal sealed record Plan(int Seed, int Nodes, bool IsManual, int SnapshotEver
             .Where(plan => plan.Misfit is null),
         .. Steps.SelectMany((step, i) => step.Disturbances.Select(
             one => this with { Steps = Steps.SetItem(i, step with { Disturbance = step.Disturbance & ~one }) })),
-        .. Setups.Intersect([Setup.Tiny, Setup.Wal, Setup.Traced, Setup.Bytes, Setup.Streamed])
+        .. Setups.Except([Setup.Disk, Setup.Brief, Setup.Unsynced, Setup.Idle, Setup.Sharded, Setup.Bare, Setup.Seeds])
             .Select(one => this with { Setup = Setup & ~one }).Where(plan => plan.Misfit is null),
     ];
 

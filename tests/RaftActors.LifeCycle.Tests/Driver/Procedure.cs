@@ -37,6 +37,7 @@ internal enum Procedure
     RollBackTooLate,
     Misconfigure,
     MoveJournal,
+    RestoreMoment,
     Storm,
 
     // From here on, the mistakes of an application.

@@ -61,6 +61,8 @@ internal sealed class Purges(Cluster cluster, Tool tool, Clients clients, Deploy
                 && !line.Contains(": reader '", StringComparison.Ordinal)
                 && !line.Contains(", stored results: ", StringComparison.Ordinal)
                 && !(deployments.MayDeferSnapshots && line.Contains("until the deployment is finalized", StringComparison.Ordinal))
+                && !line.Contains(", the backup folder ", StringComparison.Ordinal)
+                && !(cluster.History > 0 && line.Contains("backups of an earlier or another cluster", StringComparison.Ordinal))
                 && !line.Contains("it is no member", StringComparison.Ordinal)
                 && !line.Contains("their bytes are up to", StringComparison.Ordinal))),
     ];

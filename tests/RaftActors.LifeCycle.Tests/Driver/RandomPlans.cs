@@ -8,10 +8,16 @@ internal static class RandomPlans
 {
     private const Disturbance Mistakes = Disturbance.BadCommands | Disturbance.FatalCommand;
 
+    // Seeds with these remainders have a backup folder. The divisor shares no factor with the length of the rotation.
+    private const int BackupDivisor = 41;
+    private static readonly uint[] BackupRemainders = [2, 6, 8, 15, 19, 24, 27, 28, 37];
+
+    private static readonly Procedure[] Common = [.. Enum.GetValues<Procedure>().Except([Procedure.RestoreMoment])];
+
     // Storms and the operator's procedures come more often than the long scripts of mistakes and failures.
     private static readonly Procedure[] Procedures =
     [
-        .. Enum.GetValues<Procedure>(), .. Enum.GetValues<Procedure>().Where(procedure => procedure < Procedure.Storm),
+        .. Common, .. Common.Where(procedure => procedure < Procedure.Storm),
         Procedure.Restore, Procedure.Restore, Procedure.FailMigration, Procedure.SlowMigration, Procedure.DeployMove,
         Procedure.RepairJournal, Procedure.LoseShards, Procedure.LoseShards, .. Enumerable.Repeat(Procedure.Storm, 40),
     ];
@@ -29,9 +35,13 @@ internal static class RandomPlans
         Procedure first = Rotation[(uint)seed % Rotation.Length];
         Plan plan = Enumerable.InfiniteSequence(0, 1).Select(_ => DrawService()).First(service => Fits(first, service));
         Disturbance[] own =
-            [Disturbance.None, .. Enum.GetValues<Disturbance>().Where(one => random.Next(RarityOf(one, plan)) == 0)];
+        [
+            Disturbance.None,
+            .. Enum.GetValues<Disturbance>().Where(one => one != Disturbance.FolderFault && random.Next(RarityOf(one, plan)) == 0),
+        ];
         Procedure[] possible = [.. Procedures.Where(procedure => Fits(procedure, plan))];
-        return plan with { Steps = [.. random.GetItems(possible, isLong ? 7 : OneOf(0, 0, 0, 1)).Prepend(first).Select(DrawStep)] };
+        plan = plan with { Steps = [.. random.GetItems(possible, isLong ? 7 : OneOf(0, 0, 0, 1)).Prepend(first).Select(DrawStep)] };
+        return BackupRemainders.Contains((uint)seed % BackupDivisor) ? WithBackups() : plan;
 
         T OneOf<T>(params T[] choices) => choices[random.Next(choices.Length)];
 
@@ -45,6 +55,19 @@ internal static class RandomPlans
             setup |= setup.HasFlag(Setup.Disk) ? Setup.None : OneIn(2, OneOf(Setup.Bare, Setup.Streamed));
             int nodes = OneOf(3, 3, 3, 4, 4, 5);
             return new(seed, nodes, random.Next(3) == 0, OneOf(7, 25, 60, 100_000, Plan.ByDefault), setup | (isLong ? 0 : Setup.Brief), []);
+        }
+
+        // The same life with a folder, which it restores at its end. One in five goes on, and does that again.
+        Plan WithBackups()
+        {
+            Step[] again = random.Next(5) == 0 ? [DrawStep(OneOf(possible)), DrawStep(Procedure.RestoreMoment)] : [];
+            Disturbance fault = OneOf(Disturbance.None, Disturbance.FolderFault);
+            IEnumerable<Step> steps = [.. plan.Steps, DrawStep(Procedure.RestoreMoment), .. again];
+            return plan with
+            {
+                Setup = plan.Setup | Setup.Backups | OneIn(3, Setup.Unshared) | OneIn(3, Setup.Expiring),
+                Steps = [.. steps.Select(s => s with { Disturbance = s.Disturbance | (fault & AllowedIn(s.Procedure)) })],
+            };
         }
 
         Step DrawStep(Procedure procedure)
@@ -68,6 +91,9 @@ internal static class RandomPlans
             ~(Disturbance.Churn | Disturbance.Rollout),
         Procedure.CorrectSql => ~Disturbance.Churn,
 
+        // The model of the restored service is known only within bounds, until it has been checked. Its moment may lie in a storm.
+        Procedure.RestoreMoment => ~(Disturbance.Storm | Disturbance.Churn | Disturbance.Rollout | Disturbance.FatalCommand),
+
         // These choose the build themselves.
         (>= Procedure.Deploy and <= Procedure.RollBack) or Procedure.DeployMove or Procedure.AddStream or Procedure.SlowMigration =>
             ~Disturbance.Rollout,
@@ -80,6 +106,7 @@ internal static class RandomPlans
     public static bool Fits(Procedure procedure, Plan plan) => procedure switch
     {
         Procedure.LoseShards => plan.IsSharded,
+        Procedure.RestoreMoment => plan.HasBackups,
 
         // The other scripts expect a health that does not depend on Akka.Cluster.
         > Procedure.Storm when plan.IsSharded => false,

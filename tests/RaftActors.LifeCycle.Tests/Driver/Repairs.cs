@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
 using RaftActors.LifeCycle.Tests.Application;
@@ -10,8 +11,6 @@ internal sealed partial class Repairs(
     Cluster cluster, Tool tool, Deployments deployments, NodeChanges nodes, Clients clients, Outbox outbox, Inspector inspector,
     BadCommands bad)
 {
-    private static readonly int[] Sizes = [3, 4, 5, 1];
-
     private readonly List<Backup> _backups = [];
     private readonly List<Backup> _ofStep = [];
 
@@ -44,20 +43,9 @@ internal sealed partial class Repairs(
     public async Task RestoreAsync(int pick)
     {
         Backup backup = _backups[^(1 + (pick / 8 % _backups.Count))];
-        ServiceNode[] old = [.. cluster.Nodes];
-        await Task.WhenAll(old.Select(n => n.StopAsync(kill: true)));
+        await Task.WhenAll(cluster.Nodes.ToArray().Select(n => n.StopAsync(kill: true)));
         await clients.PauseAsync();
-        cluster.Nodes.Clear();
-        for (int i = 0; i < Sizes[pick % Sizes.Length]; i++)
-        {
-            cluster.Nodes.Add(pick / 4 % 2 == 1 && i < old.Length
-                ? cluster.NewNode(old[i].Id, backup.Build, old[i].Address)
-                : cluster.NewNode(cluster.NextId, backup.Build));
-        }
-
-        cluster.Forbidden.UnionWith(cluster.Network.Dialled.Keys.Where(a => a.StartsWith("host", StringComparison.Ordinal)));
-        cluster.Forbidden.ExceptWith(cluster.Nodes.Select(n => n.Address));
-        cluster.Network.Dialled.Clear();
+        cluster.ReplaceNodes(pick, backup.Build);
         outbox.OnNewHistory(backup.History == cluster.History ? backup.LastOrder : LogIndex.Zero, clients.Last);
         cluster.BeginHistory(backup.Model.Copy());
         deployments.OnRestored(backup.Build);
@@ -102,6 +90,7 @@ internal sealed partial class Repairs(
 
         foreach (string lost in cluster.Model.Tenants.Select(t => t.Name).Except(held.Select(s => s.Name!.Split('/')[^1])).ToList())
         {
+            cluster.Model.Changing(lost);
             await Cluster.RetryAsync("a tenant cannot be deleted", () => survivor.Client.DeleteAsync(lost, isForced: true));
             cluster.Model.Deleted(lost);
         }
@@ -127,6 +116,27 @@ internal sealed partial class Repairs(
                 await SkipFailedAsync(stream, options: "");
                 await EventLoop.DelayAsync(10);
             }
+        }
+    }
+
+    /// <summary>A restore to a moment before those timers have fired brings them back. Any that it has skipped must stay so.</summary>
+    /// <param name="stream">The full name of a restored stream.</param>
+    /// <param name="restored">Its last restored entry.</param>
+    public async Task SkipAgainAsync(string stream, long restored)
+    {
+        while (await FailedEntryAsync() is { } index)
+        {
+            ViolationException.ThrowUnless(index > restored, "a skipped command is restored", () => $"entry {index} of {stream}");
+            await SkipFailedAsync(stream, " --all");
+            await EventLoop.DelayAsync(10);
+        }
+
+        async Task<long?> FailedEntryAsync()
+        {
+            Match? found = null;
+            await Cluster.TryAsync(async () => found = (await cluster.MembersAsync(stream))
+                .Select(m => FailedEntry().Match(m.Status.FailureReason ?? "")).FirstOrDefault(match => match.Success));
+            return found is null ? null : long.Parse(found.Groups[1].Value, CultureInfo.InvariantCulture);
         }
     }
 

@@ -132,6 +132,7 @@ internal sealed class ServiceNode(Cluster cluster, uint id, string address, Buil
         (machine.IsPartitioned, HasHadDiskError) = (IsIsolated, false);
         HostApplicationBuilder builder = cluster.NewBuilder($"{this}", machine, cluster.WriteSettings(machine, this));
         builder.Configuration["Raft:Hocon"] += $"\n{hocon}";
+        cluster.Folder?.Mount(this, machine, builder.Configuration);
         IHost host = AppHost.Create(builder, cluster.Plan.App, Build, Platform, OnLeading, Publish);
         Stalls stalls = host.Services.GetRequiredService<Stalls>();
         stalls.MayLosePower = cluster.Plan.Steps.Any(step => step.Has(Disturbance.PowerLoss | Disturbance.CrashTwice));
@@ -200,6 +201,7 @@ internal sealed class ServiceNode(Cluster cluster, uint id, string address, Buil
             cluster.Incidents.OnLeadersLost(Led);
         }
 
+        cluster.Past.OnFault(0);
         (_host, Kills) = (null, kill ? Kills + 1 : 0);
         if (!kill)
         {

@@ -41,4 +41,13 @@ internal enum Setup
 
     /// <summary>The Akka.Cluster has seed nodes, so a node that is alone may found a second one.</summary>
     Seeds = 2048,
+
+    /// <summary>The nodes have a <see cref="BackupFolder"/>.</summary>
+    Backups = 1 << 12,
+
+    /// <summary>Each node has a backup folder of its own, instead of one that all share.</summary>
+    Unshared = 1 << 13,
+
+    /// <summary>The retention of the backups is so short that files expire within a life.</summary>
+    Expiring = 1 << 14,
 }

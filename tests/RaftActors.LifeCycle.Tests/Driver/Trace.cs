@@ -9,10 +9,14 @@ internal sealed partial class Trace
 {
     public List<string> Lines { get; } = [];
 
+    /// <summary>When each line was noted.</summary>
+    public List<TimeSpan> Times { get; } = [];
+
     public TimeSpan Elapsed => EventLoop.Current.Now;
 
     public void Note(string line)
     {
+        Times.Add(Elapsed);
         Lines.Add($"{Elapsed.TotalSeconds,8:0.000} {line.Replace(Path.GetTempPath(), string.Empty, StringComparison.Ordinal)}");
 
         // The frames of a stack trace depend on what the JIT compiler has inlined by then.

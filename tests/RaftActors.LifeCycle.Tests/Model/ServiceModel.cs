@@ -15,6 +15,9 @@ internal sealed class ServiceModel
     private HashSet<StreamId> _existing = [];
     private HashSet<StreamId> _optional = [];
 
+    // What became known about the tenant of each name, and when: it is being created or deleted, it has this id, or it is gone.
+    private List<TenantChange> _changes = [];
+
     public StreamModel Orders => _streams[OrdersId];
 
     public IEnumerable<StreamModel> Tenants => _existing.Order().Select(id => _streams[id]);
@@ -28,17 +31,25 @@ internal sealed class ServiceModel
     /// <summary>The list of a persistent actor, or of the stream of bytes.</summary>
     public StreamModel ListOf(string name) => _lists.TryGetValue(name, out StreamModel? known) ? known : _lists[name] = new(name);
 
+    /// <summary>A tenant is about to be created or deleted.</summary>
+    public void Changing(string name) => _changes.Add(new(DateTimeOffset.UtcNow, name, null, IsOpen: true));
+
     public void Created(StreamId id, string name)
     {
         Of(id, name);
         _existing.Add(id);
+        _changes.Add(new(DateTimeOffset.UtcNow, name, id));
     }
 
-    public void Deleted(string name) => _existing.RemoveWhere(id => _streams[id].Name == name);
+    public void Deleted(string name)
+    {
+        _existing.RemoveWhere(id => _streams[id].Name == name);
+        _changes.Add(new(DateTimeOffset.UtcNow, name, null));
+    }
 
     public ServiceModel Copy()
     {
-        ServiceModel copy = new() { _existing = [.. _existing], _optional = [.. _optional] };
+        ServiceModel copy = new() { _existing = [.. _existing], _optional = [.. _optional], _changes = [.. _changes] };
         _lists.ToList().ForEach(list => copy._lists[list.Key] = list.Value.Copy());
         _streams.ToList().ForEach(s => copy._streams[s.Key] = s.Value.Copy());
         return copy;
@@ -47,13 +58,42 @@ internal sealed class ServiceModel
     /// <summary>A history that has all of this one, and any part of what <paramref name="later"/> has added to it.</summary>
     public ServiceModel Permitting(ServiceModel later)
     {
-        ServiceModel model = new();
+        ServiceModel model = new() { _changes = [.. _changes] };
         later._lists.ToList().ForEach(list => model._lists[list.Key] = ListOf(list.Key).Permitting(list.Value));
         model._existing = [.. _existing.Intersect(later._existing)];
         model._optional = [.. _existing.Union(later._streams.Keys.Except(_streams.Keys)).Except(model._existing)];
+        model._changes.AddRange(later._changes.Except(_changes).Select(change => change with { IsOpen = true }));
         foreach ((StreamId id, StreamModel stream) in later._streams.Where(s => s.Key == OrdersId || model.MayExist(s.Key)))
         {
             model._streams[id] = (_streams.GetValueOrDefault(id) ?? new StreamModel(stream.Name)).Permitting(stream);
+        }
+
+        return model;
+    }
+
+    /// <summary>The service as it was at an earlier moment.</summary>
+    /// <param name="seen">By a stream's id or a list's name: what clients had seen of it up to this time is demanded.</param>
+    /// <param name="listed">The same for the list of tenants.</param>
+    /// <param name="sent">Nothing that began after this time is permitted.</param>
+    public ServiceModel Between(Func<StreamId?, string, DateTimeOffset> seen, DateTimeOffset listed, DateTimeOffset sent)
+    {
+        ServiceModel model = new() { _changes = _changes.FindAll(change => change.Time <= listed) };
+        foreach (IGrouping<string, TenantChange> tenant in _changes.Where(change => change.Time <= sent).GroupBy(change => change.Name))
+        {
+            if (tenant.Last() is { IsOpen: false } last && last.Time <= listed)
+            {
+                model._existing.UnionWith(last.Id is { } id ? [id] : []);
+                continue;
+            }
+
+            model._optional.UnionWith(_streams.Keys.Where(id => _streams[id].Name == tenant.Key));
+            model.Changing(tenant.Key);
+        }
+
+        _lists.ToList().ForEach(list => model._lists[list.Key] = list.Value.Between(seen(null, list.Key), sent));
+        foreach ((StreamId id, StreamModel stream) in _streams.Where(s => s.Key == OrdersId || model.MayExist(s.Key)))
+        {
+            model._streams[id] = stream.Between(seen(id, stream.Name), sent);
         }
 
         return model;
@@ -73,4 +113,6 @@ internal sealed class ServiceModel
     }
 
     private bool MayExist(StreamId id) => _existing.Contains(id) || _optional.Contains(id);
+
+    private sealed record TenantChange(DateTimeOffset Time, string Name, StreamId? Id, bool IsOpen = false);
 }

@@ -12,13 +12,17 @@ internal sealed class StreamModel(string name)
     private Dictionary<long, int> _outcomes = [];
     private HashSet<long> _reminders = [];
 
+    // The date at which each command was first sent, and at which MinCount rose to each of its values.
+    private Dictionary<long, DateTimeOffset> _begun = [];
+    private List<(DateTimeOffset Since, int Count)> _counts = [];
+
     public string Name => name;
 
     /// <summary>The list when it was last checked. It may only grow.</summary>
     public long[] Verified { get; private set; } = [];
 
     /// <summary>The least length that a linearizable read may see from now on.</summary>
-    public int MinCount { get; private set; }
+    public int MinCount => _counts is [.., var last] ? last.Count : 0;
 
     /// <summary>Timers that were set and have not fired.</summary>
     public IEnumerable<long> PendingTimers => Verified.Where(_reminders.Contains).Except(Verified.Select(n => -n));
@@ -26,25 +30,46 @@ internal sealed class StreamModel(string name)
     public void Begin(long number, bool setsTimer)
     {
         _outcomes[number] = Unknown;
+        _begun.TryAdd(number, DateTimeOffset.UtcNow);
         if (setsTimer)
         {
             _reminders.Add(number);
         }
     }
 
-    public void Acknowledge(long number, int place) => (_outcomes[number], MinCount) = (place, Math.Max(MinCount, place));
+    public void Acknowledge(long number, int place)
+    {
+        _outcomes[number] = place;
+        Reach(place);
+    }
 
     public void Refuse(long number) => _outcomes[number] = NotApplied;
 
     public void Read(int count, int minCountAtStart)
     {
         ThrowUnless(count >= minCountAtStart, "stale read", () => $"{name} answered {count} after {minCountAtStart}");
-        MinCount = Math.Max(MinCount, count);
+        Reach(count);
     }
 
     /// <summary>A copy that demands what this model demands now.</summary>
-    public StreamModel Copy() =>
-        new(name) { _outcomes = new(_outcomes), _reminders = [.. _reminders], Verified = Verified, MinCount = MinCount };
+    public StreamModel Copy() => new(name)
+    {
+        _outcomes = new(_outcomes),
+        _reminders = [.. _reminders],
+        _begun = new(_begun),
+        _counts = [.. _counts],
+        Verified = Verified,
+    };
+
+    /// <summary>An earlier state. It demands what clients had seen up to one time, and permits what they had sent up to another.</summary>
+    public StreamModel Between(DateTimeOffset seen, DateTimeOffset sent)
+    {
+        StreamModel model = new(name) { _reminders = [.. _reminders], _counts = _counts.FindAll(count => count.Since <= seen) };
+        model.Verified = [.. Verified.Take(model.MinCount)];
+        model._begun = _begun.Where(command => command.Value <= sent).ToDictionary();
+        model._outcomes = model._begun.Keys.ToDictionary(n => n, n => _outcomes[n] <= model.MinCount ? _outcomes[n] : Unknown);
+        return model;
+    }
 
     /// <summary>Permits, but does not demand, the commands that <paramref name="later"/> knows beyond this copy of it.</summary>
     public StreamModel Permitting(StreamModel later)
@@ -54,6 +79,7 @@ internal sealed class StreamModel(string name)
         foreach ((long number, int outcome) in later._outcomes.Where(o => _outcomes.GetValueOrDefault(o.Key) == Unknown))
         {
             model._outcomes[number] = Math.Min(outcome, Unknown);
+            model._begun.TryAdd(number, later._begun.GetValueOrDefault(number));
         }
 
         return model;
@@ -89,6 +115,14 @@ internal sealed class StreamModel(string name)
         }
 
         // Even a stale answer has only committed commands.
-        MinCount = Math.Max(MinCount, list.Length);
+        Reach(list.Length);
+    }
+
+    private void Reach(int count)
+    {
+        if (count > MinCount)
+        {
+            _counts.Add((DateTimeOffset.UtcNow, count));
+        }
     }
 }

@@ -59,6 +59,9 @@ internal sealed class Machine
     /// <summary>Called while a write to its disk is not yet durable.</summary>
     public Action? OnWrite { get; set; }
 
+    /// <summary>Called when it is killed, which may happen more than once.</summary>
+    public Action? OnKill { get; set; }
+
     /// <summary>What each of its packets takes longer, in both directions.</summary>
     public TimeSpan LinkDelay { get; set; }
 
@@ -147,6 +150,7 @@ internal sealed class Machine
 
         (_isKilled, IsFrozen) = (true, false);
         Network.Unplug(this);
+        OnKill?.Invoke();
     }
 
     public void Forget() => All.Remove(_number);

@@ -1,0 +1,97 @@
+using Microsoft.Extensions.Configuration;
+using RaftActors.LifeCycle.Tests.Model;
+using RaftActors.Tests.Shared.Virtual;
+
+namespace RaftActors.LifeCycle.Tests.Driver;
+
+/// <summary>
+/// The folder for continuous backups, and its faults. Each process reaches it through a link of its own, as through a mount. So one node
+/// can lose it, and a killed process no longer reaches it while its code winds down.
+/// </summary>
+internal sealed class BackupFolder(Cluster cluster)
+{
+    private readonly Dictionary<ServiceNode, (Machine Machine, string Link)> _mounts = [];
+    private readonly List<(ServiceNode Node, Fault Fault)> _faults = [];
+
+    private enum Fault
+    {
+        Gone,
+        Hung,
+        FailingSyncs,
+    }
+
+    /// <summary>It holds the nodes' own folders if they share none.</summary>
+    public string Root { get; } = cluster.NewFile("backups");
+
+    public TimeSpan Retention { get; } = cluster.Plan.Setup.HasFlag(Setup.Expiring) ? TimeSpan.FromSeconds(16) : TimeSpan.FromDays(7);
+
+    /// <summary>Turns backups on for a process that is about to start.</summary>
+    public void Mount(ServiceNode node, Machine machine, IConfiguration settings)
+    {
+        string link = cluster.NewFile("mount");
+        _mounts[node] = (machine, link);
+        Directory.CreateSymbolicLink(link, TargetOf(node));
+        _ = new Drive(link) { TotalBytes = 2 * Drive.UsualTotalBytes, WhileSyncing = Sync };
+        Connect(node, machine, link);
+        machine.OnKill = () => Connect(node, machine, link);
+        (settings["Raft:BackupPath"], settings["Raft:BackupRetention"]) = (link, $"{Retention}");
+
+        // The threads of a frozen machine run on, so this is where its writer stops.
+        bool Sync()
+        {
+            do
+            {
+                Thread.Sleep(Has(node, Fault.Hung) || machine.IsFrozen ? 50 : 2);
+            }
+            while (!machine.IsKilled && (Has(node, Fault.Hung) || machine.IsFrozen));
+            return !machine.IsKilled && !Has(node, Fault.FailingSyncs);
+        }
+    }
+
+    /// <summary>The fault outlasts restarts of the nodes.</summary>
+    public async Task FailAsync(ServiceNode[] nodes, double seconds)
+    {
+        Fault fault = cluster.OneOf(Enum.GetValues<Fault>());
+        cluster.Trace.Note($"  the backup folder is {fault} on {string.Join(", ", nodes.AsEnumerable())} for {seconds:0.0} s");
+        cluster.Past.OnFolderFault(seconds);
+        Change(_faults.Add);
+        await EventLoop.DelayAsync(seconds);
+        Change(one => _faults.Remove(one));
+
+        void Change(Action<(ServiceNode, Fault)> change)
+        {
+            foreach (ServiceNode node in nodes)
+            {
+                change((node, fault));
+                Connect(node, _mounts[node].Machine, _mounts[node].Link);
+            }
+        }
+    }
+
+    /// <summary>None of the faults harms a file, so none may be missing or damaged.</summary>
+    public async Task VerifyAsync()
+    {
+        Tool.Result result = await new Tool(cluster).RunAsync(["backup", "--verify", Root]);
+        ViolationException.ThrowUnless(result.ExitCode == 0, "the backup folder is not intact", () => result.Output);
+    }
+
+    private bool Has(ServiceNode node, Fault fault) => _faults.Contains((node, fault));
+
+    private string TargetOf(ServiceNode node) =>
+        Directory.CreateDirectory(Path.Combine(Root, cluster.Plan.Setup.HasFlag(Setup.Unshared) ? $"{node.Id}" : "")).FullName;
+
+    /// <summary>While the folder is out of reach, a file takes the place of the link, so that the process cannot create another.</summary>
+    private void Connect(ServiceNode node, Machine machine, string link)
+    {
+        Action<string> delete = Directory.Exists(link) ? Directory.Delete : File.Delete;
+        delete(link);
+        if (machine.IsKilled || Has(node, Fault.Gone))
+        {
+            File.WriteAllText(link, "");
+        }
+        else
+        {
+            Directory.CreateSymbolicLink(link, TargetOf(node));
+        }
+    }
+}

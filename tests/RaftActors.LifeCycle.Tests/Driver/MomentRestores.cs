@@ -1,0 +1,248 @@
+using System.Globalization;
+using System.Text.Json.Nodes;
+using System.Text.RegularExpressions;
+using RaftActors.LifeCycle.Tests.Application;
+using RaftActors.LifeCycle.Tests.Model;
+using RaftActors.Protocol;
+using static RaftActors.LifeCycle.Tests.Model.ViolationException;
+
+namespace RaftActors.LifeCycle.Tests.Driver;
+
+/// <summary>
+/// Kills all nodes, and restores the backup folder to a moment of the life or to its newest state. The model goes back to that moment, so
+/// the checks after the step compare the restored service with it.
+/// </summary>
+internal sealed partial class MomentRestores(
+    Cluster cluster, Tool tool, Deployments deployments, Repairs repairs, Clients clients, Outbox outbox, Inspector inspector)
+{
+    private const string Journal = "raft-persistence";
+
+    /// <summary>What may be lost with all disks.</summary>
+    private static readonly TimeSpan MaxLoss = TimeSpan.FromSeconds(10);
+
+    /// <summary>After this time, even a follower has saved an entry.</summary>
+    private static readonly TimeSpan FollowerDelay = TimeSpan.FromSeconds(7);
+
+    /// <summary>How much later than its leader a follower may note a commit.</summary>
+    private static readonly TimeSpan FollowerSlack = TimeSpan.FromSeconds(2);
+
+    /// <summary>How long after a fault of the folder a whole backup may be outstanding.</summary>
+    private static readonly TimeSpan Recovery = TimeSpan.FromSeconds(30);
+
+    // The step's own tool may be killed.
+    private readonly Tool _reader = new(cluster);
+    private DateTimeOffset _killedAt;
+
+    private static DateTimeOffset Now => DateTimeOffset.UtcNow;
+
+    private Past Past => cluster.Past;
+
+    private BackupFolder Folder => cluster.Folder!;
+
+    private bool HasWrongDates => Past.ClockError > TimeSpan.Zero;
+
+    /// <summary>Waits until the latest history is in the folder, and with a short retention, until files have expired.</summary>
+    public Task AgeAsync()
+    {
+        (Past.History latest, bool expires) = (Past.Histories[^1], cluster.Plan.Setup.HasFlag(Setup.Expiring));
+        DateTimeOffset until = Later(latest.Steps[0].Until + FollowerDelay, expires ? latest.From + (2 * Folder.Retention) : default);
+        return EventLoop.DelayAsync(Math.Max(0, (until - Now).TotalSeconds));
+    }
+
+    /// <summary>From 96 on, the pick chooses the newest state. It also chooses the new nodes, as for a backup file.</summary>
+    public async Task RestoreAsync(int pick)
+    {
+        await EventLoop.DelayAsync(cluster.Random.NextDouble() * 5);
+        DateTimeOffset? moment = pick >= 96 ? null : await DrawMomentAsync();
+        _killedAt = Now;
+        await Task.WhenAll(cluster.Nodes.ToArray().Select(node => node.StopAsync(kill: true)));
+        await clients.PauseAsync();
+        await Folder.VerifyAsync();
+        Point point = await FindAsync(moment);
+        Build build = point.History.BuildAt((point.Moment ?? Now) + Past.ClockError);
+        cluster.ReplaceNodes(pick, build);
+        LogIndex last = new(point.Streams.FirstOrDefault(stream => stream.Name == IAppClient.Orders)?.Last ?? 0);
+        bool isPrefix = point.History == Past.Histories[^1] && !Epochs.MayBeApart(outbox.Position, last);
+        outbox.OnNewHistory(isPrefix ? last : LogIndex.Zero, clients.Last);
+        cluster.BeginHistory(ModelAt(point));
+        deployments.OnRestored(build);
+        foreach (ServiceNode node in cluster.Nodes)
+        {
+            await tool.DoAsync(
+                $"restore --from {Folder.Root}{point.Options} --label {cluster.History}",
+                offline: node,
+                isDone: result => Task.FromResult(result.Output.Contains("is not empty", StringComparison.Ordinal)));
+        }
+
+        await Task.WhenAll(cluster.Nodes.Select(node => node.StartAsync()));
+        await RepeatRemediesAsync(point, build);
+    }
+
+    private static string Text(DateTimeOffset time) => time.UtcDateTime.ToString("yyyy-MM-ddTHH:mm:ss.fffZ", CultureInfo.InvariantCulture);
+
+    private static DateTimeOffset Parse(string? time) => DateTimeOffset.Parse(time!, CultureInfo.InvariantCulture);
+
+    private static DateTimeOffset Later(DateTimeOffset a, DateTimeOffset b) => a > b ? a : b;
+
+    private static DateTimeOffset Earlier(DateTimeOffset a, DateTimeOffset b) => a < b ? a : b;
+
+    private static IEnumerable<JsonNode> LinesOf(Tool.Result result) =>
+        result.Output.Split('\n').Where(line => line.StartsWith('{')).Select(line => JsonNode.Parse(line)!);
+
+    [GeneratedRegex(@"that can be restored (?:is|are) (?<1>\S+Z)(?: and (?<1>\S+Z))?")]
+    private static partial Regex NearestTimes();
+
+    [GeneratedRegex(@"(?m)^  (node-\S+): ")]
+    private static partial Regex OfferedHistory();
+
+    /// <summary>Null for the newest state.</summary>
+    private async Task<DateTimeOffset?> DrawMomentAsync()
+    {
+        // With wrong dates, a time does not tell the history.
+        DateTimeOffset first = Later(Past.Histories[HasWrongDates ? ^1 : 0].From, Now - (Folder.Retention * cluster.OneOf(1, 1, 1, 2)));
+        int kind = cluster.Random.Next(8);
+        DateTimeOffset[] skipped = kind < 5 ? await SkippedAsync(Later(first, Past.Histories[^1].From)) : [];
+        DateTimeOffset[] logged = [.. cluster.Trace.Times.Select(time => Now - cluster.Trace.Elapsed + time).Where(time => time >= first)];
+        DateTimeOffset moment = kind switch
+        {
+            // The entry is committed, and the decision to skip it is not.
+            _ when skipped is [_, ..] => cluster.OneOf(skipped),
+            0 or 5 when first > Past.Histories[0].From => first,
+            < 5 when logged is [_, ..] => Earlier(Now, cluster.OneOf(logged).AddMilliseconds((int)cluster.UpTo(50))),
+            _ => first.AddMilliseconds(cluster.Random.Next((int)(Now - first).TotalMilliseconds)),
+        };
+
+        // The queries of the journal rightly fail at a record that the operator has not repaired yet.
+        (DateTimeOffset from, DateTimeOffset until) = (moment - Past.ClockError - MaxLoss, moment + Past.ClockError);
+        return Past.HistoryAt(moment).Has(Procedure.RepairJournal, from, until) ? null : moment;
+    }
+
+    /// <summary>When the commands were committed that the folder lists as skipped.</summary>
+    private async Task<DateTimeOffset[]> SkippedAsync(DateTimeOffset from)
+    {
+        TimeSpan half = (Now - from) / 2;
+        Tool.Result list = await _reader.RunAsync(
+            ["backup", "--list", Folder.Root, "--around", Text(from + half), "--seconds", $"{(int)half.TotalSeconds + 1}", "--json"]);
+        ThrowUnless(list.ExitCode == 0 || HasWrongDates || Past.HasFolderFault(from, Now), "backup fails", () => list.Output);
+        return
+        [
+            .. LinesOf(list).Where(line => ((string)line["command"]!).StartsWith("(skipped)", StringComparison.Ordinal))
+                .Select(line => Parse((string?)line["time"])).Where(time => time >= from && time <= Now),
+        ];
+    }
+
+    private DateTimeOffset EndOf(Past.History history) =>
+        Past.Histories.SkipWhile(other => other != history).Skip(1).FirstOrDefault()?.From ?? _killedAt;
+
+    /// <summary>The moment, or after a refusal that has a cause, one that the tool names.</summary>
+    private async Task<Point> FindAsync(DateTimeOffset? moment)
+    {
+        string history = "";
+        Tool.Result result = await TryAsync(moment);
+        if (HasWrongDates && OfferedHistory().Matches(result.Output) is [.., var latest])
+        {
+            history = $" --history {latest.Groups[1]}";
+            result = await TryAsync(moment);
+        }
+
+        string refusal = result.Output;
+        DateTimeOffset[] nearest = [.. NearestTimes().Match(refusal).Groups[1].Captures.Select(time => Parse(time.Value))];
+        DateTimeOffset promised = PromisedFor(moment);
+        if (result.ExitCode != 0 && !MayBeRefused(moment, nearest))
+        {
+            // The backups may end early if the service was idle or down until its last seconds. Then no write may be missing.
+            ThrowUnless(nearest is [var end] && end < (moment ?? Now), "a restore is refused without a cause", () => refusal);
+            promised = Earlier(moment ?? Now, EndOf(Past.HistoryAt(moment ?? Now)) - MaxLoss);
+        }
+        else if (result.ExitCode != 0)
+        {
+            promised = default;
+        }
+
+        foreach (DateTimeOffset time in Enumerable.Reverse(nearest))
+        {
+            result = await TryAsync(moment = time);
+            ThrowUnless(result.ExitCode == 0, "the nearest time cannot be restored", () => $"{refusal}{result.Output}");
+        }
+
+        ThrowUnless(result.ExitCode == 0, "a refusal names no time that works", () => refusal);
+        Past.History chosen = history is "" ? Past.HistoryAt(moment ?? Now) : Past.Histories[^1];
+        return new Point(chosen, moment, promised, OptionsFor(moment), [.. LinesOf(result).Select(Cut.Of)]);
+
+        string OptionsFor(DateTimeOffset? until) => until is { } time ? $"{history} --until {Text(time)}" : history;
+
+        // A cluster of one node gets every stream.
+        Task<Tool.Result> TryAsync(DateTimeOffset? until)
+        {
+            ServiceNode[] nodes = [.. cluster.Nodes];
+            cluster.Nodes.Clear();
+            ServiceNode trial = new(cluster, 1, "trial.invalid:4251", deployments.Finalized);
+            Task<Tool.Result> run = _reader.RunAsync($"restore --from {Folder.Root}{OptionsFor(until)}".Split(' '), trial);
+            cluster.Nodes.AddRange(nodes);
+            return run;
+        }
+    }
+
+    private bool MayBeRefused(DateTimeOffset? moment, DateTimeOffset[] nearest)
+    {
+        (Past.History history, DateTimeOffset time) = (Past.HistoryAt(moment ?? Now), moment ?? _killedAt);
+
+        // A stream that is down gets no first backup. So the start of a history may last as long as the step that meets it.
+        DateTimeOffset settled = history.Steps[0].Until + FollowerDelay;
+        bool isSlowStart = history == Past.Histories[0]
+            ? nearest is [var first] && first > time && Past.HasFault(history.From, settled)
+            : time < history.Steps.FirstOrDefault(step => step.Until >= settled, history.Steps[^1]).Until + MaxLoss;
+        bool isAtEnd = history != Past.Histories[^1] && time > EndOf(history) - MaxLoss;
+        return HasWrongDates
+            || Past.HasFolderFault(time - Recovery, time + MaxLoss)
+            || (moment is not null && (time < history.From + MaxLoss || isSlowStart || isAtEnd))
+            || time < Now - Folder.Retention;
+    }
+
+    /// <summary>What was acknowledged up to this time must be restored, whatever the tool says about its precision.</summary>
+    private DateTimeOffset PromisedFor(DateTimeOffset? moment) => moment is { } time
+        ? Past.HasFault(time - MaxLoss, time + MaxLoss) ? default : time - FollowerSlack
+        : Past.HasFolderFault(_killedAt - Recovery, _killedAt) ? default : _killedAt - MaxLoss;
+
+    private ServiceModel ModelAt(Point point)
+    {
+        DateTimeOffset moment = point.Moment ?? Now;
+        cluster.Trace.Note($"  the model goes back to {Text(moment)}");
+        return point.History.Model.Between(
+            (id, name) => Seen(cut => id is null ? cut.Name == (name == Tape.Name ? name : Journal) : cut.Id == id),
+            Seen(cut => cut.Name == IAppClient.Catalog),
+            moment + Past.ClockError);
+
+        DateTimeOffset Seen(Predicate<Cut> isIt) =>
+            Later(point.Promised, Array.Find(point.Streams, isIt)?.CompleteUntil ?? DateTimeOffset.UnixEpoch) - Past.ClockError;
+    }
+
+    /// <summary>What the operator had done after the moment, and has to do again.</summary>
+    private async Task RepeatRemediesAsync(Point point, Build build)
+    {
+        if (cluster.Plan.Steps.Any(step => step.Procedure == Procedure.Skip))
+        {
+            await EventLoop.DelayAsync(10);
+            foreach (Cut stream in point.Streams)
+            {
+                await repairs.SkipAgainAsync(stream.Name, stream.Last);
+            }
+        }
+
+        if (cluster.Plan.IsManual && Past.Histories.SelectMany(history => history.Steps).Any(step => step.Build != build))
+        {
+            await Cluster.UntilAsync("the cluster does not settle", inspector.WhyUnsettledAsync);
+            await tool.DoAsync($"finalize --node {cluster.Nodes[0].Address}");
+        }
+    }
+
+    /// <summary>A state that the tool restores, with the options that choose it. The newest has no moment.</summary>
+    private sealed record Point(Past.History History, DateTimeOffset? Moment, DateTimeOffset Promised, string Options, Cut[] Streams);
+
+    /// <summary>What the tool says about one restored stream.</summary>
+    private sealed record Cut(StreamId Id, string Name, long Last, DateTimeOffset CompleteUntil)
+    {
+        public static Cut Of(JsonNode line) =>
+            new(new((uint)line["stream_id"]!), (string)line["stream"]!, (long)line["last_index"]!, Parse((string?)line["taken_at"]));
+    }
+}
