@@ -62,10 +62,6 @@ internal sealed class BackedUpBank : IAsyncDisposable
         Assert.All(patterns, pattern => Assert.Matches(pattern, run.Output));
     }
 
-    /// <summary>The tenants with their balances, such as <c>a=1 b=2</c>.</summary>
-    public static async Task<string> TenantsAsync(HostCluster hosts) => string.Join(' ', await Task.WhenAll(
-        (await hosts.Catalog(1).ListAsync()).Select(async tenant => $"{tenant.Name}={await tenant.QueryAsync(new Balance())}")));
-
     public string[] Files(string pattern) => Directory.GetFiles(Folder, pattern, SearchOption.AllDirectories);
 
     public async Task<BackedUpBank> StartAsync()
@@ -96,7 +92,9 @@ internal sealed class BackedUpBank : IAsyncDisposable
 
     public Task<long> BalanceAsync() => Stream.QueryAsync(new Balance());
 
-    public Task<string> TenantsAsync() => TenantsAsync(Hosts);
+    /// <summary>The tenants with their balances, such as <c>a=1 b=2</c>.</summary>
+    public async Task<string> TenantsAsync() => string.Join(' ', await Task.WhenAll(
+        (await Hosts.Catalog(1).ListAsync()).Select(async tenant => $"{tenant.Name}={await tenant.QueryAsync(new Balance())}")));
 
     public async Task<HealthReportEntry> HealthAsync(int node) => (await Hosts.ReadinessAsync(node)).Entries["raft-ready"];
 

@@ -2,6 +2,7 @@ using Akka.Hosting;
 using Microsoft.Extensions.DependencyInjection;
 using RaftActors.Hosting.Tests.Catalog;
 using RaftActors.Tests.Shared;
+using static RaftActors.Hosting.Tests.Backup.BackedUpBank;
 
 namespace RaftActors.Hosting.Tests.Backup;
 
@@ -13,25 +14,36 @@ namespace RaftActors.Hosting.Tests.Backup;
 [Collection(VirtualTime.Name)]
 public sealed class BackupFolderFormatSpec
 {
+    private const string Sample = "backup-folder-1.tar.gz";
     private const string Moment = "2030-01-01T00:00:40.185Z";
 
     [Theory]
-    [InlineData(Moment, 30, "anna=2 bob=3")]
-    [InlineData(null, 34, "anna=2")]
-    public async Task The_sample_must_be_restored_from_code(string? until, long balance, string tenants)
+    [InlineData(30, "anna=2 bob=3", "--until", Moment)]
+    [InlineData(34, "anna=2")]
+    public async Task The_tool_must_verify_and_restore_the_sample(long balance, string tenants, params string[] options)
     {
-        using ReleasedFolders sample = new("backup-folder-1.tar.gz");
-        RestoreOptions options = new() { Until = until is null ? null : DateTimeOffset.Parse(until, null) };
+        using ReleasedFolders sample = new(Sample);
+        await using BackedUpBank bank = new(1);
+
+        Expect(await bank.Hosts.RunToolAsync("backup", "--verify", sample.Path), 0, "All files are there and intact");
+        Expect(await bank.Hosts.RestoreAsync(1, ["--from", sample.Path, .. options]), 0);
+
+        await bank.StartAsync();
+        Assert.Equal((balance, tenants), (await bank.BalanceAsync(), await bank.TenantsAsync()));
+    }
+
+    [Fact]
+    public async Task An_application_must_restore_a_moment_of_the_sample_as_it_starts()
+    {
+        using ReleasedFolders sample = new(Sample);
+        RestoreOptions options = new() { Until = DateTimeOffset.Parse(Moment, null) };
         await using VirtualHosts hosts = new(
             1,
-            host => host.Services.AddRaftStream<Deposit>(BackedUpBank.Main).AddRaftCatalog<Account, Deposit>("accounts"),
-            akka => akka.WithActors((system, _) => RaftBackup.RestoreAsync(system, [sample.Path], options))
-                .WithRaftStream<Account>(BackedUpBank.Main));
-        BackedUpBank.Expect(await hosts.RunToolAsync("backup", "--verify", sample.Path), 0, "All files are there and intact");
+            host => host.Services.AddRaftStream<Deposit>(Main),
+            akka => akka.WithActors((system, _) => RaftBackup.RestoreAsync(system, [sample.Path], options)).WithRaftStream<Account>(Main));
 
         await hosts.StartAllAsync();
 
-        Assert.Equal(balance, await hosts[1].GetRequiredService<RaftStream<Deposit>>().QueryAsync(new Balance()));
-        Assert.Equal(tenants, await BackedUpBank.TenantsAsync(hosts));
+        Assert.Equal(30, await hosts[1].GetRequiredService<RaftStream<Deposit>>().QueryAsync(new Balance()));
     }
 }

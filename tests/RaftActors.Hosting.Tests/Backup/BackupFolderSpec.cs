@@ -283,6 +283,20 @@ public sealed class BackupFolderSpec
     }
 
     [Fact]
+    public async Task Retention_must_delete_nothing_while_nothing_can_be_added()
+    {
+        await using BackedUpBank bank = await new BackedUpBank(retention: "20s").StartAsync();
+        await bank.DepositAsync(300);
+        _ = Break(bank, "failing");
+        await WaitAsync(10);
+        string[] files = bank.Files("*.raftlog");
+
+        await WaitAsync(60);
+
+        Assert.Empty(files.Except(bank.Files("*.raftlog")));
+    }
+
+    [Fact]
     public async Task A_replaced_node_s_files_must_serve_restores_and_then_expire()
     {
         await using BackedUpBank bank = await new BackedUpBank(retention: "2min").StartAsync();

@@ -19,7 +19,7 @@ public sealed class WholeBackupSpec
         using TemporaryFolder folder = new();
         await using VirtualHosts hosts = new(1, host => host.Services.AddHealthChecks())
         {
-            Settings = $$"""raft-actors.backup { directory = "{{folder.File("backups").Replace('\\', '/')}}", retention = 1h }""",
+            Settings = $$"""raft-actors.backup { directory = {{TestHocon.Quote(folder.File("backups"))}}, retention = 1h }""",
         };
         await hosts.StartAllAsync();
         foreach (string name in Hanging.Concat(Others))

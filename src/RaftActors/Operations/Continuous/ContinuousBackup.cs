@@ -58,6 +58,7 @@ internal sealed class ContinuousBackup
     private TimeSpan? _expiredAt;
     private TimeSpan _lookedAt;
     private bool _hasFailed;
+    private bool _isFull;
 
     public ContinuousBackup(RaftStreams node, BackupSettings settings)
     {
@@ -102,7 +103,7 @@ internal sealed class ContinuousBackup
             catch (Exception e)
             {
                 // Whatever the folder's file system throws, the next round tries again.
-                (isBehind, _hasFailed) = (false, true);
+                (isBehind, _hasFailed, _isFull) = (false, true, StorageTrouble.IsFull(e) || _node.Environment.Resources.IsLow);
                 _health.OnFailed(e.FullMessage());
             }
         }
@@ -274,11 +275,11 @@ internal sealed class ContinuousBackup
         SeriesWriter NewWriter(string? name) => new(_settings, name ?? FolderLayout.NewNode(_node.NodeId), _node.Environment.Resources);
     }
 
-    /// <summary>Begins a pass of the retention, if it is time. It also runs while writes fail, because the folder may be full.</summary>
+    /// <summary>Begins a pass of the retention, if it is time. While nothing is added, nothing expires, unless space has run out.</summary>
     private void Expire(List<StreamBackups> streams)
     {
         if (_writer is null || streams.Count == 0 || _node.IsShuttingDown || !_expiring.IsCompleted
-            || Now - _expiredAt < _settings.SeriesInterval)
+            || (_hasFailed && !_isFull) || Now - _expiredAt < _settings.SeriesInterval)
         {
             return;
         }

@@ -228,6 +228,7 @@ internal sealed class RestorePoint(History history, RestoreTarget target)
             {
                 // Its first entries are missing, or were saved after a restart, so it may already have acknowledged writes.
                 _unlisted.Add(id);
+                TooNew.Add(name);
                 own.DoubtAfter(newAfter);
             }
             else
