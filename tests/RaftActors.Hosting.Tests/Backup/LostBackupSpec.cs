@@ -17,6 +17,7 @@ public sealed class LostBackupSpec
     {
         await using BackedUpBank bank = await new BackedUpBank(retention: "20s").StartAsync();
         await bank.DepositAsync(30, "anna");
+        StreamId anna = (await bank.Hosts.OpenAsync(1, "anna")).Id;
         await WaitAsync(10);
         Action<IServiceCollection> working = bank.AddCatalog;
         bank.AddCatalog = services => services.AddSingleton(new StrongBox<int>()).AddRaftCatalog<Unstartable, Deposit>("accounts");
@@ -29,6 +30,13 @@ public sealed class LostBackupSpec
         }
 
         Expect(await bank.VerifyAsync(), 0);
+
+        // No row of a running member names these files.
+        await bank.KillAsync(losesDisks: true);
+        string[] wholes = bank.Files($"{anna}-*.zst");
+        Array.ForEach(wholes, path => File.Move(path, $"{path}.away"));
+        Expect(await bank.VerifyAsync(), 1, "accounts/anna has no newest state");
+        Array.ForEach(wholes, path => File.Move($"{path}.away", path));
         bank.AddCatalog = working;
         await bank.RestoreAsync();
         Assert.Equal("anna=30", await bank.TenantsAsync());

@@ -42,10 +42,10 @@ internal static class FolderCheck
             }
         }
 
-        // Only its catalog knows of a stream whose files are all gone.
-        if (problems.Count == 0)
+        // Only its catalog knows of a stream whose files are all gone. A cluster that has just begun may not have saved it yet.
+        if (problems.Count == 0 && index.Histories[^1] is var latest && latest.End - latest.Started > Timeline.MaxSilence)
         {
-            problems.AddRange(await FindGapsAsync(index.Histories[^1], onProgress, cancellation).ConfigureAwait(false));
+            problems.AddRange(await FindGapsAsync(latest, onProgress, cancellation).ConfigureAwait(false));
         }
 
         onProgress?.Invoke(null);
@@ -58,7 +58,14 @@ internal static class FolderCheck
         {
             RestorePoint newest = new(history, new RestoreTarget());
             await newest.FindAsync(onProgress, cancellation).ConfigureAwait(false);
-            return [.. newest.Gaps.Select(static gap => $"Stream {gap.Name ?? $"{gap.Id}"} has no newest state: {gap.Reason}.")];
+
+            // The gap of a stream that runs is in the listing, and its next whole backup ends it.
+            HashSet<StreamId> running = [.. history.Timelines.Where(t => t is { IsRemoved: false, Row.Term: > 0 }).Select(t => t.Id)];
+            return
+            [
+                .. newest.Gaps.Where(gap => !running.Contains(gap.Id))
+                    .Select(static gap => $"Stream {gap.Name ?? $"{gap.Id}"} has no newest state: {gap.Reason}."),
+            ];
         }
         catch (BackupException e)
         {
