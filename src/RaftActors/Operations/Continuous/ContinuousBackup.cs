@@ -298,8 +298,9 @@ internal sealed class ContinuousBackup
             [.. others.SelectMany(node => node.Rows.Keys), .. streams.Select(stream => stream.Key), .. _dormant.Keys],
             _intactWholes);
 
-        // A date that jumps ahead while the process runs expires nothing.
-        long date = Math.Min(Date, _started.Date + (long)(Now - _started.Now).TotalMilliseconds);
+        // A restore counts the retention from the newest file. A date that jumps ahead while the process runs expires nothing.
+        TimeSpan elapsed = (_hasFailed ? Now : _writtenAt ?? _started.Now) - _started.Now;
+        long date = Math.Min(Date, _started.Date + (long)elapsed.TotalMilliseconds);
         (_expiredAt, _expiring) = (Now, ExpireAsync());
 
         async Task ExpireAsync()

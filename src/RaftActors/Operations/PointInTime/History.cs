@@ -83,6 +83,13 @@ internal sealed class History
         return from <= end ? [.. periods, (from, end)] : periods;
     }
 
+    /// <summary>When the early files of two generations have expired, the later one may seem to begin first.</summary>
+    private static Timeline[] InOrder(IEnumerable<Timeline> stream) =>
+    [
+        .. stream.GroupBy(static timeline => timeline.Row.Key.Identity).OrderBy(static same => same.Min(static timeline => timeline.Begin))
+            .SelectMany(static same => same.OrderBy(static timeline => timeline.Row.Key.Generation)),
+    ];
+
     /// <summary>A stream that the backups have found when they began is older than they can tell.</summary>
     private long BeginOf(Timeline timeline, Timeline[] stream) =>
         timeline == stream[0] && timeline.Row.Catalog is null && timeline.Begin <= Nodes.Min(static node => node.FirstTime) + StartTime
@@ -95,7 +102,7 @@ internal sealed class History
             .Where(static files => files.Any(static f => f.Row is not null))
             .Select(files => new Timeline([.. files], _unusable))
             .GroupBy(static timeline => timeline.Id)
-            .Select(static stream => stream.OrderBy(static timeline => (timeline.Begin, timeline.Row.Key.Generation)).ToArray())
+            .Select(InOrder)
             .OrderBy(static stream => stream[0].Id),
     ];
 }
