@@ -158,11 +158,12 @@ internal sealed class ContinuousBackup
 
     private bool MustLook(List<StreamBackups> streams, bool isFinal)
     {
-        bool isStarting = _node.Environment.Absent.Names.Length > 0
-            || _all.Exists(s => s.Stream.Definition.IsDeclared && !s.Stream.Link.Gate.HasRun);
-        (TimeSpan now, bool mayBegin) = (Now, streams.Count > 0 && (!isStarting || isFinal || Now - _started.Now >= StartTimeout));
-        return (_writer is not null || mayBegin)
-            && (isFinal || now - _lookedAt >= LookInterval || streams.Exists(s => s.IsDue(now, isFinal)));
+        TimeSpan now = Now;
+        bool mayWrite = _writer is not null || (streams.Count > 0 && (isFinal || now - _started.Now >= StartTimeout || !IsStarting()));
+        return mayWrite && (isFinal || now - _lookedAt >= LookInterval || streams.Exists(s => s.IsDue(now, isFinal)));
+
+        bool IsStarting() =>
+            _node.Environment.Absent.Names.Length > 0 || _all.Exists(s => s.Stream.Definition.IsDeclared && !s.Stream.Link.Gate.HasRun);
     }
 
     /// <summary>Learns what the folder holds, and adds a file if one is due. True if another is due at once.</summary>

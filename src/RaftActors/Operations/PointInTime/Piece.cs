@@ -28,13 +28,19 @@ internal readonly record struct Piece(StoredRun Stored, long After, long Last)
             {
                 open.Dequeue();
             }
-            else if (pieces is [.., var last] && ReferenceEquals(last.Stored, best))
-            {
-                pieces[^1] = last with { Last = at = Math.Min(best.Run.Last, nextBegins) };
-            }
             else
             {
-                pieces.Add(new Piece(best, at, at = Math.Min(best.Run.Last, nextBegins)));
+                long end = Math.Min(best.Run.Last, nextBegins);
+                if (pieces is [.., var last] && ReferenceEquals(last.Stored, best))
+                {
+                    pieces[^1] = last with { Last = end };
+                }
+                else
+                {
+                    pieces.Add(new Piece(best, at, end));
+                }
+
+                at = end;
             }
         }
 
