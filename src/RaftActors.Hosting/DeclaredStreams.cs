@@ -14,19 +14,37 @@ namespace RaftActors.Hosting;
 internal sealed class DeclaredStreams : Setup
 {
     private readonly ConcurrentDictionary<string, TaskCompletionSource<RaftStream>> _starts = new(StringComparer.Ordinal);
+    private readonly ConcurrentDictionary<string, Func<ActorSystem, Task<RaftStream>>> _steps = new(StringComparer.Ordinal);
     private readonly AbsentStreams _absent = new();
 
-    /// <summary>The caller completes the result when the stream has started.</summary>
-    public static TaskCompletionSource<RaftStream> Declare(AkkaConfigurationBuilder builder, string name)
+    /// <summary>Throws if the node's configuration is wrong. It precedes the start of a stream.</summary>
+    public Action<ActorSystem>? CheckNode { get; set; }
+
+    public static DeclaredStreams Of(AkkaConfigurationBuilder builder)
     {
         if (builder.Setups.OfType<DeclaredStreams>().FirstOrDefault() is not { } declared)
         {
             declared = new DeclaredStreams();
-            builder.AddSetup(declared).AddSetup(declared._absent);
+            builder.AddSetup(declared).AddSetup(declared._absent).AddSetup(new HostedStreams(declared.StartEarly));
         }
 
-        declared._absent.Add(name);
-        return declared._starts.GetOrAdd(name, static _ => new(TaskCreationOptions.RunContinuationsAsynchronously));
+        return declared;
+    }
+
+    /// <summary>Returns the step that starts the stream. It finds that done if a client has needed the stream earlier.</summary>
+    public Func<ActorSystem, Task<RaftStream>> Declare(string name, Func<ActorSystem, Task<RaftStream>> start)
+    {
+        _absent.Add(name);
+        TaskCompletionSource<RaftStream> started = _starts.GetOrAdd(name, static _ => new(TaskCreationOptions.RunContinuationsAsynchronously));
+        Lazy<Task<RaftStream>>? once = null;
+        return _steps[name] = system => LazyInitializer.EnsureInitialized(ref once, () => new(() => StartAsync(system))).Value;
+
+        async Task<RaftStream> StartAsync(ActorSystem system)
+        {
+            RaftStream stream = await start(system).ConfigureAwait(false);
+            started.TrySetResult(stream);
+            return stream;
+        }
     }
 
     public static bool Has(AkkaConfigurationBuilder builder, string name) =>
@@ -42,6 +60,18 @@ internal sealed class DeclaredStreams : Setup
         && declared.Value._starts.GetValueOrDefault(name) is { Task.IsCompletedSuccessfully: false } start
             ? UnlessAbandoned(start, system, name).Typed<TCommand, TResult>(system)
             : Running(system, name).Typed<TCommand, TResult>(system);
+
+    private HostedStreams.Started? StartEarly(ActorSystem system, string name)
+    {
+        if (!_steps.TryGetValue(name, out Func<ActorSystem, Task<RaftStream>>? start))
+        {
+            return null;
+        }
+
+        CheckNode?.Invoke(system);
+        HostShutdown host = HostShutdown.Of(system);
+        return new(start(system), host.Started, host.Stopping);
+    }
 
     private static RaftStream Running(ActorSystem system, string name)
     {

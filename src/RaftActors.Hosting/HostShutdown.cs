@@ -41,7 +41,8 @@ internal sealed class HostShutdown : IExtension
         _services = ((ServiceProviderDependencyResolver)DependencyResolver.For(system).Resolver).ServiceProvider;
         IHostApplicationLifetime? lifetime = _services.GetService<IHostApplicationLifetime>();
         Stopping = lifetime?.ApplicationStopping ?? CancellationToken.None;
-        Start = new InterruptedStart(system, Stopping, lifetime?.ApplicationStarted ?? CancellationToken.None);
+        Started = lifetime?.ApplicationStarted ?? CancellationToken.None;
+        Start = new InterruptedStart(system, Stopping, Started);
         _options = _services.GetService<IOptions<HostOptions>>()?.Value ?? new HostOptions();
         Stopping.Register(() => _ = StopAsync(_options.ShutdownTimeout));
         if (_services.GetService<IHostEnvironment>()?.IsDevelopment() == true)
@@ -52,6 +53,8 @@ internal sealed class HostShutdown : IExtension
 
     /// <summary>The host has been told to stop. Streams still serve.</summary>
     public CancellationToken Stopping { get; }
+
+    public CancellationToken Started { get; }
 
     public InterruptedStart Start { get; }
 

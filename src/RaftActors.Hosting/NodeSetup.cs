@@ -24,11 +24,12 @@ internal static class NodeSetup
         }
 
         builder.AddHocon(TestNode.Current?.Replace(builder, options) ?? options.ToConfig(), HoconAddMode.Append).WithRaftHealthChecks();
-        builder.WithActors((system, _) => AkkaStart.RunStepAsync(() =>
+        Action<ActorSystem> check = DeclaredStreams.Of(builder).CheckNode = static system =>
         {
             NodeConfiguration.CheckAddress((ExtendedActorSystem)system);
             NodeConfiguration.CheckPlugins(system.Settings.Config);
-        }));
+        };
+        builder.WithActors((system, _) => AkkaStart.RunStepAsync(() => check(system)));
         return FilterLog(builder).WithActors((system, _) => WatchedDataFolder.Report(system));
     }
 

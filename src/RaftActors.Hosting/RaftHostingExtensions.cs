@@ -78,17 +78,16 @@ public static class RaftHostingExtensions
             (options.Members, options.Join, options.Import) = (null, false, null);
         }
 
-        TaskCompletionSource<RaftStream> started = DeclaredStreams.Declare(builder, name);
-        return HostShutdown.AddTo(builder).AddStartup((system, _) => AkkaStart.RunStepAsync(async () =>
+        Func<ActorSystem, Task<RaftStream>> start = DeclaredStreams.Of(builder).Declare(name, system =>
         {
             IServiceProvider services = ((ServiceProviderDependencyResolver)DependencyResolver.For(system).Resolver).ServiceProvider;
             Func<IStateMachine> machine = TypedStreams.StateMachineOf(system, () => ActivatorUtilities.CreateInstance<TStateMachine>(services));
             IEnumerable<string> readers =
                 services.GetServices<LeaderServiceKey>().Where(key => key.Name == name).Select(key => key.Reader).OfType<string>();
-            started.TrySetResult(await HostShutdown.Of(system).Start
-                .StartAsync(streams => options.Define(name, streams.Settings, machine) with { Readers = [.. readers] })
-                .ConfigureAwait(false));
-        }));
+            return HostShutdown.Of(system).Start
+                .StartAsync(streams => options.Define(name, streams.Settings, machine) with { Readers = [.. readers] });
+        });
+        return HostShutdown.AddTo(builder).AddStartup((system, _) => AkkaStart.RunStepAsync(() => start(system)));
     }
 
     /// <summary>

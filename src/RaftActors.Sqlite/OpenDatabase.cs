@@ -1,3 +1,4 @@
+using RaftActors.Sqlite.Clients;
 using RaftActors.Sqlite.Digests;
 using RaftActors.Sqlite.Files;
 using RaftActors.Sqlite.Native;
@@ -34,6 +35,7 @@ internal sealed class OpenDatabase
             Records = new RecordTable(_db, _redo);
             Checkpointer = new Checkpointer(_db, file, options, failure);
             Scrubber = new Scrubber(file, options, failure, _closing.Token);
+            Clients = new ClientViews(file, options, TempStore, failure, _closing.Token);
             Scrubber.OnOpened(Bytes());
             failure.ThrowIfSet();
         }
@@ -58,6 +60,8 @@ internal sealed class OpenDatabase
 
     public Scrubber Scrubber { get; }
 
+    public ClientViews Clients { get; }
+
     public bool HasSurplusPages => _vacuum.PagesInStep > 0;
 
     public void Begin()
@@ -75,6 +79,7 @@ internal sealed class OpenDatabase
         int releasedPages = _vacuum.Step();
         _db.Step(_commit);
         _redo.Clear();
+        Clients.OnCommitted(Checkpointer.Frames);
         Checkpointer.OnCommitted(releasedPages);
         Scrubber.StartIfDue();
     }
@@ -141,6 +146,7 @@ internal sealed class OpenDatabase
     public void Close(bool mayCheckpoint)
     {
         _closing.Cancel();
+        Clients.Close();
         _closing.Dispose();
         Session.Dispose();
         _redo.Dispose();

@@ -58,6 +58,11 @@ public abstract class SqliteStateMachine : IStateOnDisk, IImportsFiles
     /// <summary>The same for a change, which is applied as a command. Returns a summary for the logs, without any of the data.</summary>
     internal virtual string ApplyOperator(byte[] change, IApplyContext context) => throw NoJournal();
 
+    /// <summary>Called within the command of any change by an operator, before it.</summary>
+    internal virtual void OnOperatorChange()
+    {
+    }
+
     /// <inheritdoc cref="Internal.Members.FsmCaller.Stores.IPurgeableStore.IsDeleting"/>
     internal virtual bool IsDeleting() => false;
 

@@ -4,6 +4,7 @@ using RaftActors.Disk;
 using RaftActors.Internal.Client.Requests;
 using RaftActors.Internal.Members.FsmCaller.Stores;
 using RaftActors.Sqlite.Ado;
+using RaftActors.Sqlite.Clients;
 using RaftActors.Sqlite.Files;
 using RaftActors.Sqlite.Native;
 using RaftActors.Sqlite.Operators;
@@ -63,6 +64,9 @@ internal sealed class SqliteStore : IStateStore, IQueryStore, IMigrationStore, I
 
     public bool IsDeleting => Machine?.IsDeleting() == true;
 
+    /// <summary>Thread-safe. Null while the store is closed or being replaced.</summary>
+    public ClientViews? Clients => Volatile.Read(ref _open)?.Clients;
+
     public void UseFormat(byte format) => _open?.Session.Format = format;
 
     public byte[] Answer(OperatorQuery query) =>
@@ -70,8 +74,11 @@ internal sealed class SqliteStore : IStateStore, IQueryStore, IMigrationStore, I
         : query.IsPreview ? Preview(query.Request)
         : OperatorSql.Query(_connection, SqlRequest.Decode(query.Request));
 
-    public string Apply(ReadOnlyMemory<byte> change, bool isSql, IApplyContext context) =>
-        isSql ? Change(change, null) : Machine!.ApplyOperator(change.ToArray(), context);
+    public string Apply(ReadOnlyMemory<byte> change, bool isSql, IApplyContext context)
+    {
+        Machine?.OnOperatorChange();
+        return isSql ? Change(change, null) : Machine!.ApplyOperator(change.ToArray(), context);
+    }
 
     public void BeginQuery(IRunningQuery query) => _open?.Session.SetQuery(query);
 
@@ -150,6 +157,9 @@ internal sealed class SqliteStore : IStateStore, IQueryStore, IMigrationStore, I
         open.Records.Put(record.First, record.Second);
         return true;
     });
+
+    /// <summary>For <see cref="IWriteBuffer.Write"/> in the store's own command, which is never undone.</summary>
+    public void PutBuffered(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value) => _open!.Records.Put(key, value);
 
     public void Delete(ReadOnlySpan<byte> key) => Call(key, static (store, open, k) =>
     {

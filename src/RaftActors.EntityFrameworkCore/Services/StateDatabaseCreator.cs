@@ -6,6 +6,9 @@ namespace RaftActors.EntityFrameworkCore.Services;
 /// <summary>The member's database always exists, and always has the runtime's table.</summary>
 internal sealed class StateDatabaseCreator(RelationalDatabaseCreatorDependencies dependencies) : RelationalDatabaseCreator(dependencies)
 {
+    /// <summary>The rest of a query for the application's tables, views, indexes and triggers.</summary>
+    public const string OwnObjects = "FROM sqlite_schema WHERE name <> '_raft' AND name NOT GLOB 'sqlite_*'";
+
     public override bool Exists() => true;
 
     public override void Create()
@@ -18,7 +21,7 @@ internal sealed class StateDatabaseCreator(RelationalDatabaseCreatorDependencies
     public override bool HasTables()
     {
         using DbCommand command = Dependencies.Connection.DbConnection.CreateCommand();
-        command.CommandText = "SELECT 1 FROM sqlite_schema WHERE type = 'table' AND name <> '_raft' AND name NOT GLOB 'sqlite_*'";
+        command.CommandText = $"SELECT 1 {OwnObjects} AND type = 'table'";
         return command.ExecuteScalar() is not null;
     }
 }

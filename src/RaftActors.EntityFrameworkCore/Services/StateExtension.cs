@@ -41,11 +41,11 @@ internal sealed class StateExtension(DbConnection connection, Func<Guid> newGuid
         services.Replace(ServiceDescriptor.Singleton<IModelCustomizer, StateModels>());
         services.Replace(ServiceDescriptor.Singleton<IModelCacheKeyFactory, StateModels>());
         services.Replace(ServiceDescriptor.Singleton<IModelValidator, StateModelValidator>());
-        Decorate<IMigrationsAssembly>(services, static (own, scope) => Of(scope.GetRequiredService<IDbContextOptions>()).Migrations ?? own);
-        Decorate<IMigrator>(services, static (migrator, _) => new StateMigrator(migrator));
+        services.Decorate<IMigrationsAssembly>(static (own, scope) => Of(scope.GetRequiredService<IDbContextOptions>()).Migrations ?? own);
+        services.Decorate<IMigrator>(static (migrator, _) => new StateMigrator(migrator));
 
         // Set here and not in the options, where the file that OnConfiguring names for EF Core's tools would replace it.
-        Decorate<IRelationalConnection>(services, static (relational, provider) =>
+        services.Decorate<IRelationalConnection>(static (relational, provider) =>
         {
             relational.SetDbConnection(Of(provider.GetRequiredService<IDbContextOptions>()).Connection, contextOwnsConnection: false);
             return relational;
@@ -54,29 +54,5 @@ internal sealed class StateExtension(DbConnection connection, Func<Guid> newGuid
 
     public void Validate(IDbContextOptions options)
     {
-    }
-
-    private static void Decorate<T>(IServiceCollection services, Func<T, IServiceProvider, T> wrap)
-        where T : class
-    {
-        ServiceDescriptor own = services.Last(static service => service.ServiceType == typeof(T));
-        services.Replace(new ServiceDescriptor(typeof(T), provider => wrap(CreateOwn(provider), provider), own.Lifetime));
-
-        T CreateOwn(IServiceProvider provider) =>
-            (T)(own.ImplementationFactory?.Invoke(provider) ?? ActivatorUtilities.CreateInstance(provider, own.ImplementationType!));
-    }
-
-    /// <summary>All streams of a process share one set of services, and so their models and compiled queries.</summary>
-    private sealed class SharedInfo(StateExtension extension) : DbContextOptionsExtensionInfo(extension)
-    {
-        public override bool IsDatabaseProvider => false;
-
-        public override string LogFragment => "using RaftActors ";
-
-        public override int GetServiceProviderHashCode() => 0;
-
-        public override bool ShouldUseSameServiceProvider(DbContextOptionsExtensionInfo other) => other is SharedInfo;
-
-        public override void PopulateDebugInfo(IDictionary<string, string> debugInfo) => debugInfo["RaftActors"] = "1";
     }
 }

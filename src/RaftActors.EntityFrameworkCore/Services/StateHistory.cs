@@ -3,7 +3,7 @@ using Microsoft.EntityFrameworkCore.Storage;
 
 namespace RaftActors.EntityFrameworkCore.Services;
 
-/// <summary>The usual table of applied migrations, with the same rows on all members, and without a lock: a raise runs alone.</summary>
+/// <summary>The usual table of applied migrations, without a lock table: migrations run alone, in a raise or under the write lock.</summary>
 internal sealed class StateHistory(HistoryRepositoryDependencies dependencies) : HistoryRepository(dependencies)
 {
     // Part of replicated states. Members may run different versions of EF Core, and a replay a later one.
@@ -24,7 +24,8 @@ internal sealed class StateHistory(HistoryRepositoryDependencies dependencies) :
 
     private string Table => SqlGenerationHelper.DelimitIdentifier(TableName);
 
-    public override string GetInsertScript(HistoryRow row) => base.GetInsertScript(new HistoryRow(row.MigrationId, ProductVersion));
+    public override string GetInsertScript(HistoryRow row) =>
+        base.GetInsertScript(Dependencies.Options.FindExtension<StateExtension>() is null ? row : new(row.MigrationId, ProductVersion));
 
     public override string GetCreateIfNotExistsScript() =>
         GetCreateScript().Replace("CREATE TABLE", "CREATE TABLE IF NOT EXISTS", StringComparison.Ordinal);

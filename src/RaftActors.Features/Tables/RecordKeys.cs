@@ -25,6 +25,9 @@ internal static class RecordKeys
     public const byte Events = 10;
     public const byte EarlyEvents = 11;
 
+    /// <summary>The queue for the write lock of a <c>RaftDatabase</c>.</summary>
+    public const byte WriteQueue = 12;
+
     public static byte[] Of(byte kind, params ReadOnlySpan<long> numbers)
     {
         byte[] key = new byte[1 + (numbers.Length * sizeof(long))];

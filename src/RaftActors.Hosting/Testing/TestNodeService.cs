@@ -2,6 +2,7 @@ using Akka.Actor;
 using Akka.Hosting;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
+using RaftActors.Internal.Members;
 
 namespace RaftActors.Hosting.Testing;
 
@@ -27,11 +28,16 @@ internal sealed class TestNodeService(TestNode node, ActorSystem system) : IHost
             return;
         }
 
-        // AddAkka comes later, as in Akka.Hosting.TestKit. The first hosted service is the first to ask for its builder.
-        services.Insert(0, ServiceDescriptor.Singleton<IHostedService>(provider =>
+        // AddAkka comes later, as in Akka.Hosting.TestKit. The first hosted service asks for its builder, unless a database does.
+        services.AddSingleton(provider =>
         {
             NodeOf(provider).Configure(() => provider.GetService<AkkaConfigurationBuilder>()
                 ?? throw new InvalidOperationException("AddRaftTestNode needs an actor system: call AddAkka."));
+            return new HostedStreams.Preparation();
+        });
+        services.Insert(0, ServiceDescriptor.Singleton<IHostedService>(provider =>
+        {
+            _ = provider.GetRequiredService<HostedStreams.Preparation>();
             return Create(provider);
         }));
     }

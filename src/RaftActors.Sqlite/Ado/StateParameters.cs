@@ -14,6 +14,9 @@ internal sealed class StateParameters : DbParameterCollection
 
     public override object SyncRoot => _items;
 
+    /// <summary>Whether <see cref="Bind"/> has thrown this, for a parameter that has no value.</summary>
+    public static bool IsMissingValue(InvalidOperationException e) => e.Message.StartsWith("The parameter ", StringComparison.Ordinal);
+
     public override int Add(object value)
     {
         _items.Add((DbParameter)value);
@@ -56,7 +59,8 @@ internal sealed class StateParameters : DbParameterCollection
             }
 
             object? value = SqlValues.ToStored(_items[at]);
-            if (session.Phase != Phase.Reading && statement.DateModifiers.Contains(i) && StatementRules.IsLocalTime(value as string))
+            if (statement.DateModifiers.Contains(i) && StatementRules.IsLocalTime(value as string)
+                && session.PhaseOf(statement) != Phase.Reading)
             {
                 throw Rejections.Refusal(StatementRules.LocalTime);
             }

@@ -1,7 +1,3 @@
-using System.Collections;
-using System.Data;
-using System.Data.Common;
-using System.Globalization;
 using Microsoft.Data.Sqlite;
 using RaftActors.Sqlite.Sql;
 using static RaftActors.Sqlite.Native.Sqlite3;
@@ -9,7 +5,7 @@ using static RaftActors.Sqlite.Native.Sqlite3;
 namespace RaftActors.Sqlite.Ado;
 
 /// <summary>Runs the statements of a command one after the other. Each row is copied, so the getters never touch native memory.</summary>
-internal sealed class StateReader : DbDataReader, IOpenReader
+internal sealed class StateReader : RowReader, IOpenReader
 {
     private readonly StateParameters _parameters;
     private Session _session;
@@ -19,8 +15,6 @@ internal sealed class StateReader : DbDataReader, IOpenReader
     private bool _isStepping;
     private bool _isClosed;
     private int _changes = -1;
-
-    // Null if the statement has no rows. It gives the types of the columns until the first Read.
     private object[]? _first;
     private object[]? _row;
     private bool _isBeforeFirst;
@@ -44,23 +38,17 @@ internal sealed class StateReader : DbDataReader, IOpenReader
         }
     }
 
-    public override int Depth => 0;
-
-    public override int FieldCount => _statement?.Columns.Length ?? 0;
-
-    public override bool HasRows => _first is not null;
-
     public override bool IsClosed => _isClosed;
 
     public override int RecordsAffected => _changes;
 
-    private object[]? Sample => _row ?? _first;
+    public override string[]? Columns => _statement?.Columns;
 
-    private Statement Current => _statement ?? throw new InvalidOperationException("The reader has no result.");
+    public override string?[]? DeclaredTypes => _statement?.DeclaredTypes;
 
-    public override object this[int ordinal] => GetValue(ordinal);
+    public override object[]? First => _first;
 
-    public override object this[string name] => GetValue(GetOrdinal(name));
+    public override object[]? Row => _row;
 
     public override bool Read()
     {
@@ -102,6 +90,14 @@ internal sealed class StateReader : DbDataReader, IOpenReader
         }
     }
 
+    public override void Discard()
+    {
+        using (Lock())
+        {
+            Abandon();
+        }
+    }
+
     public void Abandon()
     {
         if (!_isClosed)
@@ -136,106 +132,6 @@ internal sealed class StateReader : DbDataReader, IOpenReader
         {
             _errorAfterBuffered = e;
         }
-    }
-
-    public override string GetName(int ordinal) => Current.Columns[ordinal];
-
-    public override int GetOrdinal(string name)
-    {
-        string[] columns = Current.Columns;
-        return Array.IndexOf(columns, name) is >= 0 and var exact ? exact
-            : Array.FindIndex(columns, column => column.Equals(name, StringComparison.OrdinalIgnoreCase)) is >= 0 and var similar ? similar
-            : throw new ArgumentOutOfRangeException(nameof(name), name, "The result has no such column.");
-    }
-
-    public override Type GetFieldType(int ordinal) =>
-        Sample?[ordinal] is { } value and not DBNull ? value.GetType() : SqlValues.TypeOf(Current.DeclaredTypes[ordinal]);
-
-    public override string GetDataTypeName(int ordinal) => Current.DeclaredTypes[ordinal]?.Split('(')[0] ?? Sample?[ordinal] switch
-    {
-        long => "INTEGER",
-        double => "REAL",
-        string => "TEXT",
-        _ => "BLOB",
-    };
-
-    public override DataTable GetSchemaTable()
-    {
-        DataTable table = new("SchemaTable") { Locale = CultureInfo.InvariantCulture };
-        table.Columns.Add(SchemaTableColumn.ColumnName, typeof(string));
-        table.Columns.Add(SchemaTableColumn.ColumnOrdinal, typeof(int));
-        table.Columns.Add(SchemaTableColumn.ColumnSize, typeof(int));
-        table.Columns.Add(SchemaTableColumn.DataType, typeof(Type));
-        table.Columns.Add(SchemaTableColumn.AllowDBNull, typeof(bool));
-        for (int i = 0; i < FieldCount; i++)
-        {
-            table.Rows.Add(GetName(i), i, -1, GetFieldType(i), true);
-        }
-
-        return table;
-    }
-
-    public override object GetValue(int ordinal) => (_row ?? throw new InvalidOperationException("The reader is not on a row."))[ordinal];
-
-    public override int GetValues(object[] values)
-    {
-        int count = Math.Min(values.Length, FieldCount);
-        for (int i = 0; i < count; i++)
-        {
-            values[i] = GetValue(i);
-        }
-
-        return count;
-    }
-
-    public override T GetFieldValue<T>(int ordinal) =>
-        typeof(T) == typeof(TextReader) ? (T)(object)GetTextReader(ordinal) : SqlValues.As<T>(GetValue(ordinal));
-
-    public override bool IsDBNull(int ordinal) => GetValue(ordinal) is DBNull;
-
-    public override bool GetBoolean(int ordinal) => GetFieldValue<bool>(ordinal);
-
-    public override byte GetByte(int ordinal) => GetFieldValue<byte>(ordinal);
-
-    public override char GetChar(int ordinal) => GetFieldValue<char>(ordinal);
-
-    public override DateTime GetDateTime(int ordinal) => GetFieldValue<DateTime>(ordinal);
-
-    public override decimal GetDecimal(int ordinal) => GetFieldValue<decimal>(ordinal);
-
-    public override double GetDouble(int ordinal) => GetFieldValue<double>(ordinal);
-
-    public override float GetFloat(int ordinal) => GetFieldValue<float>(ordinal);
-
-    public override Guid GetGuid(int ordinal) => GetFieldValue<Guid>(ordinal);
-
-    public override short GetInt16(int ordinal) => GetFieldValue<short>(ordinal);
-
-    public override int GetInt32(int ordinal) => GetFieldValue<int>(ordinal);
-
-    public override long GetInt64(int ordinal) => GetFieldValue<long>(ordinal);
-
-    public override string GetString(int ordinal) => GetFieldValue<string>(ordinal);
-
-    public override long GetBytes(int ordinal, long dataOffset, byte[]? buffer, int bufferOffset, int length) =>
-        Copy(GetFieldValue<byte[]>(ordinal), dataOffset, buffer, bufferOffset, length);
-
-    public override long GetChars(int ordinal, long dataOffset, char[]? buffer, int bufferOffset, int length) =>
-        Copy(GetString(ordinal).AsSpan(), dataOffset, buffer, bufferOffset, length);
-
-    public override IEnumerator GetEnumerator() => new DbEnumerator(this);
-
-    private static int Copy<T>(ReadOnlySpan<T> all, long from, T[]? buffer, int at, int length)
-    {
-        if (buffer is null)
-        {
-            return all.Length;
-        }
-
-        ReadOnlySpan<T> rest = all[(int)Math.Min(from, all.Length)..];
-        int count = Math.Min(length, rest.Length);
-        rest[..count].CopyTo(buffer.AsSpan(at));
-        return count;
     }
 
     private void CheckOpen()
@@ -296,7 +192,7 @@ internal sealed class StateReader : DbDataReader, IOpenReader
 
         // After its end or an error, the statement would start again.
         _isStepping = false;
-        object[]? row = _movedValues is null ? _session.Read(Current) : Resume();
+        object[]? row = _movedValues is null ? _session.Read(_statement!) : Resume();
         if (_session.IsMoving)
         {
             _session.Move();

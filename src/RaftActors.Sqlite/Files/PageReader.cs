@@ -64,30 +64,15 @@ internal sealed unsafe class PageReader : IDisposable
         Vfs* vfs = Vfs.CopyOf(null, Name);
         vfs->FileBytes = sizeof(VfsFile);
         vfs->Open = &Open;
-        vfs->Access = &Access;
+        vfs->Access = &EmptyFile.Access;
         _ = sqlite3_vfs_register(vfs, 0);
         return Name;
     }
 
     private static VfsMethods* NewMethods()
     {
-        VfsMethods* methods = (VfsMethods*)NativeMemory.Alloc((nuint)sizeof(VfsMethods));
-        *methods = new VfsMethods
-        {
-            Version = 1,
-            Close = &Zero,
-            Read = &ReadNothing,
-            Write = &Write,
-            Truncate = &Truncate,
-            Sync = &Ignore,
-            Size = &Size,
-            Lock = &Ignore,
-            Unlock = &Ignore,
-            IsReserved = &IsReserved,
-            Control = &Control,
-            SectorSize = &Zero,
-            Characteristics = &Zero,
-        };
+        VfsMethods* methods = EmptyFile.NewMethods();
+        methods->Write = &Write;
         return methods;
     }
 
@@ -116,32 +101,4 @@ internal sealed unsafe class PageReader : IDisposable
             return ResultCodes.NoMemory;
         }
     }
-
-    [UnmanagedCallersOnly(CallConvs = [typeof(CallConvCdecl)])]
-    private static int ReadNothing(VfsFile* file, byte* bytes, int length, long offset)
-    {
-        new Span<byte>(bytes, length).Clear();
-        return ResultCodes.ShortRead;
-    }
-
-    [UnmanagedCallersOnly(CallConvs = [typeof(CallConvCdecl)])]
-    private static int Access(Vfs* vfs, byte* name, int flags, int* exists) => *exists = 0;
-
-    [UnmanagedCallersOnly(CallConvs = [typeof(CallConvCdecl)])]
-    private static int Size(VfsFile* file, long* size) => (int)(*size = 0);
-
-    [UnmanagedCallersOnly(CallConvs = [typeof(CallConvCdecl)])]
-    private static int IsReserved(VfsFile* file, int* isReserved) => *isReserved = 0;
-
-    [UnmanagedCallersOnly(CallConvs = [typeof(CallConvCdecl)])]
-    private static int Control(VfsFile* file, int operation, void* argument) => ResultCodes.NotFound;
-
-    [UnmanagedCallersOnly(CallConvs = [typeof(CallConvCdecl)])]
-    private static int Truncate(VfsFile* file, long size) => ResultCodes.Ok;
-
-    [UnmanagedCallersOnly(CallConvs = [typeof(CallConvCdecl)])]
-    private static int Ignore(VfsFile* file, int argument) => ResultCodes.Ok;
-
-    [UnmanagedCallersOnly(CallConvs = [typeof(CallConvCdecl)])]
-    private static int Zero(VfsFile* file) => 0;
 }

@@ -28,6 +28,14 @@ internal sealed record StoreOptions
     /// <summary>Beyond this many frames in the WAL, long queries that keep overlapping have to leave a gap.</summary>
     public int FramesUnderQueries { get; init; } = 65536;
 
+    /// <summary>Beyond this many frames in the WAL, a client's read is ended once it has lasted <see cref="LongestRead"/>.</summary>
+    public int FramesUnderClients { get; init; } = 262144;
+
+    public TimeSpan LongestRead { get; init; } = TimeSpan.FromSeconds(10);
+
+    /// <summary>Beyond this many changed pages, a client's transaction keeps them in a file.</summary>
+    public int DraftCachePages { get; init; } = 8192;
+
     /// <summary>Up to this size, the content is checked at once when the store opens and when another program has written.</summary>
     public long SmallBytes { get; init; } = 1 << 20;
 

@@ -27,6 +27,7 @@ internal sealed unsafe class Database : IDisposable
     private const int TruncatingCheckpoint = 3;
     private const int WalHeaderBytes = 32;
     private const int FrameHeaderBytes = 24;
+    private const int WalIndexBlockBytes = 32768;
     private const int ForeignKeysOption = 1002;
     private const int NoCheckpointOnCloseOption = 1006;
     private const int DefensiveOption = 1010;
@@ -310,6 +311,19 @@ internal sealed unsafe class Database : IDisposable
         }
 
         return pages;
+    }
+
+    /// <summary>Frames count from 1.</summary>
+    public void ReadWalFrame(Span<byte> bytes, long frame, int pageBytes, int offset) =>
+        Read(FileOf(WalFileControl), bytes, WalHeaderBytes + ((frame - 1) * (FrameHeaderBytes + pageBytes)) + FrameHeaderBytes + offset);
+
+    /// <summary>A block of the WAL's index in shared memory, which exists once the connection has read.</summary>
+    public ReadOnlySpan<uint> WalIndex(int block)
+    {
+        nint start;
+        CheckFile(MainFile->Methods->MapShared(MainFile, block, WalIndexBlockBytes, 0, &start));
+        CheckFile(start == 0 ? ResultCodes.IoError : ResultCodes.Ok);
+        return new((void*)start, WalIndexBlockBytes / sizeof(uint));
     }
 
     public void Check(int code)

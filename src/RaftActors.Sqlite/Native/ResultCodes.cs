@@ -27,6 +27,7 @@ internal static class ResultCodes
     public const int Done = 101;
     public const int CorruptVirtualTable = 267;
     public const int ShortRead = 522;
+    public const int ForeignKey = 787;
     public const int FsyncFailed = 1034;
     public const int FolderFsyncFailed = 1290;
     public const int DeleteFailed = 2570;

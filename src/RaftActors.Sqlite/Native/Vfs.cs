@@ -47,7 +47,8 @@ internal unsafe struct Vfs
         return code == ResultCodes.Ok;
     }
 
-    private static Vfs* Find(string? name)
+    /// <param name="name">Null for the operating system's.</param>
+    public static Vfs* Find(string? name)
     {
         fixed (byte* wanted = name is null ? null : Sqlite3.Utf8(name))
         {
@@ -83,5 +84,6 @@ internal unsafe struct VfsMethods
     public delegate* unmanaged[Cdecl]<VfsFile*, int, void*, int> Control;
     public delegate* unmanaged[Cdecl]<VfsFile*, int> SectorSize;
     public delegate* unmanaged[Cdecl]<VfsFile*, int> Characteristics;
-    public nint MapShared, LockShared, Barrier, UnmapShared, Fetch, Unfetch;
+    public delegate* unmanaged[Cdecl]<VfsFile*, int, int, int, nint*, int> MapShared;
+    public nint LockShared, Barrier, UnmapShared, Fetch, Unfetch;
 }

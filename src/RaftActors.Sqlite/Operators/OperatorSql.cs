@@ -1,5 +1,6 @@
 using System.Data.Common;
 using Microsoft.Data.Sqlite;
+using RaftActors.Sqlite.Ado;
 using RaftActors.Sqlite.Digests;
 using RaftActors.Sqlite.Native;
 using RaftActors.Sqlite.Sql;
@@ -97,7 +98,7 @@ internal static class OperatorSql
                     ? $"{e.Message} A query's values may have up to {SqlAnswer.MaxBytes >> 20} MiB."
                 : e.Message);
         }
-        catch (InvalidOperationException e) when (e.Message.StartsWith("The parameter ", StringComparison.Ordinal))
+        catch (InvalidOperationException e) when (StateParameters.IsMissingValue(e))
         {
             throw new CommandRejectedException(e.Message);
         }

@@ -62,14 +62,18 @@ internal readonly record struct SqlAnswer(ReadOnlyMemory<byte> Bytes)
         }
     }
 
-    private static void Write(BinaryWriter to, object value)
+    /// <summary>Returns null, a long, a double, a string or bytes.</summary>
+    public static object? ReadValue(BinaryReader from, byte type) => type switch
     {
-        if (to.BaseStream.Position + (value is string chars ? chars.Length : (value as byte[])?.Length ?? 0) > MaxBytes)
-        {
-            throw new CommandRejectedException(
-                $"The result exceeds {MaxBytes >> 20} MiB. Select fewer rows or columns, or use 'raftactors sqlite export'.");
-        }
+        1 => from.Read7BitEncodedInt64(),
+        2 => from.ReadDouble(),
+        3 => from.ReadString(),
+        4 => from.ReadBytes(from.Read7BitEncodedInt()),
+        _ => null,
+    };
 
+    public static void WriteValue(BinaryWriter to, object? value)
+    {
         to.Write((byte)(value switch { long => 1, double => 2, string => 3, byte[] => 4, _ => 0 }));
         switch (value)
         {
@@ -89,19 +93,23 @@ internal readonly record struct SqlAnswer(ReadOnlyMemory<byte> Bytes)
         }
     }
 
+    private static void Write(BinaryWriter to, object value)
+    {
+        if (to.BaseStream.Position + (value is string chars ? chars.Length : (value as byte[])?.Length ?? 0) > MaxBytes)
+        {
+            throw new CommandRejectedException(
+                $"The result exceeds {MaxBytes >> 20} MiB. Select fewer rows or columns, or use 'raftactors sqlite export'.");
+        }
+
+        WriteValue(to, value);
+    }
+
     private static object?[]? ReadRow(BinaryReader from, int columns)
     {
         object?[]? row = from.ReadBoolean() ? new object?[columns] : null;
         for (int i = 0; i < row?.Length; i++)
         {
-            row[i] = from.ReadByte() switch
-            {
-                1 => from.Read7BitEncodedInt64(),
-                2 => from.ReadDouble(),
-                3 => from.ReadString(),
-                4 => from.ReadBytes(from.Read7BitEncodedInt()),
-                _ => null,
-            };
+            row[i] = ReadValue(from, from.ReadByte());
         }
 
         return row;

@@ -12,7 +12,7 @@ namespace RaftActors.Sqlite.Sql;
 /// </summary>
 /// <param name="path">A file for what exceeds <paramref name="maxBufferBytes"/>, as a large migration may.</param>
 /// <param name="maxBufferBytes">How much it keeps in memory.</param>
-internal sealed class RedoLog(string path, int maxBufferBytes) : IDisposable
+internal sealed class RedoLog(string path, int maxBufferBytes) : IRedoLog, IDisposable
 {
     private const int MinBufferBytes = 16 << 10;
     private const int Null = 0;
@@ -74,7 +74,6 @@ internal sealed class RedoLog(string path, int maxBufferBytes) : IDisposable
         }
     }
 
-    /// <summary>Goes back to an earlier <see cref="Length"/>.</summary>
     public void Truncate(long length) => (Length, _spilled) = (length, Math.Min(_spilled, length));
 
     public void Clear()
@@ -106,17 +105,7 @@ internal sealed class RedoLog(string path, int maxBufferBytes) : IDisposable
         int used = (int)(Length - _spilled);
         if (bytes.Length > maxBufferBytes - used)
         {
-            if (_file is null)
-            {
-                // A crash leaves nothing: Windows deletes the file with its handle, and elsewhere it loses its name at once.
-                FileOptions options = OperatingSystem.IsWindows() ? FileOptions.DeleteOnClose : FileOptions.None;
-                _file = File.OpenHandle(path, FileMode.Create, FileAccess.ReadWrite, FileShare.None, options);
-                if (!OperatingSystem.IsWindows())
-                {
-                    File.Delete(path);
-                }
-            }
-
+            _file ??= ScratchFile.Create(path);
             RandomAccess.Write(_file, _buffer.AsSpan(0, used), _spilled);
             RandomAccess.Write(_file, bytes, Length);
             _spilled = Length += bytes.Length;

@@ -25,7 +25,7 @@ internal class Session : IDisposable
 
     /// <summary>The replicated time of the command that this thread is applying; null if there is none.</summary>
     [field: ThreadStatic]
-    public static DateTimeOffset? NowOfThread { get; private set; }
+    public static DateTimeOffset? NowOfThread { get; protected set; }
 
     public Database Database { get; }
 
@@ -47,6 +47,13 @@ internal class Session : IDisposable
     /// <summary>The query has taken too long for this connection, and has to <see cref="Move"/>.</summary>
     public bool IsMoving => _target is not null;
 
+    /// <summary>What <c>changes()</c> and <c>last_insert_rowid()</c> return next.</summary>
+    public (long Changes, long LastRowid) Counters
+    {
+        get => (Functions.State.Changes, Functions.State.LastRowid);
+        set => Functions.State = Functions.State with { Changes = value.Changes, LastRowid = value.LastRowid };
+    }
+
     protected FailureLatch Failure { get; }
 
     protected CommandFunctions Functions { get; }
@@ -56,7 +63,7 @@ internal class Session : IDisposable
     protected List<IOpenReader> Readers { get; } = [];
 
     /// <summary>The replicated time; null outside of a command.</summary>
-    protected DateTimeOffset? Now { get; set => NowOfThread = field = value; }
+    protected DateTimeOffset? Now { get; set; }
 
     protected long MaxSteps { get; }
 
@@ -135,9 +142,12 @@ internal class Session : IDisposable
         }
 
         Statement statement = script.Statements[index];
-        statement.Admit(Phase);
+        statement.Admit(PhaseOf(statement));
         return statement;
     }
+
+    /// <summary>The phase whose rules a statement has to follow.</summary>
+    public virtual Phase PhaseOf(Statement statement) => Phase;
 
     /// <summary>The statement is bound, and about to run.</summary>
     public virtual void Start(Statement statement)

@@ -8,8 +8,8 @@ namespace RaftActors.Sqlite.Sql;
 
 /// <summary>Runs the application's SQL on the store's connection. Each statement and each command is atomic.</summary>
 /// <remarks>Short queries use it too, and so share the page cache; a second connection would lose its cache at every batch.</remarks>
-internal sealed class WriteSession(
-    Database db, Lock gate, ContentDigest digest, RedoLog redo, long maxSteps, FailureLatch failure, CancellationToken closing)
+internal class WriteSession(
+    Database db, Lock gate, ContentDigest digest, IRedoLog redo, long maxSteps, FailureLatch failure, CancellationToken closing)
     : Session(db, gate, maxSteps, failure, closing)
 {
     private readonly Savepoint _command = new(db, "command");
@@ -19,9 +19,8 @@ internal sealed class WriteSession(
     private ContentDigest.Mark _start;
     private long _redoStart;
     private ulong _firstSeed;
-    private int _thread;
+    private int? _thread;
     private bool _hasWritten;
-    private bool _ignoresForeignKeys;
     private bool _hasSuspendedForeignKeys;
     private bool _hasChangedPlans;
 
@@ -35,6 +34,9 @@ internal sealed class WriteSession(
     /// <summary>The last command or raise has drawn a random number.</summary>
     public bool HasUsedRandomness { get; private set; }
 
+    /// <summary>The application has turned foreign keys off, and not on again.</summary>
+    public bool IgnoresForeignKeys { get; private set; }
+
     protected override long ProducedBytes => base.ProducedBytes + digest.AddedBytes;
 
     /// <summary>An error that other members may not meet at the same point, so that no result may depend on it.</summary>
@@ -44,7 +46,7 @@ internal sealed class WriteSession(
     {
         EndUnitOfWork();
         CloseReaders();
-        (Phase, Now, _thread, _hasWritten) = (phase, now, Environment.CurrentManagedThreadId, false);
+        (Phase, Now, NowOfThread, _thread, _hasWritten) = (phase, now, now, Environment.CurrentManagedThreadId, false);
         (_indexError, _isFatalErrorUncaught, _hasChangedPlans) = (null, false, false);
         (_start, _redoStart) = (digest.MarkCommand(), redo.Length);
         Functions.BeginCommand(id, now);
@@ -62,7 +64,7 @@ internal sealed class WriteSession(
         EndUnitOfWork();
         Exception? fatal = FatalError ?? unfinished;
         HasUsedRandomness = Functions.Seed != _firstSeed;
-        (Phase, Now, Interruption) = (Phase.Reading, null, null);
+        (Phase, Now, NowOfThread, Interruption) = (Phase.Reading, null, null, null);
         object? orphans = isRaise ? EndVersionRaise(keepChanges && fatal is null) : null;
         if (!keepChanges || fatal is not null || orphans is not null)
         {
@@ -139,6 +141,24 @@ internal sealed class WriteSession(
         Run(_nested.Release);
     }
 
+    /// <summary>The rest of the command runs under the rules of a version raise: it may change the schema, and has no step limit.</summary>
+    public void AllowSchemaChanges() => Phase = Phase.VersionRaise;
+
+    /// <summary>Gives the next statement the time, the random numbers and the settings that it had in a <see cref="Clients.Draft"/>.</summary>
+    public void Adopt(in StatementContext context)
+    {
+        (Now, Functions.State) = (context.Now, context.Functions);
+        if (Phase == Phase.VersionRaise)
+        {
+            Configure(context.IgnoresForeignKeys, context.IsLegacyAlter);
+            _hasSuspendedForeignKeys |= context.IgnoresForeignKeys;
+        }
+    }
+
+    /// <summary>The name of a table that violates a foreign key because those were turned off; null if there is none.</summary>
+    public object? FindOrphans() =>
+        _hasSuspendedForeignKeys && Database.Query("SELECT \"table\" FROM pragma_foreign_key_check LIMIT 1") is [[var table]] ? table : null;
+
     /// <summary>A random GUID that all members of that stream compute alike.</summary>
     public Guid NewGuid(StreamId stream) => Functions.NewGuid(stream);
 
@@ -147,7 +167,7 @@ internal sealed class WriteSession(
 
     public override void CheckAccess()
     {
-        if (Phase != Phase.Reading && _thread != Environment.CurrentManagedThreadId)
+        if (Phase != Phase.Reading && _thread is { } thread && thread != Environment.CurrentManagedThreadId)
         {
             throw new InvalidOperationException(
                 "The connection was used from another thread while a command is applied. Use it only within Apply and queries.");
@@ -161,7 +181,7 @@ internal sealed class WriteSession(
         base.Start(statement);
         if (statement.SetsForeignKeys is { } isOn)
         {
-            _hasSuspendedForeignKeys |= _ignoresForeignKeys = !isOn;
+            _hasSuspendedForeignKeys |= IgnoresForeignKeys = !isOn;
             Database.EnforceForeignKeys(isOn);
         }
     }
@@ -187,7 +207,7 @@ internal sealed class WriteSession(
         {
             bool isLegacyAlter = statement.ChangesSchema && Database.Number("PRAGMA legacy_alter_table") != 0;
             bool reloads = statement.ChangesPlans && _hasChangedPlans;
-            StatementContext context = new(Now.GetValueOrDefault(), Functions.State, _ignoresForeignKeys, isLegacyAlter, reloads);
+            StatementContext context = new(Now.GetValueOrDefault(), Functions.State, IgnoresForeignKeys, isLegacyAlter, reloads);
             rows = null;
             while (Read(statement) is { } row)
             {
@@ -330,7 +350,7 @@ internal sealed class WriteSession(
     {
         Database.Execute(isLegacyAlter ? "PRAGMA legacy_alter_table = ON" : "PRAGMA legacy_alter_table = OFF");
         Database.EnforceForeignKeys(!ignoresForeignKeys);
-        _ignoresForeignKeys = ignoresForeignKeys;
+        IgnoresForeignKeys = ignoresForeignKeys;
     }
 
     private void Complete(int changes, bool reloads, bool hasAnalyzed)
@@ -363,14 +383,9 @@ internal sealed class WriteSession(
     {
         Cache.Clear();
         Configure(ignoresForeignKeys: false, isLegacyAlter: false);
-        bool mustCheck = keepChanges && _hasSuspendedForeignKeys;
+        object? orphans = keepChanges ? FindOrphans() : null;
         _hasSuspendedForeignKeys = false;
-        if (mustCheck && Database.Query("SELECT \"table\" FROM pragma_foreign_key_check LIMIT 1") is [[var table]])
-        {
-            return table;
-        }
-
-        return null;
+        return orphans;
     }
 
     private void Run(nint own)

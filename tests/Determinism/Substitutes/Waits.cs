@@ -25,6 +25,9 @@ public static class Waits
 
     public static bool Wait(Task task, TimeSpan timeout) => Until(() => task.IsCompleted, timeout) && task.Wait(0);
 
+    public static bool Wait(Task task, TimeSpan timeout, CancellationToken token) =>
+        Until(() => task.IsCompleted || token.IsCancellationRequested, timeout) && task.Wait(0, token);
+
     public static bool WaitAll(Task[] tasks, TimeSpan timeout) => Wait(Task.WhenAll(tasks), timeout);
 
     public static IAsyncEnumerable<Task<T>> WhenEach<T>(Task<T>[] tasks) => WhenEach(tasks.AsEnumerable());

@@ -37,6 +37,12 @@ internal sealed class StreamLink : StreamContext
     /// <summary>That of the newest instance of the state machine.</summary>
     public CallbackWatch? Calls { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
 
+    /// <summary>The newest instance of a state machine on disk, for clients that read its store themselves.</summary>
+    public IStateOnDisk? OnDisk { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
+
+    /// <summary>Why such a client makes the member degraded; null if none does.</summary>
+    public string? ClientWarning { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
+
     /// <summary>The call that the state machine is in; null while it is idle. Thread-safe.</summary>
     public MachineCall? CurrentCall => Calls?.Call;
 }

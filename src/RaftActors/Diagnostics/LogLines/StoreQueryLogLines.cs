@@ -9,4 +9,10 @@ internal static class StoreQueryLogLines
         log.Event(950).Warning(
             "Stream {Stream} node {Node} has delayed commands for the slow query {Query}. It cannot run beside them, because {Reason}",
             stream, node, query, reason);
+
+    public static void AwaitsDatabase(ILoggingAdapter log, string database, string reason) =>
+        log.Event(951).Warning("The application is waiting for the database {Database}: {Reason}", database, reason);
+
+    public static void TransactionEnded(ILoggingAdapter log, string database, string context, string reason) =>
+        log.Event(952).Warning("A transaction of {Context} on the database {Database} was rolled back: {Reason}", context, database, reason);
 }

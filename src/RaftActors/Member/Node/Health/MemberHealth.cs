@@ -217,7 +217,8 @@ internal sealed class MemberHealth(INode node, Applying applying, DiskWatch disk
     private Finding? Stalled() => progress.WhyStalled is { } why ? (StreamHealth.Stalled, why) : null;
 
     private Finding? Degraded() =>
-        (applying.Migration?.Describe(node.Now) ?? Shortage() ?? node.Core.HealingStatus ?? progress.WhyDegraded ?? Warnings()) is { } why
+        (applying.Migration?.Describe(node.Now) ?? Shortage() ?? node.Core.HealingStatus ?? progress.WhyDegraded
+            ?? node.Link.ClientWarning ?? Warnings()) is { } why
             ? (StreamHealth.Degraded, why)
             : null;
 

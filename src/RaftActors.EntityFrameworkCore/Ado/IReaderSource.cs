@@ -1,0 +1,13 @@
+namespace RaftActors.EntityFrameworkCore.Ado;
+
+/// <summary>The view or the transaction whose rows a <see cref="ReplicatedReader"/> reads.</summary>
+internal interface IReaderSource
+{
+    /// <summary>What the application is told in place of an error of the SQL; null for that error itself.</summary>
+    Exception? Explain(Exception error);
+
+    /// <summary>A row or a statement has been finished.</summary>
+    void OnProgress();
+
+    void OnReaderClosed();
+}

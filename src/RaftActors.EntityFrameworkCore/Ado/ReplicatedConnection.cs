@@ -1,0 +1,218 @@
+using System.Data;
+using System.Data.Common;
+using System.Diagnostics.CodeAnalysis;
+using Microsoft.Data.Sqlite;
+using RaftActors.EntityFrameworkCore.Client;
+using RaftActors.EntityFrameworkCore.Writes;
+using RaftActors.Sqlite.Ado;
+using RaftActors.Sqlite.Sql;
+
+namespace RaftActors.EntityFrameworkCore.Ado;
+
+/// <summary>
+/// A context's connection to a <see cref="RaftDatabase"/>, for one caller at a time. Outside of a transaction, a text that only reads runs
+/// on this node's replica, and one that writes is a command.
+/// </summary>
+/// <param name="name">The database's name.</param>
+/// <param name="owner">The name of the context.</param>
+/// <param name="find">Called at the first use, so that a context which only builds its model needs no node.</param>
+/// <param name="timeout">The context's command timeout.</param>
+internal sealed class ReplicatedConnection(string name, string owner, Func<DatabaseSource> find, Func<int?> timeout) : DbConnection
+{
+    private readonly List<ReplicatedReader> _readers = [];
+    private DatabaseClient? _client;
+    private ReplicatedTransaction? _transaction;
+    private SharedView? _view;
+    private ConnectionState _state;
+
+    public string Owner => owner;
+
+    public bool IsInTransaction => _transaction is not null;
+
+    /// <summary>The next command does not run, but gets this: it has been sent already, as a step of a larger write.</summary>
+    public StepResult? NextResult { get; set; }
+
+    /// <inheritdoc cref="Session.Counters"/>
+    public (long Changes, long LastRowid) Counters { get; private set; }
+
+    /// <summary>It names no file. Setting it has no effect.</summary>
+    [AllowNull]
+    public override string ConnectionString { get => $"Raft Stream={name}"; set => _ = value; }
+
+    public override string Database => "main";
+
+    public override string DataSource => name;
+
+    public override string ServerVersion => "3";
+
+    public override ConnectionState State => _state;
+
+    public override void ChangeDatabase(string databaseName) => throw new NotSupportedException("A connection belongs to one stream.");
+
+    public override void Open() => ChangeState(ConnectionState.Open);
+
+    public override void Close()
+    {
+        _transaction?.Rollback();
+        while (_readers is [.., var last])
+        {
+            last.Discard();
+        }
+
+        ChangeState(ConnectionState.Closed);
+    }
+
+    public Call BeginCall(bool isAsync, CancellationToken token = default) => Call.Begin(isAsync, timeout(), token);
+
+    /// <inheritdoc cref="WriteLock.MigrateAsync"/>
+    /// <param name="call">The call that waits.</param>
+    /// <param name="isNeeded">Asked first, so that a node whose database is up to date starts without a write.</param>
+    /// <param name="work">The work.</param>
+    public async ValueTask<bool> MigrateAsync(Call call, Func<ValueTask<bool>> isNeeded, Func<ValueTask<bool>> work)
+    {
+        _client = await find().ConnectAsync(call, isMigration: true).ConfigureAwait(false);
+        return IsInTransaction ? await work().ConfigureAwait(false)
+            : await isNeeded().ConfigureAwait(false) && await WriteLock.MigrateAsync(_client, owner, call, work).ConfigureAwait(false);
+    }
+
+    public async ValueTask<ReplicatedReader> ExecuteAsync(string sql, StateParameters parameters, bool closesConnection, Call call)
+    {
+        CheckOpen();
+        call.Token.ThrowIfCancellationRequested();
+        (StepResult? sent, NextResult) = (NextResult, null);
+        ReplicatedReader reader;
+        try
+        {
+            reader = sent is not null ? ReaderOf(sent)
+                : _transaction is { } transaction ? new(transaction.Execute(SqlText.Of(sql), parameters), transaction)
+                : await ExecuteAloneAsync(SqlText.Of(sql), parameters, call).ConfigureAwait(false);
+        }
+        catch (SqliteException e) when (e.Message == StatementRules.OwnTransaction)
+        {
+            throw Rejections.Refusal("Begin and end a transaction with BeginTransaction, Commit and Rollback. A savepoint needs one.");
+        }
+
+        _readers.Add(reader);
+        reader.OnClosed = closed =>
+        {
+            _readers.Remove(closed);
+            if (closesConnection)
+            {
+                Close();
+            }
+        };
+        return reader;
+    }
+
+    /// <summary>Sends steps as one command.</summary>
+    public async ValueTask<Outcome> WriteAsync(Step[] steps, Call call)
+    {
+        (DatabaseClient client, call) = await ConnectAsync(call).ConfigureAwait(false);
+
+        // Later reads must see it, even if its outcome is unknown.
+        _view = null;
+        Outcome outcome = await client.WriteAsync(new(steps) { Counters = Counters }, call).ConfigureAwait(false);
+        OnWritten(outcome);
+        return outcome;
+    }
+
+    public void OnWritten(Outcome outcome) => Counters = outcome.Verdict == Verdict.Done ? outcome.Counters : Counters;
+
+    public void OnTransactionEnded() => (_transaction, _view) = (null, null);
+
+    protected override DbCommand CreateDbCommand() => new ReplicatedCommand { Connection = this, CommandTimeout = timeout() ?? Call.DefaultSeconds };
+
+    protected override DbTransaction BeginDbTransaction(IsolationLevel isolationLevel) => Call.ResultOf(BeginAsync(BeginCall(isAsync: false)));
+
+    protected override async ValueTask<DbTransaction> BeginDbTransactionAsync(IsolationLevel isolationLevel, CancellationToken cancellationToken) =>
+        await BeginAsync(BeginCall(isAsync: true, cancellationToken)).ConfigureAwait(false);
+
+    protected override void Dispose(bool disposing)
+    {
+        if (disposing)
+        {
+            Close();
+        }
+
+        base.Dispose(disposing);
+    }
+
+    private static ReplicatedReader ReaderOf(StepResult result) => new(new ResultReader(result.Checked()));
+
+    private async ValueTask<(DatabaseClient Client, Call Call)> ConnectAsync(Call call) => _client is not null
+        ? (_client, call)
+        : (_client = await find().ConnectAsync(call, isMigration: false).ConfigureAwait(false), call.Restart(call.Limit));
+
+    private async ValueTask<ReplicatedTransaction> BeginAsync(Call call)
+    {
+        CheckOpen();
+        if (IsInTransaction)
+        {
+            throw new InvalidOperationException("The connection is in a transaction already. Use a savepoint.");
+        }
+
+        (DatabaseClient client, call) = await ConnectAsync(call).ConfigureAwait(false);
+        return _transaction = await ReplicatedTransaction.BeginAsync(this, client, call).ConfigureAwait(false);
+    }
+
+    private async ValueTask<ReplicatedReader> ExecuteAloneAsync(SqlText text, StateParameters parameters, Call call)
+    {
+        (DatabaseClient client, call) = await ConnectAsync(call).ConfigureAwait(false);
+        try
+        {
+            if (!text.IsWrite)
+            {
+                _view = _view is { IsOpen: true } ? _view : new(await client.OpenViewAsync(call).ConfigureAwait(false));
+                if (_view.TryRead(text.Sql, parameters, Counters, call.Token) is { } reader)
+                {
+                    return reader;
+                }
+            }
+
+            DbParameter[] all = [.. parameters.Cast<DbParameter>()];
+            Step step = new(text.Sql, Array.ConvertAll(all, static p => p.ParameterName), Array.ConvertAll(all, SqlValues.ToStored));
+            return ReaderOf((await WriteAsync([step], call).ConfigureAwait(false)).Results[0]);
+        }
+        catch (SqliteException e) when (e.Message == StatementRules.OnlyInVersionRaise)
+        {
+            return await ChangeSchemaAsync(text, parameters, call).ConfigureAwait(false);
+        }
+    }
+
+    private async ValueTask<ReplicatedReader> ChangeSchemaAsync(SqlText text, StateParameters parameters, Call call)
+    {
+        // Foreign keys are on already, and applications say so whenever they open a connection.
+        if (text.Sql.Replace(" ", "", StringComparison.Ordinal).Trim().TrimEnd(';').ToUpperInvariant()
+            is "PRAGMAFOREIGN_KEYS=ON" or "PRAGMAFOREIGN_KEYS=1")
+        {
+            return ReaderOf(new(-1, []));
+        }
+
+        using ReplicatedTransaction transaction = await BeginAsync(call).ConfigureAwait(false);
+        StepResult result = StepResult.Of(new ReplicatedReader(transaction.Execute(text, parameters), transaction));
+        if (transaction.IgnoresForeignKeys)
+        {
+            throw Rejections.Refusal("Foreign keys can be turned off only within a transaction, and are checked when that commits.");
+        }
+
+        await transaction.CommitAsync(call).ConfigureAwait(false);
+        return ReaderOf(result);
+    }
+
+    private void CheckOpen()
+    {
+        if (_state != ConnectionState.Open)
+        {
+            throw new InvalidOperationException("The connection is not open.");
+        }
+    }
+
+    private void ChangeState(ConnectionState state)
+    {
+        (ConnectionState before, _state) = (_state, state);
+        if (before != state)
+        {
+            OnStateChange(new StateChangeEventArgs(before, state));
+        }
+    }
+}

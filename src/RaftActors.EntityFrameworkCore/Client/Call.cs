@@ -1,0 +1,75 @@
+using System.Diagnostics;
+
+namespace RaftActors.EntityFrameworkCore.Client;
+
+/// <summary>
+/// How one call of the application waits. ADO.NET has each method in a blocking and an asynchronous form, and both run the same code: in
+/// the first, every await finds its task completed. That form needs no other thread of the pool, which such callers may have exhausted.
+/// </summary>
+/// <param name="IsAsync">False if it blocks its thread.</param>
+/// <param name="Limit">How long it may wait in all.</param>
+/// <param name="Token">Ends its waits.</param>
+internal readonly record struct Call(bool IsAsync, TimeSpan Limit, CancellationToken Token)
+{
+    public const int DefaultSeconds = 30;
+
+    /// <summary>The most that a request can carry: over three weeks.</summary>
+    public static readonly TimeSpan Unlimited = TimeSpan.FromMilliseconds(int.MaxValue);
+
+    private static readonly TimeSpan Moment = TimeSpan.FromMilliseconds(1);
+    private static readonly Task Never = new TaskCompletionSource().Task;
+
+    private readonly long _start = Stopwatch.GetTimestamp();
+
+    public TimeSpan Elapsed => Stopwatch.GetElapsedTime(_start);
+
+    public bool IsOver => Elapsed >= Limit;
+
+    /// <summary>Always positive.</summary>
+    public TimeSpan Left => Limit - Elapsed is var left && left > Moment ? left : Moment;
+
+    /// <param name="isAsync">False if it blocks its thread.</param>
+    /// <param name="seconds">A command's timeout: null for the default, and 0 for none.</param>
+    /// <param name="token">Ends its waits.</param>
+    public static Call Begin(bool isAsync, int? seconds, CancellationToken token = default) =>
+        new(isAsync, seconds is 0 or > int.MaxValue / 1000 ? Unlimited : TimeSpan.FromSeconds(seconds ?? DefaultSeconds), token);
+
+    /// <summary>The result of a blocking call.</summary>
+    public static T ResultOf<T>(ValueTask<T> call) => call.IsCompleted ? call.Result : call.AsTask().GetAwaiter().GetResult();
+
+    /// <summary>The same call with a time of its own.</summary>
+    public Call Restart(TimeSpan limit) => new(IsAsync, limit < Unlimited ? limit : Unlimited, Token);
+
+    /// <summary>Waits for a task that ends by itself, whatever the token says.</summary>
+    public ValueTask<T> AwaitAsync<T>(Task<T> task) => IsAsync ? new(task) : new(task.GetAwaiter().GetResult());
+
+    /// <summary>True if the task has completed within that time, in whatever way.</summary>
+    public async ValueTask<bool> WaitAsync(Task task, TimeSpan limit)
+    {
+        if (!task.IsCompleted && IsAsync)
+        {
+            await task.WaitAsync(limit, TimeProvider.System, Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+        else if (!task.IsCompleted)
+        {
+            Block(task, limit);
+        }
+
+        Token.ThrowIfCancellationRequested();
+        return task.IsCompleted;
+    }
+
+    public ValueTask<bool> PauseAsync(TimeSpan time) => WaitAsync(Never, time);
+
+    private void Block(Task task, TimeSpan limit)
+    {
+        try
+        {
+            task.Wait(limit, Token);
+        }
+        catch (AggregateException)
+        {
+            // The caller finds it in the task.
+        }
+    }
+}

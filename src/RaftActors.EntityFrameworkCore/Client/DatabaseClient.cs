@@ -1,0 +1,183 @@
+using Akka.Actor;
+using Akka.Event;
+using RaftActors.EntityFrameworkCore.Writes;
+using RaftActors.Internal.Client.Codecs;
+using RaftActors.Internal.Client.Requests;
+using RaftActors.Protocol;
+using RaftActors.Sqlite.Clients;
+
+namespace RaftActors.EntityFrameworkCore.Client;
+
+/// <summary>What all contexts of a process share of one database: its member's views, and the way to its log. Thread-safe.</summary>
+internal sealed class DatabaseClient(RaftStream stream, ActorSystem system)
+{
+    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(20);
+
+    private readonly ObjectCodec _codec = new((ExtendedActorSystem)system);
+
+    public string Name => NameOf(stream);
+
+    public StreamLink Link => stream.Link;
+
+    public ILoggingAdapter Log { get; } = Logging.GetLogger(system, typeof(DatabaseClient));
+
+    /// <summary>Only one transaction of a node is in the replicated queue, so a node that dies delays the others once.</summary>
+    public FifoGate Transactions { get; } = new();
+
+    /// <summary>A read has shown that the stream is a database.</summary>
+    public bool HasAnswered { get; private set; }
+
+    /// <summary>That of the member's newest instance. It may lag behind the leader's.</summary>
+    public StoredQueue Queue => Machine!.Queue;
+
+    private RaftDatabase? Machine => Link.OnDisk as RaftDatabase;
+
+    public static string NameOf(RaftStream stream) => stream.Definition.Name ?? stream.Id.ToString();
+
+    /// <summary>A state that has every write which was acknowledged before this call, on any node.</summary>
+    /// <exception cref="QueryFailedException">This member cannot serve reads now.</exception>
+    public async ValueTask<ClientView> OpenViewAsync(Call call)
+    {
+        while (true)
+        {
+            // If these are still open after the barrier, it is their store that has passed it.
+            ClientViews? views = Machine?.Queue.Views;
+            ReadFailed? failed = await BarrierAsync(call).ConfigureAwait(false) as ReadFailed;
+            if (failed is null && Machine is null)
+            {
+                throw new InvalidOperationException(
+                    $"The stream {Name} is no database for UseRaft. Declare it with WithRaftStream<RaftDatabase>(\"{Name}\").");
+            }
+
+            if (failed is null && views?.TryRent() is { } view)
+            {
+                HasAnswered = true;
+                return view;
+            }
+
+            // A member that restarts refuses at once.
+            if (call.IsOver || (failed is not null && (!failed.CanRetry || call.Elapsed > Link.Settings.ElectionTimeoutMax)))
+            {
+                throw failed is null ? Failures.ReadEnded("this node's member is replacing its state") : new QueryFailedException(failed);
+            }
+
+            await call.PauseAsync(Pause).ConfigureAwait(false);
+        }
+    }
+
+    /// <summary>Sends a write outside of a transaction, again after each transaction that has blocked it.</summary>
+    /// <returns>An outcome that is not <see cref="Verdict.Blocked"/>.</returns>
+    public async ValueTask<Outcome> WriteAsync(WriteRequest write, Call call)
+    {
+        if (WriteLock.OfMigration(this) is { } held)
+        {
+            using FifoGate.Pass pass = await held.Inner.EnterAsync(call).ConfigureAwait(false);
+            return await held.WriteAsync(write with { KeepsLock = true }, call).ConfigureAwait(false);
+        }
+
+        Outcome outcome = await SendAsync(write, call).ConfigureAwait(false);
+        while (outcome.Verdict == Verdict.Blocked)
+        {
+            await WaitForTurnAsync(Turn.Shared, outcome.Version, call).ConfigureAwait(false);
+            outcome = await SendAsync(write with { HasWaited = true }, call).ConfigureAwait(false);
+        }
+
+        return outcome;
+    }
+
+    /// <summary>Once the request is sent, the token no longer counts: a cancelled write is always one that was not applied.</summary>
+    /// <exception cref="ProposalFailedException">It is certainly not applied.</exception>
+    /// <exception cref="DbOutcomeUnknownException">A write may be applied.</exception>
+    public async ValueTask<Outcome> SendAsync(Request request, Call call)
+    {
+        call.Token.ThrowIfCancellationRequested();
+
+        // Waiting for its turn may have used the call's time, and a write with too little would end with an unknown outcome.
+        ProposalAnswer answer = await call.AwaitAsync(Propose(request, call.Limit)).ConfigureAwait(false);
+        try
+        {
+            Outcome outcome = Outcome.Decode(TypedAnswers.ResultOf<byte[]>(_codec, answer));
+            if (request is WriteRequest && outcome.Verdict == Verdict.Done)
+            {
+                _ = SentCommands.Note(Task.FromResult(true));
+            }
+
+            return outcome;
+        }
+        catch (CommandRejectedException e) when (Outcome.In(e) is { } failed)
+        {
+            return failed;
+        }
+        catch (Exception e) when (e is ProposalFailedException { IsCertainlyNotApplied: false } or RaftSerializationException { IsApplied: true })
+        {
+            throw request is WriteRequest
+                ? new DbOutcomeUnknownException(e)
+                : new ProposalFailedException(new NotLeader(NodeId.None, null) { Reason = "the write lock could not be taken in time" });
+        }
+    }
+
+    /// <summary>Does not wait. If the request is lost, the next renewal or an eviction makes up for it.</summary>
+    public void Post(LockAction action, Turn turn) => _ = Propose(new LockRequest(action, turn), Link.Settings.ClientTimeout);
+
+    /// <summary>Waits until the ticket is the head of this member's queue, or has left it. It evicts a head that is silent.</summary>
+    /// <param name="ticket">The ticket.</param>
+    /// <param name="version">A version of the queue that has it.</param>
+    /// <param name="call">The call that waits.</param>
+    public async ValueTask WaitForTurnAsync(long ticket, long version, Call call)
+    {
+        (Turn Head, TimeSpan Since)? seen = null;
+        while (true)
+        {
+            StoredQueue.Publication published = Queue.Published;
+            (WriteQueue queue, Turn head) = (published.Queue, published.Queue.Head);
+            if (queue.Version >= version && (head.Ticket == ticket || !queue.Has(ticket)))
+            {
+                return;
+            }
+
+            if (seen?.Head != head || queue.Version < version)
+            {
+                seen = (head, call.Elapsed);
+            }
+            else if (call.Elapsed - seen.Value.Since >= WriteLock.PatienceWith(head, Link.Settings))
+            {
+                Post(LockAction.Evict, head);
+                seen = null;
+            }
+
+            if (call.IsOver)
+            {
+                throw Failures.Locked(call);
+            }
+
+            await call.WaitAsync(published.Replaced.Task, WriteLock.RenewalInterval(Link.Settings) / 2).ConfigureAwait(false);
+        }
+    }
+
+    // Unlike the methods of RaftStream, these requests never continue the application's code on a thread of consensus.
+    private Task<ProposalAnswer> Propose(Request request, TimeSpan limit)
+    {
+        byte[] bytes = request.Encode();
+        if (bytes.Length > Link.Settings.MaxEntrySize
+            || (bytes = _codec.EncodeCommand(bytes, Declared<byte[]>.Shape)).Length > Link.Settings.MaxEntrySize)
+        {
+            throw Failures.TooLarge(bytes.Length, Link.Settings.MaxEntrySize);
+        }
+
+        LocalProposal proposal = new(bytes, ProposeOptions.Default) { Deadline = stream.Clock.Now + limit };
+        Link.Gate.Submit(proposal);
+        return proposal.Task;
+    }
+
+    private ValueTask<ReadAnswer> BarrierAsync(Call call)
+    {
+        call.Token.ThrowIfCancellationRequested();
+        LocalRead read = new(default, isBarrier: true, ReadConsistency.Linearizable)
+        {
+            Deadline = stream.Clock.Now + call.Left,
+            Cancellation = call.Token,
+        };
+        Link.Gate.Submit(read);
+        return call.AwaitAsync(read.Task.WaitAsync(call.Token));
+    }
+}

@@ -1,0 +1,183 @@
+using System.Diagnostics;
+using RaftActors.Configuration;
+using RaftActors.EntityFrameworkCore.Writes;
+using RaftActors.Internal.Diagnostics.LogLines;
+
+namespace RaftActors.EntityFrameworkCore.Client;
+
+/// <summary>
+/// This node's hold on the database's write lock, for a transaction or a migration. It is renewed in the background. Safety does not depend
+/// on that: a write with its ticket is refused once the ticket has been evicted.
+/// </summary>
+internal sealed class WriteLock : IDisposable
+{
+    private static readonly AsyncLocal<WriteLock?> Migrating = new();
+    private static readonly TimeSpan WarnAfter = TimeSpan.FromSeconds(10);
+
+    // Less than the default timeout of those who wait, so that only the idle transaction fails.
+    private static readonly TimeSpan MaxIdle = TimeSpan.FromSeconds(20);
+
+    private readonly DatabaseClient _client;
+    private readonly FifoGate.Pass _pass;
+    private readonly string _owner;
+    private readonly long _ticket = Random.Shared.NextInt64(1, long.MaxValue);
+    private long _usedAt;
+    private volatile bool _isMigration;
+    private volatile string? _whyLost;
+    private int _hasLeft;
+
+    private WriteLock(DatabaseClient client, FifoGate.Pass pass, string owner) => (_client, _pass, _owner) = (client, pass, owner);
+
+    /// <summary>The transactions and writes within a migration take turns here, as they would on one file.</summary>
+    public FifoGate Inner { get; } = new();
+
+    /// <summary>Gets the reason, on any thread.</summary>
+    public Action<string>? OnLost { get; set; }
+
+    /// <summary>Null unless it is known to be lost.</summary>
+    public string? WhyLost => _whyLost;
+
+    public static TimeSpan RenewalInterval(StreamSettings settings) => settings.ElectionTimeoutMax / 8;
+
+    /// <summary>How long a head may be silent. A live transaction is, during an election. The shared turn loses nothing but its place.</summary>
+    public static TimeSpan PatienceWith(Turn head, StreamSettings settings) =>
+        head.Ticket == Turn.Shared ? RenewalInterval(settings) / 2 : settings.ElectionTimeoutMax * 1.5;
+
+    /// <summary>The lock of the migration within which this code runs, such as its seeding through another context; otherwise null.</summary>
+    public static WriteLock? OfMigration(DatabaseClient client) =>
+        Migrating.Value is { _isMigration: true } held && held._client == client ? held : null;
+
+    /// <summary>Runs work that no other writer may interleave with, however long it takes. Its transactions commit one by one.</summary>
+    public static async ValueTask<T> MigrateAsync<T>(DatabaseClient client, string owner, Call call, Func<ValueTask<T>> work)
+    {
+        if (OfMigration(client) is not null)
+        {
+            return await work().ConfigureAwait(false);
+        }
+
+        using WriteLock held = await AcquireAsync(client, owner, call.Restart(Call.Unlimited)).ConfigureAwait(false);
+        (held._isMigration, Migrating.Value) = (true, held);
+        return await work().ConfigureAwait(false);
+    }
+
+    /// <param name="client">The database.</param>
+    /// <param name="owner">The name of the context, for health and the log.</param>
+    /// <param name="call">The call that waits.</param>
+    public static async ValueTask<WriteLock> AcquireAsync(DatabaseClient client, string owner, Call call)
+    {
+        WriteLock held = new(client, await client.Transactions.EnterAsync(call).ConfigureAwait(false), owner);
+        try
+        {
+            while (true)
+            {
+                Outcome joined = await client.SendAsync(new LockRequest(LockAction.Join, new(held._ticket)), call).ConfigureAwait(false);
+                if (joined.Verdict == Verdict.Blocked)
+                {
+                    await client.WaitForTurnAsync(held._ticket, joined.Version, call).ConfigureAwait(false);
+                }
+
+                // Otherwise it was evicted before it noticed its turn.
+                if (joined.Verdict == Verdict.Done || client.Queue.Published.Queue.Head.Ticket == held._ticket)
+                {
+                    held.NoteUse();
+                    _ = held.KeepAsync(joined.Version);
+                    return held;
+                }
+            }
+        }
+        catch
+        {
+            held.Dispose();
+            throw;
+        }
+    }
+
+    public void NoteUse() => Volatile.Write(ref _usedAt, Stopwatch.GetTimestamp());
+
+    /// <exception cref="Microsoft.Data.Sqlite.SqliteException">The lock is lost, and nothing was written.</exception>
+    public async ValueTask<Outcome> WriteAsync(WriteRequest write, Call call)
+    {
+        // From here on the commit ends the hold, and its outcome alone says whether that was lost before.
+        if (!write.KeepsLock)
+        {
+            OnLost = null;
+        }
+
+        Outcome outcome = await _client.SendAsync(write with { Ticket = _ticket }, call).ConfigureAwait(false);
+        if (outcome.Verdict == Verdict.Done && !write.KeepsLock)
+        {
+            Volatile.Write(ref _hasLeft, 1);
+        }
+
+        return outcome.Verdict == Verdict.Blocked ? throw Failures.LockLost(_whyLost) : outcome;
+    }
+
+    public void Dispose()
+    {
+        _isMigration = false;
+        Leave();
+    }
+
+    private void Leave()
+    {
+        if (Interlocked.Exchange(ref _hasLeft, 1) == 0)
+        {
+            _client.Post(LockAction.Leave, new(_ticket));
+        }
+
+        _pass.Dispose();
+    }
+
+    private async Task KeepAsync(long version)
+    {
+        Call keeping = new(IsAsync: true, Call.Unlimited, CancellationToken.None);
+        TimeSpan aloneUntil = TimeSpan.Zero;
+        string? warning = null;
+        while (!await keeping.WaitAsync(_pass.Ended, RenewalInterval(_client.Link.Settings)).ConfigureAwait(false))
+        {
+            WriteQueue queue = _client.Queue.Published.Queue;
+            aloneUntil = queue.Turns.Length > 1 || _pass.HasFollowers ? aloneUntil : keeping.Elapsed;
+            TimeSpan waited = keeping.Elapsed - aloneUntil;
+            bool isIdle = !_isMigration && Stopwatch.GetElapsedTime(Volatile.Read(ref _usedAt)) > MaxIdle;
+            if (_client.Link.Gate is { Ended: true } or { Finished.IsCancellationRequested: true })
+            {
+                Lose("this node's member has stopped");
+            }
+            else if (queue.Version >= version && !queue.Has(_ticket))
+            {
+                Lose("its node was silent for too long, or an operator has changed the data");
+            }
+            else if (isIdle && waited > MaxIdle)
+            {
+                Lose($"it has held up other writers for {MaxIdle.TotalSeconds} s without finishing a statement. Keep transactions short");
+            }
+            else if (!isIdle || waited > TimeSpan.Zero)
+            {
+                _client.Post(LockAction.Renew, new(_ticket));
+            }
+
+            if (warning is null && waited > WarnAfter)
+            {
+                string what = _isMigration ? "migration" : "transaction";
+                _client.Link.ClientWarning = warning = $"a {what} of {_owner} on this node has held up all other writers for over 10 s";
+            }
+        }
+
+        if (warning is not null)
+        {
+            _client.Link.ClientWarning = null;
+        }
+    }
+
+    private void Lose(string why)
+    {
+        _whyLost = why;
+        if (OnLost is { } onLost)
+        {
+            StoreQueryLogLines.TransactionEnded(_client.Log, _client.Name, _owner, why);
+            onLost(why);
+        }
+
+        Leave();
+    }
+}

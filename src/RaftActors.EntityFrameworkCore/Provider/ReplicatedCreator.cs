@@ -1,0 +1,91 @@
+using Microsoft.EntityFrameworkCore.Storage;
+using RaftActors.EntityFrameworkCore.Ado;
+using RaftActors.EntityFrameworkCore.Client;
+using RaftActors.EntityFrameworkCore.Services;
+
+namespace RaftActors.EntityFrameworkCore.Provider;
+
+/// <summary><c>EnsureCreated</c>, <c>EnsureDeleted</c> and <c>CanConnect</c>. The database always exists; deleting it drops its tables.</summary>
+internal sealed class ReplicatedCreator(RelationalDatabaseCreatorDependencies dependencies) : RelationalDatabaseCreator(dependencies)
+{
+    // Returns a script. Virtual tables come first, because they drop the tables of their indexes.
+    private const string Drops = $"""
+        SELECT 'PRAGMA foreign_keys = OFF;' || coalesce(group_concat(statement, ''), '') || 'PRAGMA foreign_keys = ON' FROM (
+            SELECT format('DROP %s IF EXISTS "%w";', type, name) AS statement {StateDatabaseCreator.OwnObjects}
+            AND type IN ('table', 'view') ORDER BY sql NOT LIKE 'CREATE VIRTUAL%')
+        """;
+
+    public override bool Exists() => true;
+
+    public override void Create()
+    {
+    }
+
+    public override bool CanConnect() => Call.ResultOf(CanConnectAsync(isAsync: false, default));
+
+    public override Task<bool> CanConnectAsync(CancellationToken cancellationToken = default) =>
+        CanConnectAsync(isAsync: true, cancellationToken).AsTask();
+
+    public override bool HasTables() => Call.ResultOf(HasTablesAsync(isAsync: false, default));
+
+    public override Task<bool> HasTablesAsync(CancellationToken cancellationToken = default) =>
+        HasTablesAsync(isAsync: true, cancellationToken).AsTask();
+
+    public override bool EnsureCreated() => Call.ResultOf(CreateAsync(() => new(base.EnsureCreated()), isAsync: false, default));
+
+    public override Task<bool> EnsureCreatedAsync(CancellationToken cancellationToken = default) =>
+        CreateAsync(() => new(base.EnsureCreatedAsync(cancellationToken)), isAsync: true, cancellationToken).AsTask();
+
+    public override void Delete() => EnsureDeleted();
+
+    public override Task DeleteAsync(CancellationToken cancellationToken = default) => EnsureDeletedAsync(cancellationToken);
+
+    public override bool EnsureDeleted() => Call.ResultOf(DeleteAsync(isAsync: false, default));
+
+    public override Task<bool> EnsureDeletedAsync(CancellationToken cancellationToken = default) =>
+        DeleteAsync(isAsync: true, cancellationToken).AsTask();
+
+    private ValueTask<bool> CreateAsync(Func<ValueTask<bool>> create, bool isAsync, CancellationToken token) => MigrateAsync(
+        async () => ReplicatedExtension.HasSeeding(Dependencies.ContextOptions) || !await HasTablesAsync(isAsync, token).ConfigureAwait(false),
+        create,
+        isAsync,
+        token);
+
+    private ValueTask<bool> DeleteAsync(bool isAsync, CancellationToken token) => MigrateAsync(
+        () => HasTablesAsync(isAsync, token),
+        async () =>
+        {
+            await ScalarAsync((string)(await ScalarAsync(Drops, isAsync, token).ConfigureAwait(false))!, isAsync, token).ConfigureAwait(false);
+            return true;
+        },
+        isAsync,
+        token);
+
+    private ValueTask<bool> MigrateAsync(Func<ValueTask<bool>> isNeeded, Func<ValueTask<bool>> work, bool isAsync, CancellationToken token)
+    {
+        ReplicatedConnection connection = ReplicatedExtension.ConnectionOf(Dependencies.Connection);
+        return connection.MigrateAsync(connection.BeginCall(isAsync, token), isNeeded, work);
+    }
+
+    private async ValueTask<bool> CanConnectAsync(bool isAsync, CancellationToken token)
+    {
+        try
+        {
+            return await ScalarAsync("SELECT 1", isAsync, token).ConfigureAwait(false) is not null;
+        }
+        catch (RaftActorsException)
+        {
+            return false;
+        }
+    }
+
+    private async ValueTask<bool> HasTablesAsync(bool isAsync, CancellationToken token) =>
+        await ScalarAsync($"SELECT 1 {StateDatabaseCreator.OwnObjects} AND type = 'table'", isAsync, token).ConfigureAwait(false) is not null;
+
+    private async ValueTask<object?> ScalarAsync(string sql, bool isAsync, CancellationToken token)
+    {
+        IRelationalCommand command = Dependencies.CurrentContext.Context.GetService<IRawSqlCommandBuilder>().Build(sql);
+        RelationalCommandParameterObject on = new(Dependencies.Connection, null, null, Dependencies.CurrentContext.Context, Dependencies.CommandLogger);
+        return isAsync ? await command.ExecuteScalarAsync(on, token).ConfigureAwait(false) : command.ExecuteScalar(on);
+    }
+}

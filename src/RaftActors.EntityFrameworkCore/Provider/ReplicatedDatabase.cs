@@ -1,0 +1,149 @@
+using Microsoft.EntityFrameworkCore.Diagnostics;
+using Microsoft.EntityFrameworkCore.Storage;
+using Microsoft.EntityFrameworkCore.Update;
+using RaftActors.EntityFrameworkCore.Ado;
+using RaftActors.EntityFrameworkCore.Client;
+using RaftActors.EntityFrameworkCore.Writes;
+
+namespace RaftActors.EntityFrameworkCore.Provider;
+
+/// <summary>
+/// Sends a save as one command, which needs no lock, and then lets EF Core's batches consume the results. Where that would differ from
+/// EF Core's own way, the save takes that way, in a transaction.
+/// </summary>
+internal sealed class ReplicatedDatabase(
+    DatabaseDependencies dependencies,
+    RelationalDatabaseDependencies relational,
+    ICurrentDbContext current,
+    IDbContextOptions options,
+    IEnumerable<IInterceptor> injected) : RelationalDatabase(dependencies, relational)
+{
+    // The entries of the last save whose outcome is unknown. They still count as unsaved, and a retry would save them twice.
+    private (HashSet<IUpdateEntry> Entries, Exception Cause)? _undecided;
+
+    private IRelationalConnection Connection => RelationalDependencies.Connection;
+
+    private IUpdateAdapter Tracker => field ??= Dependencies.UpdateAdapterFactory.Create();
+
+    public override int SaveChanges(IList<IUpdateEntry> entries) => Call.ResultOf(SaveAsync(entries, isAsync: false, default));
+
+    public override Task<int> SaveChangesAsync(IList<IUpdateEntry> entries, CancellationToken cancellationToken = default) =>
+        SaveAsync(entries, isAsync: true, cancellationToken).AsTask();
+
+    private async ValueTask<int> SaveAsync(IList<IUpdateEntry> entries, bool isAsync, CancellationToken token)
+    {
+        if (_undecided is var (undecided, cause) && entries.Any(undecided.Contains))
+        {
+            throw new DbOutcomeUnknownException(new InvalidOperationException(
+                "This context has sent these changes before. Find out with a new context whether they were saved.", cause));
+        }
+
+        try
+        {
+            return await TrySendAsync(entries, Call.Begin(isAsync, Connection.CommandTimeout, token)).ConfigureAwait(false)
+                ?? (isAsync ? await base.SaveChangesAsync(entries, token).ConfigureAwait(false) : base.SaveChanges(entries));
+        }
+        catch (Exception e) when ((e as DbOutcomeUnknownException ?? (e as DbUpdateException)?.InnerException) is DbOutcomeUnknownException unknown)
+        {
+            _undecided = ([.. entries], unknown);
+            throw unknown;
+        }
+        catch (DbUpdateException e) when (e.InnerException is RaftActorsException reason)
+        {
+            throw new DbUpdateException(reason.Message, reason, e.Entries);
+        }
+    }
+
+    /// <summary>Null if nothing was sent, and the save has to take EF Core's own way.</summary>
+    private async ValueTask<int?> TrySendAsync(IList<IUpdateEntry> entries, Call call)
+    {
+        if (Connection is not { CurrentTransaction: null, DbConnection: ReplicatedConnection { IsInTransaction: false } link }
+            || current.Context.Database.AutoTransactionBehavior != AutoTransactionBehavior.WhenNeeded
+            || EarlyInterceptors.Contain(options.FindExtension<CoreOptionsExtension>()?.Interceptors) || EarlyInterceptors.Contain(injected))
+        {
+            return null;
+        }
+
+        List<ModificationCommandBatch> batches = [.. RelationalDependencies.BatchPreparer.BatchCommands(entries, Tracker)];
+        RelationalDependencies.BatchPreparer.ResetState();
+        if (batches.Count <= 1)
+        {
+            // Each command text is atomic by itself.
+            await (batches is [var only] ? ExecuteAsync(only, call) : default).ConfigureAwait(false);
+            return batches.Count;
+        }
+
+        if (TryPlan(batches) is not { } steps)
+        {
+            return null;
+        }
+
+        // Open throughout, so that an interceptor of the connection runs its own commands first.
+        _ = call.IsAsync ? await Connection.OpenAsync(call.Token).ConfigureAwait(false) : Connection.Open();
+        try
+        {
+            await SendAsync(link, batches, steps, call).ConfigureAwait(false);
+            return batches.Count;
+        }
+        catch (Exception e) when (e is RaftActorsException or System.Data.Common.DbException)
+        {
+            throw new DbUpdateException(e.Message, e, [.. entries]);
+        }
+        finally
+        {
+            link.NextResult = null;
+            _ = call.IsAsync ? await Connection.CloseAsync().ConfigureAwait(false) : Connection.Close();
+        }
+    }
+
+    private Step[]? TryPlan(List<ModificationCommandBatch> batches)
+    {
+        try
+        {
+            return SavePlan.TryCreate(batches, Tracker);
+        }
+        catch (Exception)
+        {
+            // A value converter has thrown. It does so again on EF Core's own way, and is reported as usual.
+            return null;
+        }
+    }
+
+    private async ValueTask SendAsync(ReplicatedConnection link, List<ModificationCommandBatch> batches, Step[] steps, Call call)
+    {
+        Outcome outcome;
+        while ((outcome = await link.WriteAsync(steps, call).ConfigureAwait(false)).Verdict == Verdict.Failed)
+        {
+            // Nothing is applied. EF Core throws the exception of the first failed step, unless an interceptor suppresses that.
+            for (int i = 0; i < outcome.Results.Length; i++)
+            {
+                if (steps[i].HasFailed(outcome.Results[i]))
+                {
+                    link.NextResult = outcome.Results[i];
+                    await ExecuteAsync(batches[i], call).ConfigureAwait(false);
+                    steps[i] = steps[i] with { ExpectsOneRow = false };
+                }
+            }
+        }
+
+        for (int i = 0; i < steps.Length; i++)
+        {
+            if (steps[i].ExpectsOneRow || batches[i].ModificationCommands[0].ColumnModifications.Any(static column => column.IsRead))
+            {
+                link.NextResult = outcome.Results[i];
+                await ExecuteAsync(batches[i], call with { Token = default }).ConfigureAwait(false);
+            }
+        }
+    }
+
+    private ValueTask ExecuteAsync(ModificationCommandBatch batch, Call call)
+    {
+        if (call.IsAsync)
+        {
+            return new(batch.ExecuteAsync(Connection, call.Token));
+        }
+
+        batch.Execute(Connection);
+        return default;
+    }
+}

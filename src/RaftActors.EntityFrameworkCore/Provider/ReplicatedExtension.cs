@@ -1,0 +1,57 @@
+using Microsoft.EntityFrameworkCore.Migrations;
+using Microsoft.EntityFrameworkCore.Storage;
+using Microsoft.EntityFrameworkCore.Update;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.DependencyInjection.Extensions;
+using RaftActors.EntityFrameworkCore.Ado;
+using RaftActors.EntityFrameworkCore.Client;
+using RaftActors.EntityFrameworkCore.Services;
+
+namespace RaftActors.EntityFrameworkCore.Provider;
+
+/// <summary>Gives a context a <see cref="ReplicatedConnection"/>, and replaces the services that assume a file or need many round trips.</summary>
+/// <param name="name">The database's name.</param>
+/// <param name="find">Gets the application's services, if the context knows them.</param>
+internal sealed class ReplicatedExtension(string name, Func<IServiceProvider?, DatabaseSource> find) : IDbContextOptionsExtension
+{
+    public DbContextOptionsExtensionInfo Info => field ??= new SharedInfo(this);
+
+    /// <summary>Whether <c>UseSeeding</c> or <c>UseAsyncSeeding</c> was called.</summary>
+    public static bool HasSeeding(IDbContextOptions options) =>
+        options.FindExtension<CoreOptionsExtension>() is { Seeder: not null } or { AsyncSeeder: not null };
+
+    public static ReplicatedConnection ConnectionOf(IRelationalConnection connection) => connection.DbConnection as ReplicatedConnection
+        ?? throw new InvalidOperationException("A context with UseRaft can only be given the connection of another such context.");
+
+    public void ApplyServices(IServiceCollection services)
+    {
+        services.Replace(ServiceDescriptor.Scoped<IDatabase, ReplicatedDatabase>());
+        services.Replace(ServiceDescriptor.Scoped<IModificationCommandBatchFactory, RowBatch.Factory>());
+        services.Replace(ServiceDescriptor.Scoped<IRelationalDatabaseCreator, ReplicatedCreator>());
+        services.Replace(ServiceDescriptor.Scoped<IHistoryRepository, StateHistory>());
+        services.Replace(ServiceDescriptor.Scoped<IMigrationCommandExecutor, AtomicMigrations>());
+        services.Decorate<IMigrator>(static (own, scope) => new ReplicatedMigrator(own, scope.GetRequiredService<ICurrentDbContext>().Context));
+
+        // Set here and not in the options, where a file that OnConfiguring names would replace it.
+        services.Decorate<IRelationalConnection>(static (relational, scope) =>
+        {
+            IDbContextOptions options = scope.GetRequiredService<IDbContextOptions>();
+            if (RelationalOptionsExtension.Extract(options).Connection is not ReplicatedConnection)
+            {
+                relational.SetDbConnection(options.FindExtension<ReplicatedExtension>()!.Connect(relational, options), contextOwnsConnection: true);
+            }
+
+            return relational;
+        });
+    }
+
+    public void Validate(IDbContextOptions options)
+    {
+    }
+
+    private ReplicatedConnection Connect(IRelationalConnection relational, IDbContextOptions options) => new(
+        name,
+        relational.Context.GetType().Name,
+        () => find(options.FindExtension<CoreOptionsExtension>()?.ApplicationServiceProvider),
+        () => relational.CommandTimeout);
+}

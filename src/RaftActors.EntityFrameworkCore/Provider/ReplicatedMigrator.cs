@@ -1,0 +1,45 @@
+using Microsoft.EntityFrameworkCore.Migrations;
+using Microsoft.EntityFrameworkCore.Storage;
+using RaftActors.EntityFrameworkCore.Ado;
+using RaftActors.EntityFrameworkCore.Client;
+
+namespace RaftActors.EntityFrameworkCore.Provider;
+
+/// <summary>Migrates under the write lock, so that each migration and the seeding run on one node at a time.</summary>
+internal sealed class ReplicatedMigrator(IMigrator migrator, DbContext context) : IMigrator
+{
+    public void Migrate(string? targetMigration = null) => Call.ResultOf(MigrateAsync(targetMigration, isAsync: false, default));
+
+    public Task MigrateAsync(string? targetMigration = null, CancellationToken cancellationToken = default) =>
+        MigrateAsync(targetMigration, isAsync: true, cancellationToken).AsTask();
+
+    public string GenerateScript(string? fromMigration = null, string? toMigration = null, MigrationsSqlGenerationOptions options = default) =>
+        migrator.GenerateScript(fromMigration, toMigration, options);
+
+    public bool HasPendingModelChanges() => migrator.HasPendingModelChanges();
+
+    private ValueTask<bool> MigrateAsync(string? target, bool isAsync, CancellationToken token)
+    {
+        ReplicatedConnection connection = ReplicatedExtension.ConnectionOf(context.GetService<IRelationalConnection>());
+        return connection.MigrateAsync(connection.BeginCall(isAsync, token), IsNeededAsync, RunAsync);
+
+        // EF Core decides what pending changes of the model mean.
+        async ValueTask<bool> IsNeededAsync() => target is not null || ReplicatedExtension.HasSeeding(context.GetService<IDbContextOptions>())
+            || (isAsync ? await context.Database.GetPendingMigrationsAsync(token).ConfigureAwait(false) : context.Database.GetPendingMigrations()).Any()
+            || HasPendingModelChanges();
+
+        async ValueTask<bool> RunAsync()
+        {
+            if (isAsync)
+            {
+                await migrator.MigrateAsync(target, token).ConfigureAwait(false);
+            }
+            else
+            {
+                migrator.Migrate(target);
+            }
+
+            return true;
+        }
+    }
+}

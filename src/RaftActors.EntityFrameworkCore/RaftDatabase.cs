@@ -1,0 +1,75 @@
+using RaftActors.EntityFrameworkCore.Writes;
+using RaftActors.Internal.Members.FsmCaller.Stores;
+using RaftActors.Sqlite;
+using RaftActors.Sqlite.Ado;
+using RaftActors.Sqlite.Sql;
+
+namespace RaftActors.EntityFrameworkCore;
+
+/// <summary>
+/// The state machine of a replicated database. Declare it with <c>WithRaftStream&lt;RaftDatabase&gt;(name)</c>, and connect contexts to it
+/// with <see cref="RaftDbContextOptionsExtensions"/>. It applies their writes as SQL, and runs none of the application's code.
+/// </summary>
+/// <remarks>Its commands are internal. Derive from it only to override <see cref="SqliteStateMachine.MaxCommandSteps"/>.</remarks>
+public class RaftDatabase : SqliteStateMachine, IStateMachine<byte[], object?>
+{
+    /// <summary>The version of its commands. The schema's version is in EF Core's history of migrations.</summary>
+    public sealed override int StateMachineVersion => 1;
+
+    internal StoredQueue Queue { get; } = new();
+
+    internal override IWriteBuffer WriteBuffer => Queue;
+
+    /// <summary>Does nothing: the application creates and migrates the schema.</summary>
+    /// <param name="previous">The version so far.</param>
+    /// <param name="current">The version afterwards.</param>
+    public sealed override void OnVersionRaised(int previous, int current)
+    {
+    }
+
+    /// <inheritdoc/>
+    object? IStateMachine<byte[], object?>.Apply(byte[] command) => (Request.Decode(command) switch
+    {
+        LockRequest request => Apply(request),
+        var write => Apply((WriteRequest)write),
+    }).Encode();
+
+    internal override void Check(IStateStore store) => Queue.Load((SqliteStore)store);
+
+    // An open transaction has read the state without this change.
+    internal override void OnOperatorChange() => Queue.Current = Queue.Current.Evict(Queue.Current.Head);
+
+    private Outcome Apply(LockRequest request)
+    {
+        WriteQueue queue = Queue.Current = request.Action switch
+        {
+            LockAction.Join => Queue.Current.Join(request.Turn.Ticket),
+            LockAction.Renew => Queue.Current.Renew(request.Turn.Ticket),
+            LockAction.Leave => Queue.Current.Leave(request.Turn.Ticket),
+            _ => Queue.Current.Evict(request.Turn),
+        };
+        return new(queue.Head.Ticket == request.Turn.Ticket ? Verdict.Done : Verdict.Blocked, queue.Version);
+    }
+
+    private Outcome Apply(WriteRequest write)
+    {
+        WriteQueue queue = Queue.Current;
+        if (queue.Head.Ticket != write.Ticket)
+        {
+            Queue.Current = write.Ticket == Turn.Shared ? queue.AddWaitingWrite() : queue;
+            return new(Verdict.Blocked, Queue.Current.Version);
+        }
+
+        Outcome outcome = write.RunOn((WriteSession)((StateConnection)Connection).Session!);
+        if (outcome.Verdict == Verdict.Failed)
+        {
+            // A rejection undoes the command. And members do not compare its text, which depends on their version of SQLite.
+            throw outcome.AsRejection();
+        }
+
+        Queue.Current = write.Ticket == Turn.Shared ? (write.HasWaited ? queue.RemoveWaitingWrite() : queue)
+            : write.KeepsLock ? queue.Renew(write.Ticket)
+            : queue.Leave(write.Ticket);
+        return outcome;
+    }
+}

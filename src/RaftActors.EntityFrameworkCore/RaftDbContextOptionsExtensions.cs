@@ -1,0 +1,58 @@
+using Akka.Actor;
+using Microsoft.EntityFrameworkCore.Diagnostics;
+using RaftActors.EntityFrameworkCore.Client;
+using RaftActors.EntityFrameworkCore.Provider;
+
+namespace RaftActors.EntityFrameworkCore;
+
+/// <summary>Connects an ordinary <see cref="DbContext"/> to a <see cref="RaftDatabase"/>, in place of <c>UseSqlite</c>.</summary>
+public static class RaftDbContextOptionsExtensions
+{
+    /// <summary>
+    /// The context reads this node's replica of the database, and its writes are replicated. If it is used before the host has started,
+    /// it starts the stream and waits for a majority of the nodes.
+    /// </summary>
+    /// <param name="options">The options of <c>AddDbContext</c>, <c>AddDbContextPool</c> or <c>AddDbContextFactory</c>.</param>
+    /// <param name="name">The name given to <c>WithRaftStream&lt;RaftDatabase&gt;</c>.</param>
+    /// <param name="sqlite">Sets further options, as for <c>UseSqlite</c>; null for none.</param>
+    public static DbContextOptionsBuilder UseRaft(
+        this DbContextOptionsBuilder options, string name, Action<SqliteDbContextOptionsBuilder>? sqlite = null)
+    {
+        ArgumentException.ThrowIfNullOrWhiteSpace(name);
+        return Use(options, new ReplicatedExtension(name, services => DatabaseSource.Find(services, name)), sqlite);
+    }
+
+    /// <inheritdoc cref="UseRaft(DbContextOptionsBuilder, string, Action{SqliteDbContextOptionsBuilder}?)"/>
+    /// <typeparam name="TContext">The context.</typeparam>
+    public static DbContextOptionsBuilder<TContext> UseRaft<TContext>(
+        this DbContextOptionsBuilder<TContext> options, string name, Action<SqliteDbContextOptionsBuilder>? sqlite = null)
+        where TContext : DbContext => (DbContextOptionsBuilder<TContext>)UseRaft((DbContextOptionsBuilder)options, name, sqlite);
+
+    /// <summary>The same for a stream that runs on this node already, such as one from HOCON or a catalog's local tenant.</summary>
+    /// <param name="options">The context's options.</param>
+    /// <param name="stream">A stream of a <see cref="RaftDatabase"/>.</param>
+    /// <param name="system">The actor system that it runs in.</param>
+    /// <param name="sqlite">Sets further options, as for <c>UseSqlite</c>; null for none.</param>
+    public static DbContextOptionsBuilder UseRaft(
+        this DbContextOptionsBuilder options, RaftStream stream, ActorSystem system, Action<SqliteDbContextOptionsBuilder>? sqlite = null)
+    {
+        ArgumentNullException.ThrowIfNull(stream);
+        ArgumentNullException.ThrowIfNull(system);
+        DatabaseSource source = DatabaseSource.Of(stream, system);
+        return Use(options, new ReplicatedExtension(DatabaseClient.NameOf(stream), _ => source), sqlite);
+    }
+
+    private static DbContextOptionsBuilder Use(
+        DbContextOptionsBuilder options, ReplicatedExtension extension, Action<SqliteDbContextOptionsBuilder>? sqlite)
+    {
+        ArgumentNullException.ThrowIfNull(options);
+        CoreOptionsExtension core = options.UseSqlite(sqlite).Options.GetExtension<CoreOptionsExtension>();
+        IDbContextOptionsBuilderInfrastructure builder = options;
+
+        // Here a migration is atomic even if it rebuilds a table.
+        builder.AddOrUpdateExtension(core.WithWarningsConfiguration(
+            core.WarningsConfiguration.TryWithExplicit(RelationalEventId.NonTransactionalMigrationOperationWarning, WarningBehavior.Ignore)));
+        builder.AddOrUpdateExtension(extension);
+        return options;
+    }
+}

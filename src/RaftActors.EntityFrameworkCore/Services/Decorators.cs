@@ -1,0 +1,18 @@
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.DependencyInjection.Extensions;
+
+namespace RaftActors.EntityFrameworkCore.Services;
+
+/// <summary>Wraps a service of EF Core whose own class is internal.</summary>
+internal static class Decorators
+{
+    public static void Decorate<T>(this IServiceCollection services, Func<T, IServiceProvider, T> wrap)
+        where T : class
+    {
+        ServiceDescriptor own = services.Last(static service => service.ServiceType == typeof(T));
+        services.Replace(new ServiceDescriptor(typeof(T), provider => wrap(CreateOwn(provider), provider), own.Lifetime));
+
+        T CreateOwn(IServiceProvider provider) =>
+            (T)(own.ImplementationFactory?.Invoke(provider) ?? ActivatorUtilities.CreateInstance(provider, own.ImplementationType!));
+    }
+}

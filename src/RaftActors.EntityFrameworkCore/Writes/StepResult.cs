@@ -1,0 +1,81 @@
+using Microsoft.Data.Sqlite;
+using RaftActors.Sqlite.Ado;
+using RaftActors.Sqlite.Native;
+using RaftActors.Sqlite.Operators;
+
+namespace RaftActors.EntityFrameworkCore.Writes;
+
+/// <summary>All that a command text has returned.</summary>
+/// <param name="Changes">The number of changed rows; -1 if it has no statement that changes rows.</param>
+/// <param name="Sets">One for each statement that has columns.</param>
+internal sealed record StepResult(int Changes, StepResult.Set[] Sets)
+{
+    /// <summary>SQLite's extended result code, or 0 for a parameter without a value.</summary>
+    public (int Code, string Message)? Error { get; init; }
+
+    /// <summary>Runs the reader's statements to their end.</summary>
+    public static StepResult Of(RowReader reader)
+    {
+        try
+        {
+            List<Set> sets = [];
+            for (bool hasSet = reader.FieldCount > 0; hasSet; hasSet = reader.NextResult())
+            {
+                List<object[]> rows = [];
+                while (reader.Read())
+                {
+                    rows.Add(reader.Row!);
+                }
+
+                sets.Add(new(reader.Columns!, [.. rows]));
+            }
+
+            return new(reader.RecordsAffected, [.. sets]);
+        }
+        finally
+        {
+            reader.Discard();
+        }
+    }
+
+    public static StepResult Read(BinaryReader from) => new(from.Read7BitEncodedInt() - 1, from.ReadMany(ReadSet))
+    {
+        Error = from.ReadBoolean() ? (from.Read7BitEncodedInt(), from.ReadString()) : null,
+    };
+
+    public void Write(BinaryWriter to)
+    {
+        to.Write7BitEncodedInt(Changes + 1);
+        to.Write7BitEncodedInt(Sets.Length);
+        foreach (Set set in Sets)
+        {
+            to.Write7BitEncodedInt(set.Columns.Length);
+            Array.ForEach(set.Columns, to.Write);
+            to.Write7BitEncodedInt(set.Rows.Length);
+            foreach (object value in set.Rows.SelectMany(static row => row))
+            {
+                SqlAnswer.WriteValue(to, value);
+            }
+        }
+
+        to.Write(Error.HasValue);
+        if (Error is var (code, message))
+        {
+            to.Write7BitEncodedInt(code);
+            to.Write(message);
+        }
+    }
+
+    /// <summary>Throws its error, as a connection to a plain file would have.</summary>
+    public StepResult Checked() => Error is not var (code, message) ? this
+        : throw (code == ResultCodes.Ok ? new InvalidOperationException(message) : new SqliteException(message, code & 0xFF, code));
+
+    private static Set ReadSet(BinaryReader from)
+    {
+        string[] columns = from.ReadMany(static from => from.ReadString());
+        return new(columns, from.ReadMany(from => Array.ConvertAll(columns, _ => SqlAnswer.ReadValue(from, from.ReadByte()) ?? DBNull.Value)));
+    }
+
+    /// <summary>The result of one statement.</summary>
+    public sealed record Set(string[] Columns, object[][] Rows);
+}

@@ -1,0 +1,59 @@
+using RaftActors.Features.Tables;
+using RaftActors.Sqlite;
+using RaftActors.Sqlite.Clients;
+using RaftActors.Sqlite.Sql;
+
+namespace RaftActors.EntityFrameworkCore.Writes;
+
+/// <summary>
+/// A member's <see cref="WriteQueue"/>. It is stored among the runtime's records with each batch, and published to this node's clients
+/// after each command.
+/// </summary>
+internal sealed class StoredQueue : IWriteBuffer
+{
+    private volatile Publication _published = new(WriteQueue.Empty);
+    private volatile SqliteStore? _store;
+    private WriteQueue _stored = WriteQueue.Empty;
+
+    /// <summary>For the running command.</summary>
+    public WriteQueue Current { get; set; } = WriteQueue.Empty;
+
+    /// <summary>Thread-safe.</summary>
+    public Publication Published => _published;
+
+    /// <inheritdoc cref="SqliteStore.Clients"/>
+    public ClientViews? Views => _store?.Clients;
+
+    public bool IsEmpty => ReferenceEquals(Current, _stored);
+
+    private static ReadOnlySpan<byte> Key => [RecordKeys.WriteQueue];
+
+    public void Load(SqliteStore store)
+    {
+        Current = _stored = store.Get(Key) is { } bytes ? WriteQueue.Decode(bytes) : WriteQueue.Empty;
+        _store = store;
+        EndCommand(keepChanges: true);
+    }
+
+    public void Write() => _store!.PutBuffered(Key, (_stored = Current).Encode());
+
+    public void EndCommand(bool keepChanges)
+    {
+        Publication last = _published;
+        Current = keepChanges ? Current : last.Queue;
+        if (!ReferenceEquals(Current, last.Queue))
+        {
+            _published = new(Current);
+            last.Replaced.SetResult();
+        }
+    }
+
+    // Load follows.
+    public void Clear() => _stored = Current;
+
+    /// <summary>The queue after a command, and the signal that a later command has changed it.</summary>
+    public sealed record Publication(WriteQueue Queue)
+    {
+        public TaskCompletionSource Replaced { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    }
+}

@@ -1,0 +1,61 @@
+using System.Collections.Immutable;
+
+namespace RaftActors.EntityFrameworkCore.Writes;
+
+/// <summary>
+/// The database's write lock: who holds it, and who is next. Transactions take turns. The writes that a transaction has blocked share one
+/// turn, which ends when all of them have come again. The queue has no clock: a waiter evicts a head whose count has stopped changing.
+/// </summary>
+/// <param name="Version">Grows with every change.</param>
+/// <param name="Turns">Empty while no transaction is open or waits.</param>
+internal sealed record WriteQueue(long Version, ImmutableArray<Turn> Turns)
+{
+    public static WriteQueue Empty { get; } = new(0, []);
+
+    public Turn Head => Turns is [var head, ..] ? head : new(Turn.Shared);
+
+    public static WriteQueue Decode(byte[] bytes) => Binary.Read(bytes, static from =>
+        new WriteQueue(from.Read7BitEncodedInt64(), [.. from.ReadMany(static from => new Turn(from.ReadInt64(), from.Read7BitEncodedInt64()))]));
+
+    public byte[] Encode() => Binary.Write(this, static (to, queue) =>
+    {
+        to.Write7BitEncodedInt64(queue.Version);
+        to.Write7BitEncodedInt(queue.Turns.Length);
+        foreach (Turn turn in queue.Turns)
+        {
+            to.Write(turn.Ticket);
+            to.Write7BitEncodedInt64(turn.Count);
+        }
+    });
+
+    public bool Has(long ticket) => IndexOf(ticket) >= 0;
+
+    public WriteQueue Join(long ticket) => Has(ticket) ? this : With(Turns.Add(new(ticket)));
+
+    public WriteQueue Renew(long ticket) => IndexOf(ticket) == 0 ? Count(0, 1) : this;
+
+    public WriteQueue Leave(long ticket) => IndexOf(ticket) is >= 0 and var index ? With(Turns.RemoveAt(index)) : this;
+
+    /// <summary>Removes the head, unless it has changed since it was seen.</summary>
+    public WriteQueue Evict(Turn seen) => Head == seen ? Leave(seen.Ticket) : this;
+
+    public WriteQueue AddWaitingWrite() => IndexOf(Turn.Shared) is >= 0 and var index ? Count(index, 1) : With(Turns.Add(new(Turn.Shared, 1)));
+
+    public WriteQueue RemoveWaitingWrite() => Head.Count > 1 ? Count(0, -1) : Leave(Turn.Shared);
+
+    private int IndexOf(long ticket)
+    {
+        int index = Turns.Length - 1;
+        while (index >= 0 && Turns[index].Ticket != ticket)
+        {
+            index--;
+        }
+
+        return index;
+    }
+
+    private WriteQueue Count(int index, int change) => With(Turns.SetItem(index, Turns[index] with { Count = Turns[index].Count + change }));
+
+    // A shared turn is needed only in front of a transaction, or behind one.
+    private WriteQueue With(ImmutableArray<Turn> turns) => new(Version + 1, turns is [{ Ticket: Turn.Shared }] ? [] : turns);
+}

@@ -1,0 +1,149 @@
+using Microsoft.Data.Sqlite;
+using RaftActors.Internal.Members.FsmCaller.Stores;
+using RaftActors.Sqlite.Native;
+using RaftActors.Sqlite.Sql;
+
+namespace RaftActors.Sqlite.Clients;
+
+/// <summary>One committed state on a read connection of <see cref="ClientViews"/>. Any thread may close it, at any time.</summary>
+[System.Diagnostics.CodeAnalysis.SuppressMessage("Design", "CA1001", Justification = "Close releases all that it holds.")]
+internal sealed class ClientView : IRunningQuery
+{
+    private readonly ClientViews _pool;
+    private readonly CancellationTokenSource _closing = new();
+    private readonly CancellationTokenRegistration _withStore;
+    private readonly QueryView _view;
+    private readonly nint _begin;
+    private readonly nint _commit;
+    private readonly nint _schemaVersion;
+    private long _knownSchema = -1;
+    private volatile string? _whyClosed;
+    private volatile Draft? _draft;
+
+    public ClientView(ClientViews pool, Database db, FailureLatch ofStore, CancellationToken closing)
+    {
+        _pool = pool;
+        (_begin, _commit, _schemaVersion) = (db.Keep("BEGIN"), db.Keep("COMMIT"), db.Keep("PRAGMA schema_version"));
+        _view = new QueryView(db, this, this, ofStore, _closing.Token);
+        _withStore = closing.Register(() => Interrupt("this node's member has stopped, or is replacing its state"));
+    }
+
+    public Session Session => _view.Session;
+
+    /// <summary>Interrupts the running statement, and all that follow until the view is returned.</summary>
+    public CancellationToken Cancellation { get; set; }
+
+    /// <summary>Null while it is open.</summary>
+    public string? WhyClosed => _whyClosed;
+
+    public bool HasDraft => _draft is not null;
+
+    /// <summary>Neither closed, nor interrupted, nor failed.</summary>
+    public bool IsUsable => _whyClosed is null && _view.Failure is null;
+
+    /// <summary>False if it is closed.</summary>
+    public bool TryBegin()
+    {
+        lock (Session.Gate)
+        {
+            if (_whyClosed is not null)
+            {
+                return false;
+            }
+
+            Pin();
+            return true;
+        }
+    }
+
+    /// <summary>Moves on to the newest committed state, and returns a writable copy of it that ends with the view. Null if that is closed.</summary>
+    public Draft? TryBeginDraft()
+    {
+        lock (Session.Gate)
+        {
+            if (_whyClosed is not null)
+            {
+                return null;
+            }
+
+            PinnedPages pages = PinnedPages.Of(Session.Database, () =>
+            {
+                Session.Database.Step(_commit);
+                Pin();
+            });
+            return _draft = Draft.Open(pages, _pool.File, _pool.Options, Session, _closing.Token);
+        }
+    }
+
+    /// <summary>Closes its readers, and gives it back to the pool.</summary>
+    public void Return()
+    {
+        bool isReusable;
+        lock (Session.Gate)
+        {
+            EndDraft();
+            isReusable = IsUsable;
+            if (isReusable)
+            {
+                Cancellation = default;
+                Session.SetQuery(this);
+                try
+                {
+                    Session.Database.Step(_commit);
+                }
+                catch (SqliteException)
+                {
+                    isReusable = false;
+                }
+            }
+        }
+
+        _pool.Return(this, isReusable);
+    }
+
+    /// <param name="why">Completes "The read was ended, because".</param>
+    public void Close(string why)
+    {
+        Interrupt(why);
+        _withStore.Dispose();
+    }
+
+    bool IRunningQuery.MustStop(bool seemsEndless) => Cancellation.IsCancellationRequested;
+
+    IStoreView? IRunningQuery.TryBeginMove() => null;
+
+    void IRunningQuery.OnMoved()
+    {
+    }
+
+    private void Pin()
+    {
+        Database db = Session.Database;
+        db.Step(_begin);
+        if (db.Number(_schemaVersion) is var schema && schema != _knownSchema)
+        {
+            // A statement knows its columns from when it was prepared, and SQLite reads a new schema only when one runs.
+            Session.Cache.Clear();
+            db.Query("SELECT 1 FROM sqlite_schema LIMIT 0");
+            _knownSchema = schema;
+        }
+    }
+
+    private void Interrupt(string why)
+    {
+        _whyClosed ??= why;
+        _closing.Cancel();
+        lock (Session.Gate)
+        {
+            EndDraft();
+        }
+
+        _view.Dispose();
+    }
+
+    private void EndDraft()
+    {
+        _draft?.Close();
+        _draft = null;
+    }
+}
