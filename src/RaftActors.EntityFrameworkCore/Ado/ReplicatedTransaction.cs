@@ -117,7 +117,7 @@ internal sealed class ReplicatedTransaction : DbTransaction, IReaderSource
     // After a commit that has failed there is nothing to roll back. But applications try it in the handler of that failure.
     public override void Rollback() => End();
 
-    public Exception? Explain(Exception error) => _view.WhyClosed is { } why ? Failures.LockLost(why) : null;
+    public Exception? Explain(Exception error) => !_hasEnded && _view.WhyClosed is { } why ? Failures.LockLost(why) : null;
 
     public void OnProgress() => _lock.NoteUse();
 

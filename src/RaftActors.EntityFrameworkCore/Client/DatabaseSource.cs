@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Runtime.CompilerServices;
 using Akka.Actor;
+using RaftActors.Internal.Client.Requests;
 using RaftActors.Internal.Diagnostics.LogLines;
 using RaftActors.Internal.Members;
 
@@ -10,7 +11,7 @@ namespace RaftActors.EntityFrameworkCore.Client;
 internal sealed class DatabaseSource(ActorSystem system, HostedStreams.Started hosted)
 {
     private static readonly ConditionalWeakTable<ActorSystem, ConcurrentDictionary<string, DatabaseSource>> ByName = [];
-    private static readonly ConditionalWeakTable<RaftStream, DatabaseClient> Clients = [];
+    private static readonly ConditionalWeakTable<StreamLink, DatabaseClient> Clients = [];
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(50);
     private static readonly TimeSpan Attempt = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan ReportEvery = TimeSpan.FromSeconds(10);
@@ -47,7 +48,7 @@ internal sealed class DatabaseSource(ActorSystem system, HostedStreams.Started h
         RaftStream stream = await call.WaitAsync(hosted.Stream, call.Left).ConfigureAwait(false)
             ? await hosted.Stream.ConfigureAwait(false)
             : throw Failures.ReadEnded("the stream has not started yet");
-        DatabaseClient client = Clients.GetOrAdd(stream, static (stream, system) => new(stream, system), system);
+        DatabaseClient client = Clients.GetOrAdd(stream.Link, static (_, of) => new(of.stream, of.system), (stream, system));
         for (TimeSpan reportAt = Attempt; !client.HasAnswered || isMigration;)
         {
             try

@@ -54,6 +54,8 @@ internal sealed class PinnedPages
     /// <summary>A page, or a part of one.</summary>
     public void Read(Span<byte> bytes, long offset)
     {
+        // The rollback of a draft reads too, and may come after its view has been closed.
+        ObjectDisposedException.ThrowIf(_db.Handle == 0, this);
         if (offset >= Length)
         {
             bytes.Clear();

@@ -1,5 +1,6 @@
 using System.Data.Common;
 using Akka.Hosting;
+using Microsoft.AspNetCore.Builder;
 using Microsoft.Data.Sqlite;
 using Microsoft.EntityFrameworkCore;
 using Microsoft.EntityFrameworkCore.Diagnostics;
@@ -21,7 +22,7 @@ internal sealed class Blogs : IAsyncDisposable
 {
     public const string Name = "blogs";
 
-    public Blogs() => Hosts = new VirtualHosts(
+    public Blogs(Action<WebApplication>? endpoints = null) => Hosts = new VirtualHosts(
         3,
         host =>
         {
@@ -31,6 +32,7 @@ internal sealed class Blogs : IAsyncDisposable
         akka => akka.WithRaftStream<RaftDatabase>(Name, Stream))
     {
         Timeouts = HostCluster.ProductDefaults,
+        Endpoints = endpoints,
     };
 
     public VirtualHosts Hosts { get; }
@@ -90,10 +92,10 @@ internal sealed class Blogs : IAsyncDisposable
         await Hosts.StopAsync(node);
     }
 
-    /// <summary>Runs the tool against node 1, and returns what it has said.</summary>
-    public async Task<string> ToolAsync(params string[] arguments)
+    /// <summary>Runs the tool against a node, and returns what it has said.</summary>
+    public async Task<string> ToolAsync(int node, params string[] arguments)
     {
-        (int Code, string Output) run = await Hosts.RunToolAsync([.. arguments, "--node", Hosts.Address(1), "--system", Hosts.Name]);
+        (int Code, string Output) run = await Hosts.RunToolAsync([.. arguments, "--node", Hosts.Address(node), "--system", Hosts.Name]);
         Assert.True(run.Code == 0, run.Output);
         return run.Output;
     }

@@ -41,12 +41,12 @@ public sealed class MigrationSpec
 
         Task first = Task.Run(() => blogs.Hosts.StartAsync(1));
         await Blogs.WaitAsync(120);
-        Assert.True(blogs.Hosts.HasLogged("The application is waiting for the database blogs"));
+        Assert.False(first.IsCompleted);
         await Task.WhenAll(first, Task.Run(() => blogs.Hosts.StartAsync(2)), Task.Run(() => blogs.Hosts.StartAsync(3)));
 
         await using Pets pets = PetsOn(blogs, 3);
         Assert.Equal((1, 2), (seeded, await pets.CountAsync("Pets")));
-        Assert.Equal(["1_Create", "2_RequireNames"], await pets.Database.GetAppliedMigrationsAsync());
+        Assert.Equal(["20270101000001_Create", "20270101000002_RequireNames"], await pets.Database.GetAppliedMigrationsAsync());
         await blogs.AssertEqualStatesAsync();
     }
 
@@ -57,14 +57,14 @@ public sealed class MigrationSpec
     {
         await using Blogs blogs = await StartAsync();
         await using Pets pets = PetsOn(blogs, 2);
-        await pets.Database.MigrateAsync("1_Create");
+        await pets.Database.MigrateAsync("20270101000001_Create");
         await pets.Database.ExecuteSqlRawAsync(data);
         ulong before = (await blogs.StreamOn(2).GetStatusAsync()).StateHash;
 
         SqliteException failure = await Assert.ThrowsAsync<SqliteException>(() => pets.Database.MigrateAsync());
 
         Assert.Contains(error, failure.Message, StringComparison.Ordinal);
-        Assert.Equal(["2_RequireNames"], await pets.Database.GetPendingMigrationsAsync());
+        Assert.Equal(["20270101000002_RequireNames"], await pets.Database.GetPendingMigrationsAsync());
         Assert.Equal(before, (await blogs.StreamOn(2).GetStatusAsync()).StateHash);
         await pets.Database.ExecuteSqlRawAsync("DELETE FROM Owners WHERE Id > 1; UPDATE Pets SET Name = 'Rex'");
         await using Pets other = PetsOn(blogs, 3);
@@ -131,7 +131,7 @@ public sealed class MigrationSpec
     }
 
     [DbContext(typeof(Pets))]
-    [Migration("1_Create")]
+    [Migration("20270101000001_Create")]
     private sealed class Create : Migration
     {
         protected override void Up(MigrationBuilder migrationBuilder) => migrationBuilder.Sql("""
@@ -144,7 +144,7 @@ public sealed class MigrationSpec
 
     /// <summary>It rebuilds a table as EF Core does, with foreign keys turned off outside of the transaction.</summary>
     [DbContext(typeof(Pets))]
-    [Migration("2_RequireNames")]
+    [Migration("20270101000002_RequireNames")]
     private sealed class RequireNames : Migration
     {
         protected override void Up(MigrationBuilder migrationBuilder)

@@ -25,6 +25,7 @@ public sealed class ReadSpec
         await using Blogs blogs = await new Blogs().StartAsync();
         int leader = await blogs.LeaderAsync(), slow = (leader % 3) + 1;
         blogs.Hosts.MachineOf(slow).LinkDelay = TimeSpan.FromMilliseconds(100);
+        await Blogs.WaitAsync(1);
         long before = await blogs.EntriesAsync();
 
         for (int count = 1; count <= 5; count++)

@@ -177,7 +177,7 @@ public sealed class TransactionSpec
         await blogs.AddAsync(1, "old");
         await using BlogContext db = await BeginAsync(blogs, 2, "new");
 
-        await blogs.ToolAsync("sql", "--stream", Blogs.Name, "--confirm", "UPDATE Blogs SET Name = 'new'");
+        await blogs.ToolAsync(1, "sql", "--stream", Blogs.Name, "UPDATE Blogs SET Name = 'new'", "--confirm", "change 1 row in blogs");
 
         Assert.Equal(5, (await Assert.ThrowsAsync<SqliteException>(() => db.Database.CommitTransactionAsync())).SqliteErrorCode);
         Assert.Equal("new", await blogs.NamesAsync(3));
@@ -192,7 +192,7 @@ public sealed class TransactionSpec
         await blogs.StreamOn(other).TakeSnapshotAsync();
         await blogs.Hosts.StopAsync(other);
         await blogs.Hosts.StartAsync(other);
-        await blogs.ToolAsync("rebuild", "--stream", Blogs.Name, "--member", $"{(other % 3) + 1}", "--confirm");
+        await blogs.ToolAsync((other % 3) + 1, "rebuild", "--stream", Blogs.Name);
         Task second = blogs.AddAsync(other, "second");
 
         await Blogs.WaitAsync(1);

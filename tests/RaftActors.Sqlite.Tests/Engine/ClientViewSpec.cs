@@ -1,0 +1,99 @@
+using System.Data.Common;
+using Dapper;
+using RaftActors.Sqlite.Ado;
+using RaftActors.Sqlite.Clients;
+using RaftActors.Sqlite.Files;
+using RaftActors.Sqlite.Sql;
+using RaftActors.Tests.Shared;
+
+namespace RaftActors.Sqlite.Tests.Engine;
+
+/// <summary>The views and drafts that a replicated context uses on its own threads.</summary>
+[Trait("Tier", "Quick")]
+public sealed class ClientViewSpec
+{
+    private const string Schema = """
+        CREATE TABLE rows (id INTEGER PRIMARY KEY, number INTEGER, filler BLOB); CREATE INDEX by_number ON rows (number);
+        WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n LIMIT 300) INSERT INTO rows SELECT i, 0, zeroblob(1500) FROM n
+        """;
+
+    private const string Summary = "SELECT count(*) || ' ' || sum(number) || ' ' || sum(id * number) || ' ' || sum(length(filler)) FROM rows";
+
+    private static readonly StoreOptions OnDisk = TestStore.Options with { Vfs = null };
+
+    [Theory]
+    [InlineData(16)]
+    [InlineData(100_000)]
+    public async Task A_draft_must_see_exactly_the_state_of_its_view_beside_commits_and_checkpoints(int checkpointFrames)
+    {
+        Random random = new(TestSeed.Fresh());
+        using TestStore store = new(Schema, OnDisk with { CheckpointFrames = checkpointFrames, DraftCachePages = 10 });
+        Task writer = Task.Run(() =>
+        {
+            for (int i = 0; i < 500; i++)
+            {
+                var change = new { Rest = random.Next(20), Size = random.Next(6000) };
+                Assert.Null(store.Apply("UPDATE rows SET number = number + 1, filler = zeroblob(@Size) WHERE id % 20 = @Rest", change));
+            }
+        });
+
+        do
+        {
+            ClientView view = store.Engine.Clients!.TryRent()!;
+            DbConnection draft = Over(view.TryBeginDraft()!), pinned = Over(view.Session);
+            Assert.Equal(pinned.ExecuteScalar<string>(Summary), draft.ExecuteScalar<string>(Summary));
+            Assert.Equal(300, draft.Execute("UPDATE rows SET number = -1, filler = zeroblob(1000)"));
+            Assert.Equal("300 -300 -45150 300000", draft.ExecuteScalar<string>(Summary));
+            view.Return();
+        }
+        while (!writer.IsCompleted);
+
+        await writer;
+        Assert.Equal("7500", store.Text("SELECT sum(number) FROM rows"));
+        Assert.Empty(Directory.GetFiles(store.Folder, "*draft*"));
+    }
+
+    [Fact]
+    public void A_reader_that_is_never_closed_must_be_ended_before_the_WAL_fills_the_disk()
+    {
+        using TestStore store = new(Schema, OnDisk with { CheckpointFrames = 16, FramesUnderClients = 1000, LongestRead = TimeSpan.Zero });
+        ClientView view = store.Engine.Clients!.TryRent()!;
+        using IEnumerator<long> forgotten = Over(view.Session).Query<long>("SELECT id FROM rows", buffered: false).GetEnumerator();
+        Assert.True(forgotten.MoveNext());
+
+        for (int i = 0; i < 3; i++)
+        {
+            store.Apply("UPDATE rows SET filler = randomblob(1500)");
+        }
+
+        Assert.True(forgotten.MoveNext());
+        for (int i = 0; i < 10; i++)
+        {
+            store.Apply("UPDATE rows SET filler = randomblob(1500)");
+        }
+
+        Assert.Contains("too much was written", view.WhyClosed, StringComparison.Ordinal);
+        Assert.Throws<InvalidOperationException>(() => forgotten.MoveNext());
+        Assert.Null(store.Engine.BeginPurge());
+        store.Engine.RunPurge();
+        Assert.Null(store.Engine.EndPurge());
+    }
+
+    [Fact]
+    public async Task Replacing_the_state_must_interrupt_a_draft_and_end_its_pool()
+    {
+        using TestStore store = new(Schema, OnDisk);
+        ClientViews views = store.Engine.Clients!;
+        DbConnection draft = Over(views.TryRent()!.TryBeginDraft()!);
+        draft.Execute("INSERT INTO rows (filler) VALUES (zeroblob(100000))");
+        Task endless = Task.Run(() => draft.Execute("WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT 1 FROM n) SELECT count(*) FROM n"));
+
+        await store.ImportAsync(await store.ExportAsync());
+
+        await Assert.ThrowsAsync<InvalidOperationException>(() => endless);
+        Assert.Null(views.TryRent());
+        Assert.Equal(300, Over(store.Engine.Clients!.TryRent()!.Session).ExecuteScalar<long>("SELECT count(*) FROM rows"));
+    }
+
+    private static StateConnection Over(Session session) => new() { Session = session };
+}

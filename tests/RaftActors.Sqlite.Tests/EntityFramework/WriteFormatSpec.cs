@@ -1,0 +1,53 @@
+using RaftActors.EntityFrameworkCore.Writes;
+using RaftActors.Sqlite.Ado;
+using RaftActors.Sqlite.Sql;
+using RaftActors.Sqlite.Tests.Engine;
+
+namespace RaftActors.Sqlite.Tests.EntityFramework;
+
+/// <summary>What a <c>RaftDatabase</c> keeps in logs and stores. The samples must never change.</summary>
+[Trait("Tier", "Quick")]
+public sealed class WriteFormatSpec
+{
+    private const string Save =
+        "AAIAAQIDAQAzSU5TRVJUIElOVE8gdCAoYSwgYikgVkFMVUVTIChAcDAsIEBwMSkgUkVUVVJOSU5HIGlkAgEDQHAwAgNAcDEDA+mb"
+        + "qgIAAAAAAAD4PwEAAgECBQAABAFBAAACAQIB+f//////////AQA=";
+
+    private const string Commit =
+        "AAWsAgAAAg4AE0FMVEVSIFRBQkxFIHQgQUREIGMAUCnT8Ln94wgBAAAAAAAAAAAAAAIBNFVQREFURSB0IFNFVCBjID0gZGF0ZXRp"
+        + "bWUoKSB8fCByYW5kb20oKSBXSEVSRSBpZCA9ID8BAgABAQCAtff1f58IKgAAAAAAAAABAgM=";
+
+    [Fact]
+    public void Stored_writes_must_have_the_same_effect_in_every_release()
+    {
+        using TestStore store = new("CREATE TABLE t (id INTEGER PRIMARY KEY, a, b)");
+        WriteRequest[] writes = [.. new[] { Save, Commit }.Select(sample => (WriteRequest)Request.Decode(Convert.FromBase64String(sample)))];
+
+        store.Batch(() => Array.ForEach(writes, write => Assert.Null(store.Command(() =>
+            Assert.Equal(Verdict.Done, write.RunOn((WriteSession)((StateConnection)store.Sql).Session!).Verdict)))));
+
+        Assert.Equal(
+            "1 雪 1.5 1970-01-01 00:00:00-4767286540954276203,2 1 A,3 -7", store.Text("SELECT concat_ws(' ', id, a, b, c) FROM t"));
+        Assert.Equal([(0, false, true), (300, true, false)], writes.Select(write => ((int)write.Ticket, write.KeepsLock, write.HasWaited)));
+        Assert.Equal([Save, Commit], writes.Select(write => Convert.ToBase64String(write.Encode())));
+    }
+
+    [Fact]
+    public void A_stored_queue_and_its_requests_must_stay_readable()
+    {
+        WriteQueue queue = WriteQueue.Decode(Convert.FromBase64String("AwIsAQAAAAAAAAEAAAAAAAAAAAE="));
+
+        Assert.Equal(3, queue.Version);
+        Assert.Equal<Turn>([new(300, 1), new(Turn.Shared, 1)], queue.Turns);
+        Assert.Equal(new LockRequest(LockAction.Evict, new(300, 2)), Request.Decode(Convert.FromBase64String("BCwBAAAAAAAAAg==")));
+    }
+
+    [Fact]
+    public void Any_other_bytes_must_be_rejected()
+    {
+        byte[] whole = Convert.FromBase64String(Commit);
+
+        Assert.All(Enumerable.Range(0, whole.Length), length => Assert.Throws<CommandRejectedException>(() => Request.Decode(whole[..length])));
+        Assert.Throws<CommandRejectedException>(() => Request.Decode([9, .. whole]));
+    }
+}
