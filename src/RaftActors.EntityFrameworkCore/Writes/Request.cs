@@ -1,6 +1,7 @@
 namespace RaftActors.EntityFrameworkCore.Writes;
 
-/// <summary>A command of a <see cref="RaftDatabase"/>. Logs keep it, so docs/internals/formats.md fixes its bytes.</summary>
+/// <summary>A command of a <see cref="RaftDatabase"/>. Logs keep it, so its bytes never change.</summary>
+/// <remarks>A byte 0 and a <see cref="WriteRequest"/>; or a <see cref="LockAction"/>, the ticket in 8 bytes, and the count.</remarks>
 internal abstract record Request
 {
     private const byte WriteKind = 0;

@@ -26,14 +26,15 @@ public sealed class OperationsSpec
     public async Task A_plain_file_must_found_the_database_and_an_export_must_be_a_plain_file_again()
     {
         using TemporaryFolder folder = new();
-        await using (BlogContext plain = Open(folder.File("in.db")))
+        string file = folder.File("in.db");
+        await using (BlogContext plain = Open(file))
         {
             await plain.Database.EnsureCreatedAsync();
             plain.Add(new Blog { Name = "imported", Posts = { new() } });
             await plain.SaveChangesAsync();
         }
 
-        await using Blogs blogs = await new Blogs { Stream = stream => stream.ImportFrom(folder.File("in.db"), version: 1) }.StartAsync();
+        await using Blogs blogs = await new Blogs { Stream = Import }.StartAsync();
         await using BlogContext db = blogs.On(2);
         await db.Database.BeginTransactionAsync();
         db.Add(new Blog { Name = "added" });
@@ -45,6 +46,11 @@ public sealed class OperationsSpec
         await using BlogContext exported = Open(folder.File("out.db"));
         Assert.Equal(["imported", "added"], await exported.Blogs.OrderBy(b => b.Id).Select(b => b.Name).ToListAsync());
         Assert.Equal(1, await exported.Posts.CountAsync());
+
+        void Import(RaftStreamOptions stream)
+        {
+            stream.ImportFrom(file, version: 1);
+        }
     }
 
     [Fact]

@@ -57,6 +57,7 @@ public sealed partial class ArrangementSpec
     [Theory]
     [InlineData(0)]
     [InlineData(1)]
+    [InlineData(2)]
     public void Reading_before_production_must_take_under_an_hour(int column)
     {
         const int WordsAMinute = 160;

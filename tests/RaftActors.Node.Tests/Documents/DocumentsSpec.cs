@@ -110,7 +110,7 @@ public sealed partial class DocumentsSpec
         Type[] ours =
         [
             typeof(RaftStream), typeof(RaftCore), typeof(Dcf.Dcf), typeof(JournalTool), typeof(LocalCluster),
-            typeof(Hosting.RaftNodeOptions),
+            typeof(Hosting.RaftNodeOptions), typeof(Microsoft.EntityFrameworkCore.RelationalDatabaseFacadeExtensions),
             typeof(Coordination.RaftLocks), typeof(Sqlite.SqliteStateMachine), typeof(Persistence.RaftPersistence),
         ];
         IEnumerable<Type> types = ours.SelectMany(type => type.Assembly.GetExportedTypes());

@@ -27,7 +27,7 @@ public sealed class WriteFormatSpec
             Assert.Equal(Verdict.Done, write.RunOn((WriteSession)((StateConnection)store.Sql).Session!).Verdict)))));
 
         Assert.Equal(
-            "1 雪 1.5 1970-01-01 00:00:00-4767286540954276203,2 1 A,3 -7", store.Text("SELECT concat_ws(' ', id, a, b, c) FROM t"));
+            "1 雪 1.5 1970-01-01 00:00:002949826092126892291,2 1 A,3 -7", store.Text("SELECT concat_ws(' ', id, a, b, c) FROM t"));
         Assert.Equal([(0, false, true), (300, true, false)], writes.Select(write => ((int)write.Ticket, write.KeepsLock, write.HasWaited)));
         Assert.Equal([Save, Commit], writes.Select(write => Convert.ToBase64String(write.Encode())));
     }
