@@ -1,8 +1,10 @@
 using System.Collections.Concurrent;
 using Akka.Actor;
 using Akka.Actor.Setup;
+using Akka.DependencyInjection;
 using Akka.Hosting;
 using RaftActors.Hosting.Problems;
+using RaftActors.Hosting.Starting;
 using RaftActors.Internal.Members;
 
 namespace RaftActors.Hosting;
@@ -68,9 +70,23 @@ internal sealed class DeclaredStreams : Setup
             return null;
         }
 
-        CheckNode?.Invoke(system);
+        IServiceProvider services = ((ServiceProviderDependencyResolver)DependencyResolver.For(system).Resolver).ServiceProvider;
         HostShutdown host = HostShutdown.Of(system);
-        return new(start(system), host.Started, host.Stopping);
+        return new(StartAsync(), host.Started, host.Stopping) { FirstKeyIn = new FirstKey(services).TakeFor };
+
+        async Task<RaftStream> StartAsync()
+        {
+            try
+            {
+                CheckNode?.Invoke(system);
+                return await start(system).ConfigureAwait(false);
+            }
+            catch (Exception e)
+            {
+                StartExit.OnThrown(services, e);
+                throw;
+            }
+        }
     }
 
     private static RaftStream Running(ActorSystem system, string name)

@@ -9,6 +9,7 @@ using RaftActors.Hosting.Health;
 using RaftActors.Hosting.Leaders;
 using RaftActors.Hosting.Starting;
 using RaftActors.Hosting.Testing;
+using RaftActors.Internal.Members;
 using RaftActors.Internal.Members.FsmCaller.Stores;
 
 namespace RaftActors.Hosting;
@@ -27,6 +28,7 @@ public static class RaftHostingExtensions
     public static AkkaConfigurationBuilder WithRaft(this AkkaConfigurationBuilder builder, Action<RaftNodeOptions> configure)
     {
         ArgumentNullException.ThrowIfNull(configure);
+        HostedStreams.OnFailure = StartExit.OnThrown;
         RaftNodeOptions options = new();
         configure(options);
         return NodeSetup.Add(builder, options);

@@ -75,6 +75,16 @@ internal sealed class ReplicatedConnection(string name, string owner, Func<Datab
             : await isNeeded().ConfigureAwait(false) && await WriteLock.MigrateAsync(_client, owner, call, work).ConfigureAwait(false);
     }
 
+    /// <summary>Follows a migration. If the context stores data protection keys and has none, one node creates the key for all.</summary>
+    public async ValueTask CreateFirstKeyAsync(Type context, Call call)
+    {
+        if (!IsInTransaction && find().FirstKeyIn(context) is { } key)
+        {
+            await MigrateAsync(call, () => call.RunBlockingAsync(key.IsMissing), () => call.RunBlockingAsync(key.CreateIfMissing))
+                .ConfigureAwait(false);
+        }
+    }
+
     public async ValueTask<ReplicatedReader> ExecuteAsync(string sql, StateParameters parameters, bool closesConnection, Call call)
     {
         CheckOpen();

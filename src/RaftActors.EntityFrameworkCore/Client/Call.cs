@@ -43,6 +43,10 @@ internal readonly record struct Call(bool IsAsync, TimeSpan Limit, CancellationT
     /// <summary>Waits for a task that ends by itself, whatever the token says.</summary>
     public ValueTask<T> AwaitAsync<T>(Task<T> task) => IsAsync ? new(task) : new(task.GetAwaiter().GetResult());
 
+    /// <summary>Runs work that blocks. An asynchronous call gives it a thread of its own.</summary>
+    public ValueTask<T> RunBlockingAsync<T>(Func<T> work) =>
+        IsAsync ? new(Task.Factory.StartNew(work, Token, TaskCreationOptions.LongRunning, TaskScheduler.Default)) : new(work());
+
     /// <summary>True if the task has completed within that time, in whatever way.</summary>
     public async ValueTask<bool> WaitAsync(Task task, TimeSpan limit)
     {

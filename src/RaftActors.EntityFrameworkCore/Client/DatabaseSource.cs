@@ -71,6 +71,9 @@ internal sealed class DatabaseSource(ActorSystem system, HostedStreams.Started h
         return client;
     }
 
+    /// <inheritdoc cref="HostedStreams.Started.FirstKeyIn"/>
+    public HostedStreams.IFirstKey? FirstKeyIn(Type context) => hosted.FirstKeyIn?.Invoke(context);
+
     private static ActorSystem? SystemOf(IServiceProvider services)
     {
         if (_isCreatingSystem)

@@ -45,11 +45,17 @@ internal sealed class ReplicatedCreator(RelationalDatabaseCreatorDependencies de
     public override Task<bool> EnsureDeletedAsync(CancellationToken cancellationToken = default) =>
         DeleteAsync(isAsync: true, cancellationToken).AsTask();
 
-    private ValueTask<bool> CreateAsync(Func<ValueTask<bool>> create, bool isAsync, CancellationToken token) => MigrateAsync(
-        async () => ReplicatedExtension.HasSeeding(Dependencies.ContextOptions) || !await HasTablesAsync(isAsync, token).ConfigureAwait(false),
-        create,
-        isAsync,
-        token);
+    private async ValueTask<bool> CreateAsync(Func<ValueTask<bool>> create, bool isAsync, CancellationToken token)
+    {
+        bool isCreated = await MigrateAsync(IsNeededAsync, create, isAsync, token).ConfigureAwait(false);
+        ReplicatedConnection connection = ReplicatedExtension.ConnectionOf(Dependencies.Connection);
+        await connection.CreateFirstKeyAsync(Dependencies.CurrentContext.Context.GetType(), connection.BeginCall(isAsync, token))
+            .ConfigureAwait(false);
+        return isCreated;
+
+        async ValueTask<bool> IsNeededAsync() =>
+            ReplicatedExtension.HasSeeding(Dependencies.ContextOptions) || !await HasTablesAsync(isAsync, token).ConfigureAwait(false);
+    }
 
     private ValueTask<bool> DeleteAsync(bool isAsync, CancellationToken token) => MigrateAsync(
         () => HasTablesAsync(isAsync, token),

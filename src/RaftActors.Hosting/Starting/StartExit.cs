@@ -48,10 +48,19 @@ internal static class StartExit
         {
             return step();
         }
-        catch (Exception mistake) when (IsMistake(mistake))
+        catch (Exception e)
         {
-            ExitOn(mistake, services, CancellationToken.None);
+            OnThrown(services, e);
             throw;
+        }
+    }
+
+    /// <summary>As <see cref="Guard"/>, for an exception that is about to be thrown, such as by a migration that starts the node.</summary>
+    public static void OnThrown(IServiceProvider services, Exception exception)
+    {
+        if (IsMistake(exception))
+        {
+            ExitOn(exception, services, CancellationToken.None);
         }
     }
 

@@ -7,11 +7,25 @@ namespace RaftActors.Internal.Members;
 /// <param name="start">Starts the stream of that name, unless that has happened. Null if none is declared.</param>
 internal sealed class HostedStreams(Func<ActorSystem, string, HostedStreams.Started?> start) : Setup
 {
+    /// <summary>
+    /// Gets the exception of a node that could not be created, before it is thrown. Set by <c>WithRaft</c>, and static because a wrong
+    /// option leaves no actor system that could lead to it.
+    /// </summary>
+    public static Action<IServiceProvider, Exception>? OnFailure { get; set; }
+
     /// <summary>The application's actor system, which is created now if need be; null if it has none.</summary>
     public static ActorSystem? SystemOf(IServiceProvider services)
     {
-        _ = services.GetService(typeof(Preparation));
-        return (ActorSystem?)services.GetService(typeof(ActorSystem));
+        try
+        {
+            _ = services.GetService(typeof(Preparation));
+            return (ActorSystem?)services.GetService(typeof(ActorSystem));
+        }
+        catch (Exception e)
+        {
+            OnFailure?.Invoke(services, e);
+            throw;
+        }
     }
 
     public static Started? Start(ActorSystem system, string name) =>
@@ -20,7 +34,20 @@ internal sealed class HostedStreams(Func<ActorSystem, string, HostedStreams.Star
     private Started? StartIn(ActorSystem system, string name) => start(system, name);
 
     /// <summary>A stream, and the life cycle of its host.</summary>
-    public sealed record Started(Task<RaftStream> Stream, CancellationToken HostStarted, CancellationToken HostStopping);
+    public sealed record Started(Task<RaftStream> Stream, CancellationToken HostStarted, CancellationToken HostStopping)
+    {
+        /// <summary>For the type of context in which the host stores its data protection keys, and only once; otherwise null.</summary>
+        public Func<Type, IFirstKey?>? FirstKeyIn { get; init; }
+    }
+
+    /// <summary>The key with which ASP.NET Core protects cookies. Both methods block.</summary>
+    public interface IFirstKey
+    {
+        bool IsMissing();
+
+        /// <summary>True if it has created one.</summary>
+        bool CreateIfMissing();
+    }
 
     /// <summary>A service whose creation has to precede that of the actor system.</summary>
     public sealed class Preparation;
