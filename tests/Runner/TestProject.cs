@@ -9,7 +9,7 @@ internal sealed class TestProject(string file, string configuration)
     private static readonly string[] Longest =
     [
         "FaultInjection", "Hosting", "Persistence", "Node", "LifeCycle", "TestKit", "RaftActors.Tests", "Coordination", "Journal", "Sqlite",
-        "Dcf",
+        "EntityFrameworkCore", "Dcf",
     ];
 
     private static readonly string[] ProcessorBound = ["Analyzers", "LifeCycle", "Mutants", "Protocol", "TestKit"];

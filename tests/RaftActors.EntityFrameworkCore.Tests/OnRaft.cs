@@ -1,0 +1,72 @@
+using RaftActors.EntityFrameworkCore.Tests.Suites;
+using static RaftActors.EntityFrameworkCore.Tests.Stores.Target;
+
+namespace RaftActors.EntityFrameworkCore.Tests;
+
+/// <summary>The suites on <c>UseRaft</c>.</summary>
+public static class OnRaft
+{
+    public sealed class Updates(Tph<Raft> fixture) : UpdatesSuite<Tph<Raft>>(fixture);
+
+    public sealed class UpdatesAutocommit(Tph<RaftAutocommit> fixture) : UpdatesSuite<Tph<RaftAutocommit>>(fixture);
+
+    public sealed class UpdatesTpt(Tpt<Raft> fixture) : UpdatesSuite<Tpt<Raft>>(fixture);
+
+    public sealed class UpdatesTptAutocommit(Tpt<RaftAutocommit> fixture) : UpdatesSuite<Tpt<RaftAutocommit>>(fixture);
+
+    public sealed class UpdatesTpc(Tpc<Raft> fixture) : UpdatesSuite<Tpc<Raft>>(fixture);
+
+    public sealed class UpdatesTpcAutocommit(Tpc<RaftAutocommit> fixture) : UpdatesSuite<Tpc<RaftAutocommit>>(fixture);
+
+    public sealed class NonSharedModelUpdates(NonSharedFixture fixture) : NonSharedModelUpdatesSuite<Raft>(fixture);
+
+    public sealed class NonSharedModelUpdatesAutocommit(NonSharedFixture fixture) : NonSharedModelUpdatesSuite<RaftAutocommit>(fixture);
+
+    public sealed class GraphUpdates(SnapshotGraph<Raft> fixture) : GraphUpdatesSuite<SnapshotGraph<Raft>>(fixture);
+
+    public sealed class GraphUpdatesAutocommit(SnapshotGraph<RaftAutocommit> fixture)
+        : GraphUpdatesSuite<SnapshotGraph<RaftAutocommit>>(fixture);
+
+    [Trait("Tier", "Extended")]
+    public sealed class NotifyingGraphUpdates(NotifyingGraph<Raft> fixture) : GraphUpdatesSuite<NotifyingGraph<Raft>>(fixture);
+
+    [Trait("Tier", "Extended")]
+    public sealed class NotifyingGraphUpdatesAutocommit(NotifyingGraph<RaftAutocommit> fixture)
+        : GraphUpdatesSuite<NotifyingGraph<RaftAutocommit>>(fixture);
+
+    [Trait("Tier", "Extended")]
+    public sealed class ProxyGraphUpdates(ProxyGraphUpdatesSuite<Raft>.Model fixture) : ProxyGraphUpdatesSuite<Raft>(fixture);
+
+    [Trait("Tier", "Extended")]
+    public sealed class ProxyGraphUpdatesAutocommit(ProxyGraphUpdatesSuite<RaftAutocommit>.Model fixture)
+        : ProxyGraphUpdatesSuite<RaftAutocommit>(fixture);
+
+    public sealed class StoreGenerated(StoreGeneratedSuite<Raft>.Model fixture) : StoreGeneratedSuite<Raft>(fixture);
+
+    public sealed class StoreGeneratedAutocommit(StoreGeneratedSuite<RaftAutocommit>.Model fixture)
+        : StoreGeneratedSuite<RaftAutocommit>(fixture);
+
+    public sealed class StoreGeneratedFixup(StoreGeneratedFixupSuite<Raft>.Model fixture) : StoreGeneratedFixupSuite<Raft>(fixture);
+
+    public sealed class StoreGeneratedFixupAutocommit(StoreGeneratedFixupSuite<RaftAutocommit>.Model fixture)
+        : StoreGeneratedFixupSuite<RaftAutocommit>(fixture);
+
+    public sealed class StoreValueGeneration(StoreValueGenerationSuite<Raft>.Model fixture) : StoreValueGenerationSuite<Raft>(fixture);
+
+    public sealed class ValueConverters(ValueConvertersSuite<Raft>.Model fixture) : ValueConvertersSuite<Raft>(fixture);
+
+    public sealed class Concurrency(ConcurrencySuite<Raft>.Model fixture) : ConcurrencySuite<Raft>(fixture);
+
+    public sealed class ConcurrencyAutocommit(ConcurrencySuite<RaftAutocommit>.Model fixture) : ConcurrencySuite<RaftAutocommit>(fixture);
+
+    public sealed class Transactions(TransactionsSuite<Raft>.Model fixture) : TransactionsSuite<Raft>(fixture);
+
+    public sealed class TransactionInterception(Intercepted<Raft> fixture)
+        : TransactionInterceptionTestBase(fixture), IClassFixture<Intercepted<Raft>>;
+
+    public sealed class CommandInterception(Intercepted<Raft> fixture)
+        : CommandInterceptionTestBase(fixture), IClassFixture<Intercepted<Raft>>;
+
+    public sealed class SaveChangesInterception(Intercepted<Raft> fixture)
+        : SaveChangesInterceptionTestBase(fixture), IClassFixture<Intercepted<Raft>>;
+}
