@@ -49,9 +49,10 @@ public static class RaftDbContextOptionsExtensions
         CoreOptionsExtension core = options.UseSqlite(sqlite).Options.GetExtension<CoreOptionsExtension>();
         IDbContextOptionsBuilderInfrastructure builder = options;
 
-        // Here a migration is atomic even if it rebuilds a table.
-        builder.AddOrUpdateExtension(core.WithWarningsConfiguration(
-            core.WarningsConfiguration.TryWithExplicit(RelationalEventId.NonTransactionalMigrationOperationWarning, WarningBehavior.Ignore)));
+        // Here a migration is atomic even if it rebuilds a table, and a connection that contexts share has EF Core's SQL functions.
+        builder.AddOrUpdateExtension(core.WithWarningsConfiguration(core.WarningsConfiguration
+            .TryWithExplicit(RelationalEventId.NonTransactionalMigrationOperationWarning, WarningBehavior.Ignore)
+            .TryWithExplicit(SqliteEventId.UnexpectedConnectionTypeWarning, WarningBehavior.Ignore)));
         builder.AddOrUpdateExtension(extension);
         return options;
     }

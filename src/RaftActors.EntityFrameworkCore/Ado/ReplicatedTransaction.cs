@@ -26,6 +26,7 @@ internal sealed class ReplicatedTransaction : DbTransaction, IReaderSource
     private readonly NestedTransaction _savepoints;
     private readonly long _start = Stopwatch.GetTimestamp();
     private bool _hasEnded;
+    private bool _isCommitted;
 
     private ReplicatedTransaction(ReplicatedConnection connection, DatabaseClient client, WriteLock held, IDisposable hold, ClientView view)
     {
@@ -73,6 +74,11 @@ internal sealed class ReplicatedTransaction : DbTransaction, IReaderSource
             return _draft.Log.LeastBytes <= _client.Link.Settings.MaxEntrySize ? reader : Refuse(reader);
         }
 
+        if (text.Verb != "SAVEPOINT" && !_savepoints.HasSavepoint(name))
+        {
+            throw ResultCodes.ExceptionOf(ResultCodes.Error, $"no such savepoint: {name}");
+        }
+
         Action<string> change = text.Verb == "SAVEPOINT" ? _savepoints.Save : text.Verb == "RELEASE" ? _savepoints.Release : _savepoints.Rollback;
         change(name);
         return new ResultReader(new(-1, []));
@@ -106,6 +112,7 @@ internal sealed class ReplicatedTransaction : DbTransaction, IReaderSource
                 _connection.OnWritten(outcome);
             }
 
+            _isCommitted = true;
             return write.Steps.Length > 0;
         }
         finally
@@ -115,7 +122,15 @@ internal sealed class ReplicatedTransaction : DbTransaction, IReaderSource
     }
 
     // After a commit that has failed there is nothing to roll back. But applications try it in the handler of that failure.
-    public override void Rollback() => End();
+    public override void Rollback()
+    {
+        if (_isCommitted)
+        {
+            throw new InvalidOperationException("The transaction is committed, and cannot be rolled back.");
+        }
+
+        End();
+    }
 
     public Exception? Explain(Exception error) => !_hasEnded && _view.WhyClosed is { } why ? Failures.LockLost(why) : null;
 

@@ -25,6 +25,7 @@ internal sealed class ReplicatedExtension(string name, Func<IServiceProvider?, D
 
     public void ApplyServices(IServiceCollection services)
     {
+        services.AddSingleton(new Applied());
         services.Replace(ServiceDescriptor.Scoped<IDatabase, ReplicatedDatabase>());
         services.Replace(ServiceDescriptor.Scoped<IModificationCommandBatchFactory, RowBatch.Factory>());
         services.Replace(ServiceDescriptor.Scoped<IRelationalDatabaseCreator, ReplicatedCreator>());
@@ -47,6 +48,11 @@ internal sealed class ReplicatedExtension(string name, Func<IServiceProvider?, D
 
     public void Validate(IDbContextOptions options)
     {
+        // EF Core does not call ApplyServices for such a container, and the context would write to a temporary local database.
+        if (options.FindExtension<CoreOptionsExtension>()?.InternalServiceProvider is { } own && own.GetService<Applied>() is null)
+        {
+            throw new InvalidOperationException("UseRaft replaces some of EF Core's services. Remove UseInternalServiceProvider.");
+        }
     }
 
     private ReplicatedConnection Connect(IRelationalConnection relational, IDbContextOptions options) => new(
@@ -54,4 +60,7 @@ internal sealed class ReplicatedExtension(string name, Func<IServiceProvider?, D
         relational.Context.GetType().Name,
         () => find(options.FindExtension<CoreOptionsExtension>()?.ApplicationServiceProvider),
         () => relational.CommandTimeout);
+
+    /// <summary>Marks a container that has these services.</summary>
+    private sealed class Applied;
 }

@@ -43,6 +43,8 @@ internal sealed class NestedTransaction : DbTransaction
         Begin(savepointName);
     }
 
+    public bool HasSavepoint(string name) => IndexOf(name) >= 0;
+
     protected override void Dispose(bool disposing)
     {
         if (disposing && _open.Count > 0)
@@ -53,8 +55,10 @@ internal sealed class NestedTransaction : DbTransaction
         base.Dispose(disposing);
     }
 
+    private int IndexOf(string? name) => _open.FindLastIndex(open => string.Equals(open.Name, name, StringComparison.OrdinalIgnoreCase));
+
     private int Find(string? name) =>
-        _open.FindLastIndex(open => string.Equals(open.Name, name, StringComparison.OrdinalIgnoreCase)) is >= 0 and var index
+        IndexOf(name) is >= 0 and var index
             ? index
             : throw new InvalidOperationException(_open.Count == 0 ? "The transaction has ended." : $"There is no savepoint {name}.");
 
