@@ -1,8 +1,8 @@
 namespace RaftActors.EntityFrameworkCore;
 
 /// <summary>
-/// A write to a <see cref="RaftDatabase"/> was sent, and it is unknown whether it has been applied or still will be. It is applied whole and
-/// once, or not at all. This is no <see cref="DbUpdateException"/>, which always means that nothing was saved.
+/// A write to a <see cref="RaftDatabase"/> was sent, and has no result. It is applied whole and once, now or later, or not at all. This is
+/// no <see cref="DbUpdateException"/>, which means that nothing was saved.
 /// </summary>
 public sealed class DbOutcomeUnknownException : RaftActorsException
 {

@@ -1,4 +1,5 @@
 using RaftActors.EntityFrameworkCore.Writes;
+using RaftActors.Internal.Client.Requests;
 using RaftActors.Internal.Members.FsmCaller.Stores;
 using RaftActors.Sqlite;
 using RaftActors.Sqlite.Ado;
@@ -60,6 +61,7 @@ public class RaftDatabase : SqliteStateMachine, IStateMachine<byte[], object?>
             return new(Verdict.Blocked, Queue.Current.Version);
         }
 
+        CallbackWatch.OnDecoded(write, write.ChangesSchema);
         Outcome outcome = write.RunOn((WriteSession)((StateConnection)Connection).Session!);
         if (outcome.Verdict == Verdict.Failed)
         {

@@ -37,7 +37,8 @@ internal sealed class DeclaredStreams : Setup
     public Func<ActorSystem, Task<RaftStream>> Declare(string name, Func<ActorSystem, Task<RaftStream>> start)
     {
         _absent.Add(name);
-        TaskCompletionSource<RaftStream> started = _starts.GetOrAdd(name, static _ => new(TaskCreationOptions.RunContinuationsAsynchronously));
+        TaskCompletionSource<RaftStream> started =
+            _starts.GetOrAdd(name, static _ => new(TaskCreationOptions.RunContinuationsAsynchronously));
         Lazy<Task<RaftStream>>? once = null;
         return _steps[name] = system => LazyInitializer.EnsureInitialized(ref once, () => new(() => StartAsync(system))).Value;
 

@@ -6,8 +6,8 @@ internal interface IReaderSource
     /// <summary>What the application is told in place of an error of the SQL; null for that error itself.</summary>
     Exception? Explain(Exception error);
 
-    /// <summary>A row or a statement has been finished.</summary>
-    void OnProgress();
+    /// <summary>A reader with this token is about to run its SQL further.</summary>
+    void BeforeStep(CancellationToken token);
 
     void OnReaderClosed();
 }

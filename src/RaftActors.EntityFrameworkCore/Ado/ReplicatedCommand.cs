@@ -5,10 +5,14 @@ using RaftActors.Sqlite.Ado;
 
 namespace RaftActors.EntityFrameworkCore.Ado;
 
-/// <summary>A command of a <see cref="ReplicatedConnection"/>. It runs in that connection's transaction, whether or not it is given it.</summary>
+/// <summary>
+/// A command of a <see cref="ReplicatedConnection"/>. It runs in that connection's transaction, whether or not it is given it.
+/// </summary>
 internal sealed class ReplicatedCommand : TextCommand
 {
-    /// <summary>How long it waits for the other nodes and for the write lock. As on a plain file, it does not limit a running query.</summary>
+    /// <summary>
+    /// How long it waits for the other nodes and for the write lock. As on a plain file, it does not limit a running query.
+    /// </summary>
     public override int CommandTimeout { get; set; } = Call.DefaultSeconds;
 
     public override int ExecuteNonQuery() => ChangesOf(Call.ResultOf(ExecuteAsync(default, isAsync: false, default)));
@@ -21,7 +25,8 @@ internal sealed class ReplicatedCommand : TextCommand
     public override async Task<object?> ExecuteScalarAsync(CancellationToken cancellationToken) =>
         ScalarOf(await ExecuteAsync(default, isAsync: true, cancellationToken).ConfigureAwait(false));
 
-    protected override DbDataReader ExecuteDbDataReader(CommandBehavior behavior) => Call.ResultOf(ExecuteAsync(behavior, isAsync: false, default));
+    protected override DbDataReader ExecuteDbDataReader(CommandBehavior behavior) =>
+        Call.ResultOf(ExecuteAsync(behavior, isAsync: false, default));
 
     protected override async Task<DbDataReader> ExecuteDbDataReaderAsync(CommandBehavior behavior, CancellationToken cancellationToken) =>
         await ExecuteAsync(behavior, isAsync: true, cancellationToken).ConfigureAwait(false);

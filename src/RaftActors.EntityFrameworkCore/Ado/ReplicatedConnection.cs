@@ -35,6 +35,8 @@ internal sealed class ReplicatedConnection(string name, string owner, Func<Datab
     /// <inheritdoc cref="Session.Counters"/>
     public (long Changes, long LastRowid) Counters { get; private set; }
 
+    public long AppliedWrites { get; private set; }
+
     /// <summary>It names no file. Setting it has no effect.</summary>
     [AllowNull]
     public override string ConnectionString { get => $"Raft Stream={name}"; set => _ = value; }
@@ -94,8 +96,8 @@ internal sealed class ReplicatedConnection(string name, string owner, Func<Datab
         try
         {
             reader = sent is not null ? ReaderOf(sent)
-                : _transaction is { } transaction ? new(transaction.Execute(SqlText.Of(sql), parameters), transaction)
-                : await ExecuteAloneAsync(SqlText.Of(sql), parameters, call).ConfigureAwait(false);
+                : _transaction is { } transaction ? transaction.Execute(SqlText.Of(sql, isInTransaction: true), parameters, call.Token)
+                : await ExecuteAloneAsync(SqlText.Of(sql, isInTransaction: false), parameters, call).ConfigureAwait(false);
         }
         catch (SqliteException e) when (e.Message == StatementRules.OwnTransaction)
         {
@@ -126,15 +128,24 @@ internal sealed class ReplicatedConnection(string name, string owner, Func<Datab
         return outcome;
     }
 
-    public void OnWritten(Outcome outcome) => Counters = outcome.Verdict == Verdict.Done ? outcome.Counters : Counters;
+    public void OnWritten(Outcome outcome)
+    {
+        if (outcome.Verdict == Verdict.Done)
+        {
+            (Counters, AppliedWrites) = (outcome.Counters, AppliedWrites + 1);
+        }
+    }
 
     public void OnTransactionEnded() => (_transaction, _view) = (null, null);
 
-    protected override DbCommand CreateDbCommand() => new ReplicatedCommand { Connection = this, CommandTimeout = timeout() ?? Call.DefaultSeconds };
+    protected override DbCommand CreateDbCommand() =>
+        new ReplicatedCommand { Connection = this, CommandTimeout = timeout() ?? Call.DefaultSeconds };
 
-    protected override DbTransaction BeginDbTransaction(IsolationLevel isolationLevel) => Call.ResultOf(BeginAsync(BeginCall(isAsync: false)));
+    protected override DbTransaction BeginDbTransaction(IsolationLevel isolationLevel) =>
+        Call.ResultOf(BeginAsync(BeginCall(isAsync: false)));
 
-    protected override async ValueTask<DbTransaction> BeginDbTransactionAsync(IsolationLevel isolationLevel, CancellationToken cancellationToken) =>
+    protected override async ValueTask<DbTransaction> BeginDbTransactionAsync(
+        IsolationLevel isolationLevel, CancellationToken cancellationToken) =>
         await BeginAsync(BeginCall(isAsync: true, cancellationToken)).ConfigureAwait(false);
 
     protected override void Dispose(bool disposing)
@@ -167,6 +178,11 @@ internal sealed class ReplicatedConnection(string name, string owner, Func<Datab
 
     private async ValueTask<ReplicatedReader> ExecuteAloneAsync(SqlText text, StateParameters parameters, Call call)
     {
+        if (text.Verb.Length == 0)
+        {
+            return ReaderOf(StepResult.None);
+        }
+
         (DatabaseClient client, call) = await ConnectAsync(call).ConfigureAwait(false);
         try
         {
@@ -191,15 +207,8 @@ internal sealed class ReplicatedConnection(string name, string owner, Func<Datab
 
     private async ValueTask<ReplicatedReader> ChangeSchemaAsync(SqlText text, StateParameters parameters, Call call)
     {
-        // Foreign keys are on already, and applications say so whenever they open a connection.
-        if (text.Sql.Replace(" ", "", StringComparison.Ordinal).Trim().TrimEnd(';').ToUpperInvariant()
-            is "PRAGMAFOREIGN_KEYS=ON" or "PRAGMAFOREIGN_KEYS=1")
-        {
-            return ReaderOf(new(-1, []));
-        }
-
         using ReplicatedTransaction transaction = await BeginAsync(call).ConfigureAwait(false);
-        StepResult result = StepResult.Of(new ReplicatedReader(transaction.Execute(text, parameters), transaction));
+        StepResult result = StepResult.Of(transaction.Execute(text, parameters, call.Token));
         if (transaction.IgnoresForeignKeys)
         {
             throw Rejections.Refusal("Foreign keys can be turned off only within a transaction, and are checked when that commits.");

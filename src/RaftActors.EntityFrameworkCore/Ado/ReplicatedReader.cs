@@ -4,7 +4,10 @@ using RaftActors.Sqlite.Ado;
 namespace RaftActors.EntityFrameworkCore.Ado;
 
 /// <summary>The reader that the application gets. It converts values exactly as that of Microsoft.Data.Sqlite does.</summary>
-internal sealed class ReplicatedReader(RowReader rows, IReaderSource? source = null) : RowReader
+/// <param name="rows">Its rows.</param>
+/// <param name="source">Null for the results of a write that has been applied.</param>
+/// <param name="token">That of its command.</param>
+internal sealed class ReplicatedReader(RowReader rows, IReaderSource? source = null, CancellationToken token = default) : RowReader
 {
     private object[]? _row;
     private bool _isClosed;
@@ -28,6 +31,13 @@ internal sealed class ReplicatedReader(RowReader rows, IReaderSource? source = n
     public override bool Read() => Advance(static rows => rows.Read());
 
     public override bool NextResult() => Advance(static rows => rows.NextResult());
+
+    // A write that has been applied must not end as cancelled.
+    public override Task<bool> ReadAsync(CancellationToken cancellationToken) =>
+        base.ReadAsync(source is null ? CancellationToken.None : cancellationToken);
+
+    public override Task<bool> NextResultAsync(CancellationToken cancellationToken) =>
+        base.NextResultAsync(source is null ? CancellationToken.None : cancellationToken);
 
     /// <summary>Runs the remaining statements, as other providers do.</summary>
     public override void Close()
@@ -81,6 +91,7 @@ internal sealed class ReplicatedReader(RowReader rows, IReaderSource? source = n
 
         try
         {
+            source?.BeforeStep(token);
             bool hasMore = step(rows);
             _row = rows.Row;
             if (rows.IsClosed && hasMore)
@@ -88,7 +99,6 @@ internal sealed class ReplicatedReader(RowReader rows, IReaderSource? source = n
                 throw new InvalidOperationException("The reader is closed.");
             }
 
-            source?.OnProgress();
             return hasMore;
         }
         catch (Exception e) when (source?.Explain(e) is { } explained)

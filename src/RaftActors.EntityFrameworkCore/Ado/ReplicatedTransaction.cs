@@ -1,6 +1,7 @@
 using System.Data;
 using System.Data.Common;
 using System.Diagnostics;
+using System.Diagnostics.CodeAnalysis;
 using RaftActors.EntityFrameworkCore.Client;
 using RaftActors.EntityFrameworkCore.Writes;
 using RaftActors.Sqlite.Ado;
@@ -13,6 +14,7 @@ namespace RaftActors.EntityFrameworkCore.Ado;
 /// A transaction holds the database's write lock, and runs on a private <see cref="Draft"/> of this node's replica. Its commit is one
 /// command, which repeats its writes on the state that it has seen.
 /// </summary>
+[SuppressMessage("Design", "MA0042", Justification = "It also serves blocking calls; see Call.")]
 internal sealed class ReplicatedTransaction : DbTransaction, IReaderSource
 {
     private readonly ReplicatedConnection _connection;
@@ -31,7 +33,7 @@ internal sealed class ReplicatedTransaction : DbTransaction, IReaderSource
     private ReplicatedTransaction(ReplicatedConnection connection, DatabaseClient client, WriteLock held, IDisposable hold, ClientView view)
     {
         (_connection, _client, _lock, _hold, _view) = (connection, client, held, hold, view);
-        held.OnLost = view.Close;
+        (held.OnLost, view.IsUnderLock) = (view.Close, held.Refusal is null);
         _draft = view.TryBeginDraft() ?? throw Failures.LockLost(view.WhyClosed);
         _draft.Counters = connection.Counters;
         _savepoints = new(new StateConnection { Session = _draft });
@@ -48,7 +50,7 @@ internal sealed class ReplicatedTransaction : DbTransaction, IReaderSource
     public static async ValueTask<ReplicatedTransaction> BeginAsync(ReplicatedConnection connection, DatabaseClient client, Call call)
     {
         WriteLock? migration = WriteLock.OfMigration(client);
-        WriteLock held = migration ?? await WriteLock.AcquireAsync(client, connection.Owner, call).ConfigureAwait(false);
+        WriteLock held = migration ?? await WriteLock.ForTransactionAsync(client, connection.Owner, call).ConfigureAwait(false);
         IDisposable hold = migration is null ? held : await migration.Inner.EnterAsync(call).ConfigureAwait(false);
         ClientView? view = null;
         try
@@ -66,36 +68,32 @@ internal sealed class ReplicatedTransaction : DbTransaction, IReaderSource
         }
     }
 
-    public RowReader Execute(SqlText text, StateParameters parameters) => Use(() =>
+    public ReplicatedReader Execute(SqlText text, StateParameters parameters, CancellationToken token) => Use(() =>
     {
-        if (text.Savepoint() is not { } name)
+        BeforeStep(token);
+        RowReader rows = text.Savepoint() is { } name ? ChangeSavepoint(text.Verb, name) : new StateReader(_draft, text.Sql, parameters);
+        int limit = _client.Link.Settings.MaxEntrySize;
+        if (rows is StateReader && _draft.Log.LeastBytes > limit)
         {
-            StateReader reader = new(_draft, text.Sql, parameters);
-            return _draft.Log.LeastBytes <= _client.Link.Settings.MaxEntrySize ? reader : Refuse(reader);
+            rows.Discard();
+            throw Failures.TooLarge(_draft.Log.LeastBytes, limit);
         }
 
-        if (text.Verb != "SAVEPOINT" && !_savepoints.HasSavepoint(name))
-        {
-            throw ResultCodes.ExceptionOf(ResultCodes.Error, $"no such savepoint: {name}");
-        }
-
-        Action<string> change = text.Verb == "SAVEPOINT" ? _savepoints.Save : text.Verb == "RELEASE" ? _savepoints.Release : _savepoints.Rollback;
-        change(name);
-        return new ResultReader(new(-1, []));
+        return new ReplicatedReader(rows, this, token);
     });
 
-    public override void Save(string savepointName) => Run("SAVEPOINT", savepointName);
+    public override void Save(string savepointName) => Use(() => ChangeSavepoint("SAVEPOINT", savepointName));
 
-    public override void Release(string savepointName) => Run("RELEASE", savepointName);
+    public override void Release(string savepointName) => Use(() => ChangeSavepoint("RELEASE", savepointName));
 
-    public override void Rollback(string savepointName) => Run("ROLLBACK TO", savepointName);
+    public override void Rollback(string savepointName) => Use(() => ChangeSavepoint("ROLLBACK", savepointName));
 
     public override void Commit() => Call.ResultOf(CommitAsync(_connection.BeginCall(isAsync: false)));
 
     public override Task CommitAsync(CancellationToken cancellationToken = default) =>
         CommitAsync(_connection.BeginCall(isAsync: true, cancellationToken)).AsTask();
 
-    /// <summary>The transaction ends in any case, unless the call is cancelled beforehand. Returns whether it has written anything.</summary>
+    /// <summary>It ends the transaction, unless the call is cancelled beforehand. Returns whether it has written anything.</summary>
     public async ValueTask<bool> CommitAsync(Call call)
     {
         call.Token.ThrowIfCancellationRequested();
@@ -134,7 +132,16 @@ internal sealed class ReplicatedTransaction : DbTransaction, IReaderSource
 
     public Exception? Explain(Exception error) => !_hasEnded && _view.WhyClosed is { } why ? Failures.LockLost(why) : null;
 
-    public void OnProgress() => _lock.NoteUse();
+    public void BeforeStep(CancellationToken token)
+    {
+        if (_hasEnded)
+        {
+            throw new InvalidOperationException("The reader's transaction has ended. Read its rows before the commit.");
+        }
+
+        _lock.NoteUse();
+        _view.Watch(token);
+    }
 
     public void OnReaderClosed()
     {
@@ -146,24 +153,25 @@ internal sealed class ReplicatedTransaction : DbTransaction, IReaderSource
         base.Dispose(disposing);
     }
 
-    private void Run(string verb, string savepoint) => Execute(SqlText.Of($"{verb} {Database.Quote(savepoint)}"), new());
-
-    private RowReader Refuse(StateReader reader)
+    private ResultReader ChangeSavepoint(string verb, string name)
     {
-        reader.Discard();
-        throw Failures.TooLarge(_draft.Log.LeastBytes, _client.Link.Settings.MaxEntrySize);
+        Action<string> change = verb == "SAVEPOINT" ? _savepoints.Save
+            : !_savepoints.HasSavepoint(name) ? throw ResultCodes.ExceptionOf(ResultCodes.Error, $"no such savepoint: {name}")
+            : verb == "RELEASE" ? _savepoints.Release
+            : _savepoints.Rollback;
+        change(name);
+        return new ResultReader(StepResult.None);
     }
 
     private WriteRequest Writes()
     {
         if (_draft.FindOrphans() is { } table)
         {
-            throw ResultCodes.ExceptionOf(
-                ResultCodes.ForeignKey, $"FOREIGN KEY constraint failed: rows of {table} refer to missing rows. Correct or delete them first");
+            throw ResultCodes.ExceptionOf(ResultCodes.ForeignKey, $"FOREIGN KEY constraint failed: rows of {table} refer to missing rows");
         }
 
         IReadOnlyList<DraftLog.Entry> entries = _draft.Log.Entries;
-        return new([.. entries.Select(e => new Step(e.Sql, Array.ConvertAll(e.Names, name => name ?? ""), e.Values) { Context = e.Context })])
+        return new([.. entries.Select(static e => new Step(e.Sql, [.. e.Names.Select(n => n ?? "")], e.Values) { Context = e.Context })])
         {
             KeepsLock = _hold != _lock,
             ChangesSchema = entries.Any(static entry => entry.ChangesSchema),

@@ -17,7 +17,7 @@ internal sealed class SharedView(ClientView view) : IReaderSource
     public bool IsOpen => _readers > 0 && view.IsUsable;
 
     /// <summary>Null if any statement of the text writes. None has run then.</summary>
-    /// <exception cref="SqliteException">Also for a statement that needs a transaction: <see cref="StatementRules.OnlyInVersionRaise"/>.</exception>
+    /// <exception cref="SqliteException">With <see cref="StatementRules.OnlyInVersionRaise"/> if it changes the schema.</exception>
     public ReplicatedReader? TryRead(string sql, StateParameters parameters, (long, long) counters, CancellationToken token)
     {
         _readers++;
@@ -27,9 +27,10 @@ internal sealed class SharedView(ClientView view) : IReaderSource
             lock (view.Session.Gate)
             {
                 view.Session.CheckAccess();
-                (view.Cancellation, view.Session.Counters) = (token, counters);
+                view.Watch(token);
+                view.Session.Counters = counters;
                 Admit(view.Session, sql);
-                return reader = new(new StateReader(view.Session, sql, parameters), this);
+                return reader = new(new StateReader(view.Session, sql, parameters), this, token);
             }
         }
         catch (SqliteException e) when (e.Message == StatementRules.OnlyInCommand)
@@ -53,9 +54,7 @@ internal sealed class SharedView(ClientView view) : IReaderSource
         : error is OperationCanceledException ? new OperationCanceledException(view.Cancellation)
         : null;
 
-    public void OnProgress()
-    {
-    }
+    public void BeforeStep(CancellationToken token) => view.Watch(token);
 
     public void OnReaderClosed()
     {

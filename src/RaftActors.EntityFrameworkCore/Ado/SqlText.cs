@@ -8,23 +8,24 @@ namespace RaftActors.EntityFrameworkCore.Ado;
 /// <param name="Verb">Its first keyword; empty if it has none.</param>
 internal readonly partial record struct SqlText(string Sql, string Verb)
 {
-    // What EF Core makes of DateTime.Now. Within a string, the quotes would be doubled.
-    private const string LocalNow = "'now', 'localtime'";
-
     /// <summary>It certainly writes. Other texts may too.</summary>
     public bool IsWrite => Verb is "INSERT" or "UPDATE" or "DELETE" or "REPLACE";
 
-    public static SqlText Of(string sql)
+    public static SqlText Of(string sql, bool isInTransaction)
     {
         SqlText text = new(sql, TokensOf(sql, 1) is [var verb] ? verb : "");
-        if (text.Verb is "PRAGMA" or "VACUUM" && Upkeep().Match(sql) is { Success: true } upkeep)
+
+        // Outside of a transaction, foreign keys are always on.
+        if (text.Verb is "PRAGMA" or "VACUUM" && Upkeep().Match(sql) is { Success: true } upkeep
+            && !(isInTransaction && upkeep.Groups["keys"].Success))
         {
-            return Of(upkeep.Groups["journal"].Success ? $"SELECT 'wal' AS journal_mode;{Of(sql[upkeep.Length..]).Sql}" : sql[upkeep.Length..]);
+            SqlText rest = Of(sql[upkeep.Length..], isInTransaction);
+            return upkeep.Groups["journal"].Success ? new($"SELECT 'wal' AS journal_mode;{rest.Sql}", "SELECT") : rest;
         }
 
         // Members may be in different time zones, so the offset of the node that writes counts.
-        return text.IsWrite && sql.Contains(LocalNow, StringComparison.Ordinal)
-            ? text with { Sql = sql.Replace(LocalNow, Modifier(TimeZoneInfo.Local.GetUtcOffset(DateTime.UtcNow)), StringComparison.Ordinal) }
+        return (text.IsWrite || text.Verb == "WITH") && sql.Contains("'localtime'", StringComparison.Ordinal)
+            ? text with { Sql = LocalNow().Replace(sql, Modifier(TimeZoneInfo.Local.GetUtcOffset(DateTime.UtcNow))) }
             : text;
 
         static string Modifier(TimeSpan offset) => FormattableString.Invariant($"'now', '{(int)offset.TotalMinutes} minutes'");
@@ -44,9 +45,17 @@ internal readonly partial record struct SqlText(string Sql, string Verb)
 
     // A first statement that only tunes or tidies the file, which each member does by itself.
     [GeneratedRegex(
-        @"\A\s*(VACUUM|PRAGMA\s+(main\.)?((?<journal>journal_mode)|synchronous|busy_timeout|cache_size|temp_store|mmap_size|optimize"
-        + @"|wal_checkpoint|wal_autocheckpoint|journal_size_limit)\s*([=(][-\w\s'"")]*)?)\s*(;|\z)",
-        RegexOptions.IgnoreCase | RegexOptions.ExplicitCapture | RegexOptions.CultureInvariant,
+        """
+        \A\s* ( VACUUM | PRAGMA \s+ (main\.)?
+          ( (?<keys> foreign_keys \s*=\s* (on|1|true) )
+          | ( (?<journal>journal_mode) | synchronous | busy_timeout | cache_size | temp_store | mmap_size | page_size | optimize
+            | wal_checkpoint | wal_autocheckpoint | journal_size_limit ) \s* ([=(][-\w\s'")]*)? ) ) \s* (;|\z)
+        """,
+        RegexOptions.IgnoreCase | RegexOptions.ExplicitCapture | RegexOptions.CultureInvariant | RegexOptions.IgnorePatternWhitespace,
         Timeout.Infinite)]
     private static partial Regex Upkeep();
+
+    // What EF Core makes of DateTime.Now. Within a string, the quotes would be doubled.
+    [GeneratedRegex(@"'now'\s*,\s*'localtime'", RegexOptions.None, Timeout.Infinite)]
+    private static partial Regex LocalNow();
 }

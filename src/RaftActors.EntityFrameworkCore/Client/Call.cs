@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Diagnostics.CodeAnalysis;
 
 namespace RaftActors.EntityFrameworkCore.Client;
 
@@ -9,6 +10,7 @@ namespace RaftActors.EntityFrameworkCore.Client;
 /// <param name="IsAsync">False if it blocks its thread.</param>
 /// <param name="Limit">How long it may wait in all.</param>
 /// <param name="Token">Ends its waits.</param>
+[SuppressMessage("Design", "MA0042", Justification = "It also serves blocking calls; see Call.")]
 internal readonly record struct Call(bool IsAsync, TimeSpan Limit, CancellationToken Token)
 {
     public const int DefaultSeconds = 30;
@@ -44,8 +46,7 @@ internal readonly record struct Call(bool IsAsync, TimeSpan Limit, CancellationT
     public ValueTask<T> AwaitAsync<T>(Task<T> task) => IsAsync ? new(task) : new(task.GetAwaiter().GetResult());
 
     /// <summary>Runs work that blocks. An asynchronous call gives it a thread of its own.</summary>
-    public ValueTask<T> RunBlockingAsync<T>(Func<T> work) =>
-        IsAsync ? new(Task.Factory.StartNew(work, Token, TaskCreationOptions.LongRunning, TaskScheduler.Default)) : new(work());
+    public ValueTask<T> RunBlockingAsync<T>(Func<T> work) => IsAsync ? new(OwnThread.Run(work)) : new(work());
 
     /// <summary>True if the task has completed within that time, in whatever way.</summary>
     public async ValueTask<bool> WaitAsync(Task task, TimeSpan limit)

@@ -108,7 +108,8 @@ internal sealed class DatabaseClient(RaftStream stream, ActorSystem system)
         {
             return failed;
         }
-        catch (Exception e) when (e is ProposalFailedException { IsCertainlyNotApplied: false } or RaftSerializationException { IsApplied: true })
+        catch (Exception e)
+            when (e is ProposalFailedException { IsCertainlyNotApplied: false } or RaftSerializationException { IsApplied: true })
         {
             throw request is WriteRequest
                 ? new DbOutcomeUnknownException(e)

@@ -7,7 +7,9 @@ using RaftActors.Internal.Members;
 
 namespace RaftActors.EntityFrameworkCore.Client;
 
-/// <summary>Leads from a context's options to its database. It starts the stream if the host has not, and waits for its first leader.</summary>
+/// <summary>
+/// Leads from a context's options to its database. It starts the stream if the host has not, and waits for its first leader.
+/// </summary>
 internal sealed class DatabaseSource(ActorSystem system, HostedStreams.Started hosted)
 {
     private static readonly ConditionalWeakTable<ActorSystem, ConcurrentDictionary<string, DatabaseSource>> ByName = [];
@@ -41,7 +43,7 @@ internal sealed class DatabaseSource(ActorSystem system, HostedStreams.Started h
     }
 
     /// <param name="call">The call that needs the database.</param>
-    /// <param name="isMigration">It waits without a limit, as do all calls of a host that has not started: its peers may start later.</param>
+    /// <param name="isMigration">It waits without a limit, as does a host that has not started: its peers may start later.</param>
     public async ValueTask<DatabaseClient> ConnectAsync(Call call, bool isMigration)
     {
         call = isMigration || IsHostStarting ? call.Restart(Call.Unlimited) : call;
@@ -93,7 +95,7 @@ internal sealed class DatabaseSource(ActorSystem system, HostedStreams.Started h
     }
 
     private static InvalidOperationException NotDeclared(string name) => new(
-        $"UseRaft(\"{name}\") names no stream of this node. Add it in AddAkka: akka.WithRaft(...).WithRaftStream<RaftDatabase>(\"{name}\").");
+        $"UseRaft(\"{name}\") names no stream. Add it in AddAkka: akka.WithRaft(...).WithRaftStream<RaftDatabase>(\"{name}\").");
 
     private bool IsStopping() => hosted.HostStopping.IsCancellationRequested || system.WhenTerminated.IsCompleted;
 }

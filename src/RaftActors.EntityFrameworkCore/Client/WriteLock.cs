@@ -34,16 +34,16 @@ internal sealed class WriteLock : IDisposable
     /// <summary>Gets the reason, on any thread.</summary>
     public Action<string>? OnLost { get; set; }
 
-    /// <summary>Null unless it is known to be lost.</summary>
-    public string? WhyLost => _whyLost;
+    /// <summary>Why it was not granted, and its transaction can only read; null if it was.</summary>
+    public ProposalFailedException? Refusal { get; private init; }
 
     public static TimeSpan RenewalInterval(StreamSettings settings) => settings.ElectionTimeoutMax / 8;
 
-    /// <summary>How long a head may be silent. A live transaction is, during an election. The shared turn loses nothing but its place.</summary>
+    /// <summary>How long a head may be silent: for a transaction, longer than an election. The shared turn loses only its place.</summary>
     public static TimeSpan PatienceWith(Turn head, StreamSettings settings) =>
         head.Ticket == Turn.Shared ? RenewalInterval(settings) / 2 : settings.ElectionTimeoutMax * 1.5;
 
-    /// <summary>The lock of the migration within which this code runs, such as its seeding through another context; otherwise null.</summary>
+    /// <summary>The lock of the migration within which this code runs, as seeding through another context does; or null.</summary>
     public static WriteLock? OfMigration(DatabaseClient client) =>
         Migrating.Value is { _isMigration: true } held && held._client == client ? held : null;
 
@@ -60,35 +60,21 @@ internal sealed class WriteLock : IDisposable
         return await work().ConfigureAwait(false);
     }
 
+    /// <summary>
+    /// While the stream takes no writes, a transaction runs without the lock. Some applications open one for every query.
+    /// </summary>
     /// <param name="client">The database.</param>
     /// <param name="owner">The name of the context, for health and the log.</param>
     /// <param name="call">The call that waits.</param>
-    public static async ValueTask<WriteLock> AcquireAsync(DatabaseClient client, string owner, Call call)
+    public static async ValueTask<WriteLock> ForTransactionAsync(DatabaseClient client, string owner, Call call)
     {
-        WriteLock held = new(client, await client.Transactions.EnterAsync(call).ConfigureAwait(false), owner);
         try
         {
-            while (true)
-            {
-                Outcome joined = await client.SendAsync(new LockRequest(LockAction.Join, new(held._ticket)), call).ConfigureAwait(false);
-                if (joined.Verdict == Verdict.Blocked)
-                {
-                    await client.WaitForTurnAsync(held._ticket, joined.Version, call).ConfigureAwait(false);
-                }
-
-                // Otherwise it was evicted before it noticed its turn.
-                if (joined.Verdict == Verdict.Done || client.Queue.Published.Queue.Head.Ticket == held._ticket)
-                {
-                    held.NoteUse();
-                    _ = held.KeepAsync(joined.Version);
-                    return held;
-                }
-            }
+            return await AcquireAsync(client, owner, call).ConfigureAwait(false);
         }
-        catch
+        catch (ProposalFailedException e) when (e.Answer is ProposalRefused { Code: RefusalCode.ReadOnly or RefusalCode.DiskFull })
         {
-            held.Dispose();
-            throw;
+            return new WriteLock(client, new(client.Transactions), owner) { Refusal = e, _hasLeft = 1 };
         }
     }
 
@@ -97,6 +83,11 @@ internal sealed class WriteLock : IDisposable
     /// <exception cref="Microsoft.Data.Sqlite.SqliteException">The lock is lost, and nothing was written.</exception>
     public async ValueTask<Outcome> WriteAsync(WriteRequest write, Call call)
     {
+        if (Refusal is not null)
+        {
+            throw Refusal;
+        }
+
         // From here on the commit ends the hold, and its outcome alone says whether that was lost before.
         if (!write.KeepsLock)
         {
@@ -118,6 +109,35 @@ internal sealed class WriteLock : IDisposable
         Leave();
     }
 
+    private static async ValueTask<WriteLock> AcquireAsync(DatabaseClient client, string owner, Call call)
+    {
+        WriteLock held = new(client, await client.Transactions.EnterAsync(call).ConfigureAwait(false), owner);
+        try
+        {
+            while (true)
+            {
+                Outcome joined = await client.SendAsync(new LockRequest(LockAction.Join, new(held._ticket)), call).ConfigureAwait(false);
+                if (joined.Verdict == Verdict.Blocked)
+                {
+                    await client.WaitForTurnAsync(held._ticket, joined.Version, call).ConfigureAwait(false);
+                }
+
+                // Otherwise it was evicted before it noticed its turn.
+                if (joined.Verdict == Verdict.Done || client.Queue.Published.Queue.Head.Ticket == held._ticket)
+                {
+                    held.NoteUse();
+                    _ = OwnThread.Run(() => held.Keep(joined.Version));
+                    return held;
+                }
+            }
+        }
+        catch
+        {
+            held.Dispose();
+            throw;
+        }
+    }
+
     private void Leave()
     {
         if (Interlocked.Exchange(ref _hasLeft, 1) == 0)
@@ -128,16 +148,17 @@ internal sealed class WriteLock : IDisposable
         _pass.Dispose();
     }
 
-    private async Task KeepAsync(long version)
+    // On a thread of its own, because blocking callers that wait for this very lock may exhaust the pool.
+    private void Keep(long version)
     {
-        Call keeping = new(IsAsync: true, Call.Unlimited, CancellationToken.None);
+        long start = Stopwatch.GetTimestamp();
         TimeSpan aloneUntil = TimeSpan.Zero;
         string? warning = null;
-        while (!await keeping.WaitAsync(_pass.Ended, RenewalInterval(_client.Link.Settings)).ConfigureAwait(false))
+        while (!_pass.Ended.Wait(RenewalInterval(_client.Link.Settings)))
         {
             WriteQueue queue = _client.Queue.Published.Queue;
-            aloneUntil = queue.Turns.Length > 1 || _pass.HasFollowers ? aloneUntil : keeping.Elapsed;
-            TimeSpan waited = keeping.Elapsed - aloneUntil;
+            aloneUntil = queue.Turns.Length > 1 || _pass.HasFollowers ? aloneUntil : Stopwatch.GetElapsedTime(start);
+            TimeSpan waited = Stopwatch.GetElapsedTime(start) - aloneUntil;
             bool isIdle = !_isMigration && Stopwatch.GetElapsedTime(Volatile.Read(ref _usedAt)) > MaxIdle;
             if (_client.Link.Gate is { Ended: true } or { Finished.IsCancellationRequested: true })
             {
@@ -145,7 +166,7 @@ internal sealed class WriteLock : IDisposable
             }
             else if (queue.Version >= version && !queue.Has(_ticket))
             {
-                Lose("its node was silent for too long, or an operator has changed the data");
+                Lose(Failures.Evicted);
             }
             else if (isIdle && waited > MaxIdle)
             {

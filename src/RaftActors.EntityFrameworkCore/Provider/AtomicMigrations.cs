@@ -1,4 +1,5 @@
 using System.Data;
+using System.Diagnostics.CodeAnalysis;
 using Microsoft.EntityFrameworkCore.Migrations;
 using Microsoft.EntityFrameworkCore.Storage;
 using RaftActors.EntityFrameworkCore.Client;
@@ -9,6 +10,7 @@ namespace RaftActors.EntityFrameworkCore.Provider;
 /// Runs each migration in one transaction. EF Core would commit in the middle of one that rebuilds a table, because a plain file cannot
 /// turn foreign keys off within a transaction.
 /// </summary>
+[SuppressMessage("Design", "MA0042", Justification = "It also serves blocking calls; see Call.")]
 internal sealed class AtomicMigrations : IMigrationCommandExecutor
 {
     public void ExecuteNonQuery(IEnumerable<MigrationCommand> migrationCommands, IRelationalConnection connection) =>
@@ -36,7 +38,11 @@ internal sealed class AtomicMigrations : IMigrationCommandExecutor
         RunAsync(migrationCommands, connection, executionState, isAsync: true, cancellationToken).AsTask();
 
     private static async ValueTask<int> RunAsync(
-        IReadOnlyList<MigrationCommand> commands, IRelationalConnection connection, MigrationExecutionState state, bool isAsync, CancellationToken token)
+        IReadOnlyList<MigrationCommand> commands,
+        IRelationalConnection connection,
+        MigrationExecutionState state,
+        bool isAsync,
+        CancellationToken token)
     {
         // Null within a transaction of the application.
         using IDbContextTransaction? transaction = state.Transaction ?? (connection.CurrentTransaction is not null ? null
@@ -46,7 +52,9 @@ internal sealed class AtomicMigrations : IMigrationCommandExecutor
         int result = 0;
         foreach (MigrationCommand command in commands)
         {
-            result = isAsync ? await command.ExecuteNonQueryAsync(connection, null, token).ConfigureAwait(false) : command.ExecuteNonQuery(connection);
+            result = isAsync
+                ? await command.ExecuteNonQueryAsync(connection, null, token).ConfigureAwait(false)
+                : command.ExecuteNonQuery(connection);
         }
 
         if (isAsync && transaction is not null)

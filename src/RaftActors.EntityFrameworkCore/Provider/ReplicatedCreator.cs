@@ -1,3 +1,4 @@
+using System.Diagnostics.CodeAnalysis;
 using Microsoft.EntityFrameworkCore.Storage;
 using RaftActors.EntityFrameworkCore.Ado;
 using RaftActors.EntityFrameworkCore.Client;
@@ -5,7 +6,10 @@ using RaftActors.EntityFrameworkCore.Services;
 
 namespace RaftActors.EntityFrameworkCore.Provider;
 
-/// <summary><c>EnsureCreated</c>, <c>EnsureDeleted</c> and <c>CanConnect</c>. The database always exists; deleting it drops its tables.</summary>
+/// <summary>
+/// <c>EnsureCreated</c>, <c>EnsureDeleted</c> and <c>CanConnect</c>. The database always exists; deleting it drops its tables.
+/// </summary>
+[SuppressMessage("Design", "MA0042", Justification = "It also serves blocking calls; see Call.")]
 internal sealed class ReplicatedCreator(RelationalDatabaseCreatorDependencies dependencies) : RelationalDatabaseCreator(dependencies)
 {
     // Returns a script. Virtual tables come first, because they drop the tables of their indexes.
@@ -61,7 +65,8 @@ internal sealed class ReplicatedCreator(RelationalDatabaseCreatorDependencies de
         () => HasTablesAsync(isAsync, token),
         async () =>
         {
-            await ScalarAsync((string)(await ScalarAsync(Drops, isAsync, token).ConfigureAwait(false))!, isAsync, token).ConfigureAwait(false);
+            string script = (string)(await ScalarAsync(Drops, isAsync, token).ConfigureAwait(false))!;
+            await ScalarAsync(script, isAsync, token).ConfigureAwait(false);
             return true;
         },
         isAsync,
@@ -86,12 +91,13 @@ internal sealed class ReplicatedCreator(RelationalDatabaseCreatorDependencies de
     }
 
     private async ValueTask<bool> HasTablesAsync(bool isAsync, CancellationToken token) =>
-        await ScalarAsync($"SELECT 1 {StateDatabaseCreator.OwnObjects} AND type = 'table'", isAsync, token).ConfigureAwait(false) is not null;
+        await ScalarAsync(StateDatabaseCreator.AnyTable, isAsync, token).ConfigureAwait(false) is not null;
 
     private async ValueTask<object?> ScalarAsync(string sql, bool isAsync, CancellationToken token)
     {
         IRelationalCommand command = Dependencies.CurrentContext.Context.GetService<IRawSqlCommandBuilder>().Build(sql);
-        RelationalCommandParameterObject on = new(Dependencies.Connection, null, null, Dependencies.CurrentContext.Context, Dependencies.CommandLogger);
+        RelationalCommandParameterObject on =
+            new(Dependencies.Connection, null, null, Dependencies.CurrentContext.Context, Dependencies.CommandLogger);
         return isAsync ? await command.ExecuteScalarAsync(on, token).ConfigureAwait(false) : command.ExecuteScalar(on);
     }
 }

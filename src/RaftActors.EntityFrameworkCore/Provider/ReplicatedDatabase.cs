@@ -1,3 +1,5 @@
+using System.Data.Common;
+using System.Diagnostics.CodeAnalysis;
 using Microsoft.EntityFrameworkCore.Diagnostics;
 using Microsoft.EntityFrameworkCore.Storage;
 using Microsoft.EntityFrameworkCore.Update;
@@ -11,6 +13,7 @@ namespace RaftActors.EntityFrameworkCore.Provider;
 /// Sends a save as one command, which needs no lock, and then lets EF Core's batches consume the results. Where that would differ from
 /// EF Core's own way, the save takes that way, in a transaction.
 /// </summary>
+[SuppressMessage("Design", "MA0042", Justification = "It also serves blocking calls; see Call.")]
 internal sealed class ReplicatedDatabase(
     DatabaseDependencies dependencies,
     RelationalDatabaseDependencies relational,
@@ -22,6 +25,10 @@ internal sealed class ReplicatedDatabase(
     private (HashSet<IUpdateEntry> Entries, Exception Cause)? _undecided;
 
     private IRelationalConnection Connection => RelationalDependencies.Connection;
+
+    private ReplicatedConnection? Link => Connection.DbConnection as ReplicatedConnection;
+
+    private AutoTransactionBehavior Behavior => current.Context.Database.AutoTransactionBehavior;
 
     private IUpdateAdapter Tracker => field ??= Dependencies.UpdateAdapterFactory.Create();
 
@@ -38,12 +45,13 @@ internal sealed class ReplicatedDatabase(
                 "This context has sent these changes before. Find out with a new context whether they were saved.", cause));
         }
 
+        long? written = Link?.AppliedWrites;
         try
         {
             return await TrySendAsync(entries, Call.Begin(isAsync, Connection.CommandTimeout, token)).ConfigureAwait(false)
                 ?? (isAsync ? await base.SaveChangesAsync(entries, token).ConfigureAwait(false) : base.SaveChanges(entries));
         }
-        catch (Exception e) when ((e as DbOutcomeUnknownException ?? (e as DbUpdateException)?.InnerException) is DbOutcomeUnknownException unknown)
+        catch (Exception e) when (UnknownOutcomeOf(e, hasWritten: Link?.AppliedWrites != written) is { } unknown)
         {
             _undecided = ([.. entries], unknown);
             throw unknown;
@@ -54,12 +62,19 @@ internal sealed class ReplicatedDatabase(
         }
     }
 
+    // EF Core reads the generated values after the write. If that fails, the application must not take the rows for unsaved.
+    private DbOutcomeUnknownException? UnknownOutcomeOf(Exception failure, bool hasWritten) =>
+        failure as DbOutcomeUnknownException ?? (failure as DbUpdateException)?.InnerException as DbOutcomeUnknownException
+        ?? (hasWritten && failure is not DbUpdateConcurrencyException && Behavior != AutoTransactionBehavior.Never
+            ? new(new InvalidOperationException("The rows were saved, but their results could not be read.", failure))
+            : null);
+
     /// <summary>Null if nothing was sent, and the save has to take EF Core's own way.</summary>
     private async ValueTask<int?> TrySendAsync(IList<IUpdateEntry> entries, Call call)
     {
-        if (Connection is not { CurrentTransaction: null, DbConnection: ReplicatedConnection { IsInTransaction: false } link }
-            || current.Context.Database.AutoTransactionBehavior != AutoTransactionBehavior.WhenNeeded
-            || EarlyInterceptors.Contain(options.FindExtension<CoreOptionsExtension>()?.Interceptors) || EarlyInterceptors.Contain(injected))
+        if (Link is not { IsInTransaction: false } link || Connection.CurrentTransaction is not null
+            || Behavior != AutoTransactionBehavior.WhenNeeded || EarlyInterceptors.Contain(injected)
+            || EarlyInterceptors.Contain(options.FindExtension<CoreOptionsExtension>()?.Interceptors))
         {
             return null;
         }
@@ -85,7 +100,7 @@ internal sealed class ReplicatedDatabase(
             await SendAsync(link, batches, steps, call).ConfigureAwait(false);
             return batches.Count;
         }
-        catch (Exception e) when (e is RaftActorsException or System.Data.Common.DbException)
+        catch (Exception e) when (e is RaftActorsException or DbException)
         {
             throw new DbUpdateException(e.Message, e, [.. entries]);
         }

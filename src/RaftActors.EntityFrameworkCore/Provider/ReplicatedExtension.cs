@@ -9,7 +9,9 @@ using RaftActors.EntityFrameworkCore.Services;
 
 namespace RaftActors.EntityFrameworkCore.Provider;
 
-/// <summary>Gives a context a <see cref="ReplicatedConnection"/>, and replaces the services that assume a file or need many round trips.</summary>
+/// <summary>
+/// Gives a context a <see cref="ReplicatedConnection"/>, and replaces the services that assume a file or need many round trips.
+/// </summary>
 /// <param name="name">The database's name.</param>
 /// <param name="find">Gets the application's services, if the context knows them.</param>
 internal sealed class ReplicatedExtension(string name, Func<IServiceProvider?, DatabaseSource> find) : IDbContextOptionsExtension
@@ -31,7 +33,8 @@ internal sealed class ReplicatedExtension(string name, Func<IServiceProvider?, D
         services.Replace(ServiceDescriptor.Scoped<IRelationalDatabaseCreator, ReplicatedCreator>());
         services.Replace(ServiceDescriptor.Scoped<IHistoryRepository, StateHistory>());
         services.Replace(ServiceDescriptor.Scoped<IMigrationCommandExecutor, AtomicMigrations>());
-        services.Decorate<IMigrator>(static (own, scope) => new ReplicatedMigrator(own, scope.GetRequiredService<ICurrentDbContext>().Context));
+        services.Decorate<IMigrator>(
+            static (own, scope) => new ReplicatedMigrator(own, scope.GetRequiredService<ICurrentDbContext>().Context));
 
         // Set here and not in the options, where a file that OnConfiguring names would replace it.
         services.Decorate<IRelationalConnection>(static (relational, scope) =>
@@ -39,7 +42,8 @@ internal sealed class ReplicatedExtension(string name, Func<IServiceProvider?, D
             IDbContextOptions options = scope.GetRequiredService<IDbContextOptions>();
             if (RelationalOptionsExtension.Extract(options).Connection is not ReplicatedConnection)
             {
-                relational.SetDbConnection(options.FindExtension<ReplicatedExtension>()!.Connect(relational, options), contextOwnsConnection: true);
+                ReplicatedConnection own = options.FindExtension<ReplicatedExtension>()!.Connect(relational, options);
+                relational.SetDbConnection(own, contextOwnsConnection: true);
             }
 
             return relational;

@@ -1,3 +1,4 @@
+using System.Diagnostics.CodeAnalysis;
 using Microsoft.EntityFrameworkCore.Migrations;
 using Microsoft.EntityFrameworkCore.Storage;
 using RaftActors.EntityFrameworkCore.Ado;
@@ -6,6 +7,7 @@ using RaftActors.EntityFrameworkCore.Client;
 namespace RaftActors.EntityFrameworkCore.Provider;
 
 /// <summary>Migrates under the write lock, so that each migration and the seeding run on one node at a time.</summary>
+[SuppressMessage("Design", "MA0042", Justification = "It also serves blocking calls; see Call.")]
 internal sealed class ReplicatedMigrator(IMigrator migrator, DbContext context) : IMigrator
 {
     public void Migrate(string? targetMigration = null) => Call.ResultOf(MigrateAsync(targetMigration, isAsync: false, default));
@@ -13,7 +15,8 @@ internal sealed class ReplicatedMigrator(IMigrator migrator, DbContext context) 
     public Task MigrateAsync(string? targetMigration = null, CancellationToken cancellationToken = default) =>
         MigrateAsync(targetMigration, isAsync: true, cancellationToken).AsTask();
 
-    public string GenerateScript(string? fromMigration = null, string? toMigration = null, MigrationsSqlGenerationOptions options = default) =>
+    public string GenerateScript(
+        string? fromMigration = null, string? toMigration = null, MigrationsSqlGenerationOptions options = default) =>
         migrator.GenerateScript(fromMigration, toMigration, options);
 
     public bool HasPendingModelChanges() => migrator.HasPendingModelChanges();
@@ -26,8 +29,11 @@ internal sealed class ReplicatedMigrator(IMigrator migrator, DbContext context) 
         return hasRun;
 
         // EF Core decides what pending changes of the model mean.
-        async ValueTask<bool> IsNeededAsync() => target is not null || ReplicatedExtension.HasSeeding(context.GetService<IDbContextOptions>())
-            || (isAsync ? await context.Database.GetPendingMigrationsAsync(token).ConfigureAwait(false) : context.Database.GetPendingMigrations()).Any()
+        async ValueTask<bool> IsNeededAsync() => target is not null
+            || ReplicatedExtension.HasSeeding(context.GetService<IDbContextOptions>())
+            || (isAsync
+                ? await context.Database.GetPendingMigrationsAsync(token).ConfigureAwait(false)
+                : context.Database.GetPendingMigrations()).Any()
             || HasPendingModelChanges();
 
         async ValueTask<bool> RunAsync()

@@ -35,9 +35,9 @@ internal sealed class SavePlan(IUpdateAdapter tracker, DbCommand parameters)
         return steps;
     }
 
-    private static bool AreStoredAlike(IColumnModification first, IColumnModification second) =>
-        first.TypeMapping!.StoreType == second.TypeMapping!.StoreType
-        && first.TypeMapping.Converter?.GetType() == second.TypeMapping.Converter?.GetType();
+    private static bool CanTakeFrom(IColumnModification origin, IColumnModification column) => column.UseCurrentValueParameter
+        && origin.TypeMapping!.StoreType == column.TypeMapping!.StoreType
+        && origin.TypeMapping.Converter?.GetType() == column.TypeMapping.Converter?.GetType();
 
     private Step? TryAdd(RowBatch batch, int index)
     {
@@ -52,7 +52,7 @@ internal sealed class SavePlan(IUpdateAdapter tracker, DbCommand parameters)
         foreach (IColumnModification column in row.ColumnModifications)
         {
             (Step.Generated Value, IColumnModification Column)? source = column.IsRead || column.IsWrite ? SourceOf(column) : null;
-            if (source is { Column: var origin } ? !column.UseCurrentValueParameter || !AreStoredAlike(origin, column) : IsUnresolved(column))
+            if (source is { Column: var origin } ? !CanTakeFrom(origin, column) : IsUnresolved(column))
             {
                 return null;
             }
@@ -79,7 +79,7 @@ internal sealed class SavePlan(IUpdateAdapter tracker, DbCommand parameters)
             _withGenerated.UnionWith(row.Entries);
         }
 
-        return new(batch.Sql, [.. arguments.Select(static a => a.Name)], [.. arguments.Select(static a => a.Value)]) { ExpectsOneRow = true };
+        return new(batch.Sql, [.. arguments.Select(a => a.Name)], [.. arguments.Select(a => a.Value)]) { ExpectsOneRow = true };
 
         static bool IsUnresolved(IColumnModification column) =>
             column is { IsWrite: true, Entry: { } entry, Property: { } property } && entry.HasTemporaryValue(property);

@@ -1,6 +1,8 @@
 namespace RaftActors.EntityFrameworkCore.Services;
 
-/// <summary>All streams of a process share one set of services for each of our extensions, and so their models and compiled queries.</summary>
+/// <summary>
+/// All streams of a process share one set of services for each of our extensions, and so their models and compiled queries.
+/// </summary>
 internal sealed class SharedInfo(IDbContextOptionsExtension extension) : DbContextOptionsExtensionInfo(extension)
 {
     public override bool IsDatabaseProvider => false;
@@ -9,7 +11,8 @@ internal sealed class SharedInfo(IDbContextOptionsExtension extension) : DbConte
 
     public override int GetServiceProviderHashCode() => 0;
 
-    public override bool ShouldUseSameServiceProvider(DbContextOptionsExtensionInfo other) => other.Extension.GetType() == Extension.GetType();
+    public override bool ShouldUseSameServiceProvider(DbContextOptionsExtensionInfo other) =>
+        other.Extension.GetType() == Extension.GetType();
 
     public override void PopulateDebugInfo(IDictionary<string, string> debugInfo) => debugInfo["RaftActors"] = "1";
 }

@@ -9,6 +9,8 @@ internal sealed class StateDatabaseCreator(RelationalDatabaseCreatorDependencies
     /// <summary>The rest of a query for the application's tables, views, indexes and triggers.</summary>
     public const string OwnObjects = "FROM sqlite_schema WHERE name <> '_raft' AND name NOT GLOB 'sqlite_*'";
 
+    public const string AnyTable = $"SELECT 1 {OwnObjects} AND type = 'table'";
+
     public override bool Exists() => true;
 
     public override void Create()
@@ -21,7 +23,7 @@ internal sealed class StateDatabaseCreator(RelationalDatabaseCreatorDependencies
     public override bool HasTables()
     {
         using DbCommand command = Dependencies.Connection.DbConnection.CreateCommand();
-        command.CommandText = $"SELECT 1 {OwnObjects} AND type = 'table'";
+        command.CommandText = AnyTable;
         return command.ExecuteScalar() is not null;
     }
 }

@@ -3,7 +3,9 @@ using Microsoft.EntityFrameworkCore.Storage;
 
 namespace RaftActors.EntityFrameworkCore.Services;
 
-/// <summary>The usual table of applied migrations, without a lock table: migrations run alone, in a raise or under the write lock.</summary>
+/// <summary>
+/// The usual table of applied migrations, without a lock table: migrations run alone, in a raise or under the write lock.
+/// </summary>
 internal sealed class StateHistory(HistoryRepositoryDependencies dependencies) : HistoryRepository(dependencies)
 {
     // Part of replicated states. Members may run different versions of EF Core, and a replay a later one.

@@ -16,7 +16,11 @@ internal sealed record Outcome(Verdict Verdict, long Version = 0)
     public (long Changes, long LastRowid) Counters { get; init; }
 
     public static Outcome Decode(byte[] bytes) => Binary.Read(bytes, static from =>
-        new Outcome((Verdict)from.ReadByte(), from.Read7BitEncodedInt64()) { Counters = from.ReadCounters(), Results = from.ReadMany(StepResult.Read) });
+        new Outcome((Verdict)from.ReadByte(), from.Read7BitEncodedInt64())
+        {
+            Counters = from.ReadCounters(),
+            Results = from.ReadMany(StepResult.Read),
+        });
 
     /// <summary>Null if it is not from <see cref="AsRejection"/>.</summary>
     public static Outcome? In(CommandRejectedException rejection) => rejection.Message.StartsWith(RejectionTag, StringComparison.Ordinal)

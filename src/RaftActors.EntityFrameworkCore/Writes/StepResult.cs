@@ -10,6 +10,8 @@ namespace RaftActors.EntityFrameworkCore.Writes;
 /// <param name="Sets">One for each statement that has columns.</param>
 internal sealed record StepResult(int Changes, StepResult.Set[] Sets)
 {
+    public static StepResult None { get; } = new(-1, []);
+
     /// <summary>SQLite's extended result code, or 0 for a parameter without a value.</summary>
     public (int Code, string Message)? Error { get; init; }
 
@@ -73,7 +75,9 @@ internal sealed record StepResult(int Changes, StepResult.Set[] Sets)
     private static Set ReadSet(BinaryReader from)
     {
         string[] columns = from.ReadMany(static from => from.ReadString());
-        return new(columns, from.ReadMany(from => Array.ConvertAll(columns, _ => SqlAnswer.ReadValue(from, from.ReadByte()) ?? DBNull.Value)));
+        return new(columns, from.ReadMany(_ => Array.ConvertAll(columns, _ => ReadValue())));
+
+        object ReadValue() => SqlAnswer.ReadValue(from, from.ReadByte()) ?? DBNull.Value;
     }
 
     /// <summary>The result of one statement.</summary>

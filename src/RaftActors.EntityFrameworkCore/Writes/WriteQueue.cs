@@ -14,8 +14,8 @@ internal sealed record WriteQueue(long Version, ImmutableArray<Turn> Turns)
 
     public Turn Head => Turns is [var head, ..] ? head : new(Turn.Shared);
 
-    public static WriteQueue Decode(byte[] bytes) => Binary.Read(bytes, static from =>
-        new WriteQueue(from.Read7BitEncodedInt64(), [.. from.ReadMany(static from => new Turn(from.ReadInt64(), from.Read7BitEncodedInt64()))]));
+    public static WriteQueue Decode(byte[] bytes) => Binary.Read(bytes, static from => new WriteQueue(
+        from.Read7BitEncodedInt64(), [.. from.ReadMany(static from => new Turn(from.ReadInt64(), from.Read7BitEncodedInt64()))]));
 
     public byte[] Encode() => Binary.Write(this, static (to, queue) =>
     {
@@ -39,7 +39,8 @@ internal sealed record WriteQueue(long Version, ImmutableArray<Turn> Turns)
     /// <summary>Removes the head, unless it has changed since it was seen.</summary>
     public WriteQueue Evict(Turn seen) => Head == seen ? Leave(seen.Ticket) : this;
 
-    public WriteQueue AddWaitingWrite() => IndexOf(Turn.Shared) is >= 0 and var index ? Count(index, 1) : With(Turns.Add(new(Turn.Shared, 1)));
+    public WriteQueue AddWaitingWrite() =>
+        IndexOf(Turn.Shared) is >= 0 and var index ? Count(index, 1) : With(Turns.Add(new(Turn.Shared, 1)));
 
     public WriteQueue RemoveWaitingWrite() => Head.Count > 1 ? Count(0, -1) : Leave(Turn.Shared);
 
@@ -54,7 +55,8 @@ internal sealed record WriteQueue(long Version, ImmutableArray<Turn> Turns)
         return index;
     }
 
-    private WriteQueue Count(int index, int change) => With(Turns.SetItem(index, Turns[index] with { Count = Turns[index].Count + change }));
+    private WriteQueue Count(int index, int change) =>
+        With(Turns.SetItem(index, Turns[index] with { Count = Turns[index].Count + change }));
 
     // A shared turn is needed only in front of a transaction, or behind one.
     private WriteQueue With(ImmutableArray<Turn> turns) => new(Version + 1, turns is [{ Ticket: Turn.Shared }] ? [] : turns);

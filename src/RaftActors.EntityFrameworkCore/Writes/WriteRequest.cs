@@ -12,6 +12,9 @@ internal sealed record WriteRequest(Step[] Steps) : Request
     // After the types of SqlAnswer's values.
     private const byte GeneratedType = 5;
 
+    // Each number of a step's context is stored as its exclusive or with that of the previous step, which is mostly small.
+    private const int ContextNumbers = 5;
+
     /// <summary>It is applied only if this is the head of the <see cref="WriteQueue"/>.</summary>
     public long Ticket { get; init; } = Turn.Shared;
 
@@ -29,9 +32,9 @@ internal sealed record WriteRequest(Step[] Steps) : Request
 
     public static WriteRequest Read(BinaryReader from)
     {
-        List<string> texts = [];
+        (List<string> texts, long[] numbers) = ([], new long[ContextNumbers]);
         (byte flags, long ticket, (long, long) counters) = (from.ReadByte(), from.Read7BitEncodedInt64(), from.ReadCounters());
-        return new(from.ReadMany(_ => ReadStep(from, texts)))
+        return new(from.ReadMany(_ => ReadStep(from, texts, numbers)))
         {
             Ticket = ticket,
             KeepsLock = (flags & 1) != 0,
@@ -44,13 +47,14 @@ internal sealed record WriteRequest(Step[] Steps) : Request
     public void Write(BinaryWriter to)
     {
         Dictionary<string, int> texts = new(StringComparer.Ordinal);
+        long[] numbers = new long[ContextNumbers];
         to.Write(Bits(KeepsLock, HasWaited, ChangesSchema));
         to.Write7BitEncodedInt64(Ticket);
         to.Write(Counters);
         to.Write7BitEncodedInt(Steps.Length);
         foreach (Step step in Steps)
         {
-            WriteStep(to, step, texts);
+            WriteStep(to, step, texts, numbers);
         }
     }
 
@@ -113,16 +117,22 @@ internal sealed record WriteRequest(Step[] Steps) : Request
         return (byte)bits;
     }
 
-    private static Step ReadStep(BinaryReader from, List<string> texts)
+    private static Step ReadStep(BinaryReader from, List<string> texts, long[] numbers)
     {
         byte flags = from.ReadByte();
         (string sql, string[] names) = (ReadText(from, texts), from.ReadMany(from => ReadText(from, texts)));
-        return new(sql, names, Array.ConvertAll(names, _ => ReadValue(from)))
+        object?[] values = Array.ConvertAll(names, _ => ReadValue(from));
+        for (int i = 0; i < ContextNumbers && (flags & 2) != 0; i++)
+        {
+            numbers[i] ^= from.Read7BitEncodedInt64();
+        }
+
+        return new(sql, names, values)
         {
             ExpectsOneRow = (flags & 1) != 0,
             Context = (flags & 2) == 0 ? null : new StatementContext(
-                new DateTimeOffset(from.ReadInt64(), TimeSpan.Zero),
-                (from.ReadUInt64(), from.Read7BitEncodedInt64(), from.Read7BitEncodedInt64(), from.Read7BitEncodedInt64()),
+                new DateTimeOffset(numbers[0], TimeSpan.Zero),
+                ((ulong)numbers[1], numbers[2], numbers[3], numbers[4]),
                 IgnoresForeignKeys: (flags & 4) != 0,
                 IsLegacyAlter: (flags & 8) != 0,
                 ChangesPlans: false),
@@ -133,7 +143,7 @@ internal sealed record WriteRequest(Step[] Steps) : Request
         ? new Step.Generated(from.Read7BitEncodedInt(), from.Read7BitEncodedInt())
         : SqlAnswer.ReadValue(from, type);
 
-    private static void WriteStep(BinaryWriter to, Step step, Dictionary<string, int> texts)
+    private static void WriteStep(BinaryWriter to, Step step, Dictionary<string, int> texts, long[] numbers)
     {
         StatementContext context = step.Context.GetValueOrDefault();
         to.Write(Bits(step.ExpectsOneRow, step.Context.HasValue, context.IgnoresForeignKeys, context.IsLegacyAlter));
@@ -158,14 +168,12 @@ internal sealed record WriteRequest(Step[] Steps) : Request
             }
         }
 
-        if (step.Context.HasValue)
+        (ulong seed, long changes, long totalChanges, long lastRowid) = context.Functions;
+        ReadOnlySpan<long> next = [context.Now.UtcTicks, (long)seed, changes, totalChanges, lastRowid];
+        for (int i = 0; i < ContextNumbers && step.Context.HasValue; i++)
         {
-            (ulong seed, long changes, long totalChanges, long lastRowid) = context.Functions;
-            to.Write(context.Now.UtcTicks);
-            to.Write(seed);
-            to.Write7BitEncodedInt64(changes);
-            to.Write7BitEncodedInt64(totalChanges);
-            to.Write7BitEncodedInt64(lastRowid);
+            to.Write7BitEncodedInt64(numbers[i] ^ next[i]);
+            numbers[i] = next[i];
         }
     }
 

@@ -59,8 +59,8 @@ internal sealed record Problem(int Status, string Name, string Title)
     public static Problem? Of(Exception exception) => exception switch
     {
         // DbUpdateException and DbOutcomeUnknownException, of assemblies that this one does not reference.
-        { InnerException: { } cause } when exception.GetType().Namespace is "Microsoft.EntityFrameworkCore" or "RaftActors.EntityFrameworkCore"
-            => Of(cause),
+        { InnerException: { } cause }
+            when exception.GetType().Namespace is "Microsoft.EntityFrameworkCore" or "RaftActors.EntityFrameworkCore" => Of(cause),
         ProposalFailedException { IsKeyInUse: true } =>
             new(409, "idempotency-key-in-use", "A request with this idempotency key exists, and its result is not available.")
             {

@@ -5,7 +5,9 @@ using System.Globalization;
 
 namespace RaftActors.Sqlite.Ado;
 
-/// <summary>The getters of a reader whose rows are arrays of SQLite's values: long, double, string, bytes or <see cref="DBNull"/>.</summary>
+/// <summary>
+/// The getters of a reader whose rows are arrays of SQLite's values: long, double, string, bytes or <see cref="DBNull"/>.
+/// </summary>
 internal abstract class RowReader : DbDataReader
 {
     /// <summary>Null if there is no current result.</summary>

@@ -1,3 +1,4 @@
+using System.Diagnostics.CodeAnalysis;
 using Microsoft.Data.Sqlite;
 using RaftActors.Internal.Members.FsmCaller.Stores;
 using RaftActors.Sqlite.Native;
@@ -6,9 +7,12 @@ using RaftActors.Sqlite.Sql;
 namespace RaftActors.Sqlite.Clients;
 
 /// <summary>One committed state on a read connection of <see cref="ClientViews"/>. Any thread may close it, at any time.</summary>
-[System.Diagnostics.CodeAnalysis.SuppressMessage("Design", "CA1001", Justification = "Close releases all that it holds.")]
+[SuppressMessage("Design", "CA1001", Justification = "Close releases all that it holds.")]
 internal sealed class ClientView : IRunningQuery
 {
+    // A million steps. Shorter SQL runs to its end, and so costs neither the other readers their view nor a transaction its draft.
+    private const int ChecksBeforeInterrupt = 1000;
+
     private readonly ClientViews _pool;
     private readonly CancellationTokenSource _closing = new();
     private readonly CancellationTokenRegistration _withStore;
@@ -18,7 +22,8 @@ internal sealed class ClientView : IRunningQuery
     private readonly nint _schemaVersion;
     private long _knownSchema = -1;
     private volatile string? _whyClosed;
-    private volatile Draft? _draft;
+    private Draft? _draft;
+    private int _checks;
 
     public ClientView(ClientViews pool, Database db, FailureLatch ofStore, CancellationToken closing)
     {
@@ -30,16 +35,20 @@ internal sealed class ClientView : IRunningQuery
 
     public Session Session => _view.Session;
 
-    /// <summary>Interrupts the running statement, and all that follow until the view is returned.</summary>
-    public CancellationToken Cancellation { get; set; }
+    /// <summary>That of the last <see cref="Watch"/>.</summary>
+    public CancellationToken Cancellation { get; private set; }
 
     /// <summary>Null while it is open.</summary>
     public string? WhyClosed => _whyClosed;
 
-    public bool HasDraft => _draft is not null;
+    /// <summary>Its client holds the write lock, so the WAL hardly grows under it.</summary>
+    public bool IsUnderLock { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
 
     /// <summary>Neither closed, nor interrupted, nor failed.</summary>
     public bool IsUsable => _whyClosed is null && _view.Failure is null;
+
+    /// <summary>The token interrupts the SQL that follows if that takes long. The view and its draft cannot be used afterwards.</summary>
+    public void Watch(CancellationToken token) => (Cancellation, _checks) = (token, 0);
 
     /// <summary>False if it is closed.</summary>
     public bool TryBegin()
@@ -56,7 +65,7 @@ internal sealed class ClientView : IRunningQuery
         }
     }
 
-    /// <summary>Moves on to the newest committed state, and returns a writable copy of it that ends with the view. Null if that is closed.</summary>
+    /// <summary>Moves on to the newest state, and returns a writable copy of it that ends with the view. Null if that is closed.</summary>
     public Draft? TryBeginDraft()
     {
         lock (Session.Gate)
@@ -71,7 +80,9 @@ internal sealed class ClientView : IRunningQuery
                 Session.Database.Step(_commit);
                 Pin();
             });
-            return _draft = Draft.Open(pages, _pool.File, _pool.Options, Session, _closing.Token);
+            _draft = Draft.Open(pages, _pool.File, _pool.Options, Session, _closing.Token);
+            _draft.SetQuery(this);
+            return _draft;
         }
     }
 
@@ -85,7 +96,7 @@ internal sealed class ClientView : IRunningQuery
             isReusable = IsUsable;
             if (isReusable)
             {
-                Cancellation = default;
+                (Cancellation, IsUnderLock) = (default, false);
                 Session.SetQuery(this);
                 try
                 {
@@ -108,7 +119,7 @@ internal sealed class ClientView : IRunningQuery
         _withStore.Dispose();
     }
 
-    bool IRunningQuery.MustStop(bool seemsEndless) => Cancellation.IsCancellationRequested;
+    bool IRunningQuery.MustStop(bool seemsEndless) => Cancellation.IsCancellationRequested && ++_checks > ChecksBeforeInterrupt;
 
     IStoreView? IRunningQuery.TryBeginMove() => null;
 

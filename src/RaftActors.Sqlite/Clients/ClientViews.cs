@@ -72,7 +72,8 @@ internal sealed class ClientViews(string file, StoreOptions options, long tempSt
         ClientView[] overdue;
         lock (_gate)
         {
-            overdue = [.. _rentedAt.Where(v => !v.Key.HasDraft && Stopwatch.GetElapsedTime(v.Value) >= options.LongestRead).Select(v => v.Key)];
+            overdue = [.. _rentedAt.Where(
+                v => !v.Key.IsUnderLock && Stopwatch.GetElapsedTime(v.Value) >= options.LongestRead).Select(v => v.Key)];
             Array.ForEach(overdue, view => _rentedAt.Remove(view));
         }
 

@@ -29,5 +29,6 @@ internal sealed class DraftLog : IRedoLog
         _entries.Select(static entry => (entry.Sql, entry.Context, entry.Values));
 
     /// <summary>One statement. Its bytes include those of the entries before it.</summary>
-    public sealed record Entry(string Sql, string?[] Names, object?[] Values, StatementContext Context, bool ChangesSchema, long LeastBytes);
+    public sealed record Entry(
+        string Sql, string?[] Names, object?[] Values, StatementContext Context, bool ChangesSchema, long LeastBytes);
 }

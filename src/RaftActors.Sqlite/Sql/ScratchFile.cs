@@ -2,7 +2,9 @@ using Microsoft.Win32.SafeHandles;
 
 namespace RaftActors.Sqlite.Sql;
 
-/// <summary>A file that a crash does not leave behind: Windows deletes it with its handle, and elsewhere it loses its name at once.</summary>
+/// <summary>
+/// A file that a crash does not leave behind: Windows deletes it with its handle, and elsewhere it loses its name at once.
+/// </summary>
 internal static class ScratchFile
 {
     public static SafeFileHandle Create(string path)

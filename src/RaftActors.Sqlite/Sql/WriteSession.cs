@@ -144,7 +144,9 @@ internal class WriteSession(
     /// <summary>The rest of the command runs under the rules of a version raise: it may change the schema, and has no step limit.</summary>
     public void AllowSchemaChanges() => Phase = Phase.VersionRaise;
 
-    /// <summary>Gives the next statement the time, the random numbers and the settings that it had in a <see cref="Clients.Draft"/>.</summary>
+    /// <summary>
+    /// Gives the next statement the time, the random numbers and the settings that it had in a <see cref="Clients.Draft"/>.
+    /// </summary>
     public void Adopt(in StatementContext context)
     {
         (Now, Functions.State) = (context.Now, context.Functions);
@@ -156,8 +158,8 @@ internal class WriteSession(
     }
 
     /// <summary>The name of a table that violates a foreign key because those were turned off; null if there is none.</summary>
-    public object? FindOrphans() =>
-        _hasSuspendedForeignKeys && Database.Query("SELECT \"table\" FROM pragma_foreign_key_check LIMIT 1") is [[var table]] ? table : null;
+    public object? FindOrphans() => _hasSuspendedForeignKeys
+        && Database.Query("SELECT \"table\" FROM pragma_foreign_key_check LIMIT 1") is [[var table]] ? table : null;
 
     /// <summary>A random GUID that all members of that stream compute alike.</summary>
     public Guid NewGuid(StreamId stream) => Functions.NewGuid(stream);

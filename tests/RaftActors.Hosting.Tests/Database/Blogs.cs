@@ -21,6 +21,7 @@ namespace RaftActors.Hosting.Tests.Database;
 internal sealed class Blogs : IAsyncDisposable
 {
     public const string Name = "blogs";
+    public const string Endless = "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n) ";
 
     public Blogs(Action<WebApplication>? endpoints = null) => Hosts = new VirtualHosts(
         3,

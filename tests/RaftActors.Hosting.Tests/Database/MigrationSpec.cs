@@ -94,9 +94,11 @@ public sealed class MigrationSpec
     {
         await using Blogs blogs = await StartAsync();
 
-        bool[] created = await Task.WhenAll(blogs.Hosts.Founders.Select(node => blogs.UseAsync(node, db => db.Database.EnsureCreatedAsync())));
+        bool[] created =
+            await Task.WhenAll(blogs.Hosts.Founders.Select(node => blogs.UseAsync(node, db => db.Database.EnsureCreatedAsync())));
         await blogs.AddAsync(1, "a", posts: 1);
-        await blogs.UseAsync(1, db => db.Database.ExecuteSqlRawAsync("CREATE VIRTUAL TABLE words USING fts5(text); CREATE VIEW v AS SELECT 1"));
+        await blogs.UseAsync(
+            1, db => db.Database.ExecuteSqlRawAsync("CREATE VIRTUAL TABLE words USING fts5(text); CREATE VIEW v AS SELECT 1"));
 
         Assert.Single(created, hasCreated => hasCreated);
         Assert.True(await blogs.UseAsync(2, db => db.Database.EnsureDeletedAsync()));
@@ -127,7 +129,8 @@ public sealed class MigrationSpec
 
     private sealed class Pets(DbContextOptions<Pets> options) : DbContext(options)
     {
-        public Task<int> CountAsync(string rows) => Database.SqlQueryRaw<int>(string.Concat("SELECT count(*) AS Value FROM ", rows)).SingleAsync();
+        public Task<int> CountAsync(string rows) =>
+            Database.SqlQueryRaw<int>(string.Concat("SELECT count(*) AS Value FROM ", rows)).SingleAsync();
     }
 
     [DbContext(typeof(Pets))]

@@ -40,7 +40,7 @@ public sealed class OperationsSpec
         db.Add(new Blog { Name = "added" });
         await db.SaveChangesAsync();
         await db.Database.CommitTransactionAsync();
-        Assert.Contains("added", await blogs.ToolAsync(3, "sql", "--stream", Blogs.Name, "SELECT Name FROM Blogs"), StringComparison.Ordinal);
+        Assert.Matches("added", await blogs.ToolAsync(3, "sql", "--stream", Blogs.Name, "SELECT Name FROM Blogs"));
         await blogs.ToolAsync(1, "sqlite", "export", "--stream", Blogs.Name, "--out", folder.File("out.db"));
 
         await using BlogContext exported = Open(folder.File("out.db"));
@@ -100,8 +100,10 @@ public sealed class OperationsSpec
     [Fact]
     public async Task A_tenant_of_a_catalog_must_be_a_database_on_the_nodes_that_hold_it()
     {
-        await using Blogs blogs = await new Blogs { Services = host => host.Services.AddRaftCatalog<RaftDatabase, byte[]>("tenants") }.StartAsync();
-        await using BlogContext first = await TenantAsync(1, "acme"), second = await TenantAsync(2, "acme"), other = await TenantAsync(2, "other");
+        await using Blogs blogs =
+            await new Blogs { Services = host => host.Services.AddRaftCatalog<RaftDatabase, byte[]>("tenants") }.StartAsync();
+        await using BlogContext first = await TenantAsync(1, "acme"), second = await TenantAsync(2, "acme");
+        await using BlogContext other = await TenantAsync(2, "other");
 
         first.Add(new Blog { Name = "of acme" });
         await first.SaveChangesAsync();
@@ -136,7 +138,8 @@ public sealed class OperationsSpec
 
         Assert.Matches("^413 .*not-applied", await PostAsync(5 << 20));
         Assert.Equal("200 1", await PostAsync(1));
-        Array.ForEach([.. blogs.Hosts.Founders.Except([node])], other => blogs.Hosts.MachineOf(other).CutOffFrom.Add(blogs.Hosts.MachineOf(node)));
+        Machine[] others = [.. blogs.Hosts.Founders.Except([node]).Select(blogs.Hosts.MachineOf)];
+        Array.ForEach(others, other => other.CutOffFrom.Add(blogs.Hosts.MachineOf(node)));
         Assert.Matches("^503 .*outcome-unknown", await PostAsync(2));
 
         async Task<string> PostAsync(int size)
@@ -152,15 +155,17 @@ public sealed class OperationsSpec
     [InlineData(null, "needs the application's services")]
     public async Task A_context_without_its_stream_must_say_what_to_add(string? name, string remedy)
     {
-        await using VirtualHosts hosts = new(1, null, akka => akka.WithRaftStream<Account>("account")) { Timeouts = HostCluster.ProductDefaults };
+        await using VirtualHosts hosts =
+            new(1, null, akka => akka.WithRaftStream<Account>("account")) { Timeouts = HostCluster.ProductDefaults };
         await hosts.StartAsync(1);
-        await using BlogContext db = new(
-            new DbContextOptionsBuilder<BlogContext>().UseRaft(name ?? "any").UseApplicationServiceProvider(name is null ? null : hosts[1]).Options);
+        await using BlogContext db = new(new DbContextOptionsBuilder<BlogContext>()
+            .UseRaft(name ?? "any").UseApplicationServiceProvider(name is null ? null : hosts[1]).Options);
 
         InvalidOperationException mistake = await Assert.ThrowsAsync<InvalidOperationException>(() => db.Blogs.ExecuteDeleteAsync());
 
         Assert.Contains(remedy, mistake.Message, StringComparison.Ordinal);
     }
 
-    private static BlogContext Open(string file) => new(new DbContextOptionsBuilder<BlogContext>().UseSqlite($"Data Source={file};Pooling=false").Options);
+    private static BlogContext Open(string file) =>
+        new(new DbContextOptionsBuilder<BlogContext>().UseSqlite($"Data Source={file};Pooling=false").Options);
 }

@@ -44,7 +44,7 @@ public sealed class ReadSpec
         await using BlogContext db = blogs.On(2);
         using CancellationTokenSource stop = new();
         await using IAsyncEnumerator<long> rows = db.Database
-            .SqlQuery<long>($"WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n) SELECT i + (SELECT count(*) FROM Blogs) FROM n")
+            .SqlQueryRaw<long>(Blogs.Endless + "SELECT i + (SELECT count(*) FROM Blogs) FROM n")
             .AsAsyncEnumerable().GetAsyncEnumerator(stop.Token);
 
         for (long expected = 1; expected <= 3; expected++)
@@ -58,6 +58,26 @@ public sealed class ReadSpec
 
         await stop.CancelAsync();
         await Assert.ThrowsAnyAsync<OperationCanceledException>(async () => await rows.MoveNextAsync());
+    }
+
+    [Fact]
+    public async Task The_token_of_an_inner_query_must_not_end_the_outer_one()
+    {
+        await using Blogs blogs = await new Blogs().StartAsync();
+        await using BlogContext db = blogs.On(2);
+        long last = 0;
+
+        await foreach (long row in db.Database.SqlQueryRaw<long>(Blogs.Endless + "SELECT i FROM n LIMIT 200000").AsAsyncEnumerable())
+        {
+            if ((last = row) == 1)
+            {
+                using CancellationTokenSource inner = new();
+                await db.Blogs.CountAsync(inner.Token);
+                await inner.CancelAsync();
+            }
+        }
+
+        Assert.Equal(200_000, last);
     }
 
     [Fact]

@@ -117,7 +117,7 @@ public sealed class SaveSpec
 
         void Blocking()
         {
-            db.Database.ExecuteSqlRaw("PRAGMA journal_mode = WAL; PRAGMA busy_timeout=5000; PRAGMA foreign_keys = ON;");
+            db.Database.ExecuteSqlRaw("PRAGMA foreign_keys = ON; PRAGMA journal_mode = WAL; PRAGMA busy_timeout=5000;");
             Assert.Equal(2, db.Posts.Where(p => p.Id > 2).Select(p => p.Id).ToList().Count);
             Assert.Equal(1, db.Blogs.ExecuteUpdate(set => set.SetProperty(b => b.CreatedAt, b => DateTime.Now)));
             Assert.Equal(1, db.Database.ExecuteSql($"INSERT INTO Blogs (Name, Stamp, Visits) VALUES ({"b"}, {Guid.Empty}, 0)"));
@@ -128,7 +128,7 @@ public sealed class SaveSpec
             db.Database.ExecuteSqlRaw("CREATE TABLE notes (text); INSERT INTO notes VALUES (hex(randomblob(8)))");
             Assert.Equal(1, Assert.Throws<SqliteException>(() => db.Database.ExecuteSqlRaw("DELETE FROM missing")).SqliteErrorCode);
             Assert.Throws<InvalidOperationException>(() => db.Database.ExecuteSqlRaw("DELETE FROM Posts WHERE Id = @absent"));
-            Assert.Contains("BeginTransaction", Assert.Throws<SqliteException>(() => db.Database.ExecuteSqlRaw("BEGIN")).Message, StringComparison.Ordinal);
+            Assert.Matches("BeginTransaction", Assert.Throws<SqliteException>(() => db.Database.ExecuteSqlRaw("BEGIN")).Message);
             Assert.Throws<SqliteException>(() => db.Database.ExecuteSqlRaw("PRAGMA foreign_keys = OFF"));
             db.Add(new Blog { Name = "c", Posts = { new() } });
             Assert.Equal(2, db.SaveChanges());
@@ -197,6 +197,39 @@ public sealed class SaveSpec
         Assert.Equal("", await blogs.NamesAsync(1));
     }
 
+    [Theory]
+    [InlineData(0)]
+    [InlineData(2)]
+    public async Task A_save_that_is_cancelled_after_it_was_sent_must_succeed(int posts)
+    {
+        await using Blogs blogs = await new Blogs().StartAsync();
+        int follower = (await blogs.LeaderAsync() % 3) + 1;
+        await using BlogContext db = blogs.On(follower);
+        await db.Blogs.CountAsync();
+        blogs.Hosts.MachineOf(follower).LinkDelay = TimeSpan.FromMilliseconds(50);
+        db.Add(new Blog { Name = "sent" }).Entity.Posts.AddRange(Enumerable.Range(0, posts).Select(_ => new Post()));
+        using CancellationTokenSource stop = new(TimeSpan.FromMilliseconds(10));
+
+        Assert.Equal((posts + 1, true), (await db.SaveChangesAsync(stop.Token), stop.IsCancellationRequested));
+    }
+
+    [Theory]
+    [InlineData(1)]
+    [InlineData(2)]
+    public async Task A_save_whose_generated_values_cannot_be_read_must_not_look_unsaved(int rows)
+    {
+        await using Blogs blogs = await new Blogs().StartAsync();
+        await using BlogContext db = blogs.On(2);
+        db.Add(new Blog { Id = int.MaxValue, Name = "last key" });
+        await db.SaveChangesAsync();
+        db.AddRange(Enumerable.Range(0, rows).Select(n => new Blog { Name = $"{n}" }));
+
+        Assert.Matches("were saved", (await Assert.ThrowsAsync<DbOutcomeUnknownException>(() => db.SaveChangesAsync())).Message);
+
+        await Assert.ThrowsAsync<DbOutcomeUnknownException>(() => db.SaveChangesAsync());
+        Assert.Equal(rows + 1, await db.Blogs.CountAsync());
+    }
+
     private sealed class Tolerant : SaveChangesInterceptor
     {
         public int Conflicts { get; private set; }
@@ -212,7 +245,10 @@ public sealed class SaveSpec
     private sealed class Censor : DbCommandInterceptor
     {
         public override ValueTask<InterceptionResult<DbDataReader>> ReaderExecutingAsync(
-            DbCommand command, CommandEventData eventData, InterceptionResult<DbDataReader> result, CancellationToken cancellationToken = default)
+            DbCommand command,
+            CommandEventData eventData,
+            InterceptionResult<DbDataReader> result,
+            CancellationToken cancellationToken = default)
         {
             foreach (DbParameter parameter in command.Parameters)
             {

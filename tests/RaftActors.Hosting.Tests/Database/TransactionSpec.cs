@@ -138,7 +138,7 @@ public sealed class TransactionSpec
         Task<BlogContext> innocent = BeginAsync(blogs, waiter, "innocent");
 
         await Blogs.WaitAsync(12);
-        Assert.Contains("a transaction of BlogContext", (await blogs.Hosts.ReadinessAsync(1)).Entries["raft-ready"].Description, StringComparison.Ordinal);
+        Assert.Matches("a transaction of BlogContext", (await blogs.Hosts.ReadinessAsync(1)).Entries["raft-ready"].Description);
         await using BlogContext next = await innocent;
         await next.Database.CommitTransactionAsync();
 
@@ -159,7 +159,8 @@ public sealed class TransactionSpec
         impatient.Add(new Blog { Name = "impatient" });
         using CancellationTokenSource stop = new(TimeSpan.FromSeconds(1));
 
-        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => blogs.UseAsync(3, db => db.Database.BeginTransactionAsync(stop.Token)));
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(
+            () => blogs.UseAsync(3, db => db.Database.BeginTransactionAsync(stop.Token)));
         DbUpdateException locked = await Assert.ThrowsAsync<DbUpdateException>(() => impatient.SaveChangesAsync());
         Task<BlogContext> next = BeginAsync(blogs, 3, "rolled back");
         await holder.Database.CommitTransactionAsync();
@@ -201,6 +202,23 @@ public sealed class TransactionSpec
 
         Assert.Equal("first second", await blogs.NamesAsync(other));
         await blogs.AssertEqualStatesAsync();
+    }
+
+    [Fact]
+    public async Task In_read_only_mode_a_transaction_must_read_and_be_refused_only_if_it_writes()
+    {
+        await using Blogs blogs = await new Blogs().StartAsync();
+        await blogs.AddAsync(1, "old");
+        await blogs.StreamOn(await blogs.LeaderAsync()).EnterReadOnlyModeAsync();
+        await using BlogContext reader = blogs.On(2), writer = await BeginAsync(blogs, 2, "new");
+
+        await reader.Database.BeginTransactionAsync();
+        Assert.Equal(1, await reader.Blogs.CountAsync());
+        await reader.Database.CommitTransactionAsync();
+
+        Assert.True((await Assert.ThrowsAsync<ProposalFailedException>(
+            () => writer.Database.CommitTransactionAsync())).IsCertainlyNotApplied);
+        Assert.Equal("old", await blogs.NamesAsync(3));
     }
 
     /// <summary>Returns a context whose open transaction has saved a blog.</summary>

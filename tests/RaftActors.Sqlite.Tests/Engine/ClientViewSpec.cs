@@ -17,7 +17,8 @@ public sealed class ClientViewSpec
         WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n LIMIT 300) INSERT INTO rows SELECT i, 0, zeroblob(1500) FROM n
         """;
 
-    private const string Summary = "SELECT count(*) || ' ' || sum(number) || ' ' || sum(id * number) || ' ' || sum(length(filler)) FROM rows";
+    private const string Summary =
+        "SELECT count(*) || ' ' || sum(number) || ' ' || sum(id * number) || ' ' || sum(length(filler)) FROM rows";
 
     private static readonly StoreOptions OnDisk = TestStore.Options with { Vfs = null };
 

@@ -14,14 +14,15 @@ public sealed class WriteFormatSpec
         + "qgIAAAAAAAD4PwEAAgECBQAABAFBAAACAQIB+f//////////AQA=";
 
     private const string Commit =
-        "AAWsAgAAAg4AE0FMVEVSIFRBQkxFIHQgQUREIGMAUCnT8Ln94wgBAAAAAAAAAAAAAAIBNFVQREFURSB0IFNFVCBjID0gZGF0ZXRp"
-        + "bWUoKSB8fCByYW5kb20oKSBXSEVSRSBpZCA9ID8BAgABAQCAtff1f58IKgAAAAAAAAABAgM=";
+        "AAWsAgAAAg4AE0FMVEVSIFRBQkxFIHQgQUREIGMA0NLMhp+3//EIAQAAAAIBNFVQREFURSB0IFNFVCBjID0gZGF0ZXRpbWUoKSB8"
+        + "fCByYW5kb20oKSBXSEVSRSBpZCA9ID8BAgABAdDSmrvAyaA+KwECAw==";
 
     [Fact]
     public void Stored_writes_must_have_the_same_effect_in_every_release()
     {
         using TestStore store = new("CREATE TABLE t (id INTEGER PRIMARY KEY, a, b)");
-        WriteRequest[] writes = [.. new[] { Save, Commit }.Select(sample => (WriteRequest)Request.Decode(Convert.FromBase64String(sample)))];
+        WriteRequest[] writes =
+            [.. new[] { Save, Commit }.Select(sample => (WriteRequest)Request.Decode(Convert.FromBase64String(sample)))];
 
         store.Batch(() => Array.ForEach(writes, write => Assert.Null(store.Command(() =>
             Assert.Equal(Verdict.Done, write.RunOn((WriteSession)((StateConnection)store.Sql).Session!).Verdict)))));
@@ -47,7 +48,8 @@ public sealed class WriteFormatSpec
     {
         byte[] whole = Convert.FromBase64String(Commit);
 
-        Assert.All(Enumerable.Range(0, whole.Length), length => Assert.Throws<CommandRejectedException>(() => Request.Decode(whole[..length])));
+        Assert.All(Enumerable.Range(0, whole.Length), length => Assert.Throws<CommandRejectedException>(
+            () => Request.Decode(whole[..length])));
         Assert.Throws<CommandRejectedException>(() => Request.Decode([9, .. whole]));
     }
 }

@@ -341,7 +341,8 @@ public sealed partial class RaftStreams : IExtension
 
         if (definition.Members.IsDefault || (!definition.Join && !definition.Members.Any(m => m.Id == definition.NodeId)))
         {
-            throw new RaftConfigurationException($"{path}.members", null, $"must contain this member, node {definition.NodeId}");
+            string remedy = definition.NodeId.IsNone ? ". This node has no id: call WithRaft, or set raft-actors.node-id" : "";
+            throw new RaftConfigurationException($"{path}.members", null, $"must contain this member, node {definition.NodeId}{remedy}");
         }
 
         try

@@ -27,6 +27,7 @@ internal sealed class CallbackWatch(StreamContext member, RaftClock clock) : IRu
     private PendingRead? _read;
     private TimeSpan? _deadline;
     private bool _isAwaiting;
+    private volatile bool _isMigration;
     private volatile bool _isAbandoned;
 
     /// <summary>Nothing may follow the current call, which stays the current one even if it returns.</summary>
@@ -42,6 +43,7 @@ internal sealed class CallbackWatch(StreamContext member, RaftClock clock) : IRu
                 return _kind is not { } kind ? null : new MachineCall(kind, clock.Now - _since, _entries?.Reached ?? LogIndex.Zero, _type)
                 {
                     Read = kind == MachineCallKind.Query ? _read : null,
+                    IsMigration = _isMigration,
                 };
             }
         }
@@ -63,11 +65,14 @@ internal sealed class CallbackWatch(StreamContext member, RaftClock clock) : IRu
         || (error is not null && ComesFromWaiting(error.InnerException));
 
     /// <summary>A typed command or query is about to be handled on this thread.</summary>
-    public static object OnDecoded(object request)
+    /// <param name="request">The command or query.</param>
+    /// <param name="isMigration">See <see cref="MachineCall.IsMigration"/>.</param>
+    public static object OnDecoded(object request, bool isMigration = false)
     {
         if (_current is { _kind: MachineCallKind.Command or MachineCallKind.Query } watch)
         {
             watch.Begin(watch._kind.Value, watch._entries, request?.GetType());
+            watch._isMigration = isMigration;
         }
 
         return request!;
@@ -86,7 +91,7 @@ internal sealed class CallbackWatch(StreamContext member, RaftClock clock) : IRu
         lock (_gate)
         {
             ThrowIfAbandoned();
-            (_kind, _since, _entries, _type, _isAwaiting) = (kind, clock.Now, entries, type, false);
+            (_kind, _since, _entries, _type, _isAwaiting, _isMigration) = (kind, clock.Now, entries, type, false, false);
         }
     }
 

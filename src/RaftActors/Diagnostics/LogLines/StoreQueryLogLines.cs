@@ -14,5 +14,6 @@ internal static class StoreQueryLogLines
         log.Event(951).Warning("The application is waiting for the database {Database}: {Reason}", database, reason);
 
     public static void TransactionEnded(ILoggingAdapter log, string database, string context, string reason) =>
-        log.Event(952).Warning("A transaction of {Context} on the database {Database} was rolled back: {Reason}", context, database, reason);
+        log.Event(952).Warning(
+            "A transaction of {Context} on the database {Database} was rolled back: {Reason}", context, database, reason);
 }
