@@ -35,8 +35,8 @@ def find_programs(given):
 class PostgreSql:
     """The servers have default settings, and listen only on sockets in their temporary folder."""
 
-    def __init__(self, programs, records, parent):
-        self.programs, self.records, self.servers = programs, records, []
+    def __init__(self, programs, records, parent, connections=100):
+        self.programs, self.records, self.connections, self.servers = programs, records, connections, []
         self.data = os.path.abspath(tempfile.mkdtemp(prefix="raftactors-postgresql-", dir=parent))
         environment = {name: value for name, value in os.environ.items() if not name.startswith("PG")}
         environment.update(PGHOST=self.data, PGPORT=f"{PORT}", PGUSER="postgres", PGDATABASE="postgres", HOME=self.data, LC_ALL="C")
@@ -78,9 +78,9 @@ class PostgreSql:
         say(f"  PostgreSQL, {kind}: {result['per_s']:,.0f} a second, slowest {duration(result['max_ms'])}")
         return result
 
-    def analyze(self):
+    def analyze(self, database="postgres"):
         """Autovacuum would take a minute to notice that new tables have grown."""
-        self._sql("VACUUM ANALYZE")
+        self._sql("VACUUM ANALYZE", database)
 
     def _start_all(self):
         say(f"starting PostgreSQL with {self.records:,} rows")
@@ -102,7 +102,7 @@ class PostgreSql:
         folder = os.path.join(self.data, name)
 
         # Without a TCP address, the port only names the socket file.
-        place = ["-h", "", "-k", self.data, "-p", f"{PORT + len(self.servers)}"]
+        place = ["-h", "", "-k", self.data, "-p", f"{PORT + len(self.servers)}", "-N", f"{self.connections}"]
         command = [os.path.join(self.programs, "postgres"), "-D", folder, *place, f"--cluster_name={name}"]
         with open(folder + ".log", "w") as log:
             self.servers.append(subprocess.Popen(command, stdout=log, stderr=log, **self.how))
@@ -117,9 +117,9 @@ class PostgreSql:
                 with open(os.path.join(self.data, name + ".log")) as log:
                     raise Failure(f"PostgreSQL's {name} has ended:\n{log.read()}")
 
-    def _sql(self, text):
+    def _sql(self, text, database="postgres"):
         self._check_servers()
-        return self._run("psql", "--no-psqlrc", "--tuples-only", "--no-align", "--command", text).strip()
+        return self._run("psql", "--no-psqlrc", "--tuples-only", "--no-align", "--command", text, database).strip()
 
     def _run(self, program, *arguments):
         done = subprocess.run([os.path.join(self.programs, program), *arguments], capture_output=True, text=True, **self.how)

@@ -20,6 +20,7 @@ from typing import Callable, Iterator, Sequence
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.dont_write_bytecode = True
 sys.path += [os.path.join(HERE, "..", "Peers"), os.path.join(HERE, "..", "LargeState")]
+from application import Application
 from backups import FOLDERS, TOOL, bytes_of, files_in, folder_of, ratio_row, ratio_table, restore, wholes_in, with_backups
 from cloud import GOALS, latency_rows, latency_table
 from cluster import PLACE, Cluster, Failure, Run, proc_number, wait_until
@@ -28,7 +29,6 @@ from postgresql import PORT, PostgreSql, find_programs
 from rig import REGIONS, SLOW_DISK, ZONES, Rig
 from rows import build
 from service import duration, run_main, say, size, table
-from web import usage
 
 PROGRAM = "tests/Benchmarks/Persistence/AccountsNode/AccountsNode"
 EVENTS_OF_ENTITY = 100
@@ -58,29 +58,10 @@ def options() -> argparse.Namespace:
     return a.parse_args()
 
 
-class Journal:
-    """An application on one of the plugins. Without RaftActors, its first process counts as the leader."""
+class Journal(Application):
+    """AccountsNode on one of the plugins."""
 
-    def __init__(self, cluster: Cluster, database: PostgreSql | None = None) -> None:
-        self.cluster, self.database, self.queries = cluster, database, 0
-        self.servers = [server.pid for server in database.servers] if database else []
-        for node in cluster.nodes:
-            cluster.wait_for(node)
-
-    def leader(self) -> int:
-        return 0 if self.servers or len(self.cluster.nodes) == 1 else self.cluster.leader()
-
-    def follower(self, number: int = 1) -> int:
-        return (self.leader() + number) % len(self.cluster.nodes)
-
-    def call(self, node: int, line: str) -> Run:
-        """Processor time is that of all processes, the database's too."""
-        before = usage(self.servers)[0]
-        run = self.cluster.run(line, 120, [node])
-        if run["errors"]:
-            raise Failure(f"{run['errors']} operations of '{line}' have failed on {self.cluster.name}")
-        run["cpu_us"] += (usage(self.servers)[0] - before) * 1e6 / run["ops"]
-        return run
+    queries = 0
 
     def write(self, node: int, actors: int, seconds: float, tag: str = "region") -> Run:
         return self.call(node, f"write node{node} {actors} {seconds} {tag}")

@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Net;
 using System.Net.Sockets;
+using System.Text.Json;
 
 namespace Peers;
 
@@ -9,6 +10,19 @@ namespace Peers;
 /// </summary>
 internal sealed class ControlServer(IMeasuredNode node, Func<string>? counters = null)
 {
+    /// <summary>The answer, or its exception as JSON.</summary>
+    public static async Task<string> ReportAsync(Task<string> answer)
+    {
+        try
+        {
+            return await answer;
+        }
+        catch (Exception e)
+        {
+            return JsonSerializer.Serialize(new { error = e.ToString() });
+        }
+    }
+
     public async Task ServeAsync(int raftPort, CancellationToken stop = default)
     {
         using TcpListener listener = new(IPAddress.Loopback, raftPort + 1000);

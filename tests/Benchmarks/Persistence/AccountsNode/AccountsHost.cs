@@ -1,6 +1,5 @@
 using System.Diagnostics;
 using System.Globalization;
-using System.Text.Json;
 using Akka.Actor;
 using Akka.Persistence.Query;
 using Akka.Streams;
@@ -50,23 +49,11 @@ internal sealed class AccountsHost(ActorSystem system, IEventsByTagQuery? querie
         // When the live query has had that many events: their latencies.
         ["followed", var events] => _projection!.FinishAsync(Count(events)),
         _ => null,
-    } is { } answer ? ReportAsync(answer) : null;
+    } is { } answer ? ControlServer.ReportAsync(answer) : null;
 
     private static int Count(string word) => int.Parse(word, CultureInfo.InvariantCulture);
 
     private static double Number(string word) => double.Parse(word, CultureInfo.InvariantCulture);
-
-    private static async Task<string> ReportAsync(Task<string> answer)
-    {
-        try
-        {
-            return await answer;
-        }
-        catch (Exception e)
-        {
-            return JsonSerializer.Serialize(new { error = e.ToString() });
-        }
-    }
 
     private IActorRef Start(string id) => system.ActorOf(Props.Create<Account>(id));
 
