@@ -81,6 +81,7 @@ internal sealed class OpenDatabase
         _redo.Clear();
         Clients.OnCommitted(Checkpointer.Frames);
         Checkpointer.OnCommitted(releasedPages);
+        Clients.LeaveGap(Checkpointer);
         Scrubber.StartIfDue();
     }
 

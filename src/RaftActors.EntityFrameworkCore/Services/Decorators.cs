@@ -10,9 +10,10 @@ internal static class Decorators
         where T : class
     {
         ServiceDescriptor own = services.Last(static service => service.ServiceType == typeof(T));
+        ObjectFactory? create = own.ImplementationType is { } type ? ActivatorUtilities.CreateFactory(type, []) : null;
         services.Replace(new ServiceDescriptor(typeof(T), provider => wrap(CreateOwn(provider), provider), own.Lifetime));
 
         T CreateOwn(IServiceProvider provider) =>
-            (T)(own.ImplementationFactory?.Invoke(provider) ?? ActivatorUtilities.CreateInstance(provider, own.ImplementationType!));
+            (T)(own.ImplementationFactory?.Invoke(provider) ?? create!(provider, null));
     }
 }
