@@ -35,7 +35,7 @@ internal sealed class OpenDatabase
             Records = new RecordTable(_db, _redo);
             Checkpointer = new Checkpointer(_db, file, options, failure);
             Scrubber = new Scrubber(file, options, failure, _closing.Token);
-            Clients = new ClientViews(file, options, TempStore, failure, _closing.Token);
+            Clients = new ClientViews(file, options, TempStore, Checkpointer, failure, _closing.Token);
             Scrubber.OnOpened(Bytes());
             failure.ThrowIfSet();
         }
@@ -67,6 +67,7 @@ internal sealed class OpenDatabase
     public void Begin()
     {
         Session.CloseReaders();
+        Clients.OnBatchBegun();
         _db.Step(_begin);
         _walBeforeRaise = null;
         NoticeForeignWrites();
@@ -79,9 +80,8 @@ internal sealed class OpenDatabase
         int releasedPages = _vacuum.Step();
         _db.Step(_commit);
         _redo.Clear();
-        Clients.OnCommitted(Checkpointer.Frames);
         Checkpointer.OnCommitted(releasedPages);
-        Clients.LeaveGap(Checkpointer);
+        Clients.OnBatchEnded();
         Scrubber.StartIfDue();
     }
 
@@ -96,6 +96,7 @@ internal sealed class OpenDatabase
         _redo.Clear();
         Session.Cache.Clear();
         Digest.Load();
+        Clients.OnBatchEnded();
     }
 
     /// <summary>Only while the batch has no changes.</summary>

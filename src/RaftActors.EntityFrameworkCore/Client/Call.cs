@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Diagnostics.CodeAnalysis;
+using RaftActors.Threads;
 
 namespace RaftActors.EntityFrameworkCore.Client;
 

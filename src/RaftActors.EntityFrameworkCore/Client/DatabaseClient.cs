@@ -58,7 +58,9 @@ internal sealed class DatabaseClient(RaftStream stream, ActorSystem system)
             // A member that restarts refuses at once.
             if (call.IsOver || (failed is not null && (!failed.CanRetry || call.Elapsed > Link.Settings.ElectionTimeoutMax)))
             {
-                throw failed is null ? Failures.ReadEnded("this node's member is replacing its state") : new QueryFailedException(failed);
+                throw failed is null
+                    ? Failures.ReadEnded("this node's replica is being replaced or checkpointed")
+                    : new QueryFailedException(failed);
             }
 
             await call.PauseAsync(Pause).ConfigureAwait(false);

@@ -2,6 +2,7 @@ using System.Diagnostics;
 using RaftActors.Configuration;
 using RaftActors.EntityFrameworkCore.Writes;
 using RaftActors.Internal.Diagnostics.LogLines;
+using RaftActors.Threads;
 
 namespace RaftActors.EntityFrameworkCore.Client;
 

@@ -1,11 +1,18 @@
 using System.Diagnostics;
 using RaftActors.Sqlite.Files;
 using RaftActors.Sqlite.Native;
+using RaftActors.Threads;
 
 namespace RaftActors.Sqlite.Clients;
 
 /// <summary>A pool of read connections that the application uses on its own threads. It ends with its database. Thread-safe.</summary>
-internal sealed class ClientViews(string file, StoreOptions options, long tempStore, FailureLatch failure, CancellationToken closing)
+/// <remarks>
+/// The WAL cannot restart while reads keep overlapping, however short each is. So at each stage of its growth there is a gap: new reads
+/// wait until the open ones have ended and it is checkpointed. The limit of that wait grows with the WAL, and nobody waits for a read that
+/// is already older than the limit. After the last stage such a read is ended, or one that is never closed would fill the disk.
+/// </remarks>
+internal sealed class ClientViews(
+    string file, StoreOptions options, long tempStore, Checkpointer checkpointer, FailureLatch failure, CancellationToken closing)
 {
     // The number of gaps that are tried until the WAL has FramesUnderClients frames.
     private const int Stages = 16;
@@ -16,9 +23,10 @@ internal sealed class ClientViews(string file, StoreOptions options, long tempSt
     private readonly Stack<ClientView> _idle = [];
     private readonly Dictionary<ClientView, long> _rentedAt = [];
 
-    // While a gap lasts, no view is rented. Only the writer changes these fields.
     private (long Since, TimeSpan Limit) _gap;
     private long _stage;
+    private bool _isCopying;
+    private volatile bool _isInBatch;
 
     public string File => file;
 
@@ -60,6 +68,7 @@ internal sealed class ClientViews(string file, StoreOptions options, long tempSt
         lock (_gate)
         {
             _rentedAt.Remove(view);
+            CheckpointIfDrained();
             if (isReusable && _idle.Count < MaxIdle)
             {
                 _idle.Push(view);
@@ -70,50 +79,30 @@ internal sealed class ClientViews(string file, StoreOptions options, long tempSt
         view.Close("it has ended");
     }
 
-    /// <summary>The WAL cannot restart under a reader, so one that is never closed would fill the disk.</summary>
-    public void OnCommitted(int frames)
-    {
-        if (frames <= options.FramesUnderClients)
-        {
-            return;
-        }
+    public void OnBatchBegun() => _isInBatch = true;
 
+    /// <summary>Called by the writer.</summary>
+    public void OnBatchEnded()
+    {
+        long stage = (long)checkpointer.Frames * Stages / options.FramesUnderClients;
+        TimeSpan limit = options.LongestRead * Math.Min(stage, Stages) / Stages;
         ClientView[] overdue;
         lock (_gate)
         {
-            overdue = [.. _rentedAt.Where(
-                v => !v.Key.IsUnderLock && Stopwatch.GetElapsedTime(v.Value) >= options.LongestRead).Select(v => v.Key)];
+            overdue = stage < Stages ? [] : [.. _rentedAt.Keys.Where(view => !view.IsUnderLock && AgeOf(view) >= limit)];
             Array.ForEach(overdue, view => _rentedAt.Remove(view));
-        }
-
-        Array.ForEach(overdue, static view => view.Close("too much was written while it was open. Read in pages, and dispose each reader"));
-    }
-
-    /// <summary>
-    /// Called by the writer after each batch. The WAL cannot restart while reads keep overlapping, however short each is. So at each stage
-    /// of its growth, new reads wait until the open ones have ended and it is checkpointed. The limit of that wait grows with the WAL, and
-    /// nobody waits for a read that is already older than the limit.
-    /// </summary>
-    public void LeaveGap(Checkpointer checkpointer)
-    {
-        long stage = (long)checkpointer.Frames * Stages / options.FramesUnderClients;
-        if (stage == _stage && !IsInGap)
-        {
-            return;
-        }
-
-        lock (_gate)
-        {
-            TimeSpan limit = options.LongestRead * Math.Min(stage, Stages) / Stages;
-            if (stage > _stage && _rentedAt.Count > 0 && Stopwatch.GetElapsedTime(_rentedAt.Values.Min()) < limit)
+            if (stage > _stage && _rentedAt.Count > 0 && _rentedAt.Keys.Max(AgeOf) < limit && checkpointer.HasSpace())
             {
                 _gap = (Stopwatch.GetTimestamp(), limit);
                 checkpointer.OnLongQueryStarted();
             }
 
-            _stage = stage;
+            (_stage, _isInBatch) = (stage, false);
             _gap = IsInGap && _rentedAt.Count == 0 && checkpointer.TryCatchUp() ? default : _gap;
+            CheckpointIfDrained();
         }
+
+        Array.ForEach(overdue, static view => view.Close("too much was written while it was open. Read in pages, and dispose each reader"));
     }
 
     /// <summary>The token has closed the views. This waits for one that is just being opened, which the token closes too.</summary>
@@ -123,6 +112,28 @@ internal sealed class ClientViews(string file, StoreOptions options, long tempSt
         {
             _idle.Clear();
         }
+    }
+
+    private TimeSpan AgeOf(ClientView view) => Stopwatch.GetElapsedTime(_rentedAt[view]);
+
+    // The writer ends a gap only after a batch, and none may come if every write follows a read.
+    private void CheckpointIfDrained()
+    {
+        if (_rentedAt.Count > 0 || _isCopying || !IsInGap)
+        {
+            return;
+        }
+
+        _isCopying = true;
+        _ = OwnThread.Run(() =>
+        {
+            // If this fails, an export or another program holds the WAL, and waiting is of no use.
+            _ = checkpointer.CatchUp();
+            lock (_gate)
+            {
+                (_gap, _isCopying) = (_isInBatch ? _gap : default, false);
+            }
+        });
     }
 
     private ClientView Connect()

@@ -220,7 +220,7 @@ internal sealed class Checkpointer : IDisposable
 
     // A checkpoint extends the main file by many batches at once. If that filled the disk, every member would stop before its node had
     // begun to refuse writes, and again after each restart.
-    private bool HasSpace()
+    public bool HasSpace()
     {
         long affordable = _options.FreeBytes(_folder) / 2 ?? long.MaxValue;
         try
@@ -242,7 +242,8 @@ internal sealed class Checkpointer : IDisposable
         _round = OwnThread.Run(CatchUp);
     }
 
-    private bool CatchUp()
+    /// <summary>Blocks, on any thread. False if a reader has held it up.</summary>
+    public bool CatchUp()
     {
         try
         {

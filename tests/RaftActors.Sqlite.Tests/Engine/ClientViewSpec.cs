@@ -80,6 +80,30 @@ public sealed class ClientViewSpec
         Assert.Null(store.Engine.EndPurge());
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task The_WAL_must_stay_bounded_under_short_reads_that_always_overlap(bool writesDuringGaps)
+    {
+        using TestStore store = new(
+            Schema, OnDisk with { CheckpointFrames = 64, FramesUnderClients = 4096, LongestRead = TimeSpan.FromHours(1) });
+        ClientViews views = store.Engine.Clients!;
+        ClientView? open = views.TryRent();
+        for (int i = 0; i < 30; i++)
+        {
+            store.Apply("UPDATE rows SET filler = randomblob(400000) WHERE id = 1");
+            ClientView? next = views.TryRent();
+            open!.Return();
+            await Poll.UntilAsync(() =>
+            {
+                _ = writesDuringGaps ? store.Apply("UPDATE rows SET number = number + 1 WHERE id = 2") : null;
+                return (next ??= views.TryRent()) is not null;
+            });
+            open = next;
+            Assert.InRange(new FileInfo($"{store.File}-wal").Length, 0, 5_000_000);
+        }
+    }
+
     [Fact]
     public async Task Replacing_the_state_must_interrupt_a_draft_and_end_its_pool()
     {
