@@ -10,6 +10,7 @@ using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using RaftActors.Clustering;
 using RaftActors.Coordination;
+using RaftActors.EntityFrameworkCore;
 using RaftActors.Hosting;
 using RaftActors.Persistence;
 using RaftActors.Tests.Shared;
@@ -52,6 +53,11 @@ internal static class AppHost
         {
             add = add.Method.GetGenericMethodDefinition().MakeGenericMethod([OtherPlatform.Publish(machine, platform), .. others])
                 .CreateDelegate<Action<HostApplicationBuilder, AppKind, Build>>();
+        }
+
+        if (kind.HasBank)
+        {
+            BankStart.AddTo(builder.Services);
         }
 
         add(builder, kind, build);
@@ -118,6 +124,11 @@ internal static class AppHost
             if (kind.HasTape)
             {
                 akka.WithRaftStream<Tape>(Tape.Name);
+            }
+
+            if (kind.HasBank)
+            {
+                akka.WithRaftStream<RaftDatabase>(Bank.Name);
             }
         });
         builder.Services.AddRaftStream<TCommand>(IAppClient.Orders).AddRaftCatalog<TMachine, TCommand>(IAppClient.Catalog);

@@ -5,4 +5,5 @@ namespace RaftActors.LifeCycle.Tests.Application;
 /// <param name="HasJournal">It runs persistent actors.</param>
 /// <param name="IsSharded">It is an Akka.Cluster.</param>
 /// <param name="HasTape">It declares a <see cref="Tape"/>.</param>
-internal sealed record AppKind(StateKind State, bool HasJournal, bool IsSharded, bool HasTape);
+/// <param name="HasBank">It uses a <see cref="Bank"/>.</param>
+internal sealed record AppKind(StateKind State, bool HasJournal, bool IsSharded, bool HasTape, bool HasBank);

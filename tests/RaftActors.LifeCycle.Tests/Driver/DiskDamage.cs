@@ -23,7 +23,8 @@ internal sealed class DiskDamage(Cluster cluster, Tool tool, NodeChanges nodes, 
         {
             string[] folders = [.. node.Disk.StateFolders.Order(StringComparer.Ordinal)];
             FolderImage[] now = [.. folders.Select(ImageOf)];
-            ViolationException.ThrowUnless(now.Any(image => image.Files.Count > 0) == cluster.IsOnDisk, "no store", () => $"{node}");
+            bool hasStores = cluster.IsOnDisk || cluster.Plan.App.HasBank;
+            ViolationException.ThrowUnless(now.Any(image => image.Files.Count > 0) == hasStores, "no store", () => $"{node}");
             foreach ((int i, string folder) in folders.Index())
             {
                 FolderImage image = (pick % 4) switch

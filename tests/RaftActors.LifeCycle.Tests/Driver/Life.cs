@@ -1,5 +1,6 @@
 using RaftActors.Internal.Diagnostics;
 using RaftActors.Internal.Members.FsmCaller.Inspection;
+using RaftActors.LifeCycle.Tests.Application;
 using RaftActors.LifeCycle.Tests.Model;
 using RaftActors.Tests.Shared.Virtual;
 
@@ -68,6 +69,7 @@ internal sealed class Life
                 EventLoop.Current.Hash.Log = steps;
                 QueryProfile.ForgetAll();
                 StatusWatch.EndAll();
+                BankStart.ForgetServices();
                 return new Life(new Cluster(plan, trace)).RunAsync();
             });
         }

@@ -25,7 +25,8 @@ internal sealed record Plan(int Seed, int Nodes, bool IsManual, int SnapshotEver
             : StateKind.Saved,
         HasJournal,
         IsSharded,
-        HasTape: Setup.HasFlag(Setup.Bytes));
+        HasTape: Setup.HasFlag(Setup.Bytes),
+        HasBank: Setup.HasFlag(Setup.EfCore));
 
     private IEnumerable<Setup> Setups => Enum.GetValues<Setup>().Where(one => (Setup & one) != 0);
 

@@ -12,6 +12,10 @@ internal static class RandomPlans
     private const int BackupDivisor = 41;
     private static readonly uint[] BackupRemainders = [2, 6, 8, 15, 19, 24, 27, 28, 37];
 
+    // Likewise for a replicated database.
+    private const int BankDivisor = 33;
+    private static readonly uint[] BankRemainders = [0, 2, 16, 18, 24, 30];
+
     private static readonly Procedure[] Common = [.. Enum.GetValues<Procedure>().Except([Procedure.RestoreMoment])];
 
     // Storms and the operator's procedures come more often than the long scripts of mistakes and failures.
@@ -41,6 +45,7 @@ internal static class RandomPlans
         ];
         Procedure[] possible = [.. Procedures.Where(procedure => Fits(procedure, plan))];
         plan = plan with { Steps = [.. random.GetItems(possible, isLong ? 7 : OneOf(0, 0, 0, 1)).Prepend(first).Select(DrawStep)] };
+        plan = BankRemainders.Contains((uint)seed % BankDivisor) ? plan with { Setup = plan.Setup | Setup.EfCore } : plan;
         return BackupRemainders.Contains((uint)seed % BackupDivisor) ? WithBackups() : plan;
 
         T OneOf<T>(params T[] choices) => choices[random.Next(choices.Length)];

@@ -13,12 +13,15 @@ internal sealed class Requests(Cluster cluster, Clients clients)
     [
         BurstAsync, BurstAsync, ReadAsync, () => ManyAsync(cluster.OneOf(1, 1, 7), ReportAsync), WatchAsync,
         .. cluster.Plan.HasJournal ? OfJournal : [], .. cluster.Plan.IsSharded ? OfShards : [], .. cluster.Plan.App.HasTape ? OfTape : [],
-        .. cluster.Plan.Setup.HasFlag(Setup.Wal) ? OfLog : [],
+        .. cluster.Plan.Setup.HasFlag(Setup.Wal) ? OfLog : [], .. cluster.Plan.App.HasBank ? OfBank : [],
     ];
 
     private Func<Task>[] OfShards => [() => ManyAsync(8, clients.Shards.DepositAsync), cluster.Guest.DisturbAsync];
 
     private Func<Task>[] OfTape => [() => ManyAsync(20, clients.Tapes.WriteAsync), () => ManyAsync(5, clients.Tapes.ReadAsync)];
+
+    private Func<Task>[] OfBank =>
+        [() => ManyAsync(8, () => clients.Tellers.WriteAsync(cluster.AnyNode())), () => ManyAsync(3, clients.Tellers.ReadAsync)];
 
     private Func<Task>[] OfJournal => [clients.Actors.QueryAsync, () => ManyAsync(3, clients.Wallets.UseReplicatedAsync)];
 

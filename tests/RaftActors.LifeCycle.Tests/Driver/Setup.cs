@@ -50,4 +50,7 @@ internal enum Setup
 
     /// <summary>The retention of the backups is so short that files expire within a life.</summary>
     Expiring = 1 << 14,
+
+    /// <summary>The service also has a replicated database, which <see cref="Tellers"/> use through an ordinary context.</summary>
+    EfCore = 1 << 15,
 }

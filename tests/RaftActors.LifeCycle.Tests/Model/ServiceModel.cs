@@ -28,7 +28,7 @@ internal sealed class ServiceModel
 
     public StreamModel Of(StreamId id, string name) => _streams.TryGetValue(id, out StreamModel? known) ? known : _streams[id] = new(name);
 
-    /// <summary>The list of a persistent actor, or of the stream of bytes.</summary>
+    /// <summary>The list of a persistent actor, of the stream of bytes, or of the database.</summary>
     public StreamModel ListOf(string name) => _lists.TryGetValue(name, out StreamModel? known) ? known : _lists[name] = new(name);
 
     /// <summary>A tenant is about to be created or deleted.</summary>

@@ -9,6 +9,7 @@ public sealed class BannedApisSpec
     [InlineData("RaftActors")]
     [InlineData("RaftActors.Clustering")]
     [InlineData("RaftActors.Coordination")]
+    [InlineData("RaftActors.EntityFrameworkCore")]
     [InlineData("RaftActors.Features")]
     [InlineData("RaftActors.Hosting", "EphemeralPort", "TestNode", "StartExit")]
     [InlineData("RaftActors.Journal")]

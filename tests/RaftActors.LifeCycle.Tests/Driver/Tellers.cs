@@ -1,0 +1,208 @@
+using Microsoft.EntityFrameworkCore;
+using Microsoft.EntityFrameworkCore.Storage;
+using RaftActors.EntityFrameworkCore;
+using RaftActors.LifeCycle.Tests.Application;
+using RaftActors.LifeCycle.Tests.Model;
+using static RaftActors.LifeCycle.Tests.Model.ViolationException;
+
+namespace RaftActors.LifeCycle.Tests.Driver;
+
+/// <summary>The users of the <see cref="Bank"/>, on any node. Nothing repeats one of their writes.</summary>
+internal sealed class Tellers(Cluster cluster, Func<long> nextNumber)
+{
+    private const string Decoy = "decoy";
+
+    // How long after a fault a call may still fail.
+    private static readonly TimeSpan Recovery = TimeSpan.FromSeconds(10);
+
+    // By the number of a transfer: what its writer was told.
+    private readonly Dictionary<long, string?> _receipts = [];
+    private readonly HashSet<ServiceNode> _busy = [];
+
+    private bool HasFault => cluster.Turmoil is not null || cluster.Past.HasFault(DateTimeOffset.UtcNow - Recovery, DateTimeOffset.UtcNow)
+        || cluster.Running.Any(node => node.IsIsolated || node.Machine!.IsKilled || node.FreeBytes < ServiceNode.DiskSize);
+
+    /// <summary>The steady load. It skips a node at which it waits already, so that it goes on through the others during a fault.</summary>
+    public async Task WriteAtFreeNodeAsync()
+    {
+        ServiceNode node = cluster.AnyNode();
+        if (_busy.Add(node))
+        {
+            try
+            {
+                await WriteAsync(node);
+            }
+            finally
+            {
+                _busy.Remove(node);
+            }
+        }
+    }
+
+    /// <summary>One write of any kind, and at once a read, usually through another node.</summary>
+    public async Task WriteAsync(ServiceNode node)
+    {
+        await CallAsync(node, cluster.OneOf<Call>(SaveAsync, SaveAsync, TransactAsync, TransactAsync, NotifyAsync));
+        await await Task.WhenAny(CallAsync(cluster.AnyNode(), CountAsync), EventLoop.DelayAsync(0.5));
+    }
+
+    public Task ReadAsync() => CallAsync(cluster.AnyNode(), AuditAsync);
+
+    /// <summary>All nodes have the migrations of their builds, and run a transaction at the same time.</summary>
+    public async Task CheckAsync()
+    {
+        await Task.WhenAll(cluster.Nodes.ToArray().Select(node => Cluster.RetryAsync("the database takes no write", async () =>
+        {
+            await CallAsync(node, async (bank, _, token) => ThrowUnless(
+                !(await bank.Database.GetPendingMigrationsAsync(token)).Any(), "a migration is lost", node.ToString));
+            await CallAsync(node, TransactAsync);
+        })));
+        await Cluster.RetryAsync("the database answers no query", ReadAsync);
+    }
+
+    private static async Task CountAsync(Bank bank, StreamModel model, CancellationToken token)
+    {
+        int least = model.MinCount;
+        model.Read(await bank.Transfers.CountAsync(token), least);
+    }
+
+    /// <summary>Only a <see cref="DbOutcomeUnknownException"/> leaves open whether it is applied.</summary>
+    private static async Task SendAsync(StreamModel model, long number, Func<Task> write)
+    {
+        model.Begin(number, setsTimer: false);
+        try
+        {
+            await write();
+        }
+        catch (Exception e) when (e is not DbOutcomeUnknownException)
+        {
+            model.Refuse(number);
+            throw;
+        }
+    }
+
+    /// <summary>One save of five rows, which only the concurrency tokens protect. Half of these block their thread.</summary>
+    private async Task SaveAsync(Bank bank, StreamModel model, CancellationToken token)
+    {
+        Bank.Transfer transfer = await DraftAsync(bank, token);
+        transfer.Postings.ForEach(posting => posting.Account.Balance += posting.Amount);
+        try
+        {
+            await SendAsync(
+                model, transfer.Number, () => cluster.Random.Next(2) == 0 ? bank.SaveChangesAsync(token) : Task.Run(bank.SaveChanges));
+            Acknowledge(model, transfer);
+        }
+        catch (DbUpdateConcurrencyException)
+        {
+            cluster.Trace.Note($"    transfer {transfer.Number} has a conflict");
+        }
+    }
+
+    /// <summary>Only the transaction protects these balances. One in six is rolled back, and a few outlast the limit for silence.</summary>
+    private async Task TransactAsync(Bank bank, StreamModel model, CancellationToken token)
+    {
+        await using IDbContextTransaction transaction = await bank.Database.BeginTransactionAsync(token);
+        await CountAsync(bank, model, token);
+        Bank.Transfer transfer = await DraftAsync(bank, token);
+        await bank.SaveChangesAsync(token);
+        await Task.Delay(TimeSpan.FromSeconds(cluster.Random.Next(40) == 0 ? 4 : cluster.UpTo(0.8)), token);
+        await transaction.CreateSavepointAsync(Decoy, token);
+        bank.Add(new Bank.Transfer { Number = nextNumber() });
+        await bank.SaveChangesAsync(token);
+        await transaction.RollbackToSavepointAsync(Decoy, token);
+        foreach (Bank.Posting posting in transfer.Postings)
+        {
+            (int id, long balance) = (posting.Account.Id, posting.Before + posting.Amount);
+            await bank.Accounts.Where(a => a.Id == id).ExecuteUpdateAsync(set => set.SetProperty(a => a.Balance, balance), token);
+        }
+
+        // The model does not know the numbers that are rolled back, and so permits them nowhere.
+        if (cluster.Random.Next(6) == 0)
+        {
+            await transaction.RollbackAsync(token);
+            return;
+        }
+
+        await SendAsync(model, transfer.Number, () => transaction.CommitAsync(token));
+        Acknowledge(model, transfer);
+    }
+
+    /// <summary>One <c>ExecuteUpdate</c> outside of a transaction.</summary>
+    private async Task NotifyAsync(Bank bank, StreamModel model, CancellationToken token)
+    {
+        long number = nextNumber();
+        IQueryable<Bank.Account> first = bank.Accounts.Where(account => account.Id == 1);
+        await SendAsync(model, number, () => first.ExecuteUpdateAsync(set => set.SetProperty(a => a.Notice, number), token));
+        Bank.Transfer? notice = await bank.Transfers.FirstOrDefaultAsync(transfer => transfer.Number == number, token);
+        Acknowledge(model, notice ?? throw new ViolationException("lost write", $"notice {number}"));
+    }
+
+    /// <summary>The balances are as if the transfers had run whole, and one after the other.</summary>
+    private async Task AuditAsync(Bank bank, StreamModel model, CancellationToken token)
+    {
+        int least = model.MinCount;
+        List<Bank.Transfer> transfers =
+            await bank.Transfers.Include(t => t.Postings).ThenInclude(p => p.Account).OrderBy(t => t.Id).ToListAsync(token);
+        model.VerifyPrefix([.. transfers.Select(transfer => transfer.Number)], least);
+        long[] balances = new long[Bank.AccountCount + 1];
+        foreach (Bank.Transfer transfer in transfers)
+        {
+            ThrowUnless(transfer.Postings.Count == (transfer.Amount == 0 ? 0 : 2), "applied in part", () => $"transfer {transfer.Number}");
+            string? told = _receipts.GetValueOrDefault(transfer.Number, transfer.Receipt);
+            ThrowUnless(told == transfer.Receipt, "false answer", () => $"{transfer.Number} was told '{told}': '{transfer.Receipt}'");
+            foreach (Bank.Posting posting in transfer.Postings)
+            {
+                ThrowUnless(posting.Before == balances[posting.Account.Id], "lost update", () => $"before transfer {transfer.Number}");
+                balances[posting.Account.Id] += posting.Amount;
+            }
+        }
+
+        bool areRight = bank.Accounts.Local.All(account => account.Balance == balances[account.Id]);
+        ThrowUnless(areRight, "wrong balance", () => $"the transfers lead to {string.Join(", ", balances[1..])}");
+    }
+
+    /// <summary>Reads two accounts, and adds an unsaved transfer between them. It changes no balance.</summary>
+    private async Task<Bank.Transfer> DraftAsync(Bank bank, CancellationToken token)
+    {
+        Bank.Account[] accounts = await bank.Accounts.OrderBy(account => account.Id).ToArrayAsync(token);
+        ThrowUnless(accounts.Sum(a => a.Balance) == 0, "wrong balance", () => string.Join(", ", accounts.Select(a => a.Balance)));
+        cluster.Random.Shuffle(accounts);
+        Bank.Transfer transfer = new() { Number = nextNumber(), Amount = cluster.Random.Next(1, 1000) };
+        transfer.Postings.Add(new() { Account = accounts[0], Amount = -transfer.Amount, Before = accounts[0].Balance });
+        transfer.Postings.Add(new() { Account = accounts[1], Amount = transfer.Amount, Before = accounts[1].Balance });
+        return bank.Add(transfer).Entity;
+    }
+
+    private void Acknowledge(StreamModel model, Bank.Transfer transfer)
+    {
+        model.Acknowledge(transfer.Number, transfer.Id);
+        _receipts[transfer.Number] = transfer.Receipt;
+    }
+
+    /// <summary>During faults, callers also have short timeouts, or give up. Without one, they must not fail.</summary>
+    private async Task CallAsync(ServiceNode node, Call call)
+    {
+        Task migrated = node.Get<BankStart>().Migrated;
+        await (migrated.IsCompleted ? migrated : throw new RaftActorsException($"{node} is migrating."));
+        (bool hadFault, bool isImpatient) = (HasFault, cluster.Turmoil is { IsCompleted: false } && cluster.Random.Next(2) == 0);
+        await node.CallAsync(async _ =>
+        {
+            using CancellationTokenSource limit = isImpatient ? new(TimeSpan.FromSeconds(cluster.UpTo(20))) : new();
+            await using Bank bank = node.Get<IDbContextFactory<Bank>>().CreateDbContext();
+            bank.Database.SetCommandTimeout(isImpatient ? cluster.OneOf(1, 4) : null);
+            try
+            {
+                await call(bank, cluster.Model.ListOf(Bank.Name), limit.Token);
+                return node;
+            }
+            catch (Exception e) when (BankStart.IsTransient(e))
+            {
+                string what = $"{call.Method.Name} through {node}: {e.Message}";
+                ThrowUnless(hadFault || HasFault || !cluster.Nodes.Contains(node), CallerModel.InnocentFails, () => what);
+                throw new RaftActorsException(what);
+            }
+        });
+    }
+
+    private delegate Task Call(Bank bank, StreamModel model, CancellationToken token);
+}
