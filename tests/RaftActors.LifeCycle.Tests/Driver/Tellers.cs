@@ -19,7 +19,8 @@ internal sealed class Tellers(Cluster cluster, Func<long> nextNumber)
     private readonly Dictionary<long, string?> _receipts = [];
     private readonly HashSet<ServiceNode> _busy = [];
 
-    private bool HasFault => cluster.Turmoil is not null || cluster.Past.HasFault(DateTimeOffset.UtcNow - Recovery, DateTimeOffset.UtcNow)
+    private bool HasFault => cluster.Turmoil is not null || cluster.Incidents.HasLostContact
+        || cluster.Past.HasFault(DateTimeOffset.UtcNow - Recovery, DateTimeOffset.UtcNow)
         || cluster.Running.Any(node => node.IsIsolated || node.Machine!.IsKilled || node.FreeBytes < ServiceNode.DiskSize);
 
     /// <summary>The steady load. It skips a node at which it waits already, so that it goes on through the others during a fault.</summary>
