@@ -88,7 +88,7 @@ internal sealed class ReplicatedTransaction : DbTransaction, IReaderSource
 
     public override void Rollback(string savepointName) => Use(() => ChangeSavepoint("ROLLBACK", savepointName));
 
-    public override void Commit() => Call.ResultOf(CommitAsync(_connection.BeginCall(isAsync: false)));
+    public override void Commit() => Call.ResultOf(CommitAsync(_connection.BeginCall(isAsync: false, CancellationToken.None)));
 
     public override Task CommitAsync(CancellationToken cancellationToken = default) =>
         CommitAsync(_connection.BeginCall(isAsync: true, cancellationToken)).AsTask();

@@ -50,6 +50,31 @@ public sealed class MigrationSpec
         await blogs.AssertEqualStatesAsync();
     }
 
+    [Fact]
+    public async Task A_new_node_that_waits_in_its_migration_with_further_streams_must_be_able_to_replace_another()
+    {
+        await using VirtualHosts hosts = new(
+            3,
+            host => host.Services.AddHostedService<Migrating>().AddDbContextFactory<Pets>(options => options.UseRaft(Blogs.Name)),
+            akka => akka.WithRaftStream<Account>("before").WithRaftStream<RaftDatabase>(Blogs.Name).WithRaftStream<Account>("after"))
+        {
+            Timeouts = HostCluster.ProductDefaults,
+        };
+        await hosts.StartAllAsync();
+        await hosts.StopAsync(3);
+        Task joining = Task.Run(() => hosts.StartAsync(4));
+        await Blogs.WaitAsync(20);
+
+        (int Code, string Output) run = await hosts.RunToolAsync(
+            "nodes", "replace", "--id", "3", "--with", "4", "--address", hosts.Address(4),
+            "--node", hosts.Address(1), "--system", hosts.Name);
+
+        Assert.True(run.Code == 0, run.Output);
+        await joining;
+        await using Pets pets = await hosts[4].GetRequiredService<IDbContextFactory<Pets>>().CreateDbContextAsync();
+        Assert.Equal(1, await pets.CountAsync("Pets"));
+    }
+
     [Theory]
     [InlineData("INSERT INTO Owners VALUES (2, 'twin'), (3, 'twin')", "UNIQUE")]
     [InlineData("UPDATE Pets SET Name = 'stray'", "FOREIGN KEY")]
