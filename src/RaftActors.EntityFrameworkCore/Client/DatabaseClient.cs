@@ -27,6 +27,9 @@ internal sealed class DatabaseClient(RaftStream stream, ActorSystem system)
     /// <summary>A read has shown that the stream is a database.</summary>
     public bool HasAnswered { get; private set; }
 
+    /// <summary>The member has stopped for good, so its queue no longer changes.</summary>
+    public bool HasStopped => Link.Gate is { Ended: true } or { Finished.IsCancellationRequested: true };
+
     /// <summary>That of the member's newest instance. It may lag behind the leader's.</summary>
     public StoredQueue Queue => Machine!.Queue;
 
@@ -146,6 +149,11 @@ internal sealed class DatabaseClient(RaftStream stream, ActorSystem system)
             {
                 Post(LockAction.Evict, head);
                 seen = null;
+            }
+
+            if (HasStopped)
+            {
+                throw new ProposalFailedException(new ProposalRefused(RefusalCode.Stopping, RequestGate.Closed.Reason));
             }
 
             if (call.IsOver)

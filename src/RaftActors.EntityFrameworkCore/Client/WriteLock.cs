@@ -161,7 +161,7 @@ internal sealed class WriteLock : IDisposable
             aloneUntil = queue.Turns.Length > 1 || _pass.HasFollowers ? aloneUntil : Stopwatch.GetElapsedTime(start);
             TimeSpan waited = Stopwatch.GetElapsedTime(start) - aloneUntil;
             bool isIdle = !_isMigration && Stopwatch.GetElapsedTime(Volatile.Read(ref _usedAt)) > MaxIdle;
-            if (_client.Link.Gate is { Ended: true } or { Finished.IsCancellationRequested: true })
+            if (_client.HasStopped)
             {
                 Lose("this node's member has stopped");
             }

@@ -172,6 +172,21 @@ public sealed class TransactionSpec
     }
 
     [Fact]
+    public async Task Writers_that_wait_for_the_lock_must_be_refused_at_once_when_their_node_stops()
+    {
+        await using Blogs blogs = await new Blogs().StartAsync();
+        await using BlogContext holder = await BeginAsync(blogs, 1, "first");
+        Task[] waiting = [blogs.AddAsync(2, "plain"), BeginAsync(blogs, 2, "second"), BeginAsync(blogs, 2, "third")];
+        await Blogs.WaitAsync(1);
+
+        await blogs.Hosts.StopAsync(2);
+        await Blogs.WaitAsync(0.5);
+
+        IEnumerable<Exception?> causes = waiting.Select(call => call.Exception?.InnerException?.GetBaseException());
+        Assert.All(causes, cause => Assert.True(Assert.IsType<ProposalFailedException>(cause).IsCertainlyNotApplied));
+    }
+
+    [Fact]
     public async Task An_operators_change_must_end_an_open_transaction_that_has_not_seen_it()
     {
         await using Blogs blogs = await new Blogs().StartAsync();
