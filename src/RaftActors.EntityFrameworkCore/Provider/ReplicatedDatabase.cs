@@ -63,9 +63,10 @@ internal sealed class ReplicatedDatabase(
     }
 
     // EF Core reads the generated values after the write. If that fails, the application must not take the rows for unsaved.
+    // A statement fails after an earlier write only if the application has turned the save's transaction off.
     private DbOutcomeUnknownException? UnknownOutcomeOf(Exception failure, bool hasWritten) =>
         failure as DbOutcomeUnknownException ?? (failure as DbUpdateException)?.InnerException as DbOutcomeUnknownException
-        ?? (hasWritten && failure is not DbUpdateConcurrencyException && Behavior != AutoTransactionBehavior.Never
+        ?? (hasWritten && failure is not (DbUpdateConcurrencyException or { InnerException: DbException or RaftActorsException })
             ? new(new InvalidOperationException("The rows were saved, but their results could not be read.", failure))
             : null);
 
