@@ -77,14 +77,17 @@ internal sealed class ReplicatedConnection(string name, string owner, Func<Datab
             : await isNeeded().ConfigureAwait(false) && await WriteLock.MigrateAsync(_client, owner, call, work).ConfigureAwait(false);
     }
 
-    /// <summary>Follows a migration. If the context stores data protection keys and has none, one node creates the key for all.</summary>
-    public async ValueTask CreateFirstKeyAsync(Type context, Call call)
+    /// <summary>Migrates. If the context then stores data protection keys and has none, one node creates the key for all.</summary>
+    public async ValueTask<bool> PrepareAsync(Type context, Call call, Func<ValueTask<bool>> isNeeded, Func<ValueTask<bool>> work)
     {
+        bool result = await MigrateAsync(call, isNeeded, work).ConfigureAwait(false);
         if (!IsInTransaction && find().FirstKeyIn(context) is { } key)
         {
             await MigrateAsync(call, () => call.RunBlockingAsync(key.IsMissing), () => call.RunBlockingAsync(key.CreateIfMissing))
                 .ConfigureAwait(false);
         }
+
+        return result;
     }
 
     public async ValueTask<ReplicatedReader> ExecuteAsync(string sql, StateParameters parameters, bool closesConnection, Call call)

@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Diagnostics.CodeAnalysis;
+using RaftActors.Internal.Client.Requests;
 using RaftActors.Threads;
 
 namespace RaftActors.EntityFrameworkCore.Client;
@@ -17,7 +18,7 @@ internal readonly record struct Call(bool IsAsync, TimeSpan Limit, CancellationT
     public const int DefaultSeconds = 30;
 
     /// <summary>The most that a request can carry: over three weeks.</summary>
-    public static readonly TimeSpan Unlimited = TimeSpan.FromMilliseconds(int.MaxValue);
+    public static readonly TimeSpan Unlimited = PendingRead.Limit(Timeout.InfiniteTimeSpan);
 
     private static readonly TimeSpan Moment = TimeSpan.FromMilliseconds(1);
     private static readonly Task Never = new TaskCompletionSource().Task;

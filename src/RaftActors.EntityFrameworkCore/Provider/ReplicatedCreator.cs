@@ -19,6 +19,8 @@ internal sealed class ReplicatedCreator(RelationalDatabaseCreatorDependencies de
             AND type IN ('table', 'view') ORDER BY sql NOT LIKE 'CREATE VIRTUAL%')
         """;
 
+    private ReplicatedConnection Link => ReplicatedExtension.ConnectionOf(Dependencies.Connection);
+
     public override bool Exists() => true;
 
     public override void Create()
@@ -49,34 +51,23 @@ internal sealed class ReplicatedCreator(RelationalDatabaseCreatorDependencies de
     public override Task<bool> EnsureDeletedAsync(CancellationToken cancellationToken = default) =>
         DeleteAsync(isAsync: true, cancellationToken).AsTask();
 
-    private async ValueTask<bool> CreateAsync(Func<ValueTask<bool>> create, bool isAsync, CancellationToken token)
+    private ValueTask<bool> CreateAsync(Func<ValueTask<bool>> create, bool isAsync, CancellationToken token)
     {
-        bool isCreated = await MigrateAsync(IsNeededAsync, create, isAsync, token).ConfigureAwait(false);
-        ReplicatedConnection connection = ReplicatedExtension.ConnectionOf(Dependencies.Connection);
-        await connection.CreateFirstKeyAsync(Dependencies.CurrentContext.Context.GetType(), connection.BeginCall(isAsync, token))
-            .ConfigureAwait(false);
-        return isCreated;
+        return Link.PrepareAsync(Dependencies.CurrentContext.Context.GetType(), Link.BeginCall(isAsync, token), IsNeededAsync, create);
 
         async ValueTask<bool> IsNeededAsync() =>
             ReplicatedExtension.HasSeeding(Dependencies.ContextOptions) || !await HasTablesAsync(isAsync, token).ConfigureAwait(false);
     }
 
-    private ValueTask<bool> DeleteAsync(bool isAsync, CancellationToken token) => MigrateAsync(
+    private ValueTask<bool> DeleteAsync(bool isAsync, CancellationToken token) => Link.MigrateAsync(
+        Link.BeginCall(isAsync, token),
         () => HasTablesAsync(isAsync, token),
         async () =>
         {
             string script = (string)(await ScalarAsync(Drops, isAsync, token).ConfigureAwait(false))!;
             await ScalarAsync(script, isAsync, token).ConfigureAwait(false);
             return true;
-        },
-        isAsync,
-        token);
-
-    private ValueTask<bool> MigrateAsync(Func<ValueTask<bool>> isNeeded, Func<ValueTask<bool>> work, bool isAsync, CancellationToken token)
-    {
-        ReplicatedConnection connection = ReplicatedExtension.ConnectionOf(Dependencies.Connection);
-        return connection.MigrateAsync(connection.BeginCall(isAsync, token), isNeeded, work);
-    }
+        });
 
     private async ValueTask<bool> CanConnectAsync(bool isAsync, CancellationToken token)
     {

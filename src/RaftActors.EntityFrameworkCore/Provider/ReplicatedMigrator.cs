@@ -21,12 +21,10 @@ internal sealed class ReplicatedMigrator(IMigrator migrator, DbContext context) 
 
     public bool HasPendingModelChanges() => migrator.HasPendingModelChanges();
 
-    private async ValueTask<bool> MigrateAsync(string? target, bool isAsync, CancellationToken token)
+    private ValueTask<bool> MigrateAsync(string? target, bool isAsync, CancellationToken token)
     {
         ReplicatedConnection connection = ReplicatedExtension.ConnectionOf(context.GetService<IRelationalConnection>());
-        bool hasRun = await connection.MigrateAsync(connection.BeginCall(isAsync, token), IsNeededAsync, RunAsync).ConfigureAwait(false);
-        await connection.CreateFirstKeyAsync(context.GetType(), connection.BeginCall(isAsync, token)).ConfigureAwait(false);
-        return hasRun;
+        return connection.PrepareAsync(context.GetType(), connection.BeginCall(isAsync, token), IsNeededAsync, RunAsync);
 
         // EF Core decides what pending changes of the model mean.
         async ValueTask<bool> IsNeededAsync() => target is not null
