@@ -1,18 +1,4 @@
-using System.Data.Common;
-using Akka.Hosting;
-using Microsoft.Data.Sqlite;
 using Microsoft.EntityFrameworkCore;
-using Microsoft.EntityFrameworkCore.Diagnostics;
-using Microsoft.EntityFrameworkCore.Infrastructure;
-using Microsoft.EntityFrameworkCore.Migrations;
-using Microsoft.EntityFrameworkCore.Storage;
-using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Diagnostics.HealthChecks;
-using Microsoft.Extensions.Hosting;
-using RaftActors.EntityFrameworkCore;
-using RaftActors.Hosting.Tests.Catalog;
-using RaftActors.Tests.Shared;
-using RaftActors.Tests.Shared.Virtual;
 
 namespace RaftActors.Hosting.Tests.Database;
 
