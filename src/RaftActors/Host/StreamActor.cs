@@ -98,11 +98,9 @@ internal sealed class StreamActor : UntypedActor, IWithTimers
                 Take(propose);
                 break;
             case Query query:
-                _link.Gate.Submit(new ActorRead(query, Sender, Self)
-                {
-                    Deadline = Now + (query.Timeout ?? _link.Settings.ClientTimeout),
-                    MaxResultBytes = MaxReplyBytes,
-                });
+                ActorRead read = new(query, Sender, Self) { MaxResultBytes = MaxReplyBytes };
+                read.SetTimeout(Now, query.Timeout, _link.Settings);
+                _link.Gate.Submit(read);
                 break;
             case PendingSession session:
                 Open(session);
@@ -210,10 +208,10 @@ internal sealed class StreamActor : UntypedActor, IWithTimers
         ActorProposal proposal = new(propose, Sender, Self)
         {
             Session = propose.Session,
-            Deadline = Now + (propose.Timeout ?? _link.Settings.ClientTimeout),
             ClientSpan = _traces.Take(propose.Session),
             MaxResultBytes = MaxReplyBytes,
         };
+        proposal.SetTimeout(Now, propose.Timeout, _link.Settings);
         if (propose.CancellationId != 0)
         {
             _cancellable[(Sender, propose.CancellationId)] = proposal;

@@ -1,26 +1,26 @@
 #!/usr/bin/env python3
-"""Measures a service with a large state in memory, on this build and on release 0.3.0, and prints Markdown tables. Linux only.
+"""Measures a service with a large state in memory, on this build and on release 0.5.0, and prints Markdown tables. Linux only.
 
 A row is KIND:COUNT, such as records:1m, or KIND:COUNT:BUILD for one build only. The kinds are records (in a Dictionary), classes
-(mutable, in a Dictionary) and sorted (records in a SortedDictionary). tests/Benchmarks/README.md describes the method.
-Progress goes to stderr.
+(mutable, in a Dictionary), sorted (records in a SortedDictionary) and immutable (in an ImmutableDictionary).
+tests/Benchmarks/README.md describes the method. Progress goes to stderr.
 """
 import argparse, re, sys
 
 sys.dont_write_bytecode = True
 from service import CACHE, Failure, Service, build, build_against, duration, run_main, say, size, table
 
-THIS, RELEASE = "this", "0.3.0"
-RELEASE_COMMIT = "bfc5b92c6ce6aae447439f146ae5f0c6bf1a217f"
+THIS, RELEASE = "this", "0.5.0"
+RELEASE_COMMIT = "ed5a6fa04f0121abad272b7e5c5a19093001bc39"
 SMALL = 1000
-ROWS = ["records:1k", "records:1m", "records:3m", "classes:1m", "sorted:1m"]
+ROWS = ["records:1k", "records:1m", "records:3m", "immutable:1m", "classes:1m", "sorted:1m"]
 
 # Two default intervals of the divergence check. If none has come by then, its cost has postponed it by minutes.
 COMPARISON_WAIT = 20
 
 
 def row(text):
-    match = re.fullmatch(rf"(records|classes|sorted):([1-9]\d*)([km]?)(?::({THIS}|{re.escape(RELEASE)}))?", text)
+    match = re.fullmatch(rf"(records|immutable|classes|sorted):([1-9]\d*)([km]?)(?::({THIS}|{re.escape(RELEASE)}))?", text)
     if not match:
         raise argparse.ArgumentTypeError(f"'{text}' is not like records:1m, classes:200k or sorted:1m:{THIS}")
     return match[1], int(match[2]) * {"": 1, "k": 1000, "m": 1000000}[match[3]], match[4]
@@ -110,8 +110,8 @@ def report(results):
 
     large = {(kind, records): r for (kind, records, which), r in results.items() if which == THIS and records > SMALL}
     table(
-        ["Ratios of this build", f"Slowest write to {RELEASE}'s (goal: 0.1)", "Rate to the small state's (0.7)",
-         "Peak memory to live heap (3)", f"Time to ready to {RELEASE}'s (0.33)"],
+        ["Ratios of this build", f"Slowest write to {RELEASE}'s", "Rate to the small state's (goal: 0.7)",
+         "Peak memory to live heap (3)", f"Time to ready to {RELEASE}'s (0.5)"],
         [[name(*key), ratio(r, results.get((*key, RELEASE)), "slowest"), ratio(r, results.get(("records", SMALL, THIS)), "rate"),
           f"{r['peak'] / r['heap']:.2f}", ratio(r, results.get((*key, RELEASE)), "ready")]
          for key, r in large.items()])

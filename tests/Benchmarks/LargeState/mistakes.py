@@ -1,7 +1,8 @@
 #!/usr/bin/env python3
 """Measures what bad requests and long reports cost the other clients of a service, and prints Markdown tables. Linux only.
 
-A row is sqlite:COUNT or memory:COUNT for bad requests, or report:COUNT for queries in SQLite, with a count of orders such as 100k or 1m.
+A row is sqlite:COUNT, immutable:COUNT or memory:COUNT (a Dictionary) for bad requests, or report:COUNT for queries in SQLite. A count of
+orders is like 100k or 1m.
 A bad request has the type of the good ones, and an unknown ID. The kinds are:
 
   same       one request, repeated, whose handler changes the state and then throws
@@ -15,7 +16,7 @@ import argparse, collections, concurrent.futures, contextlib, itertools, random,
 sys.dont_write_bytecode = True
 from service import CACHE, CLIENTS, ROOT, Failure, Service, build, build_against, duration, run_main, say, table
 
-ROWS = ["sqlite:20k", "memory:100k", "memory:1m", "report:20k"]
+ROWS = ["sqlite:20k", "immutable:1m", "memory:100k", "memory:1m", "report:20k"]
 KINDS = ["same", "different", "early"]
 NONE = "none"
 UNKNOWN_IDS = itertools.count(10 ** 9)
@@ -23,7 +24,7 @@ LIMIT = 120
 
 
 def row(text):
-    if not (match := re.fullmatch(r"(sqlite|memory|report):([1-9]\d*)([km]?)", text)):
+    if not (match := re.fullmatch(r"(sqlite|immutable|memory|report):([1-9]\d*)([km]?)", text)):
         raise argparse.ArgumentTypeError(f"'{text}' is not like {', '.join(ROWS)}")
     return match[1], int(match[2]) * {"": 1, "k": 1000, "m": 1000000}[match[3]]
 
@@ -74,8 +75,8 @@ def failed_and_slowest(windows):
 
 
 @contextlib.contextmanager
-def filled_service(program, records, o):
-    with Service(program, ["--State=records"], o.data) as service:
+def filled_service(program, records, o, state="records"):
+    with Service(program, [f"--State={state}"], o.data) as service:
         service.fill(1, records, 5000)
         service.catch_up(LIMIT)
         service.call_all("POST", "/snapshot")
@@ -119,9 +120,9 @@ def statuses(windows):
     return ", ".join(f"{status} ({count} times)" for status, count in sorted(counts.items()))
 
 
-def measure_bad_requests(name, program, records, o):
+def measure_bad_requests(name, program, records, o, state):
     windows = {kind: [] for kind in [NONE, *o.kinds]}
-    with filled_service(program, records, o) as service:
+    with filled_service(program, records, o, state) as service:
         items = service.call_all("GET", "/items")
         bad_window(service, NONE, records, o.warm_up, o)
         say("  warmed up")
@@ -176,7 +177,7 @@ def measure_reports(programs, records, o):
 
 def main():
     o = options()
-    projects = {kind: "MemoryNode" if kind == "memory" else "DiskNode" for kind, _ in o.rows}
+    projects = {kind: "MemoryNode" if kind in ("immutable", "memory") else "DiskNode" for kind, _ in o.rows}
     programs = {project: build(project, o.no_build) for project in sorted(set(projects.values()))}
     other = {o.against[:7]: build_against(o.against, "DiskNode", o.cache)} if o.against else {}
     bad, reports, failed = [], [], False
@@ -187,7 +188,7 @@ def main():
                 if kind == "report":
                     reports += measure_reports({"this": programs["DiskNode"], **other}, records, o)
                 else:
-                    bad += measure_bad_requests(name, programs[projects[kind]], records, o)
+                    bad += measure_bad_requests(name, programs[projects[kind]], records, o, kind.replace("memory", "records"))
             except Failure as failure:
                 failed = True
                 say(f"  FAILED: {failure}")

@@ -95,7 +95,7 @@ public sealed partial class RaftStream : IStreamOperator
     /// <param name="consistency">The read consistency.</param>
     /// <param name="cancellationToken">Stops waiting, and withdraws a query that has not started.</param>
     public Task<ReadAnswer> QueryAsync(ReadOnlyMemory<byte> query, ReadConsistency consistency = ReadConsistency.Linearizable, CancellationToken cancellationToken = default) =>
-        ReadAsync(query, isBarrier: false, consistency, _link.Settings.ClientTimeout, cancellationToken);
+        ReadAsync(query, isBarrier: false, consistency, timeout: null, cancellationToken);
 
     /// <summary>The same with a timeout in place of <c>client-timeout</c>.</summary>
     /// <param name="query">What the state machine gets; must not be changed while the task runs.</param>
@@ -117,7 +117,7 @@ public sealed partial class RaftStream : IStreamOperator
     /// <param name="consistency">The read consistency.</param>
     /// <param name="cancellationToken">Stops waiting.</param>
     public Task<ReadAnswer> ReadBarrierAsync(ReadConsistency consistency = ReadConsistency.Linearizable, CancellationToken cancellationToken = default) =>
-        ReadAsync(default, isBarrier: true, consistency, _link.Settings.ClientTimeout, cancellationToken);
+        ReadAsync(default, isBarrier: true, consistency, timeout: null, cancellationToken);
 
     /// <summary>
     /// The stream's status on this member, also when it has failed or stopped. This calls <see cref="IStateMachine.StateHash"/>.
@@ -335,7 +335,7 @@ public sealed partial class RaftStream : IStreamOperator
         }
 
         proposal.Begin(data, options, isCopy);
-        proposal.Deadline = _clock.Now + (options.Timeout ?? _link.Settings.ClientTimeout);
+        proposal.SetTimeout(_clock.Now, options.Timeout, _link.Settings);
         _link.Gate.Submit(proposal);
         return null;
     }
@@ -354,11 +354,11 @@ public sealed partial class RaftStream : IStreamOperator
         return request.Task.WaitAsync(cancellationToken);
     }
 
-    private Task<ReadAnswer> ReadAsync(
-        ReadOnlyMemory<byte> query, bool isBarrier, ReadConsistency consistency, TimeSpan timeout, CancellationToken cancellationToken)
+    internal Task<ReadAnswer> ReadAsync(
+        ReadOnlyMemory<byte> query, bool isBarrier, ReadConsistency consistency, TimeSpan? timeout, CancellationToken cancellationToken)
     {
-        LocalRead read = new(query, isBarrier, consistency, _link.Gate.Clients.AreOfConsensus);
-        (read.Deadline, read.Cancellation) = (_clock.Now + timeout, cancellationToken);
+        LocalRead read = new(query, isBarrier, consistency, _link.Gate.Clients.AreOfConsensus) { Cancellation = cancellationToken };
+        read.SetTimeout(_clock.Now, timeout, _link.Settings);
         _link.Gate.Submit(read);
         return cancellationToken.CanBeCanceled ? read.Task.WaitAsync(cancellationToken) : read.Task;
     }

@@ -130,8 +130,8 @@ public partial class RaftStream<TCommand, TResult>
     {
         byte[] data = _codec.EncodeQuery(query);
         RaftStream stream = Started ?? await WaitForStartAsync(timeout, cancellationToken).ConfigureAwait(false);
-        TimeSpan limit = timeout ?? stream.Link.Settings.ClientTimeout;
-        return TypedAnswers.AnswerOf<T>(_codec, await stream.QueryAsync(data, limit, consistency, cancellationToken).ConfigureAwait(false));
+        ReadAnswer answer = await stream.ReadAsync(data, isBarrier: false, consistency, timeout, cancellationToken).ConfigureAwait(false);
+        return TypedAnswers.AnswerOf<T>(_codec, answer);
     }
 
     private async Task<T> SendAsync<T>(object command, TimeSpan? timeout, CancellationToken cancellationToken)

@@ -17,6 +17,7 @@ internal sealed class PublishedStatus(StreamContext stream)
     private long _silentSince = -1;
     private long _commandThrewAt = -1;
     private long _fragmentAt = -1;
+    private long _rewindsUntil = -1;
     private long _firstLedTerm;
 
     /// <summary>Who leads, as far as this member knows; null before it has heard of anybody.</summary>
@@ -57,6 +58,13 @@ internal sealed class PublishedStatus(StreamContext stream)
     {
         get => Volatile.Read(ref _commandThrewAt) is >= 0 and var ticks ? new TimeSpan(ticks) : null;
         set => Volatile.Write(ref _commandThrewAt, value?.Ticks ?? -1);
+    }
+
+    /// <summary>When the latest long undo has ended: <see cref="TimeSpan.MaxValue"/> while one runs, and null if there was none.</summary>
+    public TimeSpan? RewindsUntil
+    {
+        get => Volatile.Read(ref _rewindsUntil) is >= 0 and var ticks ? new TimeSpan(ticks) : null;
+        set => Volatile.Write(ref _rewindsUntil, value?.Ticks ?? -1);
     }
 
     /// <summary>The first term in which this member has led since its stream was started; null if there is none.</summary>

@@ -1,3 +1,5 @@
+using RaftActors.Configuration;
+
 namespace RaftActors.Internal.Client.Requests;
 
 /// <summary>
@@ -6,6 +8,10 @@ namespace RaftActors.Internal.Client.Requests;
 /// </summary>
 internal abstract class ClientRequest
 {
+    protected static readonly TimeSpan ProlongBy = TimeSpan.FromMilliseconds(200);
+
+    private static readonly TimeSpan LongestUndo = TimeSpan.FromMinutes(1);
+
     private int _answered;
     private RequestGate? _counted;
     private CallOutcomes? _outcomes;
@@ -13,10 +19,35 @@ internal abstract class ClientRequest
     /// <summary>When the client stops waiting, on the scheduler's clock.</summary>
     public TimeSpan Deadline { get; set; }
 
+    /// <summary>Until when it may wait while the member undoes somebody else's command; zero if its client has named a timeout.</summary>
+    public TimeSpan UndoDeadline { get; set; }
+
     private TimeSpan? _clientDeadline;
 
     /// <summary>When its client stops waiting, whatever happens here.</summary>
     public TimeSpan ClientDeadline => _clientDeadline ?? Deadline;
+
+    /// <param name="now">The time.</param>
+    /// <param name="timeout">The client's; null for <c>client-timeout</c>, which begins again after a long undo.</param>
+    /// <param name="settings">The stream's.</param>
+    public void SetTimeout(TimeSpan now, TimeSpan? timeout, StreamSettings settings)
+    {
+        Deadline = now + (timeout ?? settings.ClientTimeout);
+        UndoDeadline = timeout is null ? Deadline + LongestUndo : TimeSpan.Zero;
+    }
+
+    /// <summary>Extends a deadline that has passed while the member restored its state, or worked off what has queued up meanwhile.</summary>
+    public bool TryWaitForUndo(StreamLink link, TimeSpan now)
+    {
+        if (now < Deadline || now >= UndoDeadline || Deadline != ClientDeadline
+            || !(link.Status.RewindsUntil > now - link.Settings.ClientTimeout))
+        {
+            return false;
+        }
+
+        Deadline = now + ProlongBy;
+        return true;
+    }
 
     /// <summary>What the request needs is gone: it is answered by then, if its client does not stop waiting before.</summary>
     public void ShortenDeadline(TimeSpan latest)
@@ -105,7 +136,7 @@ internal abstract class ClientRequest
         _counted = null;
         _outcomes = null;
         _clientDeadline = null;
-        Deadline = default;
+        (Deadline, UndoDeadline) = (default, default);
         Volatile.Write(ref _answered, 0);
     }
 

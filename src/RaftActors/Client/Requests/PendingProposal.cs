@@ -8,7 +8,6 @@ namespace RaftActors.Internal.Client.Requests;
 internal abstract class PendingProposal(ReadOnlyMemory<byte> data, ulong key, Term expectedTerm, bool forward) : ClientRequest, IProposalResult
 {
     protected static readonly ProposalRefused Cancelled = new(RefusalCode.Cancelled, "it was cancelled before it was proposed");
-    private static readonly TimeSpan ProlongBy = TimeSpan.FromMilliseconds(200);
 
     private ProposalState _state;
 

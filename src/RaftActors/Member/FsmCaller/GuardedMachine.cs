@@ -54,6 +54,8 @@ internal sealed class GuardedMachine(CallerContext context, ObserverCalls observ
 
     public void Create()
     {
+        // The member's previous run may have ended during a rewind.
+        context.Link.Status.RewindsUntil = null;
         _machine = context.Link.Definition.StateMachine()
             ?? throw new InvalidOperationException("StreamDefinition.StateMachine returned null.");
         Typed = _machine as ITypedMachine;

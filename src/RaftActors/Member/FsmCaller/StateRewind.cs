@@ -1,3 +1,4 @@
+using RaftActors.Internal.Client.Published;
 using Akka.Actor;
 using RaftActors.Features;
 using RaftActors.Internal.Client.Requests;
@@ -15,6 +16,9 @@ namespace RaftActors.Internal.Members.FsmCaller;
 /// </summary>
 internal sealed class StateRewind(CallerContext context, GuardedMachine machine)
 {
+    // A shorter rewind is no reason for callers to wait past their timeout.
+    private static readonly TimeSpan Negligible = TimeSpan.FromMilliseconds(10);
+
     private Action _onRewound = null!;
     private LogIndex _at;
     private int _version;
@@ -22,34 +26,21 @@ internal sealed class StateRewind(CallerContext context, GuardedMachine machine)
     private OutcomeTrail _outcomes = null!;
     private bool _cannotCopy;
 
+    private PublishedStatus Status => context.Link.Status;
+
     private IRewindable Memory => machine.Typed!.Memory;
 
     /// <param name="onRewound">Called when the mode is <see cref="ApplyState.Applying"/> again, or has failed.</param>
     public void Begin(Action onRewound)
     {
-        (_onRewound, _progress) = (onRewound, RateLimitedLog.ForProgress(context.Clock.Now));
-        machine.Replays.BeforeRewind();
-        machine.Enter(machine.Mode.BeginRewind());
-        if (machine.HasFailed)
+        (TimeSpan began, TimeSpan? previous) = (context.Clock.Now, Status.RewindsUntil);
+        Status.RewindsUntil = TimeSpan.MaxValue;
+        _onRewound = () =>
         {
+            Status.RewindsUntil = context.Clock.Now - began >= Negligible ? context.Clock.Now : previous;
             onRewound();
-            return;
-        }
-
-        if (Memory.Copy is not { } copy || copy.Index < Memory.KnownAfter)
-        {
-            context.Node.Tell(new ReplayWanted(null, machine.Applied));
-            return;
-        }
-
-        Step(() =>
-        {
-            if (TryRenew(copy.Index, copy.Version, loadsState: true))
-            {
-                Memory.LoadCopy();
-                machine.Replays.OnReplayed(_at, _outcomes);
-            }
-        });
+        };
+        Start();
     }
 
     public async Task StartFromAsync(ReplayFromSnapshot start)
@@ -95,6 +86,33 @@ internal sealed class StateRewind(CallerContext context, GuardedMachine machine)
         }
     });
 
+    private void Start()
+    {
+        _progress = RateLimitedLog.ForProgress(context.Clock.Now);
+        machine.Replays.BeforeRewind();
+        machine.Enter(machine.Mode.BeginRewind());
+        if (machine.HasFailed)
+        {
+            _onRewound();
+            return;
+        }
+
+        if (Memory.Copy is not { } copy || copy.Index < Memory.KnownAfter)
+        {
+            context.Node.Tell(new ReplayWanted(null, machine.Applied));
+            return;
+        }
+
+        Step(() =>
+        {
+            if (TryRenew(copy.Index, copy.Version, loadsState: true))
+            {
+                Memory.LoadCopy();
+                machine.Replays.OnReplayed(_at, _outcomes);
+            }
+        });
+    }
+
     private bool TryRenew(LogIndex at, int version, bool loadsState)
     {
         (_at, _version, _outcomes) = (at, version, new());
@@ -138,7 +156,7 @@ internal sealed class StateRewind(CallerContext context, GuardedMachine machine)
             TakeCopy();
             if (!machine.Replays.TryEndRewind())
             {
-                Begin(_onRewound);
+                Start();
                 return;
             }
 

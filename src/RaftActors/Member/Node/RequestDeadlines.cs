@@ -54,6 +54,7 @@ internal sealed class RequestDeadlines(INode node, OpenProposals proposals, Disk
         {
             if (!request.IsAnswered)
             {
+                request.TryWaitForUndo(node.Link, now);
                 request.Sweep(now);
             }
         }

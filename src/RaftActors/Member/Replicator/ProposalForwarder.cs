@@ -203,6 +203,7 @@ internal sealed class ProposalForwarder(
                 Session = proposal.Session,
                 Deadline = now + proposal.Remaining,
                 RunDeadline = now + proposal.Remaining + LongestTransfer,
+                UndoDeadline = now + proposal.Remaining + LongestTransfer,
             };
             if (chain is not null && !(header.Term >= link.Status.FirstLedTerm))
             {

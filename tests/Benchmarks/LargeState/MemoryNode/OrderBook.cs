@@ -1,14 +1,15 @@
+using System.Collections.Immutable;
 using RaftActors;
 
 namespace LargeState;
 
-/// <summary>Orders in memory, saved as the template teaches.</summary>
-public abstract class OrderBook<TState, TOrder>
+/// <summary>Orders in memory.</summary>
+public abstract class OrderBook<TState, TOrder>(TState empty)
     : IStateMachine<IOrderCommand>, ISnapshotOf<TState>, IApply<Change, bool>, IApply<Fill, bool>, IApply<MoveItem, bool>,
     IAnswer<LastId, long>, IAnswer<ItemCount, long>
-    where TState : IDictionary<int, TOrder>, new()
+    where TState : IReadOnlyDictionary<int, TOrder>
 {
-    protected TState Orders { get; private set; } = new();
+    protected TState Orders { get; set; } = empty;
 
     public bool Apply(Change command)
     {
@@ -53,22 +54,30 @@ public abstract class OrderBook<TState, TOrder>
     }
 }
 
-public sealed class RecordOrders : OrderBook<Dictionary<int, Order>, Order>
+public sealed class RecordOrders() : OrderBook<Dictionary<int, Order>, Order>([])
 {
     protected override Order Read(Order stored) => stored;
 
     protected override void Put(int id, Order order) => Orders[id] = order;
 }
 
-public sealed class SortedOrders : OrderBook<SortedDictionary<int, Order>, Order>
+public sealed class SortedOrders() : OrderBook<SortedDictionary<int, Order>, Order>([])
 {
     protected override Order Read(Order stored) => stored;
 
     protected override void Put(int id, Order order) => Orders[id] = order;
+}
+
+/// <summary>As the template teaches. A command that throws is undone by keeping the earlier reference.</summary>
+public sealed class ImmutableOrders() : OrderBook<ImmutableDictionary<int, Order>, Order>([])
+{
+    protected override Order Read(Order stored) => stored;
+
+    protected override void Put(int id, Order order) => Orders = Orders.SetItem(id, order);
 }
 
 /// <summary>Changes its orders in place, so a snapshot can share only their strings with the live state.</summary>
-public sealed class MutableOrders : OrderBook<Dictionary<int, MutableOrder>, MutableOrder>
+public sealed class MutableOrders() : OrderBook<Dictionary<int, MutableOrder>, MutableOrder>([])
 {
     protected override Order Read(MutableOrder stored) => new(stored.Customer, stored.Total, stored.Items, stored.Address);
 

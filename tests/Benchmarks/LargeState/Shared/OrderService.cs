@@ -26,9 +26,7 @@ internal static class OrderService
         builder.Services.AddRaftStream<IOrderCommand>(StreamName).AddHealthChecks();
 
         await using WebApplication app = builder.Build();
-#if PROBLEM_DETAILS
         app.UseRaftProblemDetails();
-#endif
         app.MapRaftHealthChecks("/health");
         app.MapGet("/status", (RaftStream<IOrderCommand> orders) => StatusAsync(orders, snapshots));
         app.MapGet("/last-id", (RaftStream<IOrderCommand> orders) => orders.QueryAsync(new LastId(), ReadConsistency.Stale));

@@ -54,6 +54,9 @@ internal sealed class ApplyContext(TimerTable timers, MachineCodec codec, bool i
     /// <inheritdoc cref="ITypedMachine.AfterHandler"/>
     public Action<EntryId>? AfterHandler { get; set; }
 
+    /// <summary>Null unless the state is in memory and immutable.</summary>
+    public FieldUndo? Undo { get; set; }
+
     public DateTimeOffset Now => new(Ticks, TimeSpan.Zero);
 
     private long Ticks =>
@@ -76,6 +79,7 @@ internal sealed class ApplyContext(TimerTable timers, MachineCodec codec, bool i
         (Stage, RefusedTimers) = (ApplyStage.Decoding, _isReplaying ? RefusedTimers : null);
         TCommand command = (TCommand)codec.DecodeCommand(encoded);
         Begin(id, version, time, flags);
+        Undo?.Remember(machine);
         byte[]? reply = null;
         try
         {
@@ -98,6 +102,12 @@ internal sealed class ApplyContext(TimerTable timers, MachineCodec codec, bool i
         finally
         {
             Failed = reply is null ? new(encoded.ToArray(), id, version, time, RefusedTimers) : null;
+            if (reply is null && Undo is { } undo)
+            {
+                undo.Restore(machine);
+                Stage = ApplyStage.Undone;
+            }
+
             End(reply);
         }
 

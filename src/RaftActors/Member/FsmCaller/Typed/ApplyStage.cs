@@ -9,4 +9,7 @@ internal enum ApplyStage
 
     /// <summary>The handler was running, so a state in memory may be half changed.</summary>
     Handling,
+
+    /// <summary>The handler was running, and a <see cref="FieldUndo"/> has taken its changes back.</summary>
+    Undone,
 }

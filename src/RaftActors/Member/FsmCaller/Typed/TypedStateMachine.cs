@@ -71,7 +71,15 @@ internal sealed class TypedStateMachine<TCommand, TResult> : IStateMachine, ITyp
 
     public Action<EntryId>? AfterHandler { get; set => Context.AfterHandler = field = value; }
 
-    object ITypedMachine.Application { get => Machine; set => Machine = (IStateMachine<TCommand, TResult>)value; }
+    object ITypedMachine.Application
+    {
+        get => Machine;
+        set
+        {
+            Machine = (IStateMachine<TCommand, TResult>)value;
+            RenewUndo();
+        }
+    }
 
     IRewindable ITypedMachine.Memory => Memory;
 
@@ -102,6 +110,7 @@ internal sealed class TypedStateMachine<TCommand, TResult> : IStateMachine, ITyp
         (_hasTimedHandlers, Store) = (Handlers.IsTimed(machine.GetType()), store);
         Context = new(Tables.Get<TimerTable>(), codec, _hasTimedHandlers, store) { CountsFields = !CanDigest, AfterHandler = AfterHandler };
         Memory = new(this, Context, codec, Ineffective);
+        RenewUndo();
     }
 
     public void Apply(CommittedEntries entries)
@@ -218,6 +227,7 @@ internal sealed class TypedStateMachine<TCommand, TResult> : IStateMachine, ITyp
     public async Task LoadSnapshotAsync(Stream source, CancellationToken cancellationToken)
     {
         Memory.DropCopy();
+        RenewUndo();
         if (Streamed is not null)
         {
             await Streamed.LoadSnapshotAsync(source, cancellationToken).ConfigureAwait(false);
@@ -239,6 +249,9 @@ internal sealed class TypedStateMachine<TCommand, TResult> : IStateMachine, ITyp
     public void OnLeaderStop(Term term, string reason) => Machine.OnLeaderStop(term, reason);
 
     public void OnShutdown() => Machine.OnShutdown();
+
+    /// <summary>The previous one may be for another class, and keeps the state alive that is being replaced.</summary>
+    private void RenewUndo() => Context.Undo = Store is null ? FieldUndo.For(Machine) : null;
 
     private byte[] Answer(OperatorQuery query)
     {

@@ -317,7 +317,8 @@ internal sealed class Proposals(
         {
             proposal.Answer(MigratingAnswer);
         }
-        else if (node.Now >= proposal.Deadline && !(mayProlong && proposal.TryProlong(node.Link, node.Now)))
+        else if (node.Now >= proposal.Deadline && !proposal.TryWaitForUndo(node.Link, node.Now)
+            && !(mayProlong && proposal.TryProlong(node.Link, node.Now)))
         {
             proposal.Answer(proposal.State.AtTimeout(channels.WhoLeads()));
         }

@@ -1,0 +1,78 @@
+using System.Collections;
+using System.Data;
+using System.Reflection;
+using Akka.Actor;
+using RaftActors.Internal.Values;
+using static RaftActors.Internal.Members.FsmCaller.Inspection.ReachableCode;
+
+namespace RaftActors.Internal.Members.FsmCaller.Inspection;
+
+/// <summary>Tells whether commands can change a state machine in any other way than by assigning its own fields.</summary>
+/// <remarks>
+/// Objects are judged by their declarations, because a library may set the properties of an object that no handler is seen to change.
+/// </remarks>
+internal sealed class Immutability(ReachableCode commands)
+{
+    // A generic type can expand without end.
+    private const int MaxTypes = 2000;
+
+    private readonly HashSet<(Type, bool)> _seen = [];
+
+    /// <summary>A field whose content commands may change in place, or a static one that they assign; null if there is none.</summary>
+    public static FieldInfo? FindMutable(object machine)
+    {
+        ReachableCode commands = new HandlerCode(machine).Commands;
+        return InstanceFieldsOf(machine.GetType()).Concat(commands.Fields.Where(static field => field.IsStatic))
+            .FirstOrDefault(field => !new Immutability(commands).IsSafe(field));
+    }
+
+    public static IEnumerable<FieldInfo> InstanceFieldsOf(Type type) =>
+        WithBases(type).SelectMany(static t => t.GetFields(Declared & ~BindingFlags.Static));
+
+    private static bool IsWrapper(Type type) =>
+        type is { IsNested: false, Namespace: "System.Collections.Immutable" or "System.Collections.Frozen" }
+        || type.Name.StartsWith(nameof(ValueTuple), StringComparison.Ordinal) || Nullable.GetUnderlyingType(type) is not null
+        || ShapeAnalysis.Definition(type) == typeof(KeyValuePair<,>);
+
+    private bool IsSafe(FieldInfo field) =>
+        !(field.IsStatic && commands.Writes(field)) && (IsImmutable(field.FieldType, isOptions: false) || IsLookupTable(field));
+
+    // No other field can lead to it, because all of those are immutable.
+    private bool IsLookupTable(FieldInfo field) => field.IsInitOnly && commands.Fields.Contains(field) && commands.OnlyLooksInto(field)
+        && field.FieldType is var type && (type.IsArray
+            ? IsImmutable(type.GetElementType()!, isOptions: false)
+            : type.Namespace == "System.Collections.Generic" && type.IsAssignableTo(typeof(IEnumerable))
+                && type.GenericTypeArguments.All(argument => IsImmutable(argument, isOptions: false)));
+
+    /// <param name="type">A declared type.</param>
+    /// <param name="isOptions">It is bound to the configuration, and so has setters. It counts as immutable unless commands use them.</param>
+    private bool IsImmutable(Type type, bool isOptions)
+    {
+        if (!_seen.Add((type, isOptions)))
+        {
+            return true;
+        }
+
+        if (_seen.Count > MaxTypes || type.HasElementType || type.ContainsGenericParameters || type.IsAssignableTo(typeof(IDbConnection)))
+        {
+            return false;
+        }
+
+        if (type.IsEnum || !IsOfApplication(type))
+        {
+            bool holdsOptions = type.Namespace == "Microsoft.Extensions.Options";
+            return holdsOptions || IsWrapper(type)
+                ? type.GenericTypeArguments.All(argument => IsImmutable(argument, isOptions || holdsOptions))
+                : MachineFields.IsShareable(type) || type == typeof(Version) || type == typeof(IActorRef);
+        }
+
+        // A struct is copied with the field that holds it, so its own fields may be assignable. Behind an interface it is boxed.
+        Type[] subtypes = [.. ApplicationTypes.SubtypesOf(type)];
+        return !ApplicationTypes.HasGenericSubtypes(type) && (subtypes.Length > 0 || !type.IsAbstract)
+            && HasImmutableFields(type, mayBeAssigned: type.IsValueType, isOptions)
+            && subtypes.All(subtype => HasImmutableFields(subtype, mayBeAssigned: false, isOptions));
+    }
+
+    private bool HasImmutableFields(Type type, bool mayBeAssigned, bool isOptions) => InstanceFieldsOf(type).All(field =>
+        (field.IsInitOnly || mayBeAssigned || (isOptions && !commands.Writes(field))) && IsImmutable(field.FieldType, isOptions));
+}

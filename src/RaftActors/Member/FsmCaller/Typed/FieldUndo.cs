@@ -1,0 +1,42 @@
+using System.Collections.Concurrent;
+using System.Diagnostics.CodeAnalysis;
+using System.Runtime.CompilerServices;
+using RaftActors.Internal.Members.FsmCaller.Inspection;
+using RaftActors.Internal.Values.Graphs;
+
+namespace RaftActors.Internal.Members.FsmCaller.Typed;
+
+/// <summary>
+/// Undoes a command of a state machine whose fields hold only immutable values, by giving the fields their earlier values. That takes the
+/// same time for a state of any size. Any other state in memory needs a <see cref="StateRewind"/>.
+/// </summary>
+internal sealed class FieldUndo
+{
+    // Null for a class that has a mutable field.
+    private static readonly ConcurrentDictionary<Type, Action<object, object>?> Copiers = new();
+
+    private readonly Action<object, object> _copy;
+
+    // An instance of the same class that only holds the values. None of its code runs.
+    private readonly object _before;
+
+    [SuppressMessage("Usage", "CA1816", Justification = "No constructor has run for the object, so its finalizer must not run either.")]
+    private FieldUndo(Type type, Action<object, object> copy)
+    {
+        (_copy, _before) = (copy, RuntimeHelpers.GetUninitializedObject(type));
+        GC.SuppressFinalize(_before);
+    }
+
+    /// <summary>Null unless the state is immutable.</summary>
+    public static FieldUndo? For(object machine) =>
+        Copiers.GetOrAdd(machine.GetType(), Compile, machine) is { } copy ? new(machine.GetType(), copy) : null;
+
+    public void Remember(object machine) => _copy(machine, _before);
+
+    public void Restore(object machine) => _copy(_before, machine);
+
+    private static Action<object, object>? Compile(Type type, object machine) => Inspection.Inspection.Attempt(() =>
+        Immutability.FindMutable(machine) is null
+            ? FieldAccess.CompileCopy(type, Immutability.InstanceFieldsOf(type).Where(static field => !field.IsInitOnly))
+            : null);
+}
