@@ -175,8 +175,8 @@ internal sealed class SqliteStore : IStateStore, IQueryStore, IMigrationStore, I
     {
         Scrubber scrubber = Call(0, static (_, open, _) => open.Scrubber);
         using CancellationTokenSource ending = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, _closing.Token);
-        ReadView view = new(_file, _options, _failure, ending.Token);
-        await Transfer.ExportAsync(view, _file, destination, scrubber.Hasten, ending.Token).ConfigureAwait(false);
+        using ReadView view = new(_file, _options, _failure, ending.Token), checkedView = new(_file, _options, _failure, ending.Token);
+        await Transfer.ExportAsync(view, checkedView, _file, destination, scrubber.Hasten, ending.Token).ConfigureAwait(false);
     }
 
     public async Task ImportAsync(Stream source, CancellationToken cancellationToken)

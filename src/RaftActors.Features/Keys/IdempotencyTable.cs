@@ -33,6 +33,8 @@ internal sealed class IdempotencyTable : FeatureTable
 
     public override ulong Digest => _keys.Next.DigestBefore - _oldest.DigestBefore;
 
+    public override bool HasDeferred => _keys is KeysOnDisk { HasDeferredNames: true };
+
     public bool IsEmpty => _keys.First == _keys.End;
 
     private bool IsOnDisk => _keys is KeysOnDisk;
@@ -153,6 +155,8 @@ internal sealed class IdempotencyTable : FeatureTable
     }
 
     public override void Flush() => ((KeysOnDisk)_keys).Flush();
+
+    public override void WriteDeferred() => ((KeysOnDisk)_keys).WriteDeferred();
 
     public override bool DeleteGarbage(int limit) => ((KeysOnDisk)_keys).DeleteExpired(limit);
 

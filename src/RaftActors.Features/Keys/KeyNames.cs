@@ -8,8 +8,8 @@ namespace RaftActors.Features.Keys;
 /// <remarks>
 /// <para>
 /// In one B-tree of millions of random keys, each new key would read and rewrite a page that no cache holds. So the index is divided into
-/// generations of consecutive numbers, and only the newest is written. Each earlier one gets a Bloom filter, which is kept in memory.
-/// Filters only save reads, so members may differ in which they have.
+/// generations of consecutive numbers, and only the newest is written. Each one gets a Bloom filter, which is kept in memory, and
+/// stored when its generation is complete. Filters only save reads, so members may differ in which they have.
 /// </para>
 /// <para>
 /// All records start with <see cref="RecordKeys.KeysByName"/>. Then, except in generation 0, 0xFE and the generation; then the key in
@@ -36,7 +36,9 @@ internal sealed class KeyNames
     private readonly Dictionary<long, byte[]> _filters = [];
     private readonly Queue<long> _filtered = new();
     private long _nextFiltered;
-    private (byte[] Filter, byte[] At)? _building;
+
+    // The filter of that generation, and the name from which the stored ones have yet to be read into it.
+    private (byte[] Filter, byte[]? At)? _building;
 
     /// <param name="records">The store.</param>
     /// <param name="end">The number of the next key.</param>
@@ -58,7 +60,7 @@ internal sealed class KeyNames
         ulong hash = HashOf(name);
         for (long generation = (end - 1) / _size; generation >= first / _size; generation--)
         {
-            if ((!_filters.TryGetValue(generation, out byte[]? filter) || MayHold(filter, hash))
+            if ((FilterOf(generation) is not { } filter || MayHold(filter, hash))
                 && _records.Get([.. StartOf(generation), .. name]) is { } value)
             {
                 // This is the key's latest use.
@@ -69,12 +71,23 @@ internal sealed class KeyNames
         return null;
     }
 
-    public void Add(string key, long number) => _records.PutNumbers([.. StartOf(number / _size), .. Encoding.UTF8.GetBytes(key)], [number]);
+    public void Add(string key, long number)
+    {
+        byte[] name = Encoding.UTF8.GetBytes(key);
+        _records.PutNumbers([.. StartOf(number / _size), .. name], [number]);
+        if (_building is { Filter: var filter } && number / _size == _nextFiltered)
+        {
+            Include(filter, HashOf(name));
+        }
+    }
 
     /// <summary>A record key after the names of all numbers up to this one.</summary>
     public byte[] After(long number) => StartOf((number / _size) + 1);
 
     /// <summary>Deletes a filter that has expired, and reads up to <paramref name="limit"/> names for missing ones.</summary>
+    /// <param name="first">The number of the oldest key.</param>
+    /// <param name="end">All names before this number have been added.</param>
+    /// <param name="limit">The most names to read.</param>
     public void Filter(long first, long end, long limit)
     {
         if (_filtered.TryPeek(out long oldest) && oldest < first / _size)
@@ -88,10 +101,23 @@ internal sealed class KeyNames
             (_nextFiltered, _building) = (first / _size, null);
         }
 
-        // Fewer keys are in at most two generations, and a node may have hundreds of such streams.
-        for (; limit > 0 && end - first > _size && _nextFiltered < end / _size; limit -= MaxScanned)
+        // The names of fewer keys fit into the page cache, and a node may have hundreds of such streams.
+        if (end - first <= _size / 16)
+        {
+            _building = null;
+            return;
+        }
+
+        for (; limit > 0 && FilterOf(_nextFiltered) is null; limit -= MaxScanned)
         {
             Build((int)Math.Min(limit, MaxScanned));
+        }
+
+        if (_building is (var filter, null) && _nextFiltered < end / _size)
+        {
+            _building = null;
+            _records.Put(KeyOf(Filters, _nextFiltered), filter);
+            Keep(_nextFiltered, filter);
         }
     }
 
@@ -130,22 +156,20 @@ internal sealed class KeyNames
         }
     }
 
+    private byte[]? FilterOf(long generation) =>
+        generation == _nextFiltered && _building is (var filter, null) ? filter : _filters.GetValueOrDefault(generation);
+
     private void Build(int limit)
     {
         byte[] start = StartOf(_nextFiltered);
-        (byte[] filter, byte[] at) = _building ?? (new byte[Math.Max(1, _size / KeysPerBlock) * BlockBytes], start);
+        (byte[] filter, byte[]? at) = _building ?? (new byte[Math.Max(1, _size / KeysPerBlock) * BlockBytes], start);
         IReadOnlyList<KeyValuePair<byte[], byte[]>> names = _records.Scan(at, StartOf(_nextFiltered + 1), limit);
         foreach ((byte[] name, _) in names)
         {
             Include(filter, HashOf(name.AsSpan(start.Length)));
         }
 
-        _building = names.Count == limit ? (filter, RecordKeys.After(names[^1].Key)) : null;
-        if (_building is null)
-        {
-            _records.Put(KeyOf(Filters, _nextFiltered), filter);
-            Keep(_nextFiltered, filter);
-        }
+        _building = (filter, names.Count == limit ? RecordKeys.After(names[^1].Key) : null);
     }
 
     private void Keep(long generation, byte[] filter)

@@ -3,11 +3,13 @@ using Record = RaftActors.Features.Keys.IdempotencyTable.Record;
 
 namespace RaftActors.Features.Keys;
 
-/// <summary>The idempotency keys of a state on disk. Only two bytes of each are in memory, and none of a small table.</summary>
+/// <summary>The idempotency keys of a state on disk. Only two bytes of each are in memory, and the newest of a busy table.</summary>
 /// <remarks>
 /// <para>
 /// <see cref="RecordKeys.KeysByAge"/>, number: the <see cref="KeyMark"/> (time 8, bytes 8, digest 8), digest of the command 8, reply,
-/// outline (empty for none). <see cref="KeyNames"/> has the numbers by name. <see cref="Summary.Keys"/>: the first number, the next
+/// outline (empty for none), and the key if its name is deferred. <see cref="KeyNames"/> has the numbers by name.
+/// <see cref="Summary.DeferredNames"/>: how many of the newest keys it may lack.
+/// <see cref="Summary.Keys"/>: the first number, the next
 /// number, the two sums of all keys, the first number that is not deleted by age, the first that may be left by name, and what that will
 /// be after the sweep under way. <see cref="Summary.KeySweep"/>: the record key at which it continues, if any.
 /// </para>
@@ -25,14 +27,22 @@ internal sealed class KeysOnDisk : KeyStorage
     // and so does the building of a filter.
     private const int SweepPace = 8;
 
+    // Names are deferred while keys come at this rate, and written in runs of an eighth of their index.
+    private const int BusyKeysPerSecond = 100;
+    private const int RunsPerIndex = 8;
+
     private readonly IRecordStore _records;
     private readonly SummaryRecord _summary;
+    private readonly SummaryRecord _deferredCount;
     private readonly KeyNames _names;
+    private readonly DeferredNames _deferred;
     private readonly int _generationSize;
     private long _deletedByAge;
     private long _deletedByName;
     private long _sweepGoal;
     private byte[]? _sweepAt;
+    private (long Time, long First) _second;
+    private bool _isBusy;
 
     public KeysOnDisk(IRecordStore records, int generationSize = KeyNames.KeysPerGeneration)
     {
@@ -40,11 +50,20 @@ internal sealed class KeysOnDisk : KeyStorage
         (First, End, Next) = (_summary[0], _summary[1], new(long.MaxValue, _summary[2], (ulong)_summary[3]));
         (_deletedByAge, _deletedByName, _sweepGoal) = (_summary[4], _summary[5], _summary[6]);
         (_names, _generationSize) = (new(records, End, generationSize), generationSize);
+        _deferredCount = new(records, Summary.DeferredNames, 1);
+        _deferred = new(_names, Math.Max(First, End - _deferredCount[0]));
+        for (long number = _deferred.First; number < End; number++)
+        {
+            _deferred.Add(Read(number, key: null).Key);
+        }
     }
+
+    public bool HasDeferredNames => _deferred.Count > 0;
 
     private static ReadOnlySpan<byte> SweepKey => [RecordKeys.Summaries, (byte)Summary.KeySweep];
 
-    public override Record? Find(string key) => _names.Find(key, First, End) is { } number ? Read(number, key) : null;
+    public override Record? Find(string key) =>
+        (_deferred.Find(key) ?? _names.Find(key, First, End)) is { } number && number >= First ? Read(number, key) : null;
 
     public override KeyMark MarkOf(long number)
     {
@@ -54,8 +73,17 @@ internal sealed class KeysOnDisk : KeyStorage
 
     public override void Add(Record record, KeyMark mark)
     {
-        _names.Add(record.Key, End);
-        _records.Put(RecordKeys.Of(RecordKeys.KeysByAge, End++), (record, mark), static (to, key) =>
+        MeasureRate(mark.Time);
+        if (_isBusy || HasDeferredNames)
+        {
+            _deferred.Add(record.Key);
+        }
+        else
+        {
+            _deferred.WriteNow(record.Key);
+        }
+
+        _records.Put(RecordKeys.Of(RecordKeys.KeysByAge, End++), (record, mark, isDeferred: HasDeferredNames), static (to, key) =>
         {
             to.Write(key.mark.Time);
             to.Write(key.mark.BytesBefore);
@@ -63,6 +91,10 @@ internal sealed class KeysOnDisk : KeyStorage
             to.Write(key.record.Command);
             to.WriteBlock(key.record.Reply);
             to.Write(key.record.Outline ?? string.Empty);
+            if (key.isDeferred)
+            {
+                to.Write(key.record.Key);
+            }
         });
     }
 
@@ -71,9 +103,21 @@ internal sealed class KeysOnDisk : KeyStorage
     public void Flush()
     {
         int added = (int)(End - _summary[1]);
+        long minRun = _isBusy ? Math.Max(1, Math.Min(End - First, _generationSize) / RunsPerIndex) : 1;
+        _deferred.Write(MinDeletions + (4L * added), minRun, First);
         Delete(MinDeletions + (2 * added), MinDeletions + (SweepPace * added), Math.Min((End - First) / 4, _generationSize));
-        _names.Filter(First, End, MinDeletions + (SweepPace * added));
+        _names.Filter(First, _deferred.First, MinDeletions + (SweepPace * added));
         _summary.Write([First, End, Next.BytesBefore, (long)Next.DigestBefore, _deletedByAge, _deletedByName, _sweepGoal]);
+        _deferredCount.Write([_deferred.Count]);
+    }
+
+    /// <inheritdoc cref="FeatureTable.WriteDeferred"/>
+    public void WriteDeferred()
+    {
+        while (HasDeferredNames)
+        {
+            _deferred.Write(long.MaxValue, minRun: 1, First);
+        }
     }
 
     /// <inheritdoc cref="FeatureTable.DeleteGarbage"/>
@@ -81,6 +125,18 @@ internal sealed class KeysOnDisk : KeyStorage
     {
         Delete(limit, limit, toleratedNames: 0);
         return _deletedByAge < First || _deletedByName < First;
+    }
+
+    private void MeasureRate(long time)
+    {
+        long elapsed = time - _second.Time;
+        if (elapsed >= TimeSpan.TicksPerSecond)
+        {
+            _isBusy = elapsed < 2 * TimeSpan.TicksPerSecond && End - _second.First >= BusyKeysPerSecond;
+            _second = (time, End);
+        }
+
+        _isBusy |= End - _second.First >= BusyKeysPerSecond;
     }
 
     private void Delete(int records, int names, long toleratedNames)
@@ -125,9 +181,12 @@ internal sealed class KeysOnDisk : KeyStorage
 
     private byte[] ValueOf(long number) => _records.Get(RecordKeys.Of(RecordKeys.KeysByAge, number)) ?? throw _records.Damage("is missing");
 
-    private Record Read(long number, string key) => _records.Read(ValueOf(number), from =>
+    /// <param name="number">The key's.</param>
+    /// <param name="key">Null if its name is deferred.</param>
+    private Record Read(long number, string? key) => _records.Read(ValueOf(number), from =>
     {
         KeyMark mark = new(from.ReadInt64(), from.ReadInt64(), from.ReadUInt64());
-        return new Record(mark.Time, from.ReadUInt64(), key, from.ReadBlock(), from.ReadString() is [_, ..] outline ? outline : null);
+        (ulong command, byte[] reply, string outline) = (from.ReadUInt64(), from.ReadBlock(), from.ReadString());
+        return new Record(mark.Time, command, key ?? from.ReadString(), reply, outline is [_, ..] ? outline : null);
     });
 }

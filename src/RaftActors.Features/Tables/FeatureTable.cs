@@ -14,6 +14,9 @@ internal abstract class FeatureTable
     /// <summary>It has a change to publish on which a client's next request may depend.</summary>
     public virtual bool HasUrgentNews => false;
 
+    /// <summary>The store lacks records that the table derives from others when it is opened, which release 0.5.0 does not do.</summary>
+    public virtual bool HasDeferred => false;
+
     /// <summary>Null if the command in the envelope is to be applied.</summary>
     /// <param name="envelope">An entry of its <see cref="Kind"/>.</param>
     /// <param name="time">The replicated time, including this entry's stamp.</param>
@@ -36,6 +39,11 @@ internal abstract class FeatureTable
 
     /// <summary>Writes what the store still lacks, in the open batch.</summary>
     public abstract void Flush();
+
+    /// <summary>Writes all records that it has deferred, in the open batch.</summary>
+    public virtual void WriteDeferred()
+    {
+    }
 
     /// <summary>Deletes about so many records that it no longer needs, in the open batch. True if there may be more.</summary>
     public virtual bool DeleteGarbage(int limit) => false;

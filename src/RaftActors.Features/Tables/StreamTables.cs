@@ -21,6 +21,9 @@ internal sealed class StreamTables
 
     public bool HasUrgentNews => Array.Exists(_tables, static table => table.HasUrgentNews);
 
+    /// <inheritdoc cref="FeatureTable.HasDeferred"/>
+    public bool HasDeferred => Array.Exists(_tables, static table => table.HasDeferred);
+
     public T Get<T>()
         where T : FeatureTable
     {
@@ -76,6 +79,9 @@ internal sealed class StreamTables
 
     /// <summary>Writes what has changed, in the open batch.</summary>
     public void Flush() => Array.ForEach(_tables, static table => table.Flush());
+
+    /// <inheritdoc cref="FeatureTable.WriteDeferred"/>
+    public void WriteDeferred() => Array.ForEach(_tables, static table => table.WriteDeferred());
 
     /// <inheritdoc cref="FeatureTable.DeleteGarbage"/>
     public bool DeleteGarbage(int limit) => Array.Exists(_tables, table => table.DeleteGarbage(limit));

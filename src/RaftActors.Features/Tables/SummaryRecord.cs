@@ -46,4 +46,5 @@ internal enum Summary : byte
     Keys = 4,
     KeySweep = 5,
     Events = 6,
+    DeferredNames = 7,
 }

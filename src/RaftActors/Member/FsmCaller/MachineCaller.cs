@@ -66,6 +66,7 @@ internal sealed class MachineCaller
     {
         _migrations.CloseStandIn();
         _stored.CommitHeld();
+        _stored.WriteDeferred();
         _machine.Shutdown("the stream stops", null);
         _queries.AbandonHeld();
         _context.Self.Crashes?.End();
@@ -171,6 +172,7 @@ internal sealed class MachineCaller
                 _machine.Observer.Call(tell.Call);
                 break;
             case ShutdownStateMachine shutdown:
+                _stored.WriteDeferred();
                 _machine.Shutdown(shutdown.Reason, shutdown.Failure);
                 _context.Self.Stop();
                 break;

@@ -114,6 +114,12 @@ internal sealed class MachineSnapshots(
             return new SnapshotCaptured(machine.Applied, null, stored.SyncAsync()) { StoreBytes = machine.Store!.Measure() };
         }
 
+        stored.WriteDeferred();
+        if (machine.HasFailed)
+        {
+            return new SnapshotNotTaken("the state machine has failed", machine.Mode.Failure, Never: true);
+        }
+
         SnapshotWriteStream content = capture.Open(machine.Applied);
         content.Sink.ExpectedBytes = machine.Store!.Measure();
         SnapshotContent.WriteStorePrefix(content, features.Rules);

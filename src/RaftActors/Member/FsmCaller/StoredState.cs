@@ -141,6 +141,19 @@ internal sealed class StoredState(
         }
     }
 
+    /// <summary>Before the store is copied or closed: in a batch of its own, makes it one that release 0.5.0 can open too.</summary>
+    public void WriteDeferred()
+    {
+        if (machine is not { Store: not null, Mode.State: ApplyState.Applying } || !features.State.Tables!.HasDeferred)
+        {
+            return;
+        }
+
+        BeginBatch();
+        machine.Call(_ => features.State.Tables.WriteDeferred(), "the names of the idempotency keys could not be written");
+        CommitBatch();
+    }
+
     /// <summary>In a batch of its own, deletes records that batches would delete only as they add others. True if there are more.</summary>
     public bool DeleteGarbage(int limit)
     {
@@ -205,7 +218,7 @@ internal sealed class StoredState(
             Invariant.That(_position.Applied.Index == machine.Applied, $"The state at {machine.Applied} would be stored as {_position}.");
             _commitTimer?.Cancel();
             _sessionRecords!.Flush(sessions.Table);
-            store.CommitBatch(_position);
+            store.CommitBatch(_position with { HasDeferredRecords = features.State.Tables!.HasDeferred });
             (_commitTimer, _nextCommit) = (null, context.Clock.Now + CommitInterval);
             Move.OnCommitted();
         }

@@ -37,6 +37,9 @@ internal sealed class OutgoingSnapshot(SnapshotInfo snapshot, BlockWindow window
 
     public CancellationToken Ended => _ended.Token;
 
+    /// <summary>Where each block ends. A large snapshot has tens of thousands.</summary>
+    private long[] Ends => field ??= EndsOf(Header!.Blocks);
+
     /// <summary>Ends the reads. The source has no timer, and its token may still be asked for.</summary>
     public void Dispose() => _ended.Cancel();
 
@@ -78,17 +81,16 @@ internal sealed class OutgoingSnapshot(SnapshotInfo snapshot, BlockWindow window
     /// <summary>The block that holds the offset.</summary>
     public int BlockAtOffset()
     {
-        long end = 0;
-        for (int i = 0; i < Header!.Blocks.Count; i++)
-        {
-            end += Header.Blocks[i];
-            if (Offset < end)
-            {
-                return i;
-            }
-        }
+        int found = Array.BinarySearch(Ends, Offset);
+        return Math.Min(found >= 0 ? found + 1 : ~found, Ends.Length - 1);
+    }
 
-        return Header.Blocks.Count - 1;
+    public long StartOf(int block) => block == 0 ? 0 : Ends[block - 1];
+
+    private static long[] EndsOf(IReadOnlyList<int> blocks)
+    {
+        long end = 0;
+        return [.. blocks.Select(bytes => end += bytes)];
     }
 
     private void Advance(long offset, bool accepted, TimeSpan now)

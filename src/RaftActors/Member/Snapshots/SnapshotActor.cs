@@ -108,8 +108,7 @@ internal sealed class SnapshotActor(StreamContext member, RaftClock clock, Lazy<
                 OnUnreadable(read.Peer, read.Transfer, read.Error);
                 break;
             case HeaderRead read:
-                // The next block is read while the peer stores one.
-                read.Transfer.Source = new SnapshotSource(storage.Value, read.Header, window: 2);
+                read.Transfer.Source = new SnapshotSource(storage.Value, read.Header);
                 SendNext(read.Peer, read.Transfer);
                 break;
             case SendNow now:
@@ -317,7 +316,7 @@ internal sealed class SnapshotActor(StreamContext member, RaftClock clock, Lazy<
     {
         // A peer that got a part from another leader, in other blocks, goes on in the middle of one.
         (StoredSnapshotHeader header, StoredSnapshotBlock block) = (read.Transfer.Header!, read.Block);
-        long begins = header.Blocks.Take(read.Number).Sum(b => (long)b);
+        long begins = read.Transfer.StartOf(read.Number);
         int skip = (int)Math.Clamp(read.Transfer.Offset - begins, 0, block.Data.Length - 1);
         ReadOnlyMemory<byte> data = block.Data[skip..];
         uint checksum = skip == 0 ? block.Checksum : Crc32C.Compute(data.Span);

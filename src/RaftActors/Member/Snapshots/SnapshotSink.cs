@@ -8,7 +8,14 @@ namespace RaftActors.Internal.Members.Snapshots;
 /// </summary>
 internal sealed class SnapshotSink(SnapshotStorage storage, LogIndex snapshot)
 {
+    /// <summary>How many blocks may be on their way to the store, so that it writes one while the next are made.</summary>
+    public const int MaxSaving = 4;
+
+    // A small snapshot gains nothing from that, and learns of a failure at once.
+    private const int SingleBlocks = 8;
+
     private readonly List<int> _blocks = [];
+    private readonly Queue<Task> _saving = new();
     private long? _keepFree;
 
     /// <summary>About how large it will be; 0 if that is not known. If that does not fit, the first block fails.</summary>
@@ -20,6 +27,7 @@ internal sealed class SnapshotSink(SnapshotStorage storage, LogIndex snapshot)
     /// <summary>Of everything so far.</summary>
     public uint Checksum { get; private set; }
 
+    /// <summary>The data must not change afterwards. If it cannot be stored, this call or a later one fails.</summary>
     public async Task AppendAsync(ReadOnlyMemory<byte> data)
     {
         if (storage.Disk is { } disk)
@@ -39,7 +47,8 @@ internal sealed class SnapshotSink(SnapshotStorage storage, LogIndex snapshot)
 
         Checksum = Crc32C.Compute(data.Span, Checksum);
         _blocks.Add(data.Length);
-        await storage.SaveBlockAsync(snapshot, Blocks - 1, new StoredSnapshotBlock(data, Crc32C.Compute(data.Span))).ConfigureAwait(false);
+        _saving.Enqueue(storage.SaveBlockAsync(snapshot, Blocks - 1, new StoredSnapshotBlock(data, Crc32C.Compute(data.Span))));
+        await AwaitSavesAsync(except: Blocks <= SingleBlocks ? 0 : MaxSaving - 1).ConfigureAwait(false);
     }
 
     /// <summary>The header that <see cref="CompleteAsync"/> would store now.</summary>
@@ -48,6 +57,7 @@ internal sealed class SnapshotSink(SnapshotStorage storage, LogIndex snapshot)
     /// <summary>Stores the header: from here on the snapshot exists.</summary>
     public async Task<StoredSnapshotHeader> CompleteAsync(SnapshotInfo info)
     {
+        await AwaitSavesAsync(except: 0).ConfigureAwait(false);
         StoredSnapshotHeader header = HeaderFor(info);
         await storage.SaveHeaderAsync(header).ConfigureAwait(false);
         return header;
@@ -55,4 +65,12 @@ internal sealed class SnapshotSink(SnapshotStorage storage, LogIndex snapshot)
 
     /// <summary>Deletes what was stored, which may be what fills the disk.</summary>
     public Task DiscardAsync() => storage.DeleteAsync(snapshot, Blocks);
+
+    private async Task AwaitSavesAsync(int except)
+    {
+        while (_saving.Count > except)
+        {
+            await _saving.Dequeue().ConfigureAwait(false);
+        }
+    }
 }

@@ -38,6 +38,7 @@ internal sealed class SnapshotStorage(
 
     private readonly ConditionalWeakTable<StoredSnapshotHeader, PiecedBytes> _composed = [];
     private readonly SnapshotNumbers _numbers = new(persistenceId);
+    private readonly List<Task> _saving = [];
 
     /// <summary>Where the store keeps its files; null if that is not known.</summary>
     public Volume? Disk { get; init; }
@@ -65,20 +66,23 @@ internal sealed class SnapshotStorage(
     /// <summary>To be called before the first block: what an unfinished snapshot may have left under this index is none from here on.</summary>
     public async Task BeginAsync(LogIndex snapshot)
     {
+        // A sink that has failed, or was given up, may still have blocks on their way to these places.
+        await AwaitSavesAsync().ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         await MarkRangeAsync(snapshot).ConfigureAwait(false);
         await DeleteOneAsync(_numbers.PlaceOf(snapshot, HeaderNumber)).ConfigureAwait(false);
     }
 
     /// <summary>Stores a block, in the place of one that an unfinished snapshot may have left. How many it left is not known, and a store that is asked may not find a damaged one; so each place is cleared when its turn comes.</summary>
-    public async Task SaveBlockAsync(LogIndex snapshot, int block, StoredSnapshotBlock data)
+    public Task SaveBlockAsync(LogIndex snapshot, int block, StoredSnapshotBlock data)
     {
-        await DeleteOneAsync(_numbers.PlaceOf(snapshot, block)).ConfigureAwait(false);
-        if (compression is not null && PackedBytes.Pack(compression, data.Data.Span, 0) is { } compressed)
+        Task saving = ReplaceBlockAsync(snapshot, block, data);
+        lock (_saving)
         {
-            data = new StoredSnapshotBlock(data.Data, data.Checksum) { Compressed = compressed };
+            _saving.RemoveAll(static earlier => earlier.IsCompletedSuccessfully);
+            _saving.Add(saving);
         }
 
-        await SaveAsync(_numbers.PlaceOf(snapshot, block), data).ConfigureAwait(false);
+        return saving;
     }
 
     public async Task SaveHeaderAsync(StoredSnapshotHeader header)
@@ -151,8 +155,8 @@ internal sealed class SnapshotStorage(
             (index, int block) = await NewestPartBelowAsync(index).ConfigureAwait(false);
             if (index > newest && block != HeaderNumber)
             {
-                // The one behind it too: it was being written, and a store does not find what it cannot read.
-                await DeleteAsync(index, block + 2).ConfigureAwait(false);
+                // Those after it too: they were being written, and a store does not find what it cannot read.
+                await DeleteAsync(index, block + 1 + SnapshotSink.MaxSaving).ConfigureAwait(false);
             }
             else if (index > newest && alsoFinished)
             {
@@ -230,6 +234,27 @@ internal sealed class SnapshotStorage(
         for (int block = 0; block < blocks; block++)
         {
             await DeleteOneAsync(_numbers.PlaceOf(snapshot, block)).ConfigureAwait(false);
+        }
+    }
+
+    private async Task ReplaceBlockAsync(LogIndex snapshot, int block, StoredSnapshotBlock data)
+    {
+        await DeleteOneAsync(_numbers.PlaceOf(snapshot, block)).ConfigureAwait(false);
+        if (compression is not null && PackedBytes.Pack(compression, data.Data.Span, 0) is { } compressed)
+        {
+            data = new StoredSnapshotBlock(data.Data, data.Checksum) { Compressed = compressed };
+        }
+
+        await SaveAsync(_numbers.PlaceOf(snapshot, block), data).ConfigureAwait(false);
+    }
+
+    private Task AwaitSavesAsync()
+    {
+        lock (_saving)
+        {
+            Task all = Task.WhenAll(_saving);
+            _saving.RemoveAll(static save => save.IsCompleted);
+            return all;
         }
     }
 

@@ -92,8 +92,13 @@ internal sealed class KeyFill(IStateStore store) : IRecordStore
         {
             Random.Shared.NextBytes(random);
             table.Add(sample with { Time = now - (left * ticksBetween), Key = new Guid(random).ToString() });
+            if (left % RecordsPerBatch == 0)
+            {
+                table.WriteDeferred();
+            }
         }
 
+        table.WriteDeferred();
         foreach (BinaryWriter group in _names.OrderBy(pair => pair.Key, StringComparer.Ordinal).Select(pair => pair.Value))
         {
             group.BaseStream.Position = 0;

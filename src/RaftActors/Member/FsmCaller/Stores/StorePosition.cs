@@ -5,6 +5,7 @@ namespace RaftActors.Internal.Members.FsmCaller.Stores;
 /// <summary>Whose state a store holds, and how far it is applied. It is committed with every batch.</summary>
 /// <remarks>
 /// The record with the key 0. Little-endian, extend-only: version 1, reserved 3, stream identity 4, incarnation 8, term 8, index 8.
+/// The version is 2 while the store <see cref="HasDeferredRecords"/>, so that release 0.5.0 refuses it.
 /// </remarks>
 /// <param name="Identity">The stream's; none until that is committed.</param>
 /// <param name="Incarnation">That of the member's journal. A store is only valid beside the journal that it was written with.</param>
@@ -14,12 +15,16 @@ internal readonly record struct StorePosition(StreamIdentity Identity, ulong Inc
     public const int Size = 32;
 
     private const byte Version = 1;
+    private const byte DeferredVersion = 2;
+
+    /// <inheritdoc cref="Features.Tables.FeatureTable.HasDeferred"/>
+    public bool HasDeferredRecords { get; init; }
 
     /// <exception cref="InvalidDataException">The record is damaged.</exception>
     /// <exception cref="NotSupportedException">A later release has written it.</exception>
     public static StorePosition Decode(ReadOnlySpan<byte> bytes) =>
-        bytes is [> Version, ..] ? throw new NotSupportedException($"it has format {bytes[0]}, of a later release of RaftActors")
-        : bytes.Length < Size || bytes[0] != Version ? throw new InvalidDataException("its applied index is damaged")
+        bytes is [> DeferredVersion, ..] ? throw new NotSupportedException($"it has format {bytes[0]}, of a later release of RaftActors")
+        : bytes.Length < Size || bytes[0] < Version ? throw new InvalidDataException("its applied index is damaged")
         : new(
             new StreamIdentity(BinaryPrimitives.ReadUInt32LittleEndian(bytes[4..])),
             BinaryPrimitives.ReadUInt64LittleEndian(bytes[8..]),
@@ -32,7 +37,7 @@ internal readonly record struct StorePosition(StreamIdentity Identity, ulong Inc
 
     public void Write(Span<byte> to)
     {
-        BinaryPrimitives.WriteUInt32LittleEndian(to, Version);
+        BinaryPrimitives.WriteUInt32LittleEndian(to, HasDeferredRecords ? DeferredVersion : Version);
         BinaryPrimitives.WriteUInt32LittleEndian(to[4..], Identity.Value);
         BinaryPrimitives.WriteUInt64LittleEndian(to[8..], Incarnation);
         BinaryPrimitives.WriteInt64LittleEndian(to[16..], Applied.Term.Value);
