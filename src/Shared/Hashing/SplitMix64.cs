@@ -1,3 +1,5 @@
+using System.Runtime.CompilerServices;
+
 namespace RaftActors.Hashing;
 
 /// <summary>The same on every platform and runtime version. Stored digests depend on it, so it must never change.</summary>
@@ -7,6 +9,7 @@ internal static class SplitMix64
     public const ulong Gamma = 0x9E3779B97F4A7C15;
 
     /// <summary>A bijection that spreads every bit over the whole word, so that sums of digests do not cancel out.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public static ulong Mix(ulong word)
     {
         word += Gamma;

@@ -17,6 +17,7 @@ public sealed class FlatValueSpec(Codecs codecs, ITestOutputHelper output) : ICl
     [
         0L, 7L, long.MaxValue, long.MinValue, int.MaxValue, -1, true, 1.5m, double.NaN, 'x', "", "naïve 😀", "a\"b\\c\n", Guid.Empty,
         new Order(123_456, 2_000_000_000, "text"), new Order(0, -10, null), new Point(10, 0),
+        new Change(1, new Order(2, 3, "nested")), new Change(1, null),
         new Payment(new Guid("0f8fad5b-d9cb-469f-a165-70867728950e"), -0.10m, DateTimeOffset.UnixEpoch, false, 1e300, 200),
     ];
 
@@ -85,6 +86,8 @@ public sealed class FlatValueSpec(Codecs codecs, ITestOutputHelper output) : ICl
     private sealed record Order(long Customer, int Pieces, string? Note);
 
     private sealed record Payment(Guid Id, decimal Amount, DateTimeOffset At, bool IsFinal, double Rate, byte Level);
+
+    private sealed record Change(int Id, Order? Order);
 
     private readonly record struct Point(int X, int Y);
 }

@@ -18,6 +18,9 @@ internal abstract class Shape(Type type)
     /// <summary>True if a program can tell two references to one instance from references to two equal instances.</summary>
     public virtual bool HasIdentity => false;
 
+    /// <summary>True if its values hold no sequence, and nothing of another type than the declared one.</summary>
+    public virtual bool IsLeaf => false;
+
     /// <summary>The declared types inside this one, with the name of the member that declares each.</summary>
     public virtual IEnumerable<(string? Name, Type Type)> Parts => [];
 
@@ -37,10 +40,18 @@ internal abstract class Shape(Type type)
 
     public abstract object Read(ref Utf8JsonReader json, ValueReader reader);
 
+    /// <summary>What <see cref="ReadFlatPrefix"/> reads, if that is the whole text; otherwise null.</summary>
+    public object? ReadFlat(ReadOnlySpan<byte> json) =>
+        ReadFlatPrefix(json, out int length) is { } value && length == json.Length ? value : null;
+
     /// <summary>
-    /// A shortcut for most commands and results: a scalar, or a plain object of scalars with exactly the members of this build. It needs no
-    /// <see cref="ValueReader"/>, and runs none of the application's code.
+    /// A shortcut for most commands and results: a scalar, or a plain object with exactly the members of this build, which are
+    /// scalars or such records. It needs no <see cref="ValueReader"/>, and runs none of the application's code.
     /// </summary>
-    /// <returns>What <see cref="Read"/> would return for this whole text. Null, or an exception, leaves the text to that method.</returns>
-    public virtual object? ReadFlat(ReadOnlySpan<byte> json) => null;
+    /// <returns>What <see cref="Read"/> would return for the start of this text. Null, or an exception, leaves it to that method.</returns>
+    public virtual object? ReadFlatPrefix(ReadOnlySpan<byte> json, out int length)
+    {
+        length = 0;
+        return null;
+    }
 }

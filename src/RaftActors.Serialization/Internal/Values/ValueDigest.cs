@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using System.Text;
 using System.Text.Json;
 using RaftActors.Hashing;
@@ -37,6 +38,7 @@ internal sealed class ValueDigest(Likeness likeness, bool hasFullNames = false, 
     }
 
     /// <summary>FNV-1a.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public static ulong OfBytes(ReadOnlySpan<byte> bytes) => Mix(Fnv.Hash(bytes));
 
     /// <summary>Counts items that were taken out of the value which <see cref="Compute"/> will get (<see cref="ItemRuns"/>).</summary>
@@ -45,10 +47,13 @@ internal sealed class ValueDigest(Likeness likeness, bool hasFullNames = false, 
     public void AddRun(int position, ReadOnlySpan<byte> array)
     {
         List<ulong> items = new(_runs is [.., var last] ? last.Items.Count + 8 : 0);
-        Utf8JsonReader json = ValueFormat.Open(array);
-        while (json.Read() && json.TokenType != JsonTokenType.EndArray)
+        if (without is not null || !PlainDigest.TryAddItems(array, items))
         {
-            items.Add(OfValue(ref json));
+            Utf8JsonReader json = ValueFormat.Open(array);
+            while (json.Read() && json.TokenType != JsonTokenType.EndArray)
+            {
+                items.Add(OfValue(ref json));
+            }
         }
 
         (_runs ??= []).Add((position, items));

@@ -93,7 +93,7 @@ internal sealed class SnapshotWriteStream(SnapshotStorage storage, LogIndex snap
             if (_used == _block.Length)
             {
                 _full.Enqueue(_block);
-                _block = new byte[blockBytes];
+                _block = GC.AllocateUninitializedArray<byte>(blockBytes);
                 _used = 0;
             }
         }

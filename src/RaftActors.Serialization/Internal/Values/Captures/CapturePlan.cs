@@ -12,6 +12,7 @@ internal sealed class CapturePlan
     private const int MaxTypes = 200;
 
     private static readonly ConcurrentDictionary<Type, CapturePlan> Known = new();
+    private static readonly ConcurrentDictionary<Type, bool> WithoutIdentity = new();
 
     private CapturePlan(Type type)
     {
@@ -68,6 +69,9 @@ internal sealed class CapturePlan
 
     /// <summary>True if copying a field or item of this declared type preserves all that it leads to.</summary>
     public static bool IsFixed(Type declared) => IsFixed(declared, []);
+
+    /// <summary>True if no value that is declared with this type is, or leads to, an instance that could be shared.</summary>
+    public static bool HasNoIdentity(Type declared) => WithoutIdentity.GetOrAdd(declared, static type => HasNoIdentity(type, []));
 
     /// <summary><see cref="Memory{T}"/> and <see cref="ArraySegment{T}"/> are not mutable themselves, but their arrays are.</summary>
     public static bool IsImmutableCollection(Shape shape) =>

@@ -12,7 +12,8 @@ internal class MemberCodec(StoredMember member)
 
     public byte[] Utf8Name { get; } = Encoding.UTF8.GetBytes(member.Name);
 
-    public virtual bool IsScalar => false;
+    /// <summary>Whether <see cref="ReadPrefix"/> applies. A record without identity has a bounded depth, and cannot contain itself.</summary>
+    public virtual bool IsFlat => Member.Shape is ObjectShape { HasIdentity: false, Type.IsValueType: false, IsFlat: true };
 
     protected StoredMember Member { get; } = member;
 
@@ -38,8 +39,17 @@ internal class MemberCodec(StoredMember member)
         field.SetValue(owner, value);
     }
 
-    /// <summary>For <see cref="Shape.ReadFlat"/>: reads the value at the start of the text. Returns its length, or 0.</summary>
-    public virtual int ReadPrefix(ReadOnlySpan<byte> json, object owner) => 0;
+    /// <summary>For <see cref="Shape.ReadFlatPrefix"/>: reads the value at the start of the text. Returns its length, or 0.</summary>
+    public virtual int ReadPrefix(ReadOnlySpan<byte> json, object owner)
+    {
+        if (Member.Shape.ReadFlatPrefix(json, out int length) is not { } value)
+        {
+            return json.StartsWith("null"u8) ? "null"u8.Length : 0;
+        }
+
+        Member.Field.SetValue(owner, value);
+        return length;
+    }
 
     /// <summary>Most fields are numbers and strings. These have neither subtypes nor identity, and need no boxing or reflection.</summary>
     private sealed class OfScalar<T>(StoredMember member) : MemberCodec(member)
@@ -48,7 +58,7 @@ internal class MemberCodec(StoredMember member)
         private readonly ScalarShape<T> _shape = (ScalarShape<T>)member.Shape;
         private readonly FieldOf<T> _field = FieldAccess.Compile<T>(member.Field);
 
-        public override bool IsScalar => true;
+        public override bool IsFlat => true;
 
         public override int ReadPrefix(ReadOnlySpan<byte> json, object owner) =>
             !typeof(T).IsValueType && json.StartsWith("null"u8) ? "null"u8.Length : _shape.ReadPrefix(json, out _field(owner));

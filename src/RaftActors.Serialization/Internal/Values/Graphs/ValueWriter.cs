@@ -160,7 +160,7 @@ internal sealed class ValueWriter : IDisposable
                 throw new NotSupportedException($"it is nested deeper than {_depth - 1} levels; keep long chains in a collection.");
             }
 
-            if (Order is null && _use != ValueUse.StorableParts)
+            if ((Order is null && _use != ValueUse.StorableParts) || (declared.IsLeaf && value.GetType() == declared.Type))
             {
                 WriteValue(value, declared);
             }
@@ -219,6 +219,11 @@ internal sealed class ValueWriter : IDisposable
     /// <param name="keepsAll">The array would not be valid with fewer items, so <see cref="Runs"/> gets none.</param>
     public void WriteItems(IEnumerable items, Shape first, Shape? second, bool keepsAll = false)
     {
+        if (_isDiscovering && CapturePlan.HasNoIdentity(first.Type) && (second is null || CapturePlan.HasNoIdentity(second.Type)))
+        {
+            items = Array.Empty<object>();
+        }
+
         Json.WriteStartArray();
         IEnumerator each = items.GetEnumerator();
         using IDisposable? cleanup = each as IDisposable;

@@ -11,6 +11,7 @@ internal sealed class ObjectShape : Shape
 
     private readonly HashSet<string> _dropped = new(StringComparer.Ordinal);
     private readonly Dictionary<string, int> _positions = new(StringComparer.Ordinal);
+    private readonly bool _hasOnlyScalars;
     private Plainness _plainness;
 
     public ObjectShape(Type type)
@@ -19,6 +20,7 @@ internal sealed class ObjectShape : Shape
         ILookup<bool, StoredMember> byIgnored = StoredMember.Of(type).ToLookup(m => m.IsIgnored);
         Members = [.. byIgnored[false]];
         Ignored = [.. byIgnored[true].Where(m => !ApplicationTypes.IsFramework(m.Field.DeclaringType!.Assembly))];
+        _hasOnlyScalars = Array.TrueForAll(Members, static m => Scalars.Find(m.Field.FieldType) is not null);
         Skipped = [.. Ignored.Where(m => !m.IsMarked)];
         Findings =
         [
@@ -74,6 +76,11 @@ internal sealed class ObjectShape : Shape
     /// <summary>Whether the fields are all there is to write and read.</summary>
     public bool IsPlain => _plainness == Plainness.Plain || (_plainness == Plainness.Unknown && FindIsPlain());
 
+    /// <summary>Whether <see cref="ReadFlatPrefix"/> applies.</summary>
+    public bool IsFlat => FlatPrefixes.Length > 0;
+
+    public override bool IsLeaf => _hasOnlyScalars && IsFlat;
+
     public Callbacks Callbacks => field ??= new Callbacks(Type);
 
     public StaticInstances Constants => field ??= new StaticInstances(Type);
@@ -81,8 +88,8 @@ internal sealed class ObjectShape : Shape
     // Lazy, because a member may be of the type that is being analysed.
     private MemberCodec[] Codecs => field ??= [.. Members.Select(MemberCodec.For)];
 
-    /// <summary>The text before the value of each member; empty unless <see cref="ReadFlat"/> applies.</summary>
-    private byte[][] FlatPrefixes => field ??= IsPlain && Array.TrueForAll(Codecs, static member => member.IsScalar)
+    /// <summary>The text before the value of each member; empty unless <see cref="ReadFlatPrefix"/> applies.</summary>
+    private byte[][] FlatPrefixes => field ??= IsPlain && Array.TrueForAll(Codecs, static member => member.IsFlat)
         ? [.. Codecs.Select(byte[] (member, i) => [.. i == 0 ? "{\""u8 : ",\""u8, .. member.EncodedName.EncodedUtf8Bytes, .. "\":"u8])]
         : [];
 
@@ -168,8 +175,9 @@ internal sealed class ObjectShape : Shape
         return instance;
     }
 
-    public override object? ReadFlat(ReadOnlySpan<byte> json)
+    public override object? ReadFlatPrefix(ReadOnlySpan<byte> json, out int length)
     {
+        length = 0;
         if (FlatPrefixes is not [_, ..] prefixes)
         {
             return null;
@@ -177,18 +185,20 @@ internal sealed class ObjectShape : Shape
 
         object instance = RuntimeHelpers.GetUninitializedObject(Type);
         MemberCodec[] codecs = Codecs;
+        ReadOnlySpan<byte> rest = json;
         for (int i = 0; i < codecs.Length; i++)
         {
             byte[] prefix = prefixes[i];
-            if (!json.StartsWith(prefix) || codecs[i].ReadPrefix(json[prefix.Length..], instance) is not (> 0 and int length))
+            if (!rest.StartsWith(prefix) || codecs[i].ReadPrefix(rest[prefix.Length..], instance) is not (> 0 and int read))
             {
                 return null;
             }
 
-            json = json[(prefix.Length + length)..];
+            rest = rest[(prefix.Length + read)..];
         }
 
-        return json is [(byte)'}'] ? instance : null;
+        length = json.Length - rest.Length + 1;
+        return rest is [(byte)'}', ..] ? instance : null;
     }
 
     private static bool IsImmutable(Type type, HashSet<Type> path)

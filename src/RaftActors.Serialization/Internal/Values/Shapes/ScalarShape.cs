@@ -6,12 +6,14 @@ namespace RaftActors.Internal.Values.Shapes;
 internal abstract class ScalarShape<T>() : Shape(typeof(T))
     where T : notnull
 {
+    public sealed override bool IsLeaf => true;
+
     public sealed override void Write(ValueWriter writer, object value) => WriteValue(writer, (T)value);
 
     public sealed override object Read(ref Utf8JsonReader json, ValueReader reader) => ReadValue(ref json);
 
-    public sealed override object? ReadFlat(ReadOnlySpan<byte> json) =>
-        ReadPrefix(json, out T value) is > 0 and int length && length == json.Length ? value : null;
+    public sealed override object? ReadFlatPrefix(ReadOnlySpan<byte> json, out int length) =>
+        (length = ReadPrefix(json, out T value)) > 0 ? value : null;
 
     public abstract void WriteValue(ValueWriter writer, T value);
 
