@@ -1,46 +1,48 @@
 namespace RaftActors.Persistence.Client;
 
-/// <summary>Runs the work of each persistence ID in the order of its arrival, one at a time. Thread-safe.</summary>
+/// <summary>Gives the work of each persistence ID its turn, in the order of its arrival. Thread-safe.</summary>
 internal sealed class IdOrder
 {
     private readonly Lock _gate = new();
-    private readonly Dictionary<string, Task> _latest = new(StringComparer.Ordinal);
+
+    // The IDs that have work under way, each with those who wait for it. Mostly nobody does, and a turn then allocates nothing.
+    private readonly Dictionary<string, Queue<TaskCompletionSource<Turn>>?> _busy = new(StringComparer.Ordinal);
 
     /// <summary>Completes when the work that has arrived so far is over, however it ends.</summary>
-    public Task WhenIdle(string id)
+    public async Task WhenIdle(string id) => (await EnterAsync(id).ConfigureAwait(false)).Dispose();
+
+    /// <summary>The caller must dispose the turn, once.</summary>
+    public ValueTask<Turn> EnterAsync(string id)
     {
         lock (_gate)
         {
-            return _latest.GetValueOrDefault(id, Task.CompletedTask);
+            if (_busy.TryAdd(id, null))
+            {
+                return new(new Turn(this, id));
+            }
+
+            TaskCompletionSource<Turn> waiter = new();
+            (_busy[id] ??= new()).Enqueue(waiter);
+            return new(waiter.Task);
         }
     }
 
-    public async Task RunAsync(string id, Func<Task> work)
+    private void Leave(string id)
     {
-        TaskCompletionSource over = new();
-        Task earlier;
+        TaskCompletionSource<Turn>? next = null;
         lock (_gate)
         {
-            earlier = _latest.GetValueOrDefault(id, Task.CompletedTask);
-            _latest[id] = over.Task;
-        }
-
-        try
-        {
-            await earlier.ConfigureAwait(false);
-            await work().ConfigureAwait(false);
-        }
-        finally
-        {
-            lock (_gate)
+            if (_busy[id]?.TryDequeue(out next) != true)
             {
-                if (_latest[id] == over.Task)
-                {
-                    _latest.Remove(id);
-                }
+                _busy.Remove(id);
             }
-
-            over.SetResult();
         }
+
+        next?.SetResult(new(this, id));
+    }
+
+    internal readonly struct Turn(IdOrder order, string id) : IDisposable
+    {
+        public void Dispose() => order.Leave(id);
     }
 }

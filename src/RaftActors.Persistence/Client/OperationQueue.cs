@@ -28,6 +28,10 @@ internal sealed class OperationQueue(Connection connection)
         lock (_gate)
         {
             _waiting.Enqueue(waiting);
+            if (_inFlight >= SentAtOnce && _hasTimer)
+            {
+                return waiting.Task;
+            }
         }
 
         _ = SendDueAsync(SentAtOnce);

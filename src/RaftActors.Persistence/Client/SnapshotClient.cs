@@ -7,14 +7,16 @@ internal sealed class SnapshotClient(Connection connection, OperationQueue queue
 {
     private readonly IdOrder _order = new();
 
-    public Task SaveAsync(SnapshotRecord snapshot) => _order.RunAsync(snapshot.Id, async () =>
+    public async Task SaveAsync(SnapshotRecord snapshot)
     {
+        using IdOrder.Turn turn = await _order.EnterAsync(snapshot.Id).ConfigureAwait(false);
         SnapshotRecord stored = snapshot with { Payload = await blobs.StoreAsync(snapshot.Payload).ConfigureAwait(false) };
         Refusals.ThrowIfRefused(await queue.SendAsync(new Operation.SaveSnapshot(stored)).ConfigureAwait(false), snapshot.Id);
-    });
+    }
 
-    public Task DeleteAsync(SnapshotRange range) => _order.RunAsync(range.Id, async () =>
+    public async Task DeleteAsync(SnapshotRange range)
     {
+        using IdOrder.Turn turn = await _order.EnterAsync(range.Id).ConfigureAwait(false);
         Outcome outcome;
         do
         {
@@ -22,7 +24,7 @@ internal sealed class SnapshotClient(Connection connection, OperationQueue queue
         }
         while (outcome.Kind == OutcomeKind.Unfinished);
         Refusals.ThrowIfRefused(outcome, range.Id);
-    });
+    }
 
     /// <summary>The newest snapshot in the range.</summary>
     public async Task<SnapshotRecord?> FindAsync(SnapshotRange range, CancellationToken cancellation)

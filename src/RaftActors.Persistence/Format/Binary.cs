@@ -11,11 +11,22 @@ internal static class Binary
     /// <summary>Throws for an unpaired surrogate, which would otherwise make two persistence IDs equal.</summary>
     public static readonly UTF8Encoding Utf8 = new(encoderShouldEmitUTF8Identifier: false, throwOnInvalidBytes: true);
 
-    public static byte[] Encode(Action<BinaryWriter> write)
+    // A larger buffer is not kept for the thread's next value.
+    private const int MaxKeptBytes = 64 << 10;
+
+    [ThreadStatic]
+    private static BinaryWriter? _idle;
+
+    public static byte[] Encode(Action<BinaryWriter> write) => Encode(write, static (write, to) => write(to));
+
+    public static byte[] Encode<T>(T value, Action<T, BinaryWriter> write)
     {
-        using MemoryStream bytes = new();
-        using BinaryWriter to = new(bytes, Utf8);
-        write(to);
+        BinaryWriter to = _idle ?? new(new MemoryStream(), Utf8);
+        MemoryStream bytes = (MemoryStream)to.BaseStream;
+        _idle = null;
+        bytes.SetLength(0);
+        write(value, to);
+        _idle = bytes.Capacity <= MaxKeptBytes ? to : null;
         return bytes.ToArray();
     }
 
@@ -75,6 +86,20 @@ internal static class Binary
         to.WriteList(texts, static (text, to) => to.Write(text));
 
     public static string[] ReadTexts(this BinaryReader from) => from.ReadList(static from => from.ReadString());
+
+    /// <summary>Like <see cref="BinaryReader.ReadString"/>, but makes no string of a short ASCII text.</summary>
+    public static void SkipText(this BinaryReader from)
+    {
+        const int MaxShort = 0x7F;
+        long start = from.BaseStream.Position;
+        int length = from.ReadByte();
+        Span<byte> text = stackalloc byte[Math.Min(length, MaxShort)];
+        if (length > MaxShort || from.Read(text) != length || !Ascii.IsValid(text))
+        {
+            from.BaseStream.Position = start;
+            from.ReadString();
+        }
+    }
 
     /// <summary>A length, which must not make the reader allocate more than the bytes that are left could fill.</summary>
     public static int ReadCount(this BinaryReader from) =>

@@ -12,14 +12,26 @@ internal readonly record struct Content(long Blob, int Length, byte[] Inline)
 
     public static Content Of(byte[] bytes) => new(0, bytes.Length, bytes);
 
-    public static Content Read(BinaryReader from) =>
-        from.ReadNumber() is not 0 and var blob
-            ? new(blob, from.ReadNumber() is > 0 and <= Limits.Snapshot and var length ? (int)length : throw new FormatException(), [])
-            : Of(from.ReadBytes());
+    public static Content Read(BinaryReader from) => from.ReadNumber() is not 0 and var blob ? ReadBlob(blob, from) : Of(from.ReadBytes());
+
+    /// <summary>Returns the default for inline bytes, and stops before them.</summary>
+    public static Content ReadIfBlob(BinaryReader from)
+    {
+        if (from.ReadNumber() is not 0 and var blob)
+        {
+            return ReadBlob(blob, from);
+        }
+
+        from.ReadCount();
+        return default;
+    }
 
     public void Write(BinaryWriter to)
     {
         to.WriteNumbers(Blob, Length);
         to.Write(Inline);
     }
+
+    private static Content ReadBlob(long blob, BinaryReader from) =>
+        new(blob, from.ReadNumber() is > 0 and <= Limits.Snapshot and var length ? (int)length : throw new FormatException(), []);
 }

@@ -14,15 +14,25 @@ internal sealed record EventRecord(string[] Tags, long Timestamp, string WriterG
 
     /// <summary>The bytes that count against <see cref="Limits.Metadata"/>.</summary>
     /// <exception cref="ArgumentException">A text is null or not valid Unicode.</exception>
-    public int MeasureMetadata() =>
-        Tags.Concat([WriterGuid, AdapterManifest, Payload.Manifest]).Sum(static text => Binary.Utf8.GetByteCount(text) + 2);
-
-    public byte[] Encode() => Binary.Encode(to =>
+    public int MeasureMetadata()
     {
-        to.WriteTexts(Tags);
-        to.Write(Timestamp);
-        to.Write(WriterGuid);
-        to.Write(AdapterManifest);
-        Payload.Write(to);
+        int bytes = SizeOf(WriterGuid) + SizeOf(AdapterManifest) + SizeOf(Payload.Manifest);
+        foreach (string tag in Tags)
+        {
+            bytes += SizeOf(tag);
+        }
+
+        return bytes;
+
+        static int SizeOf(string text) => Binary.Utf8.GetByteCount(text) + 2;
+    }
+
+    public byte[] Encode() => Binary.Encode(this, static (record, to) =>
+    {
+        to.WriteTexts(record.Tags);
+        to.Write(record.Timestamp);
+        to.Write(record.WriterGuid);
+        to.Write(record.AdapterManifest);
+        record.Payload.Write(to);
     });
 }

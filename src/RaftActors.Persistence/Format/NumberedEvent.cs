@@ -8,11 +8,12 @@ internal readonly record struct NumberedEvent(long SequenceNr, byte[] Record)
     /// <summary>At least its encoded size.</summary>
     public int Size => Record.Length + 16;
 
-    public static byte[] Encode(IReadOnlyCollection<NumberedEvent> events) => Binary.Encode(to => to.WriteList(events, static (e, to) =>
-    {
-        to.WriteNumbers(e.SequenceNr);
-        to.WriteBytes(e.Record);
-    }));
+    public static byte[] Encode(IReadOnlyCollection<NumberedEvent> events) =>
+        Binary.Encode(events, static (events, to) => to.WriteList(events, static (e, to) =>
+        {
+            to.WriteNumbers(e.SequenceNr);
+            to.WriteBytes(e.Record);
+        }));
 
     public static NumberedEvent[] Decode(byte[] bytes) =>
         Binary.Decode(bytes, static from => from.ReadList(static from => new NumberedEvent(from.ReadNumber(), from.ReadBytes())));

@@ -26,7 +26,7 @@ internal abstract record Operation
 
     public static Operation[] Decode(byte[] command) => Binary.Decode(command, static from => from.ReadList(Read));
 
-    public byte[] Encode() => Binary.Encode(WriteTo);
+    public byte[] Encode() => Binary.Encode(this, static (operation, to) => operation.WriteTo(to));
 
     private static Operation Read(BinaryReader from) => (Kind)from.ReadByte() switch
     {

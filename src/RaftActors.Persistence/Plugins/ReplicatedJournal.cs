@@ -119,8 +119,8 @@ internal sealed class ReplicatedJournal(Config config) : AsyncWriteJournal
         IEnumerable<AtomicWrite> messages, CancellationToken cancellationToken)
     {
         // An actor's batch has one persistence ID and one writer, but the protocol does not promise that.
-        List<(string Id, string Writer, List<SerializedWrite> Writes)> runs = [];
-        List<Exception?> rejections = [];
+        List<(string Id, string Writer, List<SerializedWrite> Writes)> runs = new(1);
+        List<Exception?> rejections = new(1);
         long now = _system.Scheduler.Now.UtcTicks;
         foreach (AtomicWrite write in messages)
         {
@@ -129,14 +129,14 @@ internal sealed class ReplicatedJournal(Config config) : AsyncWriteJournal
             if (runs is not [.., var run] || (run.Id, run.Writer) != (write.PersistenceId, writer))
             {
                 Refusals.CheckId(write.PersistenceId);
-                runs.Add((write.PersistenceId, writer, []));
+                runs.Add((write.PersistenceId, writer, new(1)));
             }
 
             rejections.Add(TrySerialize(events, now, out (long, EventRecord)[] records));
             runs[^1].Writes.Add(new SerializedWrite(write.LowestSequenceNr, write.HighestSequenceNr, records));
         }
 
-        await Task.WhenAll(runs.ConvertAll(run => Client.Events.WriteAsync(run.Id, run.Writer, run.Writes))).ConfigureAwait(false);
+        await (runs is [var only] ? WriteAsync(only) : Task.WhenAll(runs.ConvertAll(WriteAsync))).ConfigureAwait(false);
         return (rejections.Exists(static rejection => rejection is not null) ? ImmutableList.CreateRange(rejections) : null)!;
     }
 
@@ -148,6 +148,9 @@ internal sealed class ReplicatedJournal(Config config) : AsyncWriteJournal
 
     private static RaftActorsException DeletedMeanwhile(string id, string how = "deleted") =>
         new($"Events of '{id}' were {how} while it recovered, so its state would be incomplete. It has to recover again.");
+
+    private Task WriteAsync((string Id, string Writer, List<SerializedWrite> Writes) run) =>
+        Client.Events.WriteAsync(run.Id, run.Writer, run.Writes);
 
     private async ValueTask<Persistent> LoadAsync(string id, StoredEvent stored)
     {
@@ -208,8 +211,9 @@ internal sealed class ReplicatedJournal(Config config) : AsyncWriteJournal
             foreach (IPersistentRepresentation persistent in events)
             {
                 (object value, string[] tags) = persistent.Payload is Tagged tagged
-                    ? (tagged.Payload, [.. tagged.Tags.Order(StringComparer.Ordinal)])
-                    : (persistent.Payload, Array.Empty<string>());
+                    ? (tagged.Payload, tagged.Tags.ToArray())
+                    : (persistent.Payload, []);
+                Array.Sort(tags, StringComparer.Ordinal);
                 Refusals.CheckLimit(allTags += tags.Length, Limits.TagsInAtomicWrite, "An atomic write", "tags on all its events");
                 Array.ForEach(tags, Refusals.CheckTag);
                 Payload payload = _plugin.Serializer.Serialize(value);

@@ -3,7 +3,7 @@ using System.Data.Common;
 
 namespace RaftActors.Persistence.Store;
 
-/// <summary>The row of a persistence ID, for the time of one batch or query.</summary>
+/// <summary>The row of a persistence ID, in memory.</summary>
 internal sealed class Entity(string id)
 {
     // An older writer is refused by its numbers, unless as many of its events in a row were rejected.
@@ -27,7 +27,7 @@ internal sealed class Entity(string id)
     public byte[] Writers { get; private set; } = [];
 
     /// <summary>Where its latest events are. The table <c>runs</c> has the earlier ones.</summary>
-    public List<Run> Recent { get; private init; } = [];
+    public RunList? Recent { get; set; }
 
     public static Entity Find(Sql sql, string id)
     {
@@ -39,25 +39,18 @@ internal sealed class Entity(string id)
             DeletedTo = (long)row[2],
             Spent = (long)row[3],
             Writers = (byte[])row[4],
-            Recent = Run.Decode((byte[])row[5]),
+            Recent = RunList.Of(Run.Decode((byte[])row[5])),
         };
     }
 
-    public Entity Copy() => new(id)
-    {
-        Key = Key,
-        Highest = Highest,
-        DeletedTo = DeletedTo,
-        Spent = Spent,
-        Writers = Writers,
-        Recent = [.. Recent],
-    };
+    public Entity Copy() => (Entity)MemberwiseClone();
 
     /// <summary>Where its events with these numbers are, without the deleted ones. Reads as the caller enumerates.</summary>
     public IEnumerable<Run> RunsWithin(Sql sql, long after, long upTo)
     {
         after = Math.Max(after, DeletedTo);
-        IEnumerable<Run> runs = Recent is [var first, ..] && first.First - 1 <= after ? Recent : EarlierRuns(sql, after).Concat(Recent);
+        Run[] recent = RunList.ToArray(Recent);
+        IEnumerable<Run> runs = recent is [var first, ..] && first.First - 1 <= after ? recent : EarlierRuns(sql, after).Concat(recent);
         foreach (Run whole in runs.TakeWhile(run => run.First <= upTo))
         {
             if (whole.Within(after, upTo) is { } run)

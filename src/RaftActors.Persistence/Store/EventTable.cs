@@ -29,15 +29,18 @@ internal sealed class EventTable(Sql sql, OffsetTable offsets, BlobTable blobs, 
 
         Content list = write.Events;
         NumberedEvent[] events = NumberedEvent.Decode(list.IsBlob ? blobs.Read(list.Blob, 0, list.Parts) : list.Inline);
-        EventRecord[] records = Array.ConvertAll(events, static e => EventRecord.Decode(e.Record));
+        EventLinks[] links = Array.ConvertAll(events, static e => EventLinks.Decode(e.Record));
         if (!AreAscending(write, events))
         {
             return new(OutcomeKind.Invalid);
         }
 
-        if (!Array.TrueForAll(records, record => blobs.IsComplete(step, record.Payload.Content)))
+        foreach (EventLinks one in links)
         {
-            return new(OutcomeKind.BlobMissing);
+            if (!blobs.IsComplete(step, one.Blob))
+            {
+                return new(OutcomeKind.BlobMissing);
+            }
         }
 
         step.Rows.Change(entity);
@@ -45,7 +48,7 @@ internal sealed class EventTable(Sql sql, OffsetTable offsets, BlobTable blobs, 
         entity.Spent = events is [.., var last] && last.SequenceNr == write.Last ? entity.Spent : write.Last;
         for (int i = 0; i < events.Length; i++)
         {
-            Append(step, entity, step.Head + 1, events[i], records[i]);
+            Append(step, entity, step.Head + 1, events[i], links[i]);
         }
 
         blobs.Release(step, write.Events.Blob);
@@ -55,19 +58,19 @@ internal sealed class EventTable(Sql sql, OffsetTable offsets, BlobTable blobs, 
     public Outcome Import(Step step, StoredEvent imported)
     {
         Entity entity = step.Rows.Find(imported.Id);
-        EventRecord record = EventRecord.Decode(imported.Record);
+        EventLinks links = EventLinks.Decode(imported.Record);
         if (imported.Offset <= step.Head || imported.SequenceNr <= entity.Highest)
         {
             return new(OutcomeKind.StaleWriter, entity.Highest);
         }
 
-        if (!blobs.IsComplete(step, record.Payload.Content))
+        if (!blobs.IsComplete(step, links.Blob))
         {
             return new(OutcomeKind.BlobMissing);
         }
 
         step.Rows.Change(entity);
-        Append(step, entity, imported.Offset, new(imported.SequenceNr, imported.Record), record);
+        Append(step, entity, imported.Offset, new(imported.SequenceNr, imported.Record), links);
         return default;
     }
 
@@ -131,10 +134,10 @@ internal sealed class EventTable(Sql sql, OffsetTable offsets, BlobTable blobs, 
         return previous <= write.Last;
     }
 
-    private void Append(Step step, Entity entity, long offset, NumberedEvent numbered, EventRecord record)
+    private void Append(Step step, Entity entity, long offset, NumberedEvent numbered, EventLinks links)
     {
-        step.Rows.Append(entity, step.Head = offset, numbered, record.Tags);
-        blobs.Claim(record.Payload.Content);
+        step.Rows.Append(entity, step.Head = offset, numbered, links.Tags);
+        blobs.Claim(links.Blob);
     }
 
     /// <summary>The first row of the entity in <c>runs</c>, or else its recent runs.</summary>

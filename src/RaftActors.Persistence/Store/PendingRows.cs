@@ -17,6 +17,9 @@ internal sealed class PendingRows(Sql sql) : IWriteBuffer
     private readonly RowSet _current = new();
     private bool _hasWrittenEarlier;
 
+    // The entities that the store's latest commit has written, as their rows are. Busy ones need not be read again.
+    private Dictionary<string, Entity> _stored = new(StringComparer.Ordinal);
+
     public bool IsEmpty => _earlier.IsEmpty;
 
     public bool IsFull => _earlier.Bytes + _current.Bytes > MaxBytes;
@@ -26,7 +29,8 @@ internal sealed class PendingRows(Sql sql) : IWriteBuffer
 
     private RowSet? Unwritten => _hasWrittenEarlier ? null : _earlier;
 
-    public Entity Find(string id) => _current.Find(id) ?? Unwritten?.Find(id)?.Copy() ?? Entity.Find(sql, id);
+    public Entity Find(string id) =>
+        _current.Find(id) ?? (Unwritten?.Find(id) ?? _stored.GetValueOrDefault(id))?.Copy() ?? Entity.Find(sql, id);
 
     /// <summary>The entity will be written as it is then. A new one gets its key now.</summary>
     public void Change(Entity entity)
@@ -42,8 +46,16 @@ internal sealed class PendingRows(Sql sql) : IWriteBuffer
     /// <summary>Appends an event to a changed entity.</summary>
     public void Append(Entity entity, long offset, NumberedEvent numbered, string[] tags) => _current.Append(entity, offset, numbered, tags);
 
+    void IWriteBuffer.Write()
+    {
+        Write();
+        _stored = _earlier.CopyEntities();
+    }
+
+    /// <summary>For a command that goes on to change the tables directly.</summary>
     public void Write()
     {
+        _stored.Clear();
         Unwritten?.Write(sql);
         _hasWrittenEarlier = true;
         _current.Write(sql);
@@ -69,6 +81,7 @@ internal sealed class PendingRows(Sql sql) : IWriteBuffer
     public void Clear()
     {
         _earlier.Clear();
+        _stored.Clear();
         EndCommand(keepChanges: false);
     }
 }

@@ -129,7 +129,7 @@ internal sealed class Repairs(Sql sql, OffsetTable offsets, BlobTable blobs, Sna
     /// <summary>Leaves a gap in the entity's runs, as a rejected write does. Recoveries do not take that for a deletion.</summary>
     private void CutOut(Step step, Entity entity, long number)
     {
-        (long? upTo, List<Run> runs) = (null, entity.Recent);
+        (long? upTo, List<Run> runs) = (null, [.. RunList.ToArray(entity.Recent)]);
         using (DbDataReader row = sql.Read("SELECT up_to, list FROM runs WHERE entity = ? AND up_to >= ? ORDER BY 1", entity.Key, number))
         {
             (upTo, runs) = row.Read() ? (row.GetInt64(0), Run.Decode((byte[])row[1])) : (upTo, runs);
@@ -148,6 +148,7 @@ internal sealed class Repairs(Sql sql, OffsetTable offsets, BlobTable blobs, Sna
 
         if (upTo is null)
         {
+            entity.Recent = RunList.Of(runs);
             step.Rows.Change(entity);
         }
         else

@@ -36,6 +36,8 @@ internal sealed class RowSet
 
     public Entity? Find(string id) => _entities.GetValueOrDefault(id);
 
+    public Dictionary<string, Entity> CopyEntities() => new(_entities, StringComparer.Ordinal);
+
     public void Add(Entity entity) => Bytes += _entities.TryAdd(entity.Id, entity) ? RowBytes + entity.Id.Length : 0;
 
     /// <summary>Appends an event to one of its entities.</summary>
@@ -49,21 +51,21 @@ internal sealed class RowSet
         }
 
         Bytes += numbered.Record.Length + (RowBytes * (1 + tags.Length));
-        List<Run> recent = entity.Recent;
         entity.Highest = numbered.SequenceNr;
-        if (recent is [.., var run] && run.Last == numbered.SequenceNr - 1 && run.LastOffset == offset - 1)
+        RunList? recent = entity.Recent;
+        if (recent is { Last: var run } && run.Last == numbered.SequenceNr - 1 && run.LastOffset == offset - 1)
         {
-            recent[^1] = run with { Count = run.Count + 1 };
+            entity.Recent = new(recent.Earlier, run with { Count = run.Count + 1 });
             return;
         }
 
-        if (recent.Count == Run.MaxInList)
+        if (recent?.Count == Run.MaxInList)
         {
-            _runs.AddRange(entity.Key, recent[^1].Last, Run.Encode(recent));
-            recent.Clear();
+            _runs.AddRange(entity.Key, recent.Last.Last, RunList.Encode(recent));
+            recent = null;
         }
 
-        recent.Add(new Run(numbered.SequenceNr, offset, 1));
+        entity.Recent = new(recent, new Run(numbered.SequenceNr, offset, 1));
     }
 
     public void Add(RowSet later)
@@ -81,10 +83,10 @@ internal sealed class RowSet
 
     public void Write(Sql sql)
     {
-        List<object> entities = [];
+        List<object> entities = new(7 * _entities.Count);
         foreach (Entity e in _entities.Values)
         {
-            entities.AddRange(e.Key, e.Id, e.Highest, e.DeletedTo, e.Spent, e.Writers, Run.Encode(e.Recent));
+            entities.AddRange(e.Key, e.Id, e.Highest, e.DeletedTo, e.Spent, e.Writers, RunList.Encode(e.Recent));
         }
 
         SaveEntities.Execute(sql, entities);

@@ -1,3 +1,5 @@
+using System.Runtime.InteropServices;
+
 namespace RaftActors.Persistence.Store;
 
 /// <summary>Events of one entity whose numbers and offsets are both consecutive.</summary>
@@ -16,9 +18,12 @@ internal readonly record struct Run(long First, long Offset, long Count)
     public long LastOffset => Offset + (Count - 1);
 
     /// <summary>For each run three varints: how far its number and its offset are from those of the previous run, and its count.</summary>
-    public static byte[] Encode(List<Run> runs)
+    public static byte[] Encode(List<Run> runs) => Encode(CollectionsMarshal.AsSpan(runs));
+
+    /// <inheritdoc cref="Encode(List{Run})"/>
+    public static byte[] Encode(ReadOnlySpan<Run> runs)
     {
-        Span<byte> bytes = stackalloc byte[runs.Count * 3 * MaxVarintBytes];
+        Span<byte> bytes = stackalloc byte[runs.Length * 3 * MaxVarintBytes];
         (int length, Run previous) = (0, default);
         foreach (Run run in runs)
         {

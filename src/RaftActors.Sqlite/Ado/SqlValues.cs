@@ -18,22 +18,8 @@ internal static class SqlValues
 
     private static readonly CultureInfo Invariant = CultureInfo.InvariantCulture;
 
-    public static object? ToStored(DbParameter parameter) => parameter.Value switch
-    {
-        null or DBNull => null,
-        string or long or double or byte[] => parameter.Value,
-        int number => (long)number,
-        bool flag => flag ? 1L : 0L,
-        float number => (double)number,
-        decimal number => number.ToString("0.0###########################", Invariant),
-        ulong number => (long)number,
-        Enum or byte or sbyte or short or ushort or uint => Convert.ToInt64(parameter.Value, Invariant),
-
-        // Before version 11, SqliteParameter.SqliteType throws for these.
-        Memory<byte> bytes => bytes.ToArray(),
-        ReadOnlyMemory<byte> bytes => bytes.ToArray(),
-        var other => ToStored(other, (parameter as SqliteParameter)?.SqliteType),
-    };
+    public static object? ToStored(DbParameter parameter) =>
+        parameter.Value is (long or string or byte[] or double) and var stored ? stored : Converted(parameter);
 
     public static T As<T>(object stored) => stored is T same ? same
         : stored is DBNull ? throw new InvalidOperationException("The value is NULL. Check that with IsDBNull first.")
@@ -49,6 +35,22 @@ internal static class SqlValues
         : typeof(string);
 
     private static bool Has(string declared, string part) => declared.Contains(part, StringComparison.OrdinalIgnoreCase);
+
+    private static object? Converted(DbParameter parameter) => parameter.Value switch
+    {
+        null or DBNull => null,
+        int number => (long)number,
+        bool flag => flag ? 1L : 0L,
+        float number => (double)number,
+        decimal number => number.ToString("0.0###########################", Invariant),
+        ulong number => (long)number,
+        Enum or byte or sbyte or short or ushort or uint => Convert.ToInt64(parameter.Value, Invariant),
+
+        // Before version 11, SqliteParameter.SqliteType throws for these.
+        Memory<byte> bytes => bytes.ToArray(),
+        ReadOnlyMemory<byte> bytes => bytes.ToArray(),
+        var other => ToStored(other, (parameter as SqliteParameter)?.SqliteType),
+    };
 
     private static object ToStored(object value, SqliteType? wanted) => (value, wanted) switch
     {
