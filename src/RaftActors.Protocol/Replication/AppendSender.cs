@@ -3,6 +3,9 @@ namespace RaftActors.Protocol;
 /// <summary>Sends a leader's appends, heartbeats and commit notices, within each peer's window and the send policy.</summary>
 internal sealed class AppendSender(RaftState state, SendPolicy policy)
 {
+    // The garbage collector treats arrays from 85,000 bytes as large, and frees them only in its full collections.
+    private const int SmallAppendBytes = 80_000;
+
     public void SendAppends(Leadership leadership)
     {
         AppendEntries? latest = null;
@@ -62,7 +65,9 @@ internal sealed class AppendSender(RaftState state, SendPolicy policy)
             }
             else
             {
-                latest = SendNext(leadership, peer, state.Log.Read(peer.Next, state.Options.MaxAppendBytes));
+                bool isCatchingUp = state.Log.BytesBehind(peer.Next.Previous) > 4 * SmallAppendBytes;
+                int bytes = Math.Min(state.Options.MaxAppendBytes, isCatchingUp ? int.MaxValue : SmallAppendBytes);
+                latest = SendNext(leadership, peer, state.Log.Read(peer.Next, bytes));
             }
         }
 

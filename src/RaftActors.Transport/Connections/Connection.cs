@@ -5,6 +5,7 @@ using Akka.Remote.Transport;
 using Google.Protobuf;
 using RaftActors.Logs;
 using RaftActors.Transport.Configuration;
+using WriteParts = System.Func<System.ReadOnlySpan<System.ReadOnlyMemory<byte>>, bool>;
 
 namespace RaftActors.Transport.Connections;
 
@@ -48,9 +49,14 @@ internal sealed class Connection : AssociationHandle, IServiceProvider
     /// <summary>Bytes that wait for the peer.</summary>
     public long WaitingBytes => _writer.WaitingBytes;
 
-    /// <summary>Gives the peer's validated <see cref="X509Certificate2"/> to adapters, which need not reference this assembly.</summary>
+    /// <summary>
+    /// For adapters, which need not reference this assembly: the peer's validated <see cref="X509Certificate2"/>, and a function that is
+    /// like <see cref="Write"/> for a payload in parts.
+    /// </summary>
     public object? GetService(Type serviceType) =>
-        serviceType == typeof(X509Certificate2) ? (_channel as TlsChannel)?.PeerCertificate : null;
+        serviceType == typeof(X509Certificate2) ? (_channel as TlsChannel)?.PeerCertificate
+        : serviceType == typeof(WriteParts) ? new WriteParts(_writer.Write)
+        : null;
 
     public override bool Write(ByteString payload) => _writer.Write(payload);
 

@@ -17,8 +17,8 @@ internal sealed class FrameWriter(ByteChannel channel, int highWaterMark, bool b
     private const int BufferSize = 64 * 1024;
 
     private readonly Lock _gate = new();
-    private List<ByteString> _waiting = [];
-    private List<ByteString> _leaving = [];
+    private List<Part> _waiting = [];
+    private List<Part> _leaving = [];
     private long _bytes;
     private bool _sending;
     private bool _complete;
@@ -28,18 +28,31 @@ internal sealed class FrameWriter(ByteChannel channel, int highWaterMark, bool b
     public long WaitingBytes => Interlocked.Read(ref _bytes);
 
     /// <summary>False: there is no room at the moment, and the frame is not taken.</summary>
-    public bool Write(ByteString frame)
+    public bool Write(ByteString frame) => Write([frame.Memory]);
+
+    /// <summary>The same for a frame in parts, which must not change afterwards.</summary>
+    public bool Write(ReadOnlySpan<ReadOnlyMemory<byte>> parts)
     {
+        int length = 0;
+        foreach (ReadOnlyMemory<byte> part in parts)
+        {
+            length += part.Length;
+        }
+
         lock (_gate)
         {
             long bytes = WaitingBytes;
-            if (_complete || (bytes > 0 && bytes + frame.Length > highWaterMark))
+            if (_complete || (bytes > 0 && bytes + length > highWaterMark))
             {
                 return false;
             }
 
-            _waiting.Add(frame);
-            Interlocked.Add(ref _bytes, frame.Length);
+            for (int i = 0; i < parts.Length; i++)
+            {
+                _waiting.Add(new Part(parts[i], i == 0 ? length : null));
+            }
+
+            Interlocked.Add(ref _bytes, length);
             if (_sending)
             {
                 return true;
@@ -117,26 +130,30 @@ internal sealed class FrameWriter(ByteChannel channel, int highWaterMark, bool b
         int filled = 0;
         for (int i = 0; i < _leaving.Count; i++)
         {
-            ReadOnlyMemory<byte> frame = _leaving[i].Memory;
-            _leaving[i] = ByteString.Empty;
-            if (buffer.Length - filled < FrameReader.PrefixSize)
+            (ReadOnlyMemory<byte> part, int? frameLength) = _leaving[i];
+            _leaving[i] = default;
+            if (frameLength is { } length)
             {
-                await channel.SendAsync(buffer.AsMemory(0, filled)).ConfigureAwait(false);
-                filled = 0;
+                if (buffer.Length - filled < FrameReader.PrefixSize)
+                {
+                    await channel.SendAsync(buffer.AsMemory(0, filled)).ConfigureAwait(false);
+                    filled = 0;
+                }
+
+                WriteLength(buffer.AsSpan(filled), length);
+                filled += FrameReader.PrefixSize;
             }
 
-            WriteLength(buffer.AsSpan(filled), frame.Length);
-            filled += FrameReader.PrefixSize;
-            int fits = Math.Min(frame.Length, buffer.Length - filled);
-            frame.Span[..fits].CopyTo(buffer.AsSpan(filled));
+            int fits = Math.Min(part.Length, buffer.Length - filled);
+            part.Span[..fits].CopyTo(buffer.AsSpan(filled));
             filled += fits;
-            if (fits < frame.Length)
+            if (fits < part.Length)
             {
                 await channel.SendAsync(buffer.AsMemory(0, filled)).ConfigureAwait(false);
-                filled = await SendRestAsync(frame[fits..], buffer).ConfigureAwait(false);
+                filled = await SendRestAsync(part[fits..], buffer).ConfigureAwait(false);
             }
 
-            Interlocked.Add(ref _bytes, -frame.Length);
+            Interlocked.Add(ref _bytes, -part.Length);
         }
 
         await channel.SendAsync(buffer.AsMemory(0, filled)).ConfigureAwait(false);
@@ -166,4 +183,8 @@ internal sealed class FrameWriter(ByteChannel channel, int highWaterMark, bool b
             BinaryPrimitives.WriteInt32LittleEndian(prefix, length);
         }
     }
+
+    /// <param name="Bytes">A frame, or a part of one.</param>
+    /// <param name="FrameLength">Null unless the part begins its frame.</param>
+    private readonly record struct Part(ReadOnlyMemory<byte> Bytes, int? FrameLength);
 }

@@ -31,8 +31,10 @@ internal sealed class MemberRoute(IActorRef peer, FrameReceiver self)
         }
     }
 
-    public ByteString Encode(PeerFrame frame) =>
-        new WireEnvelope { Recipient = _recipient, Sender = self.AsSender, Message = WireMessage.Of(frame) }.ToPdu();
+    public ByteString Encode(PeerFrame frame) => EnvelopeOf(frame).ToPdu();
+
+    public WireEnvelope EnvelopeOf(PeerFrame frame) =>
+        new() { Recipient = _recipient, Sender = self.AsSender, Message = WireMessage.Of(frame) };
 
     /// <summary>Akka.Remote has written a message for this node to a connection.</summary>
     public void Written(Association association, WireMessage message)

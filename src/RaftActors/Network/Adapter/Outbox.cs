@@ -1,6 +1,7 @@
 using Akka.Remote.Transport;
 using Google.Protobuf;
 using RaftActors.Remoting;
+using WriteParts = System.Func<System.ReadOnlySpan<System.ReadOnlyMemory<byte>>, bool>;
 
 namespace RaftActors.Internal.Network.Adapter;
 
@@ -15,6 +16,8 @@ internal sealed class Outbox(AssociationHandle connection, long maxFrameBytes = 
 
     private static readonly TimeSpan RetryInterval = TimeSpan.FromMilliseconds(1);
 
+    // RaftActors' own transport has it, and then a frame need not be copied into its envelope.
+    private readonly WriteParts? _writeParts = (connection as IServiceProvider)?.GetService(typeof(WriteParts)) as WriteParts;
     private readonly Lock _guard = new();
     private readonly Queue<(PeerFrame Frame, MemberRoute Route)> _frames = new();
     private readonly Queue<ByteString> _akka = new();
@@ -31,10 +34,9 @@ internal sealed class Outbox(AssociationHandle connection, long maxFrameBytes = 
         {
             if (_refused is null)
             {
-                ByteString pdu = route.Encode(frame);
-                if (!connection.Write(pdu))
+                if (!TryWrite(frame, route))
                 {
-                    _refused = pdu;
+                    _refused = route.Encode(frame);
                     _ = RetryAsync();
                 }
             }
@@ -68,6 +70,17 @@ internal sealed class Outbox(AssociationHandle connection, long maxFrameBytes = 
     }
 
     public void Close() => _isClosed = true;
+
+    private bool TryWrite(PeerFrame frame, MemberRoute route)
+    {
+        if (_writeParts is null)
+        {
+            return connection.Write(route.Encode(frame));
+        }
+
+        (ReadOnlyMemory<byte> before, ReadOnlyMemory<byte> after) = route.EnvelopeOf(frame).AroundMessage();
+        return _writeParts([before, frame.Bytes, after]);
+    }
 
     // Akka's transport interface has no signal for "there is room again".
     private async Task RetryAsync()

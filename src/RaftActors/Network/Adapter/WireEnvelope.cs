@@ -78,27 +78,40 @@ internal readonly ref struct WireEnvelope
     }
 
     /// <summary>The PDU of an ordinary message, with a single copy of its bytes.</summary>
-    public ByteString ToPdu()
+    public ByteString ToPdu() => UnsafeByteOperations.UnsafeWrap(Write(Message.Bytes, out _));
+
+    /// <summary>What stands before and after the message's bytes in that PDU.</summary>
+    public (ReadOnlyMemory<byte> Before, ReadOnlyMemory<byte> After) AroundMessage()
+    {
+        byte[] around = Write([], out int at);
+        return (around.AsMemory(0, at), around.AsMemory(at));
+    }
+
+    /// <param name="content">The message's bytes, or nothing to leave them out.</param>
+    /// <param name="contentAt">Where they begin.</param>
+    private byte[] Write(ReadOnlySpan<byte> content, out int contentAt)
     {
         int message = Size(Message.Bytes.Length) + 1 + CodedOutputStream.ComputeInt32Size(Message.Serializer)
             + (Message.Manifest.IsEmpty ? 0 : Size(Message.Manifest.Length));
         int envelope = Size(Size(Recipient.Length)) + Size(message) + (Sender.IsEmpty ? 0 : Size(Size(Sender.Length)))
             + 1 + NoSequence.Length;
         int container = (HasAck ? Size(Ack.Length) : 0) + Size(envelope);
-        byte[] pdu = GC.AllocateUninitializedArray<byte>(Size(container));
+        byte[] pdu = GC.AllocateUninitializedArray<byte>(Size(container) - Message.Bytes.Length + content.Length);
 
         Span<byte> rest = Put(pdu, ProtoTags.PduPayload, container);
         rest = HasAck ? Put(rest, ProtoTags.ContainerAck, Ack) : rest;
         rest = Put(rest, ProtoTags.ContainerEnvelope, envelope);
         rest = PutPath(rest, ProtoTags.EnvelopeRecipient, Recipient);
         rest = Put(rest, ProtoTags.EnvelopeMessage, message);
-        rest = Put(rest, ProtoTags.MessageBytes, Message.Bytes);
-        rest = Put(rest, ProtoTags.MessageSerializer, Message.Serializer);
+        rest = Put(rest, ProtoTags.MessageBytes, Message.Bytes.Length);
+        contentAt = pdu.Length - rest.Length;
+        content.CopyTo(rest);
+        rest = Put(rest[content.Length..], ProtoTags.MessageSerializer, Message.Serializer);
         rest = Message.Manifest.IsEmpty ? rest : Put(rest, ProtoTags.MessageManifest, Message.Manifest);
         rest = Sender.IsEmpty ? rest : PutPath(rest, ProtoTags.EnvelopeSender, Sender);
         rest[0] = ProtoTags.EnvelopeSequence;
         NoSequence.CopyTo(rest[1..]);
-        return UnsafeByteOperations.UnsafeWrap(pdu);
+        return pdu;
     }
 
     private static int Size(int length) => 1 + CodedOutputStream.ComputeLengthSize(length) + length;

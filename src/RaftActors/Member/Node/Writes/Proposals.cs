@@ -34,6 +34,9 @@ internal sealed class Proposals(
     /// </summary>
     private const long Ticket = 1;
 
+    // With the headers of its entries, a batch then is no large object for the garbage collector.
+    private const int SmallBatchBytes = 64 << 10;
+
     private static readonly ProposalRefused ReadOnlyAnswer =
         new(RefusalCode.ReadOnly, "the leader is in read-only mode: it refuses writes until an operator disables the mode");
 
@@ -198,7 +201,7 @@ internal sealed class Proposals(
         // One batch has one expected term and bounded size.
         while (_batch.Count < most && open.PeekArrived() is { } next)
         {
-            bool isFull = bytes + next.Data.Length > node.Link.Settings.MaxBatchBytes;
+            bool isFull = bytes + next.Data.Length > Math.Min(node.Link.Settings.MaxBatchBytes, SmallBatchBytes);
             if ((_batch.Count > 0 && (isFull || TermOf(next) != TermOf(_batch[0]))) || gate?.Holds(next) == true)
             {
                 break;
