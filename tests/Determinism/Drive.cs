@@ -29,6 +29,9 @@ public sealed class Drive
     /// <summary>What the system reports. At zero, reserving space fails.</summary>
     public long FreeBytes { get; set; } = UsualFreeBytes;
 
+    /// <summary>If false, a sync does not read and keep its file, and a loss of power leaves nothing intact.</summary>
+    public bool RemembersSyncs { get; init; } = true;
+
     /// <summary>Runs within each sync of a file. It blocks for as long as the sync takes, and returns whether that succeeds.</summary>
     public Func<bool> WhileSyncing { get; set; } = () => true;
 
@@ -86,7 +89,7 @@ public sealed class Drive
         }
 
         // A sync need not cover what is written while it runs.
-        byte[] content = Read(handle);
+        byte[] content = file.Drive.RemembersSyncs ? Read(handle) : [];
         bool hasSucceeded = file.Drive.WhileSyncing();
         file.Synced = hasSucceeded ? content : file.Synced;
         return hasSucceeded;

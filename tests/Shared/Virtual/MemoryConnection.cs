@@ -26,6 +26,7 @@ internal sealed class MemoryConnection : AssociationHandle
         if (!_isClosed)
         {
             EventLoop.Current.Hash.Add(DiffersBetweenProcesses(payload.Span) ? [] : payload.Span);
+            _transport.Machine.Network.Packets++;
             InboundPayload copy = new(ByteString.CopyFrom(payload.Span));
             int rate = Math.Min(_transport.Machine.BytesPerSecond, Other._transport.Machine.BytesPerSecond);
             _bottleneck.Pass(payload.Length, rate, () => Other.Receive(copy));

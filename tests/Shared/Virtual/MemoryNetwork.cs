@@ -15,6 +15,9 @@ internal sealed class MemoryNetwork
     /// <summary>No text can be found in its packets, so the hash of a run cannot tell which of them to leave out.</summary>
     public bool IsCompressed { get; init; }
 
+    /// <summary>How many were written to its connections. Exact only in virtual time.</summary>
+    public long Packets { get; set; }
+
     public int NextPort() => Interlocked.Increment(ref _lastPort);
 
     /// <summary>Closes a machine's connections. What is on its way to it is lost.</summary>

@@ -1,5 +1,6 @@
 using System.Text.Json;
 using Akka.Hosting;
+using RaftActors.Tests.Shared;
 
 namespace Peers;
 

@@ -6,7 +6,7 @@ using Akka.Dispatch;
 using Akka.Dispatch.MessageQueues;
 using RaftActors.Dispatch;
 
-namespace Peers;
+namespace RaftActors.Tests.Shared;
 
 /// <summary>
 /// Counts what is put into the mailbox that it wraps, by the types of the actor and of the message. An answer to <c>Ask</c> passes no
