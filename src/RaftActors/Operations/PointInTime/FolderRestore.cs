@@ -7,6 +7,7 @@ internal sealed class FolderRestore : IAsyncDisposable
 {
     private readonly RetentionHold _hold;
     private string _others = "";
+    private string _nearest = "";
 
     private FolderRestore(RetentionHold hold) => _hold = hold;
 
@@ -22,7 +23,7 @@ internal sealed class FolderRestore : IAsyncDisposable
     public string? WhyGaps => Point.Gaps is [var first, ..] gaps
         ? $"The backups have a gap at {Moments.Text(Point.Moment)} in "
             + $"{BackupException.Names([.. gaps.Select(gap => gap.Name ?? gap.Id.ToString())])}: "
-            + $"{(gaps.Count > 1 ? "for the first, " : "")}{first.Reason}. {Point.Nearest()}{_others}"
+            + $"{(gaps.Count > 1 ? "for the first, " : "")}{first.Reason}. {_nearest}{_others}"
         : null;
 
     /// <summary>Whether these are backup folders rather than backup files.</summary>
@@ -71,6 +72,7 @@ internal sealed class FolderRestore : IAsyncDisposable
             {
                 RestorePoint point = Point = new RestorePoint(history, target);
                 await point.FindAsync(onProgress, cancellation).ConfigureAwait(false);
+                _nearest = point.Gaps is [] ? "" : await point.NearestAsync(cancellation).ConfigureAwait(false);
                 onProgress?.Invoke("verifying the files");
                 BackupInput input = (progress, read) => BackupPipe.ReadAsync(
                     point.WriteAsync, bytes => read(new BackupReader(bytes, "The backup folder", progress)), cancellation);

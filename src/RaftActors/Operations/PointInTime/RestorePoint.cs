@@ -28,6 +28,9 @@ internal sealed class RestorePoint(History history, RestoreTarget target)
     /// <summary>The streams that a catalog was creating at the moment, and which the folder does not have yet.</summary>
     public List<string> TooNew { get; } = [];
 
+    /// <summary>Only its <see cref="Gaps"/> are wanted.</summary>
+    public bool IsTrial { get; init; }
+
     private bool IsNewest => target is { Until: null, Index: null };
 
     /// <summary>Finds the cuts.</summary>
@@ -37,8 +40,8 @@ internal sealed class RestorePoint(History history, RestoreTarget target)
         StreamCut? atIndex = target.Index is { } index ? await CutAtAsync(index, cancellation).ConfigureAwait(false) : null;
         if (Moment > history.End && atIndex is null)
         {
-            throw new BackupException(
-                $"The backups end before {Moments.Text(Moment)}. {Nearest()} Leave out --until for the newest state.");
+            string nearest = await NearestAsync(cancellation).ConfigureAwait(false);
+            throw new BackupException($"The backups end before {Moments.Text(Moment)}. {nearest} Leave out --until for the newest state.");
         }
 
         HashSet<Timeline> needed = history.NeededBy(target);
@@ -60,7 +63,11 @@ internal sealed class RestorePoint(History history, RestoreTarget target)
             bool isRequired = stream.Row.Catalog is null ? !stream.IsRemoved || Moment <= stream.LastListed : listing is null || isListed;
             if ((stream == atIndex?.Timeline ? atIndex : await CutAsync(stream, isRequired, cancellation).ConfigureAwait(false)) is { } cut)
             {
-                await cut.MeasureAsync($"{target.Until} {target.Index}", cancellation).ConfigureAwait(false);
+                if (!IsTrial || stream.Row.IsCatalog)
+                {
+                    await cut.MeasureAsync($"{target.Until} {target.Index}", cancellation).ConfigureAwait(false);
+                }
+
                 Cuts.Add(cut);
                 if (stream.Row.IsCatalog && await ListAsync(cut, cancellation).ConfigureAwait(false) is { } found)
                 {
@@ -83,34 +90,14 @@ internal sealed class RestorePoint(History history, RestoreTarget target)
         if (!Cuts.Exists(cut => target.Names(cut.Timeline)))
         {
             string what = target.Stream is null ? "Nothing" : $"No stream '{target.Stream}'";
-            throw new BackupException($"{what} can be restored to {Moments.Text(Moment)}. {Nearest()}");
+            string nearest = await NearestAsync(cancellation).ConfigureAwait(false);
+            throw new BackupException($"{what} can be restored to {Moments.Text(Moment)}. {nearest}");
         }
     }
 
     /// <summary>The times before and after the moment that can be restored, as a sentence.</summary>
-    public string Nearest()
-    {
-        if (!history.Timelines.Any(target.Names))
-        {
-            return $"The folder has the streams {BackupException.Names([.. history.Timelines.Select(static t => t.Label).Distinct()])}.";
-        }
-
-        // The periods do not know of a tenant that its catalog lists before the folder has anything of it.
-        long begin = Gaps.Max(gap => history.Timelines.Where(t => t.Id == gap.Id).Min(static t => (long?)t.Begin)) ?? 0;
-        List<(long From, long Until)> periods = history.Periods(target);
-        periods = begin <= Moment ? periods : [.. periods.Where(p => p.Until >= begin).Select(p => (Math.Max(p.From, begin), p.Until))];
-        string[] times =
-        [
-            .. periods.Where(p => p.Until < Moment).TakeLast(1).Select(static p => Moments.Text(p.Until)),
-            .. periods.Where(p => p.From > Moment).Take(1).Select(static p => Moments.Text(p.From)),
-        ];
-        return times switch
-        {
-            [var one] => $"The nearest time that can be restored is {one}.",
-            [var before, var after] => $"The nearest times that can be restored are {before} and {after}.",
-            _ => $"The backups cover {Moments.Text(periods)}.",
-        };
-    }
+    public Task<string> NearestAsync(CancellationToken cancellation) =>
+        IsTrial ? Task.FromResult("") : new NearestTimes(history, target, cancellation).DescribeAsync(this);
 
     /// <summary>Writes the cuts as one backup.</summary>
     public async Task WriteAsync(PipeWriter to, CancellationToken cancellation)
@@ -177,7 +164,8 @@ internal sealed class RestorePoint(History history, RestoreTarget target)
         (Timeline Stream, Segment Segment)[] found = [.. named.Where(one => one.Segment.Root <= index && index <= one.Segment.Last)];
         if (found is not [.., var (stream, segment)] || found.DistinctBy(static one => one.Stream.Id).Count() > 1)
         {
-            throw new BackupException(named is [] ? $"No stream '{target.Stream}' can be restored. {Nearest()}"
+            throw new BackupException(
+                named is [] ? $"No stream '{target.Stream}' can be restored. {await NearestAsync(cancellation).ConfigureAwait(false)}"
                 : found is [] ? $"Stream {target.Stream} cannot be restored to index {index}. The indexes that can be restored are "
                     + $"{string.Join(", ", named.Select(static one => $"{Math.Max(1, one.Segment.Root!.Value)} to {one.Segment.Last}"))}."
                 : $"Several streams were named '{target.Stream}'. Give one of the ids "
