@@ -25,7 +25,10 @@ public sealed class FrameSpec
 
         foreach (byte[] frame in frames)
         {
-            Assert.True(writer.Write(ByteString.CopyFrom(frame)));
+            int[] cuts = [.. new[] { random.Next(frame.Length + 1), random.Next(frame.Length + 1) }.Order()];
+            Assert.True(random.Next(2) == 0
+                ? writer.Write(ByteString.CopyFrom(frame))
+                : writer.Write([frame.AsMemory(..cuts[0]), frame.AsMemory(cuts[0]..cuts[1]), frame.AsMemory(cuts[1]..)]));
         }
 
         List<byte[]> read = [];

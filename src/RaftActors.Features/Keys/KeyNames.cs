@@ -108,16 +108,23 @@ internal sealed class KeyNames
             return;
         }
 
-        for (; limit > 0 && FilterOf(_nextFiltered) is null; limit -= MaxScanned)
+        while (limit > 0)
         {
-            Build((int)Math.Min(limit, MaxScanned));
-        }
-
-        if (_building is (var filter, null) && _nextFiltered < end / _size)
-        {
-            _building = null;
-            _records.Put(KeyOf(Filters, _nextFiltered), filter);
-            Keep(_nextFiltered, filter);
+            if (_building is not (var filter, null))
+            {
+                Build((int)Math.Min(limit, MaxScanned));
+                limit -= MaxScanned;
+            }
+            else if (_nextFiltered < end / _size)
+            {
+                _building = null;
+                _records.Put(KeyOf(Filters, _nextFiltered), filter);
+                Keep(_nextFiltered, filter);
+            }
+            else
+            {
+                break;
+            }
         }
     }
 

@@ -102,6 +102,24 @@ public sealed class PointInTimeSpec
     }
 
     [Fact]
+    public async Task Time_that_a_refusal_names_must_work_although_tenants_reach_the_folder_after_their_catalog()
+    {
+        await using BackedUpBank bank = new() { IsOn = false };
+        await bank.StartAsync();
+        await bank.Hosts.FillAsync(12);
+        (_, string early) = await bank.DepositAsync(30);
+        await bank.Hosts.StopAllAsync();
+        bank.IsOn = true;
+        await bank.StartAsync();
+        await bank.DepositAsync(200);
+
+        (int Code, string Output) refusal = await bank.TryRestoreAsync("--until", early);
+
+        await bank.RestoreAsync("--until", Regex.Match(refusal.Output, @"can be restored is (\S+Z)").Groups[1].Value);
+        Assert.Equal(12, (await bank.Hosts.Catalog(1).ListAsync()).Count);
+    }
+
+    [Fact]
     public async Task The_listing_must_show_the_wrong_command_and_one_stream_must_be_restored_up_to_the_entry_before_it()
     {
         await using BackedUpBank bank = await new BackedUpBank().StartAsync();

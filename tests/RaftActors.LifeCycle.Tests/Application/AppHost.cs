@@ -126,6 +126,11 @@ internal static class AppHost
                 akka.WithRaftStream<Tape>(Tape.Name);
             }
 
+            if (kind.HasTally)
+            {
+                akka.WithRaftStream<Tally>(Tally.Name);
+            }
+
             if (kind.HasBank)
             {
                 akka.WithRaftStream<RaftDatabase>(Bank.Name);

@@ -6,4 +6,5 @@ namespace RaftActors.LifeCycle.Tests.Application;
 /// <param name="IsSharded">It is an Akka.Cluster.</param>
 /// <param name="HasTape">It declares a <see cref="Tape"/>.</param>
 /// <param name="HasBank">It uses a <see cref="Bank"/>.</param>
-internal sealed record AppKind(StateKind State, bool HasJournal, bool IsSharded, bool HasTape, bool HasBank);
+/// <param name="HasTally">It declares a <see cref="Tally"/>.</param>
+internal sealed record AppKind(StateKind State, bool HasJournal, bool IsSharded, bool HasTape, bool HasBank, bool HasTally);

@@ -27,7 +27,7 @@ internal interface IAppClient
     const string Catalog = "tenants";
     const string Reader = "outbox";
 
-    static string FullNameOf(string name) => name == Orders ? name : $"{Catalog}/{name}";
+    static string FullNameOf(string name) => name is Orders or Tally.Name ? name : $"{Catalog}/{name}";
 
     /// <summary>The declared stream, or a tenant; null if there is none of that name.</summary>
     Task<IAppStream?> FindAsync(string name);

@@ -77,6 +77,8 @@ internal sealed class BadCommands(Cluster cluster, Clients clients)
     /// <summary>During a fault, any failure will do as the answer.</summary>
     public async Task TryAsync(string name, bool isTimer)
     {
+        bool hasTwin = name == IAppClient.Orders && cluster.Plan.App.HasTally;
+        Task twin = hasTwin ? Cluster.TryAsync(clients.Tallies.FailAsync) : Task.CompletedTask;
         try
         {
             await (isTimer ? SetTimersAsync(cluster.AnyNode(), name) : SendAsync(cluster.AnyNode(), name));
@@ -85,5 +87,7 @@ internal sealed class BadCommands(Cluster cluster, Clients clients)
         {
             cluster.Trace.Note($"    a bad command has no clear answer: {e.Message}");
         }
+
+        await twin;
     }
 }

@@ -22,6 +22,8 @@ internal sealed class Clients(Cluster cluster)
 
     public Tapes Tapes => field ??= new(cluster, NextNumber);
 
+    public Tallies Tallies => field ??= new(cluster, NextNumber);
+
     public Tellers Tellers => field ??= new(cluster, NextNumber);
 
     /// <summary>The number of the latest command.</summary>
@@ -50,6 +52,7 @@ internal sealed class Clients(Cluster cluster)
                 RepeatAsync(cluster.Plan.HasJournal, () => Actors.WriteAsync(++Last)),
                 RepeatAsync(cluster.Plan.IsSharded, Shards.DepositAsync),
                 RepeatAsync(cluster.Plan.App.HasTape, Tapes.WriteAsync),
+                RepeatAsync(cluster.Plan.App.HasTally, Tallies.WriteAsync),
                 Task.WhenAll(Enumerable.Range(0, 3).Select(_ => RepeatAsync(cluster.Plan.App.HasBank, Tellers.WriteAtFreeNodeAsync))));
         }
     }
@@ -98,10 +101,11 @@ internal sealed class Clients(Cluster cluster)
     public Task ProposeAsync(ServiceNode node, string name, CommandKind kind) =>
         node.CallAsync(client => CallOnceAsync(client, name, kind, null, way: 0, default));
 
-    /// <summary>Checks what only some lives have: the stream of bytes, the database, Akka.Cluster and persistent actors.</summary>
+    /// <summary>Checks what only some lives have: further streams, the database, Akka.Cluster and persistent actors.</summary>
     public async Task CheckOptionalPartsAsync()
     {
         await (cluster.Plan.App.HasTape ? Tapes.CheckAsync() : Task.CompletedTask);
+        await (cluster.Plan.App.HasTally ? Tallies.CheckAsync() : Task.CompletedTask);
         await (cluster.Plan.App.HasBank ? Tellers.CheckAsync() : Task.CompletedTask);
         await (cluster.Plan.IsSharded ? Shards.CheckAsync() : Task.CompletedTask);
         if (cluster.Plan.HasJournal)

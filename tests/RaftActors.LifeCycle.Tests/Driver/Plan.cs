@@ -26,7 +26,8 @@ internal sealed record Plan(int Seed, int Nodes, bool IsManual, int SnapshotEver
         HasJournal,
         IsSharded,
         HasTape: Setup.HasFlag(Setup.Bytes),
-        HasBank: Setup.HasFlag(Setup.EfCore));
+        HasBank: Setup.HasFlag(Setup.EfCore),
+        HasTally: Setup.HasFlag(Setup.Immutable));
 
     private IEnumerable<Setup> Setups => Enum.GetValues<Setup>().Where(one => (Setup & one) != 0);
 

@@ -46,6 +46,8 @@ internal static class RandomPlans
         Procedure[] possible = [.. Procedures.Where(procedure => Fits(procedure, plan))];
         plan = plan with { Steps = [.. random.GetItems(possible, isLong ? 7 : OneOf(0, 0, 0, 1)).Prepend(first).Select(DrawStep)] };
         plan = BankRemainders.Contains((uint)seed % BankDivisor) ? plan with { Setup = plan.Setup | Setup.EfCore } : plan;
+        bool isImmutable = seed % 2 == 0 && plan.Steps.Any(step => step.Has(Disturbance.BadCommands));
+        plan = isImmutable ? plan with { Setup = plan.Setup | Setup.Immutable } : plan;
         return BackupRemainders.Contains((uint)seed % BackupDivisor) ? WithBackups() : plan;
 
         T OneOf<T>(params T[] choices) => choices[random.Next(choices.Length)];

@@ -13,7 +13,7 @@ internal sealed class Requests(Cluster cluster, Clients clients)
     [
         BurstAsync, BurstAsync, ReadAsync, () => ManyAsync(cluster.OneOf(1, 1, 7), ReportAsync), WatchAsync,
         .. cluster.Plan.HasJournal ? OfJournal : [], .. cluster.Plan.IsSharded ? OfShards : [], .. cluster.Plan.App.HasTape ? OfTape : [],
-        .. cluster.Plan.Setup.HasFlag(Setup.Wal) ? OfLog : [], .. cluster.Plan.App.HasBank ? OfBank : [],
+        .. cluster.Plan.Setup.HasFlag(Setup.Wal) ? OfLog : [], .. cluster.Plan.App.HasBank ? OfBank : [], .. cluster.Plan.IsOnDisk ? OfKeys : [],
     ];
 
     private Func<Task>[] OfShards => [() => ManyAsync(8, clients.Shards.DepositAsync), cluster.Guest.DisturbAsync];
@@ -24,6 +24,9 @@ internal sealed class Requests(Cluster cluster, Clients clients)
         [() => ManyAsync(8, () => clients.Tellers.WriteAsync(cluster.AnyNode())), () => ManyAsync(3, clients.Tellers.ReadAsync)];
 
     private Func<Task>[] OfJournal => [clients.Actors.QueryAsync, () => ManyAsync(3, clients.Wallets.UseReplicatedAsync)];
+
+    // A state on disk defers the names of its keys from 100 a second.
+    private Func<Task>[] OfKeys => [() => ManyAsync(140, RepeatKeyLaterAsync)];
 
     private Func<Task>[] OfLog => [() => ManyAsync(3, () => clients.Wallets.UseLocalAsync(cluster.AnyNode()))];
 
@@ -36,6 +39,20 @@ internal sealed class Requests(Cluster cluster, Clients clients)
 
     /// <summary>One caller of four gives up early.</summary>
     private CancellationTokenSource NewLimit() => cluster.Random.Next(4) == 0 ? new(TimeSpan.FromSeconds(cluster.UpTo(0.5))) : new();
+
+    private async Task RepeatKeyLaterAsync()
+    {
+        (long number, int history, StreamModel model) = (clients.NextNumber(), cluster.History, cluster.Model.Orders);
+        model.Begin(number, setsTimer: false);
+        int place = await ProposeAsync();
+        model.Acknowledge(number, place);
+        await EventLoop.DelayAsync(1 + (cluster.Random.NextDouble() * 3));
+        int again = cluster.History == history && number % 3 == 0 ? await ProposeAsync() : place;
+        ViolationException.ThrowUnless(again == place, "applied twice", () => $"key {number} got {place}, then {again}");
+
+        Task<int> ProposeAsync() => cluster.AnyNode().CallAsync(async client =>
+            await (await client.FindAsync(IAppClient.Orders))!.ProposeAsync(CommandKind.Plain, number, $"key {number}", inSession: false));
+    }
 
     private Task BurstAsync()
     {

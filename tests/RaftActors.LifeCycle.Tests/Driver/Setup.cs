@@ -53,4 +53,7 @@ internal enum Setup
 
     /// <summary>The service also has a replicated database, which <see cref="Tellers"/> use through an ordinary context.</summary>
     EfCore = 1 << 15,
+
+    /// <summary>One more stream has an immutable state, and gets bad commands whenever the declared stream does.</summary>
+    Immutable = 1 << 16,
 }

@@ -71,6 +71,40 @@ public sealed class RecordFormatSpec
     }
 
     [Fact]
+    public void Deferred_names_of_release_0_6_0_must_be_written_and_read_as_frozen()
+    {
+        const string Marked = "02000000" + "DDCCBBAA" + Seven + Two + Nine;
+        (string Key, string Value)[] frozen =
+            [("0207", One), ("08" + "0000000000000064", Zero + Zero + Zero + Seven + "00" + "00" + "016B")];
+        MemoryRecords records = new();
+        KeysOnDisk keys = new(records);
+        records.InBatch(() =>
+        {
+            Enumerable.Range(0, 100).ToList().ForEach(i => keys.Add(new(Time: 0, Command: 7, $"{i}", Reply: []), default));
+            keys.Add(new(Time: 0, Command: 7, "k", Reply: []), default);
+            keys.Flush();
+        });
+        byte[] position = new byte[StorePosition.Size];
+        (Position with { HasDeferredRecords = true }).Write(position);
+
+        Assert.Equal(Marked, Convert.ToHexString(position));
+        Assert.Equal(Position, StorePosition.Decode(position));
+        Assert.All(frozen, record => Assert.Equal(record.Value, Convert.ToHexString(records.Get(Convert.FromHexString(record.Key))!)));
+        Assert.Null(records.Get([RecordKeys.KeysByName, (byte)'k']));
+        keys = new(records);
+        Assert.Equal(7UL, keys.Find("k")?.Command);
+
+        // What release 0.5.0 needs.
+        records.InBatch(() =>
+        {
+            keys.WriteDeferred();
+            keys.Flush();
+        });
+        Assert.False(keys.HasDeferredNames);
+        Assert.Equal(100, new KeyNames(records, keys.End, KeyNames.KeysPerGeneration).Find("k", keys.First, keys.End));
+    }
+
+    [Fact]
     public void Records_must_be_written_as_frozen()
     {
         Assert.Equal(Frozen, Written().Records!.Content.Select(r => (Convert.ToHexString(r.Key), Convert.ToHexString(r.Value))));

@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using Akka.Actor;
 using RaftActors.Tests.Shared;
 using RaftActors.Tests.Support;
@@ -75,22 +76,29 @@ public sealed class DocumentedProgramsSpec(Codecs codecs) : IClassFixture<Codecs
     public sealed record Discontinue(string Item) : IStockCommand, ICommand<bool>;
     public sealed record CountOf(string Item) : IQuery<int>;
 
-    public sealed class Stock : IStateMachine<IStockCommand>, ISnapshotOf<Dictionary<string, int>>,
+    public sealed class Stock : IStateMachine<IStockCommand>, ISnapshotOf<ImmutableDictionary<string, int>>,
         IApply<Change, int>, IApply<Discontinue, bool>, IAnswer<CountOf, int>
     {
-        private Dictionary<string, int> _items = [];
+        private ImmutableDictionary<string, int> _items = ImmutableDictionary<string, int>.Empty;
 
         public int Apply(Change command)
         {
             int left = _items.GetValueOrDefault(command.Item) + command.By;
-            return left >= 0 ? _items[command.Item] = left : throw new CommandRejectedException("Not enough in stock.");
+            _items = left >= 0 ? _items.SetItem(command.Item, left) : throw new CommandRejectedException("Not enough in stock.");
+            return left;
         }
 
-        public bool Apply(Discontinue command) => _items.Remove(command.Item);
+        public bool Apply(Discontinue command)
+        {
+            bool wasListed = _items.ContainsKey(command.Item);
+            _items = _items.Remove(command.Item);
+            return wasListed;
+        }
+
         public int Answer(CountOf query) => _items.GetValueOrDefault(query.Item);
 
-        public Dictionary<string, int> Save() => _items;
-        public void Load(Dictionary<string, int> state) => _items = state;
+        public ImmutableDictionary<string, int> Save() => _items;
+        public void Load(ImmutableDictionary<string, int> state) => _items = state;
     }
 
     public sealed record Book(IReadOnlyList<string> Seats) : ICommand<Guid>

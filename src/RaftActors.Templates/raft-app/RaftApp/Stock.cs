@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using RaftActors;
 
 namespace RaftApp;
@@ -17,23 +18,35 @@ public sealed record CountOf(string Item) : IQuery<int>;
 /// <summary>
 /// The replicated state. Every member applies the same commands in the same order, so nothing here may depend on a clock or randomness.
 /// </summary>
-public sealed class Stock : IStateMachine<IStockCommand>, ISnapshotOf<SortedDictionary<string, int>>,
+public sealed class Stock : IStateMachine<IStockCommand>, ISnapshotOf<ImmutableSortedDictionary<string, int>>,
     IApply<Change, int>, IApply<Discontinue, bool>, IAnswer<CountOf, int>
 {
-    private SortedDictionary<string, int> _items = new(StringComparer.Ordinal);
+    // Immutable, so that a command which throws is undone at once, however large the state grows.
+    private ImmutableSortedDictionary<string, int> _items = ImmutableSortedDictionary.Create<string, int>(StringComparer.Ordinal);
 
     public int Apply(Change command)
     {
         int left = _items.GetValueOrDefault(command.Item) + command.By;
-        return left >= 0 ? _items[command.Item] = left : throw new CommandRejectedException($"There are not enough {command.Item}.");
+        if (left < 0)
+        {
+            throw new CommandRejectedException($"There are not enough {command.Item}.");
+        }
+
+        _items = _items.SetItem(command.Item, left);
+        return left;
     }
 
-    public bool Apply(Discontinue command) => _items.Remove(command.Item);
+    public bool Apply(Discontinue command)
+    {
+        bool wasListed = _items.ContainsKey(command.Item);
+        _items = _items.Remove(command.Item);
+        return wasListed;
+    }
 
     public int Answer(CountOf query) => _items.GetValueOrDefault(query.Item);
 
     // Snapshots keep the log short. Members also compare what Save returns, to find one whose state differs.
-    public SortedDictionary<string, int> Save() => _items;
+    public ImmutableSortedDictionary<string, int> Save() => _items;
 
-    public void Load(SortedDictionary<string, int> state) => _items = state;
+    public void Load(ImmutableSortedDictionary<string, int> state) => _items = state;
 }

@@ -30,6 +30,20 @@ public sealed class AdapterPartsSpec
         Assert.Contains(version, refusal.Message, StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData(1)]
+    [InlineData(127)]
+    [InlineData(20_000)]
+    public void Envelope_must_be_the_same_when_its_message_is_not_copied(int length)
+    {
+        byte[] message = [.. Enumerable.Range(0, length).Select(i => (byte)i)];
+        WireEnvelope envelope = new() { Recipient = "r"u8, Sender = "s"u8, Message = new WireMessage(4711, "F1"u8, message) };
+
+        (ReadOnlyMemory<byte> before, ReadOnlyMemory<byte> after) = envelope.AroundMessage();
+
+        Assert.Equal(envelope.ToPdu().ToByteArray(), (byte[])[.. before.Span, .. message, .. after.Span]);
+    }
+
     [Fact]
     public void Envelope_must_have_the_bytes_of_Akka_Remote()
     {
