@@ -7,7 +7,7 @@ import argparse, contextlib, glob, os, re, shutil, statistics, subprocess, sys, 
 
 sys.dont_write_bytecode = True
 from postgresql import PostgreSql, find_programs
-from service import Failure, Service, build, committed, duration, run_main, say, size, table, wait_until
+from service import Failure, Node, Service, build, committed, duration, run_main, say, size, table, wait_until
 
 ROW_BYTES = 1024
 LOADS = {"insert": "inserts", "update": "updates of random keys", "keyed": "inserts with idempotency keys"}
@@ -39,6 +39,7 @@ def options():
     a.add_argument("--keys", type=int, default=18000000, help="an hour's keys, for one more load with the first size; 0 for none")
     a.add_argument("--restarts", type=int, default=3, help="how often a member is killed; the median counts")
     a.add_argument("--no-fetch", action="store_true", help="do not wipe a store of the last size")
+    a.add_argument("--fetch-rate", type=int, default=1000, help="inserts a second while that store is fetched; default: %(default)s")
     a.add_argument("--warm-up", type=float, default=30, help="seconds of writes for the JIT compiler")
     a.add_argument("--seconds", type=float, default=6, help="for each load; up to four times that until every member has synced its store")
     a.add_argument("--limit", type=float, default=600, help="seconds after which a phase is cut off")
@@ -61,6 +62,19 @@ def stored_bytes(node):
             with contextlib.suppress(FileNotFoundError):
                 total += os.path.getsize(os.path.join(folder, file))
     return total
+
+
+def plain_copy_seconds(node: Node) -> float:
+    """Copies the node's database beside itself, and syncs the copy."""
+    database, = glob.glob(os.path.join(glob.escape(state_folder(node)), "*", "store", "state.db"))
+    copy = os.path.join(node.data, "plain-copy.db")
+    os.sync()
+    began = time.monotonic()
+    subprocess.run(["cp", "--reflink=never", database, copy], check=True)
+    subprocess.run(["sync", copy], check=True)
+    seconds = time.monotonic() - began
+    os.remove(copy)
+    return seconds
 
 
 class Run:
@@ -120,14 +134,24 @@ class Run:
         if self.service.leader().status()["commit"] < COMPACTED_AFTER:
             self.load("lengthening the log", "insert", lambda _, __, now: committed(now) >= COMPACTED_AFTER)
         self.compact()
-        victim = self.service.followers()[0]
+        leader, victim = self.service.leader(), self.service.followers()[0]
+        plain = plain_copy_seconds(leader)
         victim.kill()
         shutil.rmtree(state_folder(victim))
+        began = said = time.monotonic()
         victim.start()
-        result = self.load("fetching a wiped store", "insert", lambda *_: victim.is_ready())
-        self.result["loads"]["inserts while a wiped store is fetched"] = result
+        failed = 0
+        while not victim.is_ready():
+            failed += leader.call("POST", f"/load/fixed?kind=insert&rate={self.o.fetch_rate}&seconds=0.5&records=1")["errors"]
+            if time.monotonic() - began > self.o.limit:
+                raise Failure(f"Node {victim.number} has not fetched the store within --limit.")
+            if time.monotonic() - said > 10:
+                said = time.monotonic()
+                say(f"  fetching a wiped store for {said - began:.0f} s")
+        seconds = time.monotonic() - began
+        self.service.catch_up(self.o.limit)
         self.service.check(victim)
-        self.result["fetch"] = f"{result['secs']:.0f} s" + ("" if result["complete"] else " (cut off)")
+        self.result["fetch"] = f"{seconds:.0f} s, {seconds / plain:.1f} times a plain copy of {plain:.1f} s; {failed} writes failed"
 
     def store_keys(self, program):
         """As after a long run: old keys expire and are deleted while the load adds new ones."""
@@ -155,7 +179,7 @@ def report(results, postgresql):
     first = next(iter(results.values()), {})
     table(
         ["State", "Store after the fill", "Peak private memory of a node (goal: 400 MB)", "Ready after `kill -9`",
-         "Ratio to the first row (2)", "Wiped store fetched"],
+         "Ratio to the first row (2)", "Wiped store fetched (goal: 3 times a plain copy)"],
         [[size(wanted), size(r["stored"]), size(r["private"]) if "private" in r else "", f"{r['ready']:.1f} s" if "ready" in r else "",
           f"{r['ready'] / first['ready']:.2f}" if "ready" in r and "ready" in first else "", r.get("fetch", "")]
          for wanted, r in results.items() if "stored" in r])
