@@ -15,7 +15,7 @@ public sealed class TypedApplicationSpec
         using ReleasedFolders released = new("7a8afc2-typed-shop.tar.gz");
         Dictionary<string, int> expected = Enumerable.Range(1, 50).ToDictionary(i => $"item{i}");
         (expected["item1"], expected["雪"], expected["after"], expected["$type"]) = (101, 7, 3, 0);
-        await using HostCluster cluster = Cluster<Stock>(3, Path.Combine(released.Path, "data"));
+        await using HostCluster cluster = Cluster<ReleasedStock>(3, Path.Combine(released.Path, "data"));
         for (int deployment = 0; deployment < 2; deployment++)
         {
             await cluster.StartAllAsync();
@@ -88,6 +88,27 @@ public sealed class TypedApplicationSpec
     private sealed class Uploads : IStateMachine<Upload, long>
     {
         public long Apply(Upload command) => command.Content.Length;
+    }
+
+    /// <summary>The template's state machine as it was when that data was written.</summary>
+    private sealed class ReleasedStock : IStateMachine<IStockCommand>, ISnapshotOf<SortedDictionary<string, int>>,
+        IApply<Change, int>, IApply<Discontinue, bool>, IAnswer<CountOf, int>
+    {
+        private SortedDictionary<string, int> _items = new(StringComparer.Ordinal);
+
+        public int Apply(Change command)
+        {
+            int left = _items.GetValueOrDefault(command.Item) + command.By;
+            return left >= 0 ? _items[command.Item] = left : throw new CommandRejectedException($"There are not enough {command.Item}.");
+        }
+
+        public bool Apply(Discontinue command) => _items.Remove(command.Item);
+
+        public int Answer(CountOf query) => _items.GetValueOrDefault(query.Item);
+
+        public SortedDictionary<string, int> Save() => _items;
+
+        public void Load(SortedDictionary<string, int> state) => _items = state;
     }
 
     private sealed class Incomplete : IStateMachine<IStockCommand>, IApply<Change, int>

@@ -8,10 +8,9 @@ namespace RaftActors.Features.Keys;
 /// <para>
 /// <see cref="RecordKeys.KeysByAge"/>, number: the <see cref="KeyMark"/> (time 8, bytes 8, digest 8), digest of the command 8, reply,
 /// outline (empty for none), and the key if its name is deferred. <see cref="KeyNames"/> has the numbers by name.
-/// <see cref="Summary.DeferredNames"/>: how many of the newest keys it may lack.
-/// <see cref="Summary.Keys"/>: the first number, the next
-/// number, the two sums of all keys, the first number that is not deleted by age, the first that may be left by name, and what that will
-/// be after the sweep under way. <see cref="Summary.KeySweep"/>: the record key at which it continues, if any.
+/// <see cref="Summary.Keys"/>: the first number, the next number, the two sums of all keys, the first number that is not deleted by age,
+/// the first that may be left by name, what that will be after the sweep under way, and how many of the newest names are deferred, if any.
+/// <see cref="Summary.KeySweep"/>: the record key at which the sweep continues, if any.
 /// </para>
 /// <para>
 /// Removing keys only raises the first number, so it takes the same time for one key as for millions. Each batch deletes some of the
@@ -33,7 +32,6 @@ internal sealed class KeysOnDisk : KeyStorage
 
     private readonly IRecordStore _records;
     private readonly SummaryRecord _summary;
-    private readonly SummaryRecord _deferredCount;
     private readonly KeyNames _names;
     private readonly DeferredNames _deferred;
     private readonly int _generationSize;
@@ -46,12 +44,11 @@ internal sealed class KeysOnDisk : KeyStorage
 
     public KeysOnDisk(IRecordStore records, int generationSize = KeyNames.KeysPerGeneration)
     {
-        (_records, _summary, _sweepAt) = (records, new(records, Summary.Keys, 7), records.Get(SweepKey));
+        (_records, _summary, _sweepAt) = (records, new(records, Summary.Keys, 7, added: 1), records.Get(SweepKey));
         (First, End, Next) = (_summary[0], _summary[1], new(long.MaxValue, _summary[2], (ulong)_summary[3]));
         (_deletedByAge, _deletedByName, _sweepGoal) = (_summary[4], _summary[5], _summary[6]);
         (_names, _generationSize) = (new(records, End, generationSize), generationSize);
-        _deferredCount = new(records, Summary.DeferredNames, 1);
-        _deferred = new(_names, Math.Max(First, End - _deferredCount[0]));
+        _deferred = new(_names, Math.Max(First, End - _summary[7]));
         for (long number = _deferred.First; number < End; number++)
         {
             _deferred.Add(Read(number, key: null).Key);
@@ -104,11 +101,10 @@ internal sealed class KeysOnDisk : KeyStorage
     {
         int added = (int)(End - _summary[1]);
         long minRun = _isBusy ? Math.Max(1, Math.Min(End - First, _generationSize) / RunsPerIndex) : 1;
-        _deferred.Write(MinDeletions + (4L * added), minRun, First);
+        _deferred.Write(Math.Max(MinDeletions, 2L * added), minRun, First);
         Delete(MinDeletions + (2 * added), MinDeletions + (SweepPace * added), Math.Min((End - First) / 4, _generationSize));
         _names.Filter(First, _deferred.First, MinDeletions + (SweepPace * added));
-        _summary.Write([First, End, Next.BytesBefore, (long)Next.DigestBefore, _deletedByAge, _deletedByName, _sweepGoal]);
-        _deferredCount.Write([_deferred.Count]);
+        _summary.Write([First, End, Next.BytesBefore, (long)Next.DigestBefore, _deletedByAge, _deletedByName, _sweepGoal, _deferred.Count]);
     }
 
     /// <inheritdoc cref="FeatureTable.WriteDeferred"/>

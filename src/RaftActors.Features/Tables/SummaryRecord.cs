@@ -10,13 +10,18 @@ internal sealed class SummaryRecord
     private readonly IRecordStore _records;
     private readonly byte[] _key;
     private readonly long[] _stored;
+    private readonly int _required;
 
-    public SummaryRecord(IRecordStore records, Summary summary, int numbers)
+    /// <param name="records">The store.</param>
+    /// <param name="summary">Which one.</param>
+    /// <param name="numbers">How many every such record has.</param>
+    /// <param name="added">How many follow them, unless all of those are 0.</param>
+    public SummaryRecord(IRecordStore records, Summary summary, int numbers, int added = 0)
     {
-        (_records, _key, _stored) = (records, [RecordKeys.Summaries, (byte)summary], new long[numbers]);
+        (_records, _key, _stored, _required) = (records, [RecordKeys.Summaries, (byte)summary], new long[numbers + added], numbers);
         if (records.Get(_key) is { } value)
         {
-            for (int i = 0; i < numbers; i++)
+            for (int i = 0; i < (value.Length > numbers * sizeof(long) ? _stored.Length : numbers); i++)
             {
                 _stored[i] = records.NumberIn(value, i);
             }
@@ -30,7 +35,7 @@ internal sealed class SummaryRecord
     {
         if (!numbers.SequenceEqual(_stored))
         {
-            _records.PutNumbers(_key, numbers);
+            _records.PutNumbers(_key, numbers[_required..].ContainsAnyExcept(0) ? numbers : numbers[.._required]);
             numbers.CopyTo(_stored);
         }
     }
@@ -46,5 +51,4 @@ internal enum Summary : byte
     Keys = 4,
     KeySweep = 5,
     Events = 6,
-    DeferredNames = 7,
 }

@@ -41,7 +41,8 @@ internal sealed class MeteredCluster : IAsyncDisposable
     public Task<IServiceProvider> StartClientAsync(Action<AkkaConfigurationBuilder> configure)
     {
         int client = Hosts.NewOutsider();
-        string remoting = $"akka.actor.provider = remote, akka.remote.dot-netty.tcp {{ hostname = 127.0.0.1, port = {Hosts.Port(client)} }}";
+        string remoting =
+            $"akka.actor.provider = remote, akka.remote.dot-netty.tcp {{ hostname = 127.0.0.1, port = {Hosts.Port(client)} }}";
         return Hosts.StartHostAsync(
             client, null, (akka, _) => configure(akka.AddHocon($"{remoting}\n{CountingMailbox.Hocon}", HoconAddMode.Prepend)));
     }

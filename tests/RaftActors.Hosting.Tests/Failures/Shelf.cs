@@ -26,18 +26,19 @@ internal class Shelf : IStateMachine<Move>, ITimedApply<Move, int>
         public void Load(int state) => Count = state;
     }
 
-    /// <summary>Stands for a large state.</summary>
+    /// <summary>Stands for a large, mutable state.</summary>
     internal sealed class SlowToLoad : Shelf, IStreamedSnapshots
     {
+        private readonly byte[] _bytes = new byte[sizeof(int)];
+
         public Task SaveSnapshotAsync(Stream destination, CancellationToken cancellationToken) =>
             destination.WriteAsync(BitConverter.GetBytes(Count), cancellationToken).AsTask();
 
         public async Task LoadSnapshotAsync(Stream source, CancellationToken cancellationToken)
         {
-            byte[] bytes = new byte[sizeof(int)];
-            await source.ReadExactlyAsync(bytes, cancellationToken);
+            await source.ReadExactlyAsync(_bytes, cancellationToken);
             await Task.Delay(TimeSpan.FromMilliseconds(400), cancellationToken);
-            Count = BitConverter.ToInt32(bytes);
+            Count = BitConverter.ToInt32(_bytes);
         }
     }
 }

@@ -209,7 +209,8 @@ internal sealed partial class MomentRestores(
         DateTimeOffset moment = point.Moment ?? Now;
         cluster.Trace.Note($"  the model goes back to {Text(moment)}");
         return point.History.Model.Between(
-            (id, name) => Seen(cut => id is null ? cut.Name == (name is Tape.Name or Tally.Name or Bank.Name ? name : Journal) : cut.Id == id),
+            (id, name) =>
+                Seen(cut => id is null ? cut.Name == (name is Tape.Name or Tally.Name or Bank.Name ? name : Journal) : cut.Id == id),
             Seen(cut => cut.Name == IAppClient.Catalog),
             moment + Past.ClockError);
 

@@ -13,7 +13,8 @@ internal sealed class Requests(Cluster cluster, Clients clients)
     [
         BurstAsync, BurstAsync, ReadAsync, () => ManyAsync(cluster.OneOf(1, 1, 7), ReportAsync), WatchAsync,
         .. cluster.Plan.HasJournal ? OfJournal : [], .. cluster.Plan.IsSharded ? OfShards : [], .. cluster.Plan.App.HasTape ? OfTape : [],
-        .. cluster.Plan.Setup.HasFlag(Setup.Wal) ? OfLog : [], .. cluster.Plan.App.HasBank ? OfBank : [], .. cluster.Plan.IsOnDisk ? OfKeys : [],
+        .. cluster.Plan.Setup.HasFlag(Setup.Wal) ? OfLog : [], .. cluster.Plan.App.HasBank ? OfBank : [],
+        .. cluster.Plan.IsOnDisk ? OfKeys : [],
     ];
 
     private Func<Task>[] OfShards => [() => ManyAsync(8, clients.Shards.DepositAsync), cluster.Guest.DisturbAsync];

@@ -75,7 +75,10 @@ public sealed class RecordFormatSpec
     {
         const string Marked = "02000000" + "DDCCBBAA" + Seven + Two + Nine;
         (string Key, string Value)[] frozen =
-            [("0207", One), ("08" + "0000000000000064", Zero + Zero + Zero + Seven + "00" + "00" + "016B")];
+        [
+            ("0204", Zero + "6500000000000000" + Zero + Zero + Zero + Zero + Zero + One),
+            ("08" + "0000000000000064", Zero + Zero + Zero + Seven + "00" + "00" + "016B"),
+        ];
         MemoryRecords records = new();
         KeysOnDisk keys = new(records);
         records.InBatch(() =>

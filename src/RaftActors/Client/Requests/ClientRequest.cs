@@ -36,7 +36,7 @@ internal abstract class ClientRequest
         UndoDeadline = timeout is null ? Deadline + LongestUndo : TimeSpan.Zero;
     }
 
-    /// <summary>Extends a deadline that has passed while the member restored its state, or worked off what has queued up meanwhile.</summary>
+    /// <summary>Extends a deadline that has passed while the member restored its state, or worked off the queue afterwards.</summary>
     public bool TryWaitForUndo(StreamLink link, TimeSpan now)
     {
         if (now < Deadline || now >= UndoDeadline || Deadline != ClientDeadline

@@ -3,6 +3,7 @@ using Akka.Event;
 using RaftActors.Features.Machines;
 using RaftActors.Internal.Client.Requests;
 using RaftActors.Internal.Diagnostics.LogLines;
+using RaftActors.Internal.Members.FsmCaller.Inspection;
 using RaftActors.Internal.Members.FsmCaller.Stores;
 using RaftActors.Internal.Members.FsmCaller.Typed;
 using RaftActors.Internal.Values;
@@ -59,6 +60,7 @@ internal sealed class GuardedMachine(CallerContext context, ObserverCalls observ
         _machine = context.Link.Definition.StateMachine()
             ?? throw new InvalidOperationException("StreamDefinition.StateMachine returned null.");
         Typed = _machine as ITypedMachine;
+        Typed?.UseFieldUndo(Immutability.Covers);
         Replays.OnCreated();
     }
 

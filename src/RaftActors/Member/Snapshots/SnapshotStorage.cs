@@ -252,7 +252,8 @@ internal sealed class SnapshotStorage(
     {
         lock (_saving)
         {
-            Task all = Task.WhenAll(_saving);
+            // Of a single task, WhenAll would return that task. Its second awaiter would then continue on the thread pool.
+            Task all = Task.WhenAll([.. _saving, Task.CompletedTask]);
             _saving.RemoveAll(static save => save.IsCompleted);
             return all;
         }

@@ -12,7 +12,7 @@ internal class MemberCodec(StoredMember member)
 
     public byte[] Utf8Name { get; } = Encoding.UTF8.GetBytes(member.Name);
 
-    /// <summary>Whether <see cref="ReadPrefix"/> applies. A record without identity has a bounded depth, and cannot contain itself.</summary>
+    /// <summary>Whether <see cref="ReadPrefix"/> applies. A record without identity cannot contain itself.</summary>
     public virtual bool IsFlat => Member.Shape is ObjectShape { HasIdentity: false, Type.IsValueType: false, IsFlat: true };
 
     protected StoredMember Member { get; } = member;

@@ -1,4 +1,5 @@
 using System.Collections;
+using System.Collections.Concurrent;
 using System.Data;
 using System.Reflection;
 using Akka.Actor;
@@ -16,17 +17,22 @@ internal sealed class Immutability(ReachableCode commands)
     // A generic type can expand without end.
     private const int MaxTypes = 2000;
 
+    private static readonly ConcurrentDictionary<Type, bool> Known = new();
+
     private readonly HashSet<(Type, bool)> _seen = [];
 
-    /// <summary>A field whose content commands may change in place, or a static one that they assign; null if there is none.</summary>
-    public static FieldInfo? FindMutable(object machine)
+    /// <summary>False if commands may change the content of a field in place, or assign a static one. Also if that is not known.</summary>
+    public static bool Covers(object machine) =>
+        Known.GetOrAdd(machine.GetType(), static (_, machine) => Inspection.Attempt(() => Inspect(machine)), machine);
+
+    private static bool Inspect(object machine)
     {
         ReachableCode commands = new HandlerCode(machine).Commands;
         return InstanceFieldsOf(machine.GetType()).Concat(commands.Fields.Where(static field => field.IsStatic))
-            .FirstOrDefault(field => !new Immutability(commands).IsSafe(field));
+            .All(field => new Immutability(commands).IsSafe(field));
     }
 
-    public static IEnumerable<FieldInfo> InstanceFieldsOf(Type type) =>
+    private static IEnumerable<FieldInfo> InstanceFieldsOf(Type type) =>
         WithBases(type).SelectMany(static t => t.GetFields(Declared & ~BindingFlags.Static));
 
     private static bool IsWrapper(Type type) =>
@@ -45,7 +51,7 @@ internal sealed class Immutability(ReachableCode commands)
                 && type.GenericTypeArguments.All(argument => IsImmutable(argument, isOptions: false)));
 
     /// <param name="type">A declared type.</param>
-    /// <param name="isOptions">It is bound to the configuration, and so has setters. It counts as immutable unless commands use them.</param>
+    /// <param name="isOptions">It is bound to the configuration. Its setters count only if commands use them.</param>
     private bool IsImmutable(Type type, bool isOptions)
     {
         if (!_seen.Add((type, isOptions)))

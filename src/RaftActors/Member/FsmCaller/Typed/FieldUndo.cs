@@ -1,8 +1,8 @@
 using System.Collections.Concurrent;
 using System.Diagnostics.CodeAnalysis;
+using System.Reflection;
+using System.Reflection.Emit;
 using System.Runtime.CompilerServices;
-using RaftActors.Internal.Members.FsmCaller.Inspection;
-using RaftActors.Internal.Values.Graphs;
 
 namespace RaftActors.Internal.Members.FsmCaller.Typed;
 
@@ -12,8 +12,7 @@ namespace RaftActors.Internal.Members.FsmCaller.Typed;
 /// </summary>
 internal sealed class FieldUndo
 {
-    // Null for a class that has a mutable field.
-    private static readonly ConcurrentDictionary<Type, Action<object, object>?> Copiers = new();
+    private static readonly ConcurrentDictionary<Type, Action<object, object>> Copiers = new();
 
     private readonly Action<object, object> _copy;
 
@@ -21,22 +20,37 @@ internal sealed class FieldUndo
     private readonly object _before;
 
     [SuppressMessage("Usage", "CA1816", Justification = "No constructor has run for the object, so its finalizer must not run either.")]
-    private FieldUndo(Type type, Action<object, object> copy)
+    public FieldUndo(Type type)
     {
-        (_copy, _before) = (copy, RuntimeHelpers.GetUninitializedObject(type));
+        (_copy, _before) = (Copiers.GetOrAdd(type, CompileCopy), RuntimeHelpers.GetUninitializedObject(type));
         GC.SuppressFinalize(_before);
     }
-
-    /// <summary>Null unless the state is immutable.</summary>
-    public static FieldUndo? For(object machine) =>
-        Copiers.GetOrAdd(machine.GetType(), Compile, machine) is { } copy ? new(machine.GetType(), copy) : null;
 
     public void Remember(object machine) => _copy(machine, _before);
 
     public void Restore(object machine) => _copy(_before, machine);
 
-    private static Action<object, object>? Compile(Type type, object machine) => Inspection.Inspection.Attempt(() =>
-        Immutability.FindMutable(machine) is null
-            ? FieldAccess.CompileCopy(type, Immutability.InstanceFieldsOf(type).Where(static field => !field.IsInitOnly))
-            : null);
+    /// <summary>Assigns the fields of the first argument to those of the second. The unused parameter makes the delegate faster.</summary>
+    private static Action<object, object> CompileCopy(Type owner)
+    {
+        const BindingFlags Own = BindingFlags.Instance | BindingFlags.Public | BindingFlags.NonPublic | BindingFlags.DeclaredOnly;
+        DynamicMethod method = new(owner.Name, null, [typeof(object), typeof(object), typeof(object)], owner.Module, skipVisibility: true);
+        ILGenerator code = method.GetILGenerator();
+        OpCode cast = owner.IsValueType ? OpCodes.Unbox : OpCodes.Castclass;
+        for (Type? type = owner; type is not null; type = type.BaseType)
+        {
+            foreach (FieldInfo field in type.GetFields(Own).Where(static field => !field.IsInitOnly))
+            {
+                code.Emit(OpCodes.Ldarg_2);
+                code.Emit(cast, owner);
+                code.Emit(OpCodes.Ldarg_1);
+                code.Emit(cast, owner);
+                code.Emit(OpCodes.Ldfld, field);
+                code.Emit(OpCodes.Stfld, field);
+            }
+        }
+
+        code.Emit(OpCodes.Ret);
+        return method.CreateDelegate<Action<object, object>>(owner);
+    }
 }

@@ -62,6 +62,9 @@ internal interface ITypedMachine
     /// <summary>For a state in memory.</summary>
     IRewindable Memory { get; }
 
+    /// <summary>From now on, a command that throws is undone in place if the application's object passes this test.</summary>
+    void UseFieldUndo(Func<object, bool> isImmutable);
+
     /// <summary>Has the application's factory create an object of the class in use. Thread-safe.</summary>
     object Create();
 

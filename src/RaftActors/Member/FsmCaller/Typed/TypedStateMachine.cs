@@ -24,6 +24,7 @@ internal sealed class TypedStateMachine<TCommand, TResult> : IStateMachine, ITyp
     private MachineCodec _codec;
     private QueryTarget _queries;
     private bool _hasTimedHandlers;
+    private Func<object, bool>? _isImmutable;
 
     public TypedStateMachine(IStateMachine<TCommand, TResult> machine, ObjectCodec codec, Func<object> create)
     {
@@ -139,6 +140,12 @@ internal sealed class TypedStateMachine<TCommand, TResult> : IStateMachine, ITyp
 
     public void OnVersionRaised(int previous, int current) => Machine.OnVersionRaised(previous, current);
 
+    public void UseFieldUndo(Func<object, bool> isImmutable)
+    {
+        _isImmutable = isImmutable;
+        RenewUndo();
+    }
+
     public object Create() => (Store is null ? _movable?.CreateInMemory() : null) ?? _create();
 
     public QueryTarget TargetFor(object application)
@@ -251,7 +258,7 @@ internal sealed class TypedStateMachine<TCommand, TResult> : IStateMachine, ITyp
     public void OnShutdown() => Machine.OnShutdown();
 
     /// <summary>The previous one may be for another class, and keeps the state alive that is being replaced.</summary>
-    private void RenewUndo() => Context.Undo = Store is null ? FieldUndo.For(Machine) : null;
+    private void RenewUndo() => Context.Undo = Store is null && _isImmutable?.Invoke(Machine) == true ? new(Machine.GetType()) : null;
 
     private byte[] Answer(OperatorQuery query)
     {
