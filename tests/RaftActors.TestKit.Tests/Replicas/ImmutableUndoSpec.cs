@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Runtime.InteropServices;
 using RaftActors.Protocol;
 
 namespace RaftActors.TestKit.Tests.Replicas;
@@ -29,6 +30,9 @@ public sealed class ImmutableUndoSpec
     [InlineData(typeof(MutableSubtype), false)]
     [InlineData(typeof(Closure), false)]
     [InlineData(typeof(Untyped), false)]
+    [InlineData(typeof(ChangedByReflection), false)]
+    [InlineData(typeof(ListAsSeed), false)]
+    [InlineData(typeof(ArrayInsideImmutableArray), false)]
     public void Failed_commands_must_leave_nothing_and_replay_only_a_mutable_state(Type type, bool isImmutable)
     {
         int objects = 0;
@@ -64,6 +68,19 @@ public sealed class ImmutableUndoSpec
             Assert.All(cluster.Members, member => Assert.Equal(7, cluster.Query(member, new Steps())));
             Assert.Equal(7, cluster.Events(leader).Count);
         }
+    }
+
+    [Fact]
+    public void Counter_that_a_constructor_keeps_in_a_static_field_must_not_go_unnoticed()
+    {
+        using LocalCluster cluster = new(members: 1, () => new Numbered());
+        NodeId leader = cluster.WaitForLeader();
+        cluster.Propose(leader, new Step());
+
+        cluster.BeginPropose(leader, new Step(Bug: 1));
+        cluster.Advance(TimeSpan.FromSeconds(2));
+
+        Assert.Equal(StreamHealth.Failed, cluster.Status(leader).Health);
     }
 
     [Fact]
@@ -179,12 +196,13 @@ public sealed class ImmutableUndoSpec
 
     private sealed class WithLookupTable : Machine
     {
-        private readonly Dictionary<string, int> _sizes = new() { ["step"] = 1 };
+        private static readonly Dictionary<string, int> Sizes = new() { ["step"] = 1 };
+
         private int _count;
 
         protected override int Count => _count;
 
-        protected override void Advance() => _count += _sizes["step"];
+        protected override void Advance() => _count += Sizes["step"];
     }
 
     private sealed class PlainList : Machine
@@ -262,6 +280,63 @@ public sealed class ImmutableUndoSpec
         {
             int count = 0;
             return by => count += by;
+        }
+    }
+
+    private sealed class ChangedByReflection : Machine
+    {
+        private readonly List<int> _steps = [];
+
+        protected override int Count => _steps.Count;
+
+        public void When() => _steps.Add(1);
+
+        protected override void Advance() => GetType().GetMethod(nameof(When))!.Invoke(this, null);
+    }
+
+    private sealed class ListAsSeed : Machine
+    {
+        private readonly List<int> _steps = [];
+
+        protected override int Count => _steps.Count;
+
+        protected override void Advance() => _ = Enumerable.Range(0, 1).Aggregate(_steps, static (steps, step) =>
+        {
+            steps.Add(step);
+            return steps;
+        });
+    }
+
+    // These two have no base class, because a call of its virtual method counts as a call of every override.
+    private sealed class ArrayInsideImmutableArray : IStateMachine<Step>, ITimedApply<Step, int>, IAnswer<Steps, int>
+    {
+        private readonly ImmutableArray<int> _counts = [0];
+
+        public int Apply(Step command, IApplyContext context)
+        {
+            ImmutableCollectionsMarshal.AsArray(_counts)![0]++;
+            context.Emit(new Stepped());
+            return command.Bug == 0 ? _counts[0] : throw new InvalidOperationException("A bug.");
+        }
+
+        public int Answer(Steps query) => _counts[0];
+    }
+
+    private sealed class Numbered : IStateMachine<Step>, IApply<Step, int>
+    {
+        private Ticket? _last;
+
+        public int Apply(Step command)
+        {
+            _last = new();
+            return command.Bug == 0 ? _last.Number : throw new InvalidOperationException("A bug.");
+        }
+
+        private sealed class Ticket
+        {
+            private static int _issued;
+
+            public int Number { get; } = ++_issued;
         }
     }
 

@@ -1,4 +1,3 @@
-using System.Collections;
 using System.Collections.Concurrent;
 using System.Data;
 using System.Reflection;
@@ -19,6 +18,9 @@ internal sealed class Immutability(ReachableCode commands)
 
     private static readonly ConcurrentDictionary<Type, bool> Known = new();
 
+    private static readonly Type?[] Tables =
+        [typeof(List<>), typeof(HashSet<>), typeof(SortedSet<>), typeof(Dictionary<,>), typeof(SortedDictionary<,>)];
+
     private readonly HashSet<(Type, bool)> _seen = [];
 
     /// <summary>False if commands may change the content of a field in place, or assign a static one. Also if that is not known.</summary>
@@ -28,9 +30,13 @@ internal sealed class Immutability(ReachableCode commands)
     private static bool Inspect(object machine)
     {
         ReachableCode commands = new HandlerCode(machine).Commands;
-        return InstanceFieldsOf(machine.GetType()).Concat(commands.Fields.Where(static field => field.IsStatic))
-            .All(field => new Immutability(commands).IsSafe(field));
+        return !commands.Calls(ChangesWhatIsReadOnly) && InstanceFieldsOf(machine.GetType())
+            .Concat(commands.Fields.Where(static field => field.IsStatic)).All(field => new Immutability(commands).IsSafe(field));
     }
+
+    private static bool ChangesWhatIsReadOnly(MethodBase method) => method is
+        { Name: "AsArray" or "AsMemory", DeclaringType.Name: "ImmutableCollectionsMarshal" }
+        or { Name: "SetValue", DeclaringType.Namespace: "System.Reflection" };
 
     private static IEnumerable<FieldInfo> InstanceFieldsOf(Type type) =>
         WithBases(type).SelectMany(static t => t.GetFields(Declared & ~BindingFlags.Static));
@@ -43,12 +49,12 @@ internal sealed class Immutability(ReachableCode commands)
     private bool IsSafe(FieldInfo field) =>
         !(field.IsStatic && commands.Writes(field)) && (IsImmutable(field.FieldType, isOptions: false) || IsLookupTable(field));
 
-    // No other field can lead to it, because all of those are immutable.
-    private bool IsLookupTable(FieldInfo field) => field.IsInitOnly && commands.Fields.Contains(field) && commands.OnlyLooksInto(field)
+    // An instance field gets no such exception: calls through `dynamic` or reflection are not seen, and could change the state there.
+    private bool IsLookupTable(FieldInfo field) => field is { IsStatic: true, IsInitOnly: true } && commands.OnlyLooksInto(field)
         && field.FieldType is var type && (type.IsArray
             ? IsImmutable(type.GetElementType()!, isOptions: false)
-            : type.Namespace == "System.Collections.Generic" && type.IsAssignableTo(typeof(IEnumerable))
-                && type.GenericTypeArguments.All(argument => IsImmutable(argument, isOptions: false)));
+            : Tables.Contains(ShapeAnalysis.Definition(type))
+                && type.GenericTypeArguments.All(item => IsImmutable(item, isOptions: false)));
 
     /// <param name="type">A declared type.</param>
     /// <param name="isOptions">It is bound to the configuration. Its setters count only if commands use them.</param>
@@ -69,7 +75,7 @@ internal sealed class Immutability(ReachableCode commands)
             bool holdsOptions = type.Namespace == "Microsoft.Extensions.Options";
             return holdsOptions || IsWrapper(type)
                 ? type.GenericTypeArguments.All(argument => IsImmutable(argument, isOptions || holdsOptions))
-                : MachineFields.IsShareable(type) || type == typeof(Version) || type == typeof(IActorRef);
+                : MachineFields.IsShareable(type) || type == typeof(Version) || type == typeof(IActorRef) || type == typeof(Lock);
         }
 
         // A struct is copied with the field that holds it, so its own fields may be assignable. Behind an interface it is boxed.

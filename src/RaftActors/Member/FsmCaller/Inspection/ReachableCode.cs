@@ -101,6 +101,8 @@ internal sealed class ReachableCode
 
     public bool Calls(Type type) => _called.Any(m => IsOfApplication(m.DeclaringType!) && HasMethodsOf(type, m.DeclaringType!));
 
+    public bool Calls(Func<MethodBase, bool> isIt) => _called.Any(isIt);
+
     /// <summary>Whether it does nothing with one of its <see cref="Fields"/> but look into the collection there.</summary>
     public bool OnlyLooksInto(FieldInfo field) => !_touched.Contains((field.Module, field.MetadataToken));
 
@@ -158,7 +160,8 @@ internal sealed class ReachableCode
             _writesArrays |= instruction.Verb is "ldelema" or "stelem";
             if (instruction.Member is FieldInfo field)
             {
-                bool isInitialization = method is ConstructorInfo && method.DeclaringType!.IsAssignableTo(field.DeclaringType);
+                bool isInitialization = method is ConstructorInfo && method.IsStatic == field.IsStatic
+                    && method.DeclaringType!.IsAssignableTo(field.DeclaringType);
                 bool isLoad = instruction.Code == OpCodes.Ldfld || instruction.Code == OpCodes.Ldsfld;
                 OnField(field, mayWrite: !isLoad && !isInitialization);
                 if (!isLoad && !isInitialization && (instruction.Verb is "stfld" or "stsfld" || IsCountedAt(code, at)))
