@@ -35,7 +35,7 @@ internal sealed class Immutability(ReachableCode commands)
     }
 
     private static bool ChangesWhatIsReadOnly(MethodBase method) => method is
-        { Name: "AsArray" or "AsMemory", DeclaringType.Name: "ImmutableCollectionsMarshal" }
+    { Name: "AsArray" or "AsMemory", DeclaringType.Name: "ImmutableCollectionsMarshal" }
         or { Name: "SetValue", DeclaringType.Namespace: "System.Reflection" };
 
     private static IEnumerable<FieldInfo> InstanceFieldsOf(Type type) =>
