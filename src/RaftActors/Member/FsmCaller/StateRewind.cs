@@ -1,6 +1,6 @@
-using RaftActors.Internal.Client.Published;
 using Akka.Actor;
 using RaftActors.Features;
+using RaftActors.Internal.Client.Published;
 using RaftActors.Internal.Client.Requests;
 using RaftActors.Internal.Diagnostics.LogLines;
 using RaftActors.Internal.Members.FsmCaller.Typed;

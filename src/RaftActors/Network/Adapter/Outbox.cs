@@ -34,9 +34,9 @@ internal sealed class Outbox(AssociationHandle connection, long maxFrameBytes = 
         {
             if (_refused is null)
             {
-                if (!TryWrite(frame, route))
+                _refused = WriteOrEncode(frame, route);
+                if (_refused is not null)
                 {
-                    _refused = route.Encode(frame);
                     _ = RetryAsync();
                 }
             }
@@ -71,15 +71,17 @@ internal sealed class Outbox(AssociationHandle connection, long maxFrameBytes = 
 
     public void Close() => _isClosed = true;
 
-    private bool TryWrite(PeerFrame frame, MemberRoute route)
+    /// <summary>Null if the frame was written. Otherwise its encoded form, for the next attempt.</summary>
+    private ByteString? WriteOrEncode(PeerFrame frame, MemberRoute route)
     {
         if (_writeParts is null)
         {
-            return connection.Write(route.Encode(frame));
+            ByteString pdu = route.Encode(frame);
+            return connection.Write(pdu) ? null : pdu;
         }
 
         (ReadOnlyMemory<byte> before, ReadOnlyMemory<byte> after) = route.EnvelopeOf(frame).AroundMessage();
-        return _writeParts([before, frame.Bytes, after]);
+        return _writeParts([before, frame.Bytes, after]) ? null : route.Encode(frame);
     }
 
     // Akka's transport interface has no signal for "there is room again".

@@ -6,7 +6,7 @@ namespace RaftActors.Internal.Values.Copies;
 internal sealed class ObjectCopier(ObjectShape shape) : Copier(shape.Type)
 {
     private readonly Action<object, object> _copyFixed =
-        FieldAccess.CompileCopy(shape.Type, shape.Members.Where(m => IsFixed(m.Shape)).Select(m => m.Field));
+        InstanceFields.CompileCopy(shape.Type, shape.Members.Where(m => IsFixed(m.Shape)).Select(m => m.Field));
 
     private readonly Member[] _members =
         [.. shape.Members.Where(m => !IsFixed(m.Shape)).Select(m => Instantiate<Member>(typeof(Member<>), [m.Field.FieldType], m))];

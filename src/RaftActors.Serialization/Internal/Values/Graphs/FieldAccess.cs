@@ -21,24 +21,4 @@ internal static class FieldAccess
         code.Emit(OpCodes.Ret);
         return method.CreateDelegate<FieldOf<T>>(field);
     }
-
-    /// <summary>Assigns these fields of the first argument to those of the second.</summary>
-    public static Action<object, object> CompileCopy(Type owner, IEnumerable<FieldInfo> fields)
-    {
-        DynamicMethod method = new(owner.Name, null, [typeof(object), typeof(object), typeof(object)], owner.Module, true);
-        ILGenerator code = method.GetILGenerator();
-        OpCode cast = owner.IsValueType ? OpCodes.Unbox : OpCodes.Castclass;
-        foreach (FieldInfo field in fields)
-        {
-            code.Emit(OpCodes.Ldarg_2);
-            code.Emit(cast, owner);
-            code.Emit(OpCodes.Ldarg_1);
-            code.Emit(cast, owner);
-            code.Emit(OpCodes.Ldfld, field);
-            code.Emit(OpCodes.Stfld, field);
-        }
-
-        code.Emit(OpCodes.Ret);
-        return method.CreateDelegate<Action<object, object>>(owner);
-    }
 }

@@ -1,6 +1,7 @@
 using System.Collections;
 using System.Reflection;
 using System.Runtime.CompilerServices;
+using RaftActors.Internal.Values;
 using static RaftActors.Hashing.SplitMix64;
 
 namespace RaftActors.Internal.Members.FsmCaller.Inspection;
@@ -31,8 +32,8 @@ internal sealed class FieldHash(Func<FieldInfo, bool> counts, params IEnumerable
     public long Room { get; set; } = long.MaxValue;
 
     /// <summary>The instance fields that the application has declared.</summary>
-    public static IEnumerable<FieldInfo> FieldsOf(Type type) => ReachableCode.WithBases(type).Where(ReachableCode.IsOfApplication)
-        .SelectMany(static t => t.GetFields(ReachableCode.Declared & ~BindingFlags.Static));
+    public static IEnumerable<FieldInfo> FieldsOf(Type type) =>
+        InstanceFields.Of(type).Where(static field => ReachableCode.IsOfApplication(field.DeclaringType!));
 
     public ulong Of(object? value)
     {

@@ -30,16 +30,13 @@ internal sealed class Immutability(ReachableCode commands)
     private static bool Inspect(object machine)
     {
         ReachableCode commands = new HandlerCode(machine).Commands;
-        return !commands.Calls(ChangesWhatIsReadOnly) && InstanceFieldsOf(machine.GetType())
+        return !commands.Calls(ChangesWhatIsReadOnly) && InstanceFields.Of(machine.GetType())
             .Concat(commands.Fields.Where(static field => field.IsStatic)).All(field => new Immutability(commands).IsSafe(field));
     }
 
-    private static bool ChangesWhatIsReadOnly(MethodBase method) => method is
-    { Name: "AsArray" or "AsMemory", DeclaringType.Name: "ImmutableCollectionsMarshal" }
-        or { Name: "SetValue", DeclaringType.Namespace: "System.Reflection" };
-
-    private static IEnumerable<FieldInfo> InstanceFieldsOf(Type type) =>
-        WithBases(type).SelectMany(static t => t.GetFields(Declared & ~BindingFlags.Static));
+    private static bool ChangesWhatIsReadOnly(MethodBase method) =>
+        (method.Name is "AsArray" or "AsMemory" && method.DeclaringType?.Name == "ImmutableCollectionsMarshal")
+        || (method.Name is "SetValue" && method.DeclaringType?.Namespace == "System.Reflection");
 
     private static bool IsWrapper(Type type) =>
         type is { IsNested: false, Namespace: "System.Collections.Immutable" or "System.Collections.Frozen" }
@@ -85,6 +82,6 @@ internal sealed class Immutability(ReachableCode commands)
             && subtypes.All(subtype => HasImmutableFields(subtype, mayBeAssigned: false, isOptions));
     }
 
-    private bool HasImmutableFields(Type type, bool mayBeAssigned, bool isOptions) => InstanceFieldsOf(type).All(field =>
+    private bool HasImmutableFields(Type type, bool mayBeAssigned, bool isOptions) => InstanceFields.Of(type).All(field =>
         (field.IsInitOnly || mayBeAssigned || (isOptions && !commands.Writes(field))) && IsImmutable(field.FieldType, isOptions));
 }

@@ -1,8 +1,7 @@
 using System.Collections.Concurrent;
 using System.Diagnostics.CodeAnalysis;
-using System.Reflection;
-using System.Reflection.Emit;
 using System.Runtime.CompilerServices;
+using RaftActors.Internal.Values;
 
 namespace RaftActors.Internal.Members.FsmCaller.Typed;
 
@@ -30,27 +29,6 @@ internal sealed class FieldUndo
 
     public void Restore(object machine) => _copy(_before, machine);
 
-    /// <summary>Assigns the fields of the first argument to those of the second. The unused parameter makes the delegate faster.</summary>
-    private static Action<object, object> CompileCopy(Type owner)
-    {
-        const BindingFlags Own = BindingFlags.Instance | BindingFlags.Public | BindingFlags.NonPublic | BindingFlags.DeclaredOnly;
-        DynamicMethod method = new(owner.Name, null, [typeof(object), typeof(object), typeof(object)], owner.Module, skipVisibility: true);
-        ILGenerator code = method.GetILGenerator();
-        OpCode cast = owner.IsValueType ? OpCodes.Unbox : OpCodes.Castclass;
-        for (Type? type = owner; type is not null; type = type.BaseType)
-        {
-            foreach (FieldInfo field in type.GetFields(Own).Where(static field => !field.IsInitOnly))
-            {
-                code.Emit(OpCodes.Ldarg_2);
-                code.Emit(cast, owner);
-                code.Emit(OpCodes.Ldarg_1);
-                code.Emit(cast, owner);
-                code.Emit(OpCodes.Ldfld, field);
-                code.Emit(OpCodes.Stfld, field);
-            }
-        }
-
-        code.Emit(OpCodes.Ret);
-        return method.CreateDelegate<Action<object, object>>(owner);
-    }
+    private static Action<object, object> CompileCopy(Type type) =>
+        InstanceFields.CompileCopy(type, InstanceFields.Of(type).Where(static field => !field.IsInitOnly));
 }
