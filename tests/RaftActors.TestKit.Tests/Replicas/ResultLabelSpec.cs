@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using System.Reflection;
 using System.Reflection.Emit;
 using RaftActors.Internal.Members.FsmCaller.Inspection;
@@ -64,19 +65,40 @@ public sealed class ResultLabelSpec
     [Fact]
     public void Renamed_member_of_an_enum_must_change_the_wording()
     {
-        Assert.Equal(WordingOf("Paid"), WordingOf("Paid"));
-        Assert.NotEqual(WordingOf("Paid"), WordingOf("Settled"));
+        Assert.Equal(WordingOfEnum("Paid"), WordingOfEnum("Paid"));
+        Assert.NotEqual(WordingOfEnum("Paid"), WordingOfEnum("Settled"));
+        Assert.NotEqual(WordingOfEnum("Paid", "paid"), WordingOfEnum("Paid", "settled"));
 
-        static ulong WordingOf(string member)
+        static ulong WordingOfEnum(string member, string description = "") => WordingOf(module =>
         {
-            PersistedAssemblyBuilder assembly = new(new AssemblyName("Statuses"), typeof(object).Assembly);
-            EnumBuilder status = assembly.DefineDynamicModule("Statuses").DefineEnum("Status", TypeAttributes.Public, typeof(int));
-            status.DefineLiteral(member, 0);
+            EnumBuilder status = module.DefineEnum("Status", TypeAttributes.Public, typeof(int));
+            status.DefineLiteral(member, 0)
+                .SetCustomAttribute(new(typeof(DescriptionAttribute).GetConstructor([typeof(string)])!, [description]));
             status.CreateType();
-            using MemoryStream image = new();
-            assembly.Save(image);
-            return Wording.Of([Assembly.Load(image.ToArray())]);
-        }
+        });
+    }
+
+    // Loading all types of a program once stopped the lock stream for so long that leases expired. These types cannot be loaded.
+    [Fact]
+    public void Wording_must_be_read_without_loading_types()
+    {
+        TypeBuilder absent = new PersistedAssemblyBuilder(new AssemblyName("NotDeployed"), typeof(object).Assembly)
+            .DefineDynamicModule("NotDeployed").DefineType("Absent", TypeAttributes.Public);
+        absent.DefineDefaultConstructor(MethodAttributes.Public);
+        absent.CreateType();
+
+        Assert.NotEqual(WordingOfClass("Paid"), WordingOfClass("Settled"));
+
+        ulong WordingOfClass(string name) => WordingOf(module => module.DefineType(name, TypeAttributes.Public, absent).CreateType());
+    }
+
+    private static ulong WordingOf(Action<ModuleBuilder> define)
+    {
+        PersistedAssemblyBuilder assembly = new(new AssemblyName("Statuses"), typeof(object).Assembly);
+        define(assembly.DefineDynamicModule("Statuses"));
+        using MemoryStream image = new();
+        assembly.Save(image);
+        return Wording.Of([Assembly.Load(image.ToArray())]);
     }
 
     /// <summary>A <see cref="WordClerk"/> in an assembly of its own, which has the word as a literal.</summary>
