@@ -69,10 +69,11 @@ internal sealed class BackupFolder(Cluster cluster)
     }
 
     /// <summary>None of the faults harms a file, so none may be missing or damaged.</summary>
-    public async Task VerifyAsync()
+    public async Task<Tool.Result> VerifyAsync()
     {
         Tool.Result result = await new Tool(cluster).RunAsync(["backup", "--verify", Root]);
         ViolationException.ThrowUnless(result.ExitCode == 0, "the backup folder is not intact", () => result.Output);
+        return result;
     }
 
     private bool Has(ServiceNode node, Fault fault) => _faults.Contains((node, fault));

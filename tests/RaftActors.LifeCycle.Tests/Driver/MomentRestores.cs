@@ -57,8 +57,7 @@ internal sealed partial class MomentRestores(
         _killedAt = Now;
         await Task.WhenAll(cluster.Nodes.ToArray().Select(node => node.StopAsync(kill: true)));
         await clients.PauseAsync();
-        await Folder.VerifyAsync();
-        Point point = await FindAsync(moment);
+        Point point = await FindAsync(moment, await Folder.VerifyAsync());
         Build build = point.History.BuildAt((point.Moment ?? Now) + Past.ClockError);
         cluster.ReplaceNodes(pick, build);
         LogIndex last = new(point.Streams.FirstOrDefault(stream => stream.Name == IAppClient.Orders)?.Last ?? 0);
@@ -92,7 +91,7 @@ internal sealed partial class MomentRestores(
     [GeneratedRegex(@"that can be restored (?:is|are) (?<1>\S+Z)(?: and (?<1>\S+Z))?")]
     private static partial Regex NearestTimes();
 
-    [GeneratedRegex(@"(?m)^  (node-\S+): ")]
+    [GeneratedRegex(@"(?m)^  node-\S+: ")]
     private static partial Regex OfferedHistory();
 
     /// <summary>Null for the newest state.</summary>
@@ -135,13 +134,15 @@ internal sealed partial class MomentRestores(
         Past.Histories.SkipWhile(other => other != history).Skip(1).FirstOrDefault()?.From ?? _killedAt;
 
     /// <summary>The moment, or after a refusal that has a cause, one that the tool names.</summary>
-    private async Task<Point> FindAsync(DateTimeOffset? moment)
+    /// <param name="moment">Null for the newest state.</param>
+    /// <param name="periods">The folder's histories, oldest first. A refusal lists only those that it has not tried.</param>
+    private async Task<Point> FindAsync(DateTimeOffset? moment, Tool.Result periods)
     {
         string history = "";
         Tool.Result result = await TryAsync(moment);
-        if (HasWrongDates && OfferedHistory().Matches(result.Output) is [.., var latest])
+        if (HasWrongDates && OfferedHistory().IsMatch(result.Output))
         {
-            history = $" --history {latest.Groups[1]}";
+            history = $" --history {LinesOf(periods).Last()["history"]}";
             result = await TryAsync(moment);
         }
 

@@ -90,11 +90,21 @@ internal sealed class History
             .SelectMany(static same => same.OrderBy(static timeline => timeline.Row.Key.Generation)),
     ];
 
-    /// <summary>A stream that the backups have found when they began is older than they can tell.</summary>
-    private long BeginOf(Timeline timeline, Timeline[] stream) =>
-        timeline == stream[0] && timeline.Row.Catalog is null && timeline.Begin <= Nodes.Min(static node => node.FirstTime) + StartTime
-            ? 0
-            : timeline.Begin;
+    /// <summary>Since when the stream has existed, which may be before the folder has anything of it.</summary>
+    private long BeginOf(Timeline timeline, Timeline[] stream)
+    {
+        if (timeline != stream[0] || timeline.Row.Catalog is not null)
+        {
+            return timeline.Begin;
+        }
+
+        // A catalog is older than its tenants, also if they have reached the folder first.
+        IEnumerable<Timeline> tenants = timeline.Row.IsCatalog ? Timelines.Where(t => t.Row.Catalog?.Name == timeline.Row.Name) : [];
+        long begin = tenants.Append(timeline).Min(static t => t.Begin);
+
+        // A stream that the backups have found when they began is older than they can tell.
+        return begin <= Nodes.Min(static node => node.FirstTime) + StartTime ? 0 : begin;
+    }
 
     private Timeline[][] Build() =>
     [

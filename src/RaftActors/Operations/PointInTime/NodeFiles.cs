@@ -31,6 +31,7 @@ internal sealed class NodeFiles(string folder)
     /// <summary>When the first of its processes has started.</summary>
     public long Started { get; private set; } = long.MaxValue;
 
+    /// <summary>The time of its first file. A later file has an earlier time if the clock was set back.</summary>
     public long FirstTime { get; private set; } = long.MaxValue;
 
     /// <summary>The time of its latest file.</summary>
@@ -124,7 +125,8 @@ internal sealed class NodeFiles(string folder)
 
         Peers.UnionWith(header.Peers);
         (_time, Retention) = (header.Time, Math.Min(Retention, header.Retention));
-        (Started, FirstTime, LastTime) = (Math.Min(Started, header.Started), Math.Min(FirstTime, _time), Math.Max(LastTime, _time));
+        (Started, LastTime) = (Math.Min(Started, header.Started), Math.Max(LastTime, _time));
+        FirstTime = FirstTime == long.MaxValue ? _time : FirstTime;
     }
 
     /// <summary>A row holds until the next one, so after a file that cannot be read, none is known to hold.</summary>
