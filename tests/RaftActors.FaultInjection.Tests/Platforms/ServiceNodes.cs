@@ -12,8 +12,8 @@ namespace RaftActors.FaultInjection.Tests.Platforms;
 /// <summary>The published service, with one node for each of the platforms, and the tool and an HTTP client beside them.</summary>
 internal sealed class ServiceNodes(ITestOutputHelper output, Machine machine, Platform[] platforms) : ProcessGroup(output)
 {
-    /// <summary>In place of <see cref="Poll.Limit"/>, which is too short for an emulated start.</summary>
-    public static readonly TimeSpan Limit = TimeSpan.FromMinutes(4);
+    /// <summary>In place of <see cref="Poll.Limit"/>, which is too short for emulated starts beside other projects' tests.</summary>
+    public static readonly TimeSpan Limit = TimeSpan.FromMinutes(10);
 
     // Snapshots every few entries leave a node that is down nothing else to catch up with.
     private const string Hocon = """

@@ -51,7 +51,8 @@ public sealed partial class OperatorsManualSpec(ITestOutputHelper output) : IDis
     private string[] Arguments(string command)
     {
         string filled = HostName().Replace(
-            command, match => _nodes.AddressOf(int.Parse(match.Groups[1].Value, CultureInfo.InvariantCulture)));
+            OfExample().Replace(command, "--node ANY --stream 1"),
+            match => _nodes.AddressOf(int.Parse(match.Groups[1].Value, CultureInfo.InvariantCulture)));
         filled = Seeds().Replace(filled, "--seeds 2").Replace(" ANY", " " + _nodes.AddressOf(1), StringComparison.Ordinal);
         filled = filled.Replace(" DIR", " " + _nodes.Folder.File("data/3/journal"), StringComparison.Ordinal);
         return filled.Split(' ', StringSplitOptions.RemoveEmptyEntries)[1..];
@@ -85,6 +86,10 @@ public sealed partial class OperatorsManualSpec(ITestOutputHelper output) : IDis
 
     [GeneratedRegex(@"host(\d):\d+")]
     private static partial Regex HostName();
+
+    /// <summary>The README of an example names that example's own node and stream.</summary>
+    [GeneratedRegex(@"--node localhost:\d+ --stream \S+")]
+    private static partial Regex OfExample();
 
     [GeneratedRegex(@"--seeds \d+")]
     private static partial Regex Seeds();

@@ -182,9 +182,11 @@ public sealed class SplitBrainSpec : IAsyncLifetime
         await _hosts.StopAsync(3);
         foreach (int removed in (int[])[3, ends[0]])
         {
-            await Poll.RetryAsync(
-                () => _hosts.System(ends[1]).GetRaftStream("raft-locks").RemoveMemberAsync(new NodeId((uint)removed)),
-                e => e is RaftActorsException);
+            // Either of the two may lead, and the other one refuses.
+            NodeId id = new((uint)removed);
+            await Poll.UntilAsync(
+                () => Task.WhenAll(ends.Select(end => _hosts.System(end).GetRaftStream("raft-locks").RemoveMemberAsync(id))),
+                answers => answers.Any(answer => answer is MembershipCommitted));
         }
 
         // It would be the first to decide, and by the old voters it would down the only one that is left.
