@@ -336,7 +336,7 @@ internal sealed class SqliteStore : IStateStore, IQueryStore, IMigrationStore, I
         if (Machine?.WriteBuffer is { IsEmpty: false } buffer)
         {
             CheckBetweenCommands(open);
-            open.Session.Begin(Phase.Command, default, default);
+            open.Session.BeginOwnCommand();
             buffer.Write();
             End(open, keepChanges: true);
         }

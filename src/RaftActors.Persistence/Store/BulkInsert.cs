@@ -3,7 +3,7 @@ using System.Runtime.InteropServices;
 
 namespace RaftActors.Persistence.Store;
 
-/// <summary>Inserts many rows with few statements. A statement costs more than a row, because it can be undone by itself.</summary>
+/// <summary>Inserts many rows with few statements, because a statement costs more than a row.</summary>
 /// <param name="head">The statement up to its values.</param>
 /// <param name="columns">The values in each row.</param>
 /// <param name="tail">The statement after its values.</param>

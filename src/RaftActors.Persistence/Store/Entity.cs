@@ -27,7 +27,7 @@ internal sealed class Entity(string id)
     public byte[] Writers { get; private set; } = [];
 
     /// <summary>Where its latest events are. The table <c>runs</c> has the earlier ones.</summary>
-    public RunList? Recent { get; set; }
+    public RunList Recent { get; set; }
 
     public static Entity Find(Sql sql, string id)
     {
@@ -39,7 +39,7 @@ internal sealed class Entity(string id)
             DeletedTo = (long)row[2],
             Spent = (long)row[3],
             Writers = (byte[])row[4],
-            Recent = RunList.Of(Run.Decode((byte[])row[5])),
+            Recent = RunList.Of((byte[])row[5]),
         };
     }
 
@@ -49,7 +49,7 @@ internal sealed class Entity(string id)
     public IEnumerable<Run> RunsWithin(Sql sql, long after, long upTo)
     {
         after = Math.Max(after, DeletedTo);
-        Run[] recent = RunList.ToArray(Recent);
+        List<Run> recent = RunList.Decode(Recent.Bytes);
         IEnumerable<Run> runs = recent is [var first, ..] && first.First - 1 <= after ? recent : EarlierRuns(sql, after).Concat(recent);
         foreach (Run whole in runs.TakeWhile(run => run.First <= upTo))
         {
@@ -78,7 +78,7 @@ internal sealed class Entity(string id)
         using DbDataReader lists = sql.Read("SELECT list FROM runs WHERE entity = ? AND up_to > ? ORDER BY up_to", Key, after);
         while (lists.Read())
         {
-            foreach (Run run in Run.Decode((byte[])lists[0]))
+            foreach (Run run in RunList.Decode((byte[])lists[0]))
             {
                 yield return run;
             }

@@ -106,8 +106,8 @@ internal sealed class EventTable(Sql sql, OffsetTable offsets, BlobTable blobs, 
                 }
             }
 
-            _ = upTo is null ? sql.Execute("UPDATE entities SET recent = ? WHERE entity = ?", Run.Encode(runs), entity)
-                : runs.Count > 0 ? sql.Execute("REPLACE INTO runs VALUES (?, ?, ?)", entity, upTo, Run.Encode(runs))
+            _ = upTo is null ? sql.Execute("UPDATE entities SET recent = ? WHERE entity = ?", RunList.Encode(runs), entity)
+                : runs.Count > 0 ? sql.Execute("REPLACE INTO runs VALUES (?, ?, ?)", entity, upTo, RunList.Encode(runs))
                 : sql.Execute("DELETE FROM runs WHERE entity = ? AND up_to = ?", entity, upTo);
             if (runs is [var next, ..] ? next.First > deletedTo : upTo is null)
             {
@@ -150,7 +150,7 @@ internal sealed class EventTable(Sql sql, OffsetTable offsets, BlobTable blobs, 
             """,
             entity);
         row.Read();
-        return ((long)row[0], row[1] as long?, Run.Decode((byte[])row[2]));
+        return ((long)row[0], row[1] as long?, RunList.Decode((byte[])row[2]));
     }
 
     /// <summary>Removes as many events as the step allows, at least one. Returns the number of the last.</summary>

@@ -129,10 +129,10 @@ internal sealed class Repairs(Sql sql, OffsetTable offsets, BlobTable blobs, Sna
     /// <summary>Leaves a gap in the entity's runs, as a rejected write does. Recoveries do not take that for a deletion.</summary>
     private void CutOut(Step step, Entity entity, long number)
     {
-        (long? upTo, List<Run> runs) = (null, [.. RunList.ToArray(entity.Recent)]);
+        (long? upTo, List<Run> runs) = (null, RunList.Decode(entity.Recent.Bytes));
         using (DbDataReader row = sql.Read("SELECT up_to, list FROM runs WHERE entity = ? AND up_to >= ? ORDER BY 1", entity.Key, number))
         {
-            (upTo, runs) = row.Read() ? (row.GetInt64(0), Run.Decode((byte[])row[1])) : (upTo, runs);
+            (upTo, runs) = row.Read() ? (row.GetInt64(0), RunList.Decode((byte[])row[1])) : (upTo, runs);
         }
 
         int index = runs.FindIndex(run => run.Last >= number);
@@ -142,19 +142,19 @@ internal sealed class Repairs(Sql sql, OffsetTable offsets, BlobTable blobs, Sna
         if (runs.Count > Run.MaxInList)
         {
             List<Run> older = runs[..(Run.MaxInList / 2)];
-            sql.Execute("INSERT INTO runs VALUES (?, ?, ?)", entity.Key, older[^1].Last, Run.Encode(older));
+            sql.Execute("INSERT INTO runs VALUES (?, ?, ?)", entity.Key, older[^1].Last, RunList.Encode(older));
             runs.RemoveRange(0, older.Count);
         }
 
         if (upTo is null)
         {
-            entity.Recent = RunList.Of(runs);
+            entity.Recent = RunList.Of(RunList.Encode(runs));
             step.Rows.Change(entity);
         }
         else
         {
             _ = runs.Count > 0
-                ? sql.Execute("REPLACE INTO runs VALUES (?, ?, ?)", entity.Key, upTo, Run.Encode(runs))
+                ? sql.Execute("REPLACE INTO runs VALUES (?, ?, ?)", entity.Key, upTo, RunList.Encode(runs))
                 : sql.Execute("DELETE FROM runs WHERE entity = ? AND up_to = ?", entity.Key, upTo);
         }
     }

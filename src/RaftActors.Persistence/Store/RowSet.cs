@@ -8,9 +8,10 @@ internal sealed class RowSet
     // About what a row takes beside its record.
     private const int RowBytes = 64;
 
-    private static readonly BulkInsert InsertEvents = new("INSERT INTO events", 4);
+    // With OR FAIL, SQLite keeps no copies of pages to undo a failed statement. The command's savepoint does that, or the store fails.
+    private static readonly BulkInsert InsertEvents = new("INSERT OR FAIL INTO events", 4);
     private static readonly BulkInsert InsertTags = new("INSERT OR IGNORE INTO tags", 2);
-    private static readonly BulkInsert InsertRuns = new("INSERT INTO runs", 3);
+    private static readonly BulkInsert InsertRuns = new("INSERT OR FAIL INTO runs", 3);
     private static readonly BulkInsert SaveEntities = new(
         "INSERT INTO entities",
         7,
@@ -52,20 +53,20 @@ internal sealed class RowSet
 
         Bytes += numbered.Record.Length + (RowBytes * (1 + tags.Length));
         entity.Highest = numbered.SequenceNr;
-        RunList? recent = entity.Recent;
-        if (recent is { Last: var run } && run.Last == numbered.SequenceNr - 1 && run.LastOffset == offset - 1)
+        RunList recent = entity.Recent;
+        if (recent is { Count: > 0, Last: var run } && run.Last == numbered.SequenceNr - 1 && run.LastOffset == offset - 1)
         {
-            entity.Recent = new(recent.Earlier, run with { Count = run.Count + 1 });
+            entity.Recent = recent.Extend();
             return;
         }
 
-        if (recent?.Count == Run.MaxInList)
+        if (recent.Count == Run.MaxInList)
         {
-            _runs.AddRange(entity.Key, recent.Last.Last, RunList.Encode(recent));
-            recent = null;
+            _runs.AddRange(entity.Key, recent.Last.Last, recent.Bytes);
+            recent = default;
         }
 
-        entity.Recent = new(recent, new Run(numbered.SequenceNr, offset, 1));
+        entity.Recent = recent.Add(new Run(numbered.SequenceNr, offset, 1));
     }
 
     public void Add(RowSet later)
@@ -86,7 +87,7 @@ internal sealed class RowSet
         List<object> entities = new(7 * _entities.Count);
         foreach (Entity e in _entities.Values)
         {
-            entities.AddRange(e.Key, e.Id, e.Highest, e.DeletedTo, e.Spent, e.Writers, RunList.Encode(e.Recent));
+            entities.AddRange(e.Key, e.Id, e.Highest, e.DeletedTo, e.Spent, e.Writers, e.Recent.Bytes);
         }
 
         SaveEntities.Execute(sql, entities);

@@ -21,6 +21,7 @@ internal class WriteSession(
     private ulong _firstSeed;
     private int? _thread;
     private bool _hasWritten;
+    private bool _isNeverUndone;
     private bool _hasSuspendedForeignKeys;
     private bool _hasChangedPlans;
 
@@ -47,11 +48,21 @@ internal class WriteSession(
         EndUnitOfWork();
         CloseReaders();
         (Phase, Now, NowOfThread, _thread, _hasWritten) = (phase, now, now, Environment.CurrentManagedThreadId, false);
-        (_indexError, _isFatalErrorUncaught, _hasChangedPlans) = (null, false, false);
+        (_indexError, _isFatalErrorUncaught, _hasChangedPlans, _isNeverUndone) = (null, false, false, false);
         (_start, _redoStart) = (digest.MarkCommand(), redo.Length);
         Functions.BeginCommand(id, now);
         _firstSeed = Functions.Seed;
         Meter.Reset();
+    }
+
+    /// <summary>
+    /// Begins the store's own command, which writes an <see cref="IWriteBuffer"/>. An error in it fails the store, so it needs no
+    /// savepoints. For those, SQLite would copy each page before changing it, and from 64 KiB on into a temporary file.
+    /// </summary>
+    public void BeginOwnCommand()
+    {
+        Begin(Phase.Command, default, default);
+        _isNeverUndone = true;
     }
 
     /// <exception cref="CommandAbortedException">The handler has caught an error that fails its command.</exception>
@@ -200,9 +211,13 @@ internal class WriteSession(
         }
 
         // Without a savepoint, SQLite keeps part of a statement after some errors, and does not say which part.
-        Savepoint savepoint = _hasWritten ? _statement : _command;
-        Run(savepoint.Begin);
-        _hasWritten = true;
+        Savepoint? savepoint = _isNeverUndone ? null : _hasWritten ? _statement : _command;
+        if (savepoint is not null)
+        {
+            Run(savepoint.Begin);
+            _hasWritten = true;
+        }
+
         ContentDigest.Mark mark = digest.MarkStatement();
         digest.IsPaused = statement.Verb == "ALTER";
         try
@@ -226,7 +241,7 @@ internal class WriteSession(
             redo.Add(statement, context);
             return changes;
         }
-        catch (SqliteException) when (Failure.First is null)
+        catch (SqliteException) when (Failure.First is null && savepoint is not null)
         {
             RollBack(savepoint, mark);
             Functions.OnChanged(0);
