@@ -56,8 +56,8 @@ internal class WriteSession(
     }
 
     /// <summary>
-    /// Begins the store's own command, which writes an <see cref="IWriteBuffer"/>. An error in it fails the store, so it needs no
-    /// savepoints. For those, SQLite would copy each page before changing it, and from 64 KiB on into a temporary file.
+    /// Begins the store's own command, which writes an <see cref="IWriteBuffer"/>. After an error it stays open, and the batch can never be
+    /// committed. So it needs no savepoints, for which SQLite would copy the changed pages, from 64 KiB on into a temporary file.
     /// </summary>
     public void BeginOwnCommand()
     {
