@@ -457,8 +457,7 @@ internal sealed class NodeActor : UntypedActor, IWithTimers, INode
 
     private void OnReachability(PeerReachability reachability)
     {
-        _peers.Channels.OnReachability(reachability);
-        if (_start is null && !reachability.Reachable)
+        if (_peers.Channels.OnReachability(reachability, Sender) && _start is null && !reachability.Reachable)
         {
             _requests.OnUnreachable(reachability.Peer);
             Step(new RaftInput.PeerUnreachable(reachability.Peer) { IsDown = reachability.IsDown });

@@ -115,8 +115,17 @@ internal sealed class MemberChannels(INode node, IChannelHost host, IPeerTranspo
         }
     }
 
-    public void OnReachability(PeerReachability reachability)
+    /// <summary>
+    /// Returns false, and ignores the report, if its sender is a channel that was closed meanwhile. That speaks of another address, and
+    /// its successor, which only reports changes, would never correct it.
+    /// </summary>
+    public bool OnReachability(PeerReachability reachability, IActorRef sender)
     {
+        if (!sender.Path.Equals(Find(reachability.Peer)?.Actor.Path))
+        {
+            return false;
+        }
+
         if (reachability.Reachable)
         {
             _unreachable.Remove(reachability.Peer);
@@ -125,6 +134,8 @@ internal sealed class MemberChannels(INode node, IChannelHost host, IPeerTranspo
         {
             _unreachable.Add(reachability.Peer);
         }
+
+        return true;
     }
 
     /// <summary>Opens a channel, or moves it when the member has another address now. <see cref="Publish"/> has to follow.</summary>

@@ -108,6 +108,9 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
     protected override void PostRestart(Exception reason)
     {
         base.PostRestart(reason);
+
+        // The node may last have heard that the connection is lost, so the peer's next frame must be reported.
+        _open = false;
         Context.Parent.Tell(new RaftInput.PeerUnreachable(_peer));
     }
 

@@ -178,6 +178,22 @@ public sealed class ReplicatorActorSpec : Akka.TestKit.Xunit2.TestKit
     }
 
     [Fact]
+    public void Peer_that_returns_must_be_reported_also_after_a_restart_of_the_replicator()
+    {
+        _replicator.Tell(PeerConnectionChange.Lost);
+        Assert.False(ExpectMsg<PeerReachability>().Reachable);
+        IInternalActorRef actor = (IInternalActorRef)((PeerChannel)_replicator).Replicator;
+        actor.Suspend();
+        actor.Restart(new InvalidOperationException("The transport has a defect."));
+        ExpectMsg<RaftInput.PeerUnreachable>();
+
+        _replicator.Tell(PeerConnectionChange.Open);
+
+        Assert.True(ExpectMsg<PeerReachability>().Reachable);
+        Assert.Equal(_replicator.Path, LastSender.Path);
+    }
+
+    [Fact]
     public void Append_to_all_must_go_as_it_is_to_a_peer_that_takes_it_and_addressed_to_others()
     {
         AppendEntriesReply yes = new(new Term(1), 9, Accepted: true, new LogIndex(4));

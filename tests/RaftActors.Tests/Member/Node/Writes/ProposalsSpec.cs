@@ -134,6 +134,19 @@ public sealed class ProposalsSpec : IChannelHost
         Assert.Equal(RefusalCode.StateMachineFailed, Assert.IsType<ProposalRefused>(await proposal.Task).Code);
     }
 
+    [Fact]
+    public void Late_report_of_a_closed_channel_must_not_make_its_peer_unreachable()
+    {
+        Make(members: 3);
+        PeerReachability lost = new(new NodeId(2), Reachable: false);
+
+        Assert.False(_channels.OnReachability(lost, new Mailbox("closed-replicator")));
+        Assert.True(_channels.IsReachable(lost.Peer));
+
+        Assert.True(_channels.OnReachability(lost, _peers[lost.Peer]));
+        Assert.False(_channels.IsReachable(lost.Peer));
+    }
+
     IActorRef IChannelHost.StartChannel(Member peer, string name) => _peers[peer.Id] = new Mailbox(name);
 
     void IChannelHost.StopChannel(IActorRef channel)
