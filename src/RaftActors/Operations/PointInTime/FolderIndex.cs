@@ -16,7 +16,9 @@ internal sealed class FolderIndex
             clusters.Add([node, .. linked.SelectMany(static cluster => cluster)]);
         }
 
-        Histories = [.. clusters.Select(static cluster => new History([.. cluster])).OrderBy(static history => history.Started)];
+        List<History> histories = clusters.ConvertAll(static cluster => new History([.. cluster]));
+        histories.ForEach(history => histories.ForEach(history.StartAfterIfRecoveredFrom));
+        Histories = [.. histories.OrderBy(static history => history.Started)];
         Damage = [.. nodes.SelectMany(static node => node.Damage)];
     }
 

@@ -20,7 +20,7 @@ internal sealed class History
     /// <summary>The name of its oldest node folder.</summary>
     public string Name => Nodes[0].Name;
 
-    public long Started { get; }
+    public long Started { get; private set; }
 
     /// <summary>The time of its newest file.</summary>
     public long End { get; }
@@ -38,6 +38,23 @@ internal sealed class History
 
     /// <summary>The log files within the retention that are not there, although later ones are.</summary>
     public IEnumerable<string> MissingFiles => Nodes.SelectMany(node => node.MissingSince(Promised));
+
+    /// <summary>
+    /// Lets it start at the end of the other, if that has the nodes which a forced recovery of this cluster has left behind. Nobody expires
+    /// their files, and they become a history of their own once the survivors have nothing left from before the recovery.
+    /// </summary>
+    public void StartAfterIfRecoveredFrom(History other)
+    {
+        bool hasOutlived = Started <= other.End && other.End < Nodes.Min(static node => node.FirstTime);
+        IEnumerable<bool> isRecovered =
+            from own in Streams.Select(static stream => stream[^1])
+            join theirs in other.Streams.Select(static stream => stream[^1]) on own.Id equals theirs.Id
+            select own.Row.Key.Identity == theirs.Row.Key.Identity && own.Row.Key.Generation > theirs.Row.Key.Generation;
+        if (hasOutlived && isRecovered.Contains(true))
+        {
+            Started = other.End + 1;
+        }
+    }
 
     /// <summary>Goes on without files that are damaged or missing. False if they have been left out already.</summary>
     public bool TryExclude(params string[] paths)

@@ -5,10 +5,13 @@ using RaftActors.Tests.Shared;
 
 namespace RaftActors.Tests.Operations.Backup;
 
-/// <summary>Which streams a restore to a moment needs. It has a gap if the folder lacks one of them, and must not leave it out.</summary>
+/// <summary>Which history and streams a restore needs. It has a gap if the folder lacks a stream, and must not leave it out.</summary>
 [Trait("Tier", "Quick")]
 public sealed class FolderHistorySpec : IDisposable
 {
+    private const string Survivor = "node-1-0000000a";
+    private const string Lost = "node-2-0000000b";
+
     private static readonly StreamRow Early = Row(1, "early");
     private static readonly StreamRow Late = Row(2, "late");
     private static readonly StreamRow Catalog = Row(3, "c") with { IsCatalog = true };
@@ -35,22 +38,54 @@ public sealed class FolderHistorySpec : IDisposable
         Assert.Equal(["early", "c", "c/t"], NamesAt(history, 151));
     }
 
+    [Fact]
+    public async Task The_survivor_of_a_forced_recovery_must_be_chosen_when_its_earlier_files_have_expired()
+    {
+        FolderIndex index = await ReadSurvivorAsync(identity: 1, lostAt: 20);
+
+        Assert.Equal([Lost, Survivor], index.Histories.Select(history => history.Name));
+        Assert.Equal(Survivor, index.Choose(new()).Name);
+        Assert.Equal(Survivor, index.Choose(new() { Until = 750_000 }).Name);
+        Assert.Equal(Lost, index.Choose(new() { Until = 15_000 }).Name);
+    }
+
+    [Theory]
+    [InlineData(2, 20)]
+    [InlineData(1, 750)]
+    public async Task The_operator_must_choose_if_the_other_nodes_are_another_cluster_or_have_gone_on(uint identity, int lostAt)
+    {
+        FolderIndex index = await ReadSurvivorAsync(identity, lostAt);
+
+        Assert.Contains("--history", Assert.Throws<BackupException>(() => index.Choose(new())).Message, StringComparison.Ordinal);
+    }
+
     private static StreamRow Row(uint id, string name) => new() { Key = new(id, 1, 0), Chain = new(0, 0, null, 0), Name = name };
 
     private static string[] NamesAt(History history, int second) => [.. history.At(second * 1000L).Select(stream => stream.Label)];
 
+    private Task<FolderIndex> ReadSurvivorAsync(uint identity, int lostAt)
+    {
+        Write(Lost, (10, [Early]), (lostAt, []));
+        Write(Survivor, (700, [Early with { Key = new(1, identity, 1), Term = 1L << 40 }]), (800, []));
+        return FolderIndex.ReadAsync([_folder.Path], null, CancellationToken.None);
+    }
+
     private History Read(params (int Second, StreamRow[] Rows)[] files)
     {
-        string series = Directory.CreateDirectory(_folder.File(FolderLayout.NewSeries(0, 0))).FullName;
+        Write(Survivor, files);
+        NodeFiles node = new(_folder.File(Survivor));
+        node.Read(static () => { });
+        return new History([node]);
+    }
+
+    private void Write(string node, params (int Second, StreamRow[] Rows)[] files)
+    {
+        string series = Directory.CreateDirectory(Path.Combine(_folder.File(node), FolderLayout.NewSeries(0, 0))).FullName;
         foreach ((int number, (int second, StreamRow[] rows)) in files.Index())
         {
             long time = second * 1000L;
             LogHeader header = new() { Number = number, Time = time, Started = 0, Retention = 600_000, Peers = [], Streams = rows };
             File.WriteAllBytes(Path.Combine(series, FolderLayout.LogFile(number)), LogFile.Encode(header));
         }
-
-        NodeFiles node = new(_folder.Path);
-        node.Read(static () => { });
-        return new History([node]);
     }
 }
