@@ -30,6 +30,9 @@ public sealed class NodeReplacementSpec(ITestOutputHelper output) : IDisposable
 
         await _nodes.KillAsync(3);
         Start(6);
+
+        // It answers once its host has started, which on a busy machine takes longer than catch-up-timeout.
+        await AskAsync<object>(6, "phase");
         (await ToolAsync($"nodes replace --node {_nodes.AddressOf(1)} --id 3 --with 6 --address {_nodes.AddressOf(6)}")).MustBe(0);
 
         // If node 6 seemed away when the moves were planned, it gets its share a little later.
