@@ -102,8 +102,11 @@ internal sealed class Tellers(Cluster cluster, Func<long> nextNumber)
     /// <summary>Only the transaction protects these balances. One in six is rolled back, and a few outlast the limit for silence.</summary>
     private async Task TransactAsync(Bank bank, StreamModel model, CancellationToken token)
     {
+        // It reads the state at its beginning. Others may write meanwhile if it has no lock, as on full disks, but then it cannot commit.
+        int least = model.MinCount;
         await using IDbContextTransaction transaction = await bank.Database.BeginTransactionAsync(token);
-        await CountAsync(bank, model, token);
+        int count = await bank.Transfers.CountAsync(token);
+        model.Read(count, least);
         Bank.Transfer transfer = await DraftAsync(bank, token);
         await bank.SaveChangesAsync(token);
         await Task.Delay(TimeSpan.FromSeconds(cluster.Random.Next(40) == 0 ? 4 : cluster.UpTo(0.8)), token);
@@ -125,6 +128,7 @@ internal sealed class Tellers(Cluster cluster, Func<long> nextNumber)
         }
 
         await SendAsync(model, transfer.Number, () => transaction.CommitAsync(token));
+        ThrowUnless(transfer.Id == count + 1, "stale read", () => $"transfer {transfer.Id} has counted {count} before it");
         Acknowledge(model, transfer);
     }
 
