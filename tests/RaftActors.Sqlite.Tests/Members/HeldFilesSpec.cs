@@ -1,4 +1,3 @@
-using Akka.Event;
 using RaftActors.Tests.Shared;
 
 namespace RaftActors.Sqlite.Tests.Members;
@@ -93,7 +92,9 @@ public sealed class HeldFilesSpec
         }
 
         Assert.InRange(await scanned, 3, int.MaxValue);
-        Assert.True(cluster.HasLogged("is installed", LogLevel.InfoLevel));
+
+        // If the scanner holds the new store just when it is opened, the member restarts, and loads the snapshot then.
+        Assert.True(cluster.HasLogged("is installed") || cluster.HasLogged("fills its state store from the snapshot"));
     }
 
     [WindowsTheory]

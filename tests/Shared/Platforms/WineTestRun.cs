@@ -47,8 +47,10 @@ internal static class WineTestRun
             .LongRunning(TimeSpan.FromMinutes(20))
             .RunAsync();
 
-        string log = await File.ReadAllTextAsync(folder.File("run.log"));
-        Assert.True(run.Code == 0, $"The runner exited with {run.Code}:\n{log}");
+        // The report of a test run shows only the beginning of a message.
+        string[] log = await File.ReadAllLinesAsync(folder.File("run.log"));
+        IEnumerable<string> summary = log.Where(line => line.EndsWith("[FAIL]", StringComparison.Ordinal)).Concat(log.TakeLast(1));
+        Assert.True(run.Code == 0, string.Join('\n', [$"The runner exited with {run.Code}:", .. summary, "Its output:", .. log]));
         XElement[] results = [.. XDocument.Load(folder.File("run/results.xml")).Descendants("test")];
         Assert.Empty(results.Where(test => (string?)test.Attribute("result") != "Pass").Select(test => (string?)test.Attribute("name")));
         Assert.Empty(expected.Except(results.Select(test => $"{test.Attribute("type")!.Value}.{test.Attribute("method")!.Value}")));
