@@ -120,6 +120,31 @@ public sealed class PointInTimeSpec
     }
 
     [Fact]
+    public async Task Time_that_a_refusal_names_must_not_be_held_back_by_the_gap_of_a_deleted_tenant()
+    {
+        await using BackedUpBank bank = new() { IsOn = false };
+        await bank.StartAsync();
+        await bank.DepositAsync(50, "gone");
+        StreamId gone = (await bank.Hosts.OpenAsync(1, "gone")).Id;
+        await bank.Hosts.StopAllAsync();
+        bank.IsOn = true;
+        await bank.StartAsync();
+        await WaitAsync(30);
+        await bank.Hosts.Catalog(1).DeleteAsync("gone");
+        (long balance, _) = await bank.DepositAsync(30);
+        await WaitAsync(10);
+        string future = Text(bank.Now.AddHours(1));
+        await bank.KillAsync(losesDisks: true);
+        File.Delete(Assert.Single(bank.Files($"{gone}-*.backup.zst")));
+
+        (int Code, string Output) refusal = await bank.TryRestoreAsync("--until", future);
+
+        Expect(refusal, 5, "The nearest time that can be restored is");
+        await bank.RestoreAsync("--until", Regex.Match(refusal.Output, @"can be restored is (\S+Z)").Groups[1].Value);
+        Assert.Equal((balance, ""), (await bank.BalanceAsync(), await bank.TenantsAsync()));
+    }
+
+    [Fact]
     public async Task The_listing_must_show_the_wrong_command_and_one_stream_must_be_restored_up_to_the_entry_before_it()
     {
         await using BackedUpBank bank = await new BackedUpBank().StartAsync();

@@ -7,11 +7,13 @@ internal sealed class History
     private const long StartTime = 10_000;
 
     private readonly HashSet<string> _unusable = new(StringComparer.Ordinal);
+    private readonly long _firstTime;
 
     public History(NodeFiles[] nodes)
     {
         Nodes = [.. nodes.OrderBy(static node => node.Started).ThenBy(static node => node.Name, StringComparer.Ordinal)];
         (Started, End) = (Nodes[0].Started, nodes.Max(static node => node.LastTime));
+        _firstTime = nodes.Min(static node => node.FirstTime);
         Streams = Build();
     }
 
@@ -40,12 +42,12 @@ internal sealed class History
     public IEnumerable<string> MissingFiles => Nodes.SelectMany(node => node.MissingSince(Promised));
 
     /// <summary>
-    /// Lets it start at the end of the other, if that has the nodes which a forced recovery of this cluster has left behind. Nobody expires
-    /// their files, and they become a history of their own once the survivors have nothing left from before the recovery.
+    /// Lets it start at the end of the other, if that has the nodes which a forced recovery of this cluster has left behind. Without a
+    /// shared folder nobody expires their files, and they become a history of their own once the survivors have nothing left from before.
     /// </summary>
     public void StartAfterIfRecoveredFrom(History other)
     {
-        bool hasOutlived = Started <= other.End && other.End < Nodes.Min(static node => node.FirstTime);
+        bool hasOutlived = Started <= other.End && other.End < _firstTime;
         IEnumerable<bool> isRecovered =
             from own in Streams.Select(static stream => stream[^1])
             join theirs in other.Streams.Select(static stream => stream[^1]) on own.Id equals theirs.Id
@@ -86,9 +88,12 @@ internal sealed class History
     }
 
     /// <summary>The periods that the streams of a target can be restored to, with their ends.</summary>
-    public List<(long From, long Until)> Periods(RestoreTarget target)
+    public List<(long From, long Until)> Periods(RestoreTarget target) => Periods(target, NeededBy(target));
+
+    /// <summary>The same if only the gaps of these streams count.</summary>
+    public List<(long From, long Until)> Periods(RestoreTarget target, HashSet<Timeline> needed)
     {
-        (List<(long From, long Until)> periods, HashSet<Timeline> needed) = ([], NeededBy(target));
+        List<(long From, long Until)> periods = [];
         long from = Timelines.Where(target.Names).Min(static timeline => (long?)timeline.Begin) ?? long.MaxValue;
         long end = Timelines.Where(target.Names).Max(timeline => (long?)(timeline.IsRemoved ? timeline.LastListed : End)) ?? 0;
         foreach ((_, long after, long before) in Gaps().Where(gap => needed.Contains(gap.Stream)))
@@ -120,7 +125,7 @@ internal sealed class History
         long begin = tenants.Append(timeline).Min(static t => t.Begin);
 
         // A stream that the backups have found when they began is older than they can tell.
-        return begin <= Nodes.Min(static node => node.FirstTime) + StartTime ? 0 : begin;
+        return begin <= _firstTime + StartTime ? 0 : begin;
     }
 
     private Timeline[][] Build() =>

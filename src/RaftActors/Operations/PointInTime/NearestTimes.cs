@@ -4,7 +4,8 @@ namespace RaftActors.Internal.Operations.PointInTime;
 
 /// <summary>
 /// Finds the times before and after a refused <see cref="RestorePoint"/> that can be restored. It tries each, because the periods of a
-/// <see cref="History"/> do not know of a tenant that its catalog lists before the folder has anything of it.
+/// <see cref="History"/> do not know when a catalog lists a tenant. It may before the folder has anything of it, and may have deleted one
+/// that has a gap.
 /// </summary>
 internal sealed class NearestTimes(History history, RestoreTarget target, CancellationToken cancellation)
 {
@@ -31,11 +32,18 @@ internal sealed class NearestTimes(History history, RestoreTarget target, Cancel
 
     private async Task<long?> BeforeAsync(RestorePoint refused, List<(long From, long Until)> periods)
     {
-        foreach (long end in periods.Select(static p => p.Until).Where(end => end < refused.Moment).Reverse().Take(MaxTrials))
+        (long moment, RestorePoint? point) = (refused.Moment, refused);
+        for (int trial = 0; trial < MaxTrials; trial++)
         {
-            if (await TryAsync(end).ConfigureAwait(false) is { Gaps: [] })
+            if (periods.Concat(PossiblePeriods(point)).Where(p => p.Until < moment).Max(static p => (long?)p.Until) is not { } next)
             {
-                return end;
+                break;
+            }
+
+            (moment, point) = (next, await TryAsync(next).ConfigureAwait(false));
+            if (point is { Gaps: [] })
+            {
+                return moment;
             }
         }
 
@@ -49,8 +57,9 @@ internal sealed class NearestTimes(History history, RestoreTarget target, Cancel
         {
             // No time can be restored before the folder has something of each stream that was missing.
             long begin = point?.Gaps.Max(gap => history.Timelines.Where(t => t.Id == gap.Id).Min(static t => (long?)t.Begin)) ?? 0;
-            IEnumerable<long?> starts = periods.Where(p => p.Until >= begin).Select(p => (long?)Math.Max(p.From, begin));
-            if (starts.FirstOrDefault(start => start > moment) is not { } next)
+            IEnumerable<long?> starts =
+                periods.Concat(PossiblePeriods(point)).Where(p => p.Until >= begin).Select(p => (long?)Math.Max(p.From, begin));
+            if (starts.Where(start => start > moment).Min() is not { } next)
             {
                 break;
             }
@@ -63,6 +72,13 @@ internal sealed class NearestTimes(History history, RestoreTarget target, Cancel
         }
 
         return null;
+    }
+
+    /// <summary>The periods if, of all tenants, only those count that have a gap at this point. The others may be deleted.</summary>
+    private List<(long From, long Until)> PossiblePeriods(RestorePoint? point)
+    {
+        HashSet<StreamId> withGap = [.. point?.Gaps.Select(static gap => gap.Id) ?? []];
+        return history.Periods(target, [.. history.NeededBy(target).Where(t => t.Row.Catalog is null || withGap.Contains(t.Id))]);
     }
 
     /// <summary>Null if nothing can be restored to that time.</summary>
