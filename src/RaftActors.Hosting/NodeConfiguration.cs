@@ -42,7 +42,8 @@ internal static class NodeConfiguration
         }
         catch (InvalidOperationException e)
         {
-            throw new RaftConfigurationException((section as IConfigurationSection)?.Path ?? string.Empty, null, e.Message, e);
+            string why = UnknownKeys(section, options.GetType()).FirstOrDefault() ?? e.Message;
+            throw new RaftConfigurationException((section as IConfigurationSection)?.Path ?? string.Empty, null, why, e);
         }
     }
 
@@ -120,6 +121,20 @@ internal static class NodeConfiguration
                 + $"would announce {announced}, so no peer could reach this node. An actor system has one address: give both the same "
                 + "host and port, or set the public host name and port to this node's entry");
         }
+    }
+
+    /// <summary>A message for each. That of the binder speaks of its own options, and does not say which keys are allowed.</summary>
+    private static IEnumerable<string> UnknownKeys(IConfiguration section, Type options)
+    {
+        Dictionary<string, Type> known = options.GetProperties()
+            .ToDictionary(property => property.Name, property => property.PropertyType, StringComparer.OrdinalIgnoreCase);
+        string allowed = string.Join(", ", known.Keys.Order(StringComparer.Ordinal));
+        return section.GetChildren().SelectMany(child => known.GetValueOrDefault(child.Key) switch
+        {
+            null => [$"the key '{child.Key}' is unknown. The keys of {options.Name} are {allowed}"],
+            { IsClass: true } nested when nested.Assembly == options.Assembly => UnknownKeys(child, nested),
+            _ => [],
+        });
     }
 
     /// <summary>The section with the retention in the form that the binder reads. The application's configuration is not changed.</summary>

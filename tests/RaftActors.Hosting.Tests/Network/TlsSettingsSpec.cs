@@ -29,7 +29,8 @@ public sealed class TlsSettingsSpec
     [InlineData("Tls:Certificate", "node.pfx", "Tls:Authority")]
     [InlineData("Tls:Authority", "ca.pem", "Tls:Certificate")]
     [InlineData("Tls:Operators", "ops", "must be a list")]
-    [InlineData("Tls:Operator:0", "ops", "'Operator'")]
+    [InlineData("Tls:Operator:0", "ops", "the key 'Operator' is unknown. The keys of RaftTlsOptions are Applications, Authority, ")]
+    [InlineData("Ssl:Certificate", "node.pfx", "the key 'Ssl' is unknown. The keys of RaftNodeOptions are ")]
     public void Mistake_must_be_named(string key, string value, string expected) =>
         Assert.Contains(expected, Assert.Throws<RaftConfigurationException>(() => WithRaft(key, value)).Message, StringComparison.Ordinal);
 
