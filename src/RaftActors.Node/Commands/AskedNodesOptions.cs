@@ -7,7 +7,7 @@ namespace RaftActors.Node.Commands;
 /// <summary>The options that say which nodes to ask.</summary>
 internal sealed class AskedNodesOptions
 {
-    private readonly Option<string[]> _nodes = new("--nodes")
+    private readonly Option<string[]> _nodes = new("--nodes", "--node")
     {
         Description = "Where the nodes listen, host:port, comma-separated or repeated.",
         AllowMultipleArgumentsPerToken = true,

@@ -19,7 +19,6 @@ internal static class JournalTarget
         stream.DefaultValueFactory = _ => new RaftPersistenceOptions().Stream;
         command.Add(stream);
         AskedNodesOptions options = new(command, OptionRules.Timeout("Seconds that the stream may be unavailable.", 30));
-        command.Options.First(static option => option.Name == "--nodes").Aliases.Add("--node");
         command.SetAction((parsed, token) => options.AskAsync(parsed, nodes => RunAsync(parsed, nodes), token));
         return command;
 

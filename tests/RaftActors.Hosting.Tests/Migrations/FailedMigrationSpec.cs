@@ -25,7 +25,7 @@ public sealed class FailedMigrationSpec
 
         await cluster.DegradedAsync(error);
         Assert.True(cluster.Hosts.HasLogged(error));
-        string[] status = ["status", "--nodes", cluster.Hosts.Address(1), "--system", HostCluster.SystemName];
+        string[] status = ["status", "--node", cluster.Hosts.Address(1), "--system", HostCluster.SystemName];
         await Poll.UntilAsync(
             async () => (await cluster.Hosts.RunToolAsync(status)).Output,
             json => Regex.IsMatch(json, $"\"rollback_possible\":true,\"finalization_waits_for\":\"[^\"]*stream {bad} failed[^\"]*{error}"));
