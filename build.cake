@@ -177,7 +177,7 @@ Task("Simulate").Does(() =>
 });
 
 // Packages for users are built apart from everything else, and name their commit. The tests pack what they have compiled already.
-Task("Pack").Does(() => Dotnet($"pack {Solution} -c {configuration} -o artifacts/packages -v quiet -nologo"
+Task("Pack").Does(() => Dotnet($"pack {Solution} -c {configuration} -o artifacts/packages -v minimal -nologo"
     + (HasArgument("no-build") ? " --no-build" : " --artifacts-path artifacts/pack -p:ContinuousIntegrationBuild=true")
     + (Argument("suffix", "") is { Length: > 0 } suffix ? $" --version-suffix {suffix}" : "")));
 
