@@ -118,7 +118,7 @@ internal sealed class RestoreMoment
         foreach (StreamCut cut in inexact.Take(MaxNamed))
         {
             yield return cut.CompleteUntil == 0
-                ? $"  {cut.Timeline.Label}: not known, because its entries were saved after a restart"
+                ? $"  {cut.Timeline.Label}: not known, because its entries were saved after a restart or a change of leader"
                 : $"  {cut.Timeline.Label}: {Moments.Text(cut.CompleteUntil)} ({Seconds(point.Moment - cut.CompleteUntil)} s earlier)";
         }
 
