@@ -21,7 +21,10 @@ internal sealed class NearestTimes(History history, RestoreTarget target, Cancel
 
         List<(long From, long Until)> periods = history.Periods(target);
         long?[] times =
-            [await BeforeAsync(refused, periods).ConfigureAwait(false), await AfterAsync(refused, periods).ConfigureAwait(false)];
+        [
+            await SearchAsync(refused, (moment, point) => EndBefore(moment, point, periods)).ConfigureAwait(false),
+            await SearchAsync(refused, (moment, point) => StartAfter(moment, point, periods)).ConfigureAwait(false),
+        ];
         return times.OfType<long>().Select(Moments.Text).ToArray() switch
         {
             [var one] => $"The nearest time that can be restored is {one}.",
@@ -30,16 +33,12 @@ internal sealed class NearestTimes(History history, RestoreTarget target, Cancel
         };
     }
 
-    private async Task<long?> BeforeAsync(RestorePoint refused, List<(long From, long Until)> periods)
+    /// <summary>Tries times until one has no gap. The function chooses each from the previous time and its result.</summary>
+    private async Task<long?> SearchAsync(RestorePoint refused, Func<long, RestorePoint?, long?> chooseNext)
     {
         (long moment, RestorePoint? point) = (refused.Moment, refused);
-        for (int trial = 0; trial < MaxTrials; trial++)
+        for (int trial = 0; trial < MaxTrials && chooseNext(moment, point) is { } next; trial++)
         {
-            if (periods.Concat(PossiblePeriods(point)).Where(p => p.Until < moment).Max(static p => (long?)p.Until) is not { } next)
-            {
-                break;
-            }
-
             (moment, point) = (next, await TryAsync(next).ConfigureAwait(false));
             if (point is { Gaps: [] })
             {
@@ -50,28 +49,16 @@ internal sealed class NearestTimes(History history, RestoreTarget target, Cancel
         return null;
     }
 
-    private async Task<long?> AfterAsync(RestorePoint refused, List<(long From, long Until)> periods)
+    private long? EndBefore(long moment, RestorePoint? point, List<(long From, long Until)> periods) =>
+        periods.Concat(PossiblePeriods(point)).Where(p => p.Until < moment).Max(static p => (long?)p.Until);
+
+    private long? StartAfter(long moment, RestorePoint? point, List<(long From, long Until)> periods)
     {
-        (long moment, RestorePoint? point) = (refused.Moment, refused);
-        for (int trial = 0; trial < MaxTrials; trial++)
-        {
-            // No time can be restored before the folder has something of each stream that was missing.
-            long begin = point?.Gaps.Max(gap => history.Timelines.Where(t => t.Id == gap.Id).Min(static t => (long?)t.Begin)) ?? 0;
-            IEnumerable<long?> starts =
-                periods.Concat(PossiblePeriods(point)).Where(p => p.Until >= begin).Select(p => (long?)Math.Max(p.From, begin));
-            if (starts.Where(start => start > moment).Min() is not { } next)
-            {
-                break;
-            }
-
-            (moment, point) = (next, await TryAsync(next).ConfigureAwait(false));
-            if (point is { Gaps: [] })
-            {
-                return moment;
-            }
-        }
-
-        return null;
+        // No time can be restored before the folder has something of each stream that was missing.
+        long begin = point?.Gaps.Max(gap => history.Timelines.Where(t => t.Id == gap.Id).Min(static t => (long?)t.Begin)) ?? 0;
+        IEnumerable<long?> starts =
+            periods.Concat(PossiblePeriods(point)).Where(p => p.Until >= begin).Select(p => (long?)Math.Max(p.From, begin));
+        return starts.Where(start => start > moment).Min();
     }
 
     /// <summary>The periods if, of all tenants, only those count that have a gap at this point. The others may be deleted.</summary>
