@@ -14,8 +14,11 @@ namespace RaftActors.EntityFrameworkCore;
 /// <remarks>Its commands are internal. Derive from it only to override <see cref="SqliteStateMachine.MaxCommandSteps"/>.</remarks>
 public class RaftDatabase : SqliteStateMachine, IStateMachine<byte[], object?>
 {
+    /// <summary>Version 1 is that of release 0.6.0, and stays in effect until an upgrade from it is finalized.</summary>
+    internal const int CurrentVersion = 2;
+
     /// <summary>The version of its commands. The schema's version is in EF Core's history of migrations.</summary>
-    public sealed override int StateMachineVersion => 1;
+    public sealed override int StateMachineVersion => CurrentVersion;
 
     internal StoredQueue Queue { get; } = new();
 

@@ -36,6 +36,7 @@ internal sealed class ReplicatedTransaction : DbTransaction, IReaderSource
         (held.OnLost, view.IsUnderLock) = (view.Close, held.Refusal is null);
         _draft = view.TryBeginDraft() ?? throw Failures.LockLost(view.WhyClosed);
         _draft.Counters = connection.Counters;
+        _draft.FollowsSqlite = client.HasCurrentVersion;
         _savepoints = new(new StateConnection { Session = _draft });
     }
 
@@ -173,6 +174,7 @@ internal sealed class ReplicatedTransaction : DbTransaction, IReaderSource
         IReadOnlyList<DraftLog.Entry> entries = _draft.Log.Entries;
         return new([.. entries.Select(static e => new Step(e.Sql, [.. e.Names.Select(n => n ?? "")], e.Values) { Context = e.Context })])
         {
+            FollowsSqlite = _draft.FollowsSqlite,
             KeepsLock = _hold != _lock,
             ChangesSchema = entries.Any(static entry => entry.ChangesSchema),
         };

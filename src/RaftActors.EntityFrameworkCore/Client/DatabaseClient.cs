@@ -27,6 +27,9 @@ internal sealed class DatabaseClient(RaftStream stream, ActorSystem system)
     /// <summary>A read has shown that the stream is a database.</summary>
     public bool HasAnswered { get; private set; }
 
+    /// <summary>No member can run release 0.6.0 any more, so writes may use <see cref="RaftDatabase.CurrentVersion"/>.</summary>
+    public bool HasCurrentVersion => Link.Status.EffectiveVersion >= RaftDatabase.CurrentVersion;
+
     /// <summary>The member has stopped for good, so its queue no longer changes.</summary>
     public bool HasStopped => Link.Gate is { Ended: true } or { Finished.IsCancellationRequested: true };
 
@@ -74,6 +77,7 @@ internal sealed class DatabaseClient(RaftStream stream, ActorSystem system)
     /// <returns>An outcome that is not <see cref="Verdict.Blocked"/>.</returns>
     public async ValueTask<Outcome> WriteAsync(WriteRequest write, Call call)
     {
+        write = write with { FollowsSqlite = HasCurrentVersion };
         if (WriteLock.OfMigration(this) is { } held)
         {
             using FifoGate.Pass pass = await held.Inner.EnterAsync(call).ConfigureAwait(false);

@@ -27,6 +27,9 @@ internal sealed record WriteRequest(Step[] Steps) : Request
     /// <summary>Only for steps that have run in a transaction, because these have no limit on their work.</summary>
     public bool ChangesSchema { get; init; }
 
+    /// <inheritdoc cref="Session.FollowsSqlite"/>
+    public bool FollowsSqlite { get; init; }
+
     /// <inheritdoc cref="Session.Counters"/>
     public (long Changes, long LastRowid) Counters { get; init; }
 
@@ -40,6 +43,7 @@ internal sealed record WriteRequest(Step[] Steps) : Request
             KeepsLock = (flags & 1) != 0,
             HasWaited = (flags & 2) != 0,
             ChangesSchema = (flags & 4) != 0,
+            FollowsSqlite = (flags & 8) != 0,
             Counters = counters,
         };
     }
@@ -48,7 +52,7 @@ internal sealed record WriteRequest(Step[] Steps) : Request
     {
         Dictionary<string, int> texts = new(StringComparer.Ordinal);
         long[] numbers = new long[ContextNumbers];
-        to.Write(Bits(KeepsLock, HasWaited, ChangesSchema));
+        to.Write(Bits(KeepsLock, HasWaited, ChangesSchema, FollowsSqlite));
         to.Write7BitEncodedInt64(Ticket);
         to.Write(Counters);
         to.Write7BitEncodedInt(Steps.Length);
@@ -66,6 +70,7 @@ internal sealed record WriteRequest(Step[] Steps) : Request
             session.AllowSchemaChanges();
         }
 
+        session.FollowsSqlite = FollowsSqlite;
         session.Counters = Counters;
         List<StepResult> results = [];
         bool hasFailed = false;

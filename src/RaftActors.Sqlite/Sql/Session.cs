@@ -38,6 +38,12 @@ internal class Session : IDisposable
     /// <summary>The stream's typed format. Under format 1, a command must not succeed with SQL that release 0.4.0 refuses.</summary>
     public byte Format { get => _rules.Format; set => _rules.Format = value; }
 
+    /// <summary>
+    /// True if SQL has the meaning that it has on a plain file, also where release 0.6.0 gave it another. Each command begins with false,
+    /// because old entries must replay as they did.
+    /// </summary>
+    public bool FollowsSqlite { get; set; }
+
     /// <summary>Once it is set, all further SQL of the command or query throws it.</summary>
     public Exception? Interruption { get; protected set; }
 

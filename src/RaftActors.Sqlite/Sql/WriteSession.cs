@@ -50,6 +50,7 @@ internal class WriteSession(
         (Phase, Now, NowOfThread, _thread, _hasWritten) = (phase, now, now, Environment.CurrentManagedThreadId, false);
         (_indexError, _isFatalErrorUncaught, _hasChangedPlans, _isNeverUndone) = (null, false, false, false);
         (_start, _redoStart) = (digest.MarkCommand(), redo.Length);
+        FollowsSqlite = false;
         Functions.BeginCommand(id, now);
         _firstSeed = Functions.Seed;
         Meter.Reset();

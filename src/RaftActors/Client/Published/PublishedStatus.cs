@@ -47,6 +47,9 @@ internal sealed class PublishedStatus(StreamContext stream)
     /// <summary>A typed command has been applied in this process, also in a replay, without an exception or a rejection.</summary>
     public bool HasAppliedCommand { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
 
+    /// <summary>The state machine version of the applied entries. It is set before a read sees the state after its raise.</summary>
+    public int EffectiveVersion { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
+
     /// <summary>Its replay has yet to be checked since the stream was started, or has failed that check.</summary>
     public bool HoldsNode { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
 

@@ -93,6 +93,7 @@ internal sealed class MachineFeatures(
             throw new WrongKindOfStateException(isMachineOnDisk: true);
         }
 
+        context.Link.Status.EffectiveVersion = rules.Version;
         machine.Typed?.Finalized.Adopt(rules, State.Tables!);
         if (Deferral.End())
         {
