@@ -47,6 +47,9 @@ internal static unsafe class Sqlite3
     public static extern int sqlite3_close_v2(nint db);
 
     [DllImport(Library, CallingConvention = Cdecl)]
+    public static extern int sqlite3_libversion_number();
+
+    [DllImport(Library, CallingConvention = Cdecl)]
     public static extern int sqlite3_exec(nint db, byte* sql, nint callback, nint argument, nint error);
 
     [DllImport(Library, CallingConvention = Cdecl)]
