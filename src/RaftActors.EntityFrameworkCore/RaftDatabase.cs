@@ -41,7 +41,11 @@ public class RaftDatabase : SqliteStateMachine, IStateMachine<byte[], object?>
     internal override void Check(IStateStore store) => Queue.Load((SqliteStore)store);
 
     // An open transaction has read the state without this change.
-    internal override void OnOperatorChange() => Queue.Current = Queue.Current.Evict(Queue.Current.Head);
+    internal override void OnOperatorChange()
+    {
+        Queue.CountWrite();
+        Queue.Current = Queue.Current.Evict(Queue.Current.Head);
+    }
 
     private Outcome Apply(LockRequest request)
     {
@@ -65,7 +69,10 @@ public class RaftDatabase : SqliteStateMachine, IStateMachine<byte[], object?>
         }
 
         CallbackWatch.OnDecoded(write, write.ChangesSchema);
-        Outcome outcome = write.RunOn((WriteSession)((StateConnection)Connection).Session!);
+        Queue.CountWrite();
+        WriteSession session = (WriteSession)((StateConnection)Connection).Session!;
+        bool isForOtherSchema = write.Schema is { } schema && schema != session.Digest.SchemaHash;
+        Outcome outcome = isForOtherSchema ? new(Verdict.SchemaChanged) : write.RunOn(session);
         if (outcome.Verdict == Verdict.Failed)
         {
             // A rejection undoes the command. And members do not compare its text, which depends on their version of SQLite.

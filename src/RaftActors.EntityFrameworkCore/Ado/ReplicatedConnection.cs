@@ -126,7 +126,8 @@ internal sealed class ReplicatedConnection(string name, string owner, Func<Datab
 
         // Later reads must see it, even if its outcome is unknown.
         _view = null;
-        Outcome outcome = await client.WriteAsync(new(steps) { Counters = Counters }, call).ConfigureAwait(false);
+        WriteRequest write = new(steps) { Counters = Counters };
+        Outcome outcome = await new AutocommitWrite(this, client, write, call).RunAsync().ConfigureAwait(false);
         OnWritten(outcome);
         return outcome;
     }
@@ -187,38 +188,18 @@ internal sealed class ReplicatedConnection(string name, string owner, Func<Datab
         }
 
         (DatabaseClient client, call) = await ConnectAsync(call).ConfigureAwait(false);
-        try
+        if (!text.IsWrite)
         {
-            if (!text.IsWrite)
+            _view = _view is { IsOpen: true } ? _view : new(await client.OpenViewAsync(call).ConfigureAwait(false));
+            if (_view.TryRead(text.Sql, parameters, Counters, call.Token) is { } reader)
             {
-                _view = _view is { IsOpen: true } ? _view : new(await client.OpenViewAsync(call).ConfigureAwait(false));
-                if (_view.TryRead(text.Sql, parameters, Counters, call.Token) is { } reader)
-                {
-                    return reader;
-                }
+                return reader;
             }
-
-            DbParameter[] all = [.. parameters.Cast<DbParameter>()];
-            Step step = new(text.Sql, Array.ConvertAll(all, static p => p.ParameterName), Array.ConvertAll(all, SqlValues.ToStored));
-            return ReaderOf((await WriteAsync([step], call).ConfigureAwait(false)).Results[0]);
-        }
-        catch (SqliteException e) when (e.Message == StatementRules.OnlyInVersionRaise)
-        {
-            return await ChangeSchemaAsync(text, parameters, call).ConfigureAwait(false);
-        }
-    }
-
-    private async ValueTask<ReplicatedReader> ChangeSchemaAsync(SqlText text, StateParameters parameters, Call call)
-    {
-        using ReplicatedTransaction transaction = await BeginAsync(call).ConfigureAwait(false);
-        StepResult result = StepResult.Of(transaction.Execute(text, parameters, call.Token));
-        if (transaction.IgnoresForeignKeys)
-        {
-            throw Rejections.Refusal("Foreign keys can be turned off only within a transaction, and are checked when that commits.");
         }
 
-        await transaction.CommitAsync(call).ConfigureAwait(false);
-        return ReaderOf(result);
+        DbParameter[] all = [.. parameters.Cast<DbParameter>()];
+        Step step = new(text.Sql, Array.ConvertAll(all, static p => p.ParameterName), Array.ConvertAll(all, SqlValues.ToStored));
+        return ReaderOf((await WriteAsync([step], call).ConfigureAwait(false)).Results[0]);
     }
 
     private void CheckOpen()

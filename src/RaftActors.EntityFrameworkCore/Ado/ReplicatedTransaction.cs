@@ -37,6 +37,7 @@ internal sealed class ReplicatedTransaction : DbTransaction, IReaderSource
         _draft = view.TryBeginDraft() ?? throw Failures.LockLost(view.WhyClosed);
         _draft.Counters = connection.Counters;
         _draft.FollowsSqlite = client.HasCurrentVersion;
+        _draft.IsUnlimited = IsInMigration;
         _savepoints = new(new StateConnection { Session = _draft });
     }
 
@@ -44,9 +45,9 @@ internal sealed class ReplicatedTransaction : DbTransaction, IReaderSource
 
     public override bool SupportsSavepoints => true;
 
-    public bool IgnoresForeignKeys => _draft.IgnoresForeignKeys;
-
     protected override DbConnection? DbConnection => _hasEnded ? null : _connection;
+
+    private bool IsInMigration => _hold != _lock;
 
     public static async ValueTask<ReplicatedTransaction> BeginAsync(ReplicatedConnection connection, DatabaseClient client, Call call)
     {
@@ -83,6 +84,13 @@ internal sealed class ReplicatedTransaction : DbTransaction, IReaderSource
         return new ReplicatedReader(rows, this, token);
     });
 
+    /// <summary>Runs work on the draft itself. The token interrupts its SQL.</summary>
+    public T UseDraft<T>(Func<Draft, T> work, CancellationToken token) => Use(() =>
+    {
+        BeforeStep(token);
+        return work(_draft);
+    });
+
     public override void Save(string savepointName) => Use(() => ChangeSavepoint("SAVEPOINT", savepointName));
 
     public override void Release(string savepointName) => Use(() => ChangeSavepoint("RELEASE", savepointName));
@@ -100,14 +108,11 @@ internal sealed class ReplicatedTransaction : DbTransaction, IReaderSource
         call.Token.ThrowIfCancellationRequested();
         try
         {
-            WriteRequest write = Use(Writes);
-            EndReads();
+            WriteRequest write = Use(() => WriteRequest.CommitOf(_draft, _client.Link.Settings.MaxEntrySize));
             if (write.Steps.Length > 0)
             {
-                // Every member takes about as long as the draft has.
-                TimeSpan limit = call.Limit + (3 * Stopwatch.GetElapsedTime(_start));
-                Outcome outcome = await _lock.WriteAsync(write, call.Restart(limit) with { Token = default }).ConfigureAwait(false);
-                Array.ForEach(outcome.Results, static result => result.Checked());
+                Outcome outcome = new(Verdict.Done) { Counters = Use(() => _draft.Counters) };
+                await SendAsync(write, call, timeOfTrial: TimeSpan.Zero).ConfigureAwait(false);
                 _connection.OnWritten(outcome);
             }
 
@@ -118,6 +123,21 @@ internal sealed class ReplicatedTransaction : DbTransaction, IReaderSource
         {
             End();
         }
+    }
+
+    /// <summary>Ends the transaction's reads, and sends the commit of a draft of its state.</summary>
+    /// <param name="commit">The commit.</param>
+    /// <param name="call">The call that waits.</param>
+    /// <param name="timeOfTrial">How long that draft has run before the transaction began.</param>
+    public async ValueTask SendAsync(WriteRequest commit, Call call, TimeSpan timeOfTrial)
+    {
+        EndReads();
+
+        // Every member takes about as long as the draft has.
+        TimeSpan limit = call.Limit + (3 * (timeOfTrial + Stopwatch.GetElapsedTime(_start)));
+        Outcome outcome = await _lock.WriteAsync(commit with { KeepsLock = IsInMigration }, call.Restart(limit) with { Token = default })
+            .ConfigureAwait(false);
+        Array.ForEach(outcome.Results, static result => result.Checked());
     }
 
     // After a commit that has failed there is nothing to roll back. But applications try it in the handler of that failure.
@@ -162,22 +182,6 @@ internal sealed class ReplicatedTransaction : DbTransaction, IReaderSource
             : _savepoints.Rollback;
         change(name);
         return new ResultReader(StepResult.None);
-    }
-
-    private WriteRequest Writes()
-    {
-        if (_draft.FindOrphans() is { } table)
-        {
-            throw ResultCodes.ExceptionOf(ResultCodes.ForeignKey, $"FOREIGN KEY constraint failed: rows of {table} refer to missing rows");
-        }
-
-        IReadOnlyList<DraftLog.Entry> entries = _draft.Log.Entries;
-        return new([.. entries.Select(static e => new Step(e.Sql, [.. e.Names.Select(n => n ?? "")], e.Values) { Context = e.Context })])
-        {
-            FollowsSqlite = _draft.FollowsSqlite,
-            KeepsLock = _hold != _lock,
-            ChangesSchema = entries.Any(static entry => entry.ChangesSchema),
-        };
     }
 
     private T Use<T>(Func<T> work)

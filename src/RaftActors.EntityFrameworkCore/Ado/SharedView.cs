@@ -17,7 +17,6 @@ internal sealed class SharedView(ClientView view) : IReaderSource
     public bool IsOpen => _readers > 0 && view.IsUsable;
 
     /// <summary>Null if any statement of the text writes. None has run then.</summary>
-    /// <exception cref="SqliteException">With <see cref="StatementRules.OnlyInVersionRaise"/> if it changes the schema.</exception>
     public ReplicatedReader? TryRead(string sql, StateParameters parameters, (long, long) counters, CancellationToken token)
     {
         _readers++;
@@ -33,7 +32,7 @@ internal sealed class SharedView(ClientView view) : IReaderSource
                 return reader = new(new StateReader(view.Session, sql, parameters), this, token);
             }
         }
-        catch (SqliteException e) when (e.Message == StatementRules.OnlyInCommand)
+        catch (SqliteException e) when (e.Message is StatementRules.OnlyInCommand or StatementRules.OnlyInVersionRaise)
         {
             return null;
         }

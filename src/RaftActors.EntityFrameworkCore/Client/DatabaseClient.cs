@@ -24,6 +24,8 @@ internal sealed class DatabaseClient(RaftStream stream, ActorSystem system)
     /// <summary>Only one transaction of a node is in the replicated queue, so a node that dies delays the others once.</summary>
     public FifoGate Transactions { get; } = new();
 
+    public WriteClassifier Classifier { get; } = new();
+
     /// <summary>A read has shown that the stream is a database.</summary>
     public bool HasAnswered { get; private set; }
 
@@ -77,7 +79,6 @@ internal sealed class DatabaseClient(RaftStream stream, ActorSystem system)
     /// <returns>An outcome that is not <see cref="Verdict.Blocked"/>.</returns>
     public async ValueTask<Outcome> WriteAsync(WriteRequest write, Call call)
     {
-        write = write with { FollowsSqlite = HasCurrentVersion };
         if (WriteLock.OfMigration(this) is { } held)
         {
             using FifoGate.Pass pass = await held.Inner.EnterAsync(call).ConfigureAwait(false);

@@ -55,4 +55,7 @@ internal enum Verdict : byte
 
     /// <summary>A step has failed, and all are undone.</summary>
     Failed = 2,
+
+    /// <summary>Nothing has run, because the database no longer has the request's <see cref="WriteRequest.Schema"/>.</summary>
+    SchemaChanged = 3,
 }

@@ -13,7 +13,7 @@ internal abstract record Request
         {
             return Binary.Read<Request>(bytes, static from => from.ReadByte() switch
             {
-                WriteKind => WriteRequest.Read(from),
+                WriteKind => WriteFormat.Read(from),
                 var kind when Enum.IsDefined((LockAction)kind) =>
                     new LockRequest((LockAction)kind, new(from.ReadInt64(), from.Read7BitEncodedInt64())),
                 _ => throw new FormatException(),
@@ -36,7 +36,7 @@ internal abstract record Request
         else
         {
             to.Write(WriteKind);
-            ((WriteRequest)request).Write(to);
+            WriteFormat.Write(to, (WriteRequest)request);
         }
     });
 }

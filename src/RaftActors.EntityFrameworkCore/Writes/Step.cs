@@ -1,5 +1,7 @@
 using Microsoft.Data.Sqlite;
+using RaftActors.Internal.Members.FsmCaller.Stores;
 using RaftActors.Sqlite.Ado;
+using RaftActors.Sqlite.Native;
 using RaftActors.Sqlite.Sql;
 
 namespace RaftActors.EntityFrameworkCore.Writes;
@@ -19,6 +21,39 @@ internal sealed record Step(string Sql, string[] Names, object?[] Values)
     /// <summary>Whether it makes its request fail.</summary>
     public bool HasFailed(StepResult result) =>
         result.Error is not null || (ExpectsOneRow && (result.Changes != 1 || result.Sets is [{ Rows: [] }, ..]));
+
+    /// <param name="session">A member's session within a command, or a draft.</param>
+    /// <param name="earlier">The results of the steps before it.</param>
+    /// <param name="isKnownValid">Its node has prepared the text on the same schema.</param>
+    /// <exception cref="CommandAbortedException">This member's SQLite cannot prepare a text that is known to be valid.</exception>
+    public StepResult RunOn(WriteSession session, List<StepResult> earlier, bool isKnownValid = false)
+    {
+        try
+        {
+            if (Context is { } context)
+            {
+                session.Adopt(context);
+            }
+
+            return StepResult.Of(new StateReader(session, Sql, ParametersAfter(earlier)));
+        }
+        catch (SqliteException e) when (ResultCodes.IsOfStatement(e))
+        {
+            // The session marks the errors that the data has caused. Any other has come from preparing the text.
+            if (isKnownValid && Rejections.ReasonOf(e) is null)
+            {
+                throw new CommandAbortedException(
+                    $"A write is valid on its own node, but not with SQLite {SqliteLibrary.NameOf(SqliteLibrary.Version)} on this member: "
+                    + e.Message);
+            }
+
+            return new(0, []) { Error = (e.SqliteExtendedErrorCode, e.Message) };
+        }
+        catch (InvalidOperationException e) when (StateParameters.IsMissingValue(e))
+        {
+            return new(0, []) { Error = (ResultCodes.Ok, e.Message) };
+        }
+    }
 
     public StateParameters ParametersAfter(List<StepResult> earlier)
     {

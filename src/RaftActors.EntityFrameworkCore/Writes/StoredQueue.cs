@@ -14,6 +14,7 @@ internal sealed class StoredQueue : IWriteBuffer
     private volatile Publication _published = new(WriteQueue.Empty);
     private volatile SqliteStore? _store;
     private WriteQueue _stored = WriteQueue.Empty;
+    private long _writes;
 
     /// <summary>For the running command.</summary>
     public WriteQueue Current { get; set; } = WriteQueue.Empty;
@@ -24,6 +25,9 @@ internal sealed class StoredQueue : IWriteBuffer
     /// <inheritdoc cref="SqliteStore.Clients"/>
     public ClientViews? Views => _store?.Clients;
 
+    /// <summary>Rises whenever this member's data may change. It is local to this object, and thread-safe.</summary>
+    public long Writes => Interlocked.Read(ref _writes);
+
     public bool IsEmpty => ReferenceEquals(Current, _stored);
 
     private static ReadOnlySpan<byte> Key => [RecordKeys.WriteQueue];
@@ -32,8 +36,11 @@ internal sealed class StoredQueue : IWriteBuffer
     {
         Current = _stored = store.Get(Key) is { } bytes ? WriteQueue.Decode(bytes) : WriteQueue.Empty;
         _store = store;
+        CountWrite();
         EndCommand(keepChanges: true);
     }
+
+    public void CountWrite() => Interlocked.Increment(ref _writes);
 
     public void Write() => _store!.PutBuffered(Key, (_stored = Current).Encode());
 

@@ -1,7 +1,6 @@
-using Microsoft.Data.Sqlite;
-using RaftActors.Sqlite.Ado;
+using RaftActors.Sqlite.Clients;
+using RaftActors.Sqlite.Digests;
 using RaftActors.Sqlite.Native;
-using RaftActors.Sqlite.Operators;
 using RaftActors.Sqlite.Sql;
 
 namespace RaftActors.EntityFrameworkCore.Writes;
@@ -9,11 +8,8 @@ namespace RaftActors.EntityFrameworkCore.Writes;
 /// <summary>Steps that are applied together or not at all.</summary>
 internal sealed record WriteRequest(Step[] Steps) : Request
 {
-    // After the types of SqlAnswer's values.
-    private const byte GeneratedType = 5;
-
-    // Each number of a step's context is stored as its exclusive or with that of the previous step, which is mostly small.
-    private const int ContextNumbers = 5;
+    // More than a ticket and the envelope of a command add to the request's own bytes.
+    private const int EnvelopeBytes = 256;
 
     /// <summary>It is applied only if this is the head of the <see cref="WriteQueue"/>.</summary>
     public long Ticket { get; init; } = Turn.Shared;
@@ -33,36 +29,46 @@ internal sealed record WriteRequest(Step[] Steps) : Request
     /// <inheritdoc cref="Session.Counters"/>
     public (long Changes, long LastRowid) Counters { get; init; }
 
-    public static WriteRequest Read(BinaryReader from)
-    {
-        (List<string> texts, long[] numbers) = ([], new long[ContextNumbers]);
-        (byte flags, long ticket, (long, long) counters) = (from.ReadByte(), from.Read7BitEncodedInt64(), from.ReadCounters());
-        return new(from.ReadMany(_ => ReadStep(from, texts, numbers)))
-        {
-            Ticket = ticket,
-            KeepsLock = (flags & 1) != 0,
-            HasWaited = (flags & 2) != 0,
-            ChangesSchema = (flags & 4) != 0,
-            FollowsSqlite = (flags & 8) != 0,
-            Counters = counters,
-        };
-    }
+    /// <summary>
+    /// For a write that has not run on a draft: the hash of the schema for which its node has found it to be portable. It is applied only
+    /// on that schema.
+    /// </summary>
+    public ulong? Schema { get; init; }
 
-    public void Write(BinaryWriter to)
+    /// <summary>For a commit, unless release 0.6.0 has written it.</summary>
+    public DraftResult? Draft { get; init; }
+
+    /// <summary>It is a commit that would leave the database as it is.</summary>
+    public bool ChangesNothing => Steps is [] || Draft is { Rows: [] };
+
+    /// <summary>The request that repeats the writes of a draft. The caller holds its gate.</summary>
+    /// <param name="draft">The draft.</param>
+    /// <param name="maxBytes">The size of the largest entry. The changed rows are left out if they would exceed it.</param>
+    /// <exception cref="Microsoft.Data.Sqlite.SqliteException">Foreign keys were turned off, and a row violates one.</exception>
+    public static WriteRequest CommitOf(Draft draft, int maxBytes)
     {
-        Dictionary<string, int> texts = new(StringComparer.Ordinal);
-        long[] numbers = new long[ContextNumbers];
-        to.Write(Bits(KeepsLock, HasWaited, ChangesSchema, FollowsSqlite));
-        to.Write7BitEncodedInt64(Ticket);
-        to.Write(Counters);
-        to.Write7BitEncodedInt(Steps.Length);
-        foreach (Step step in Steps)
+        if (draft.FindOrphans() is { } table)
         {
-            WriteStep(to, step, texts, numbers);
+            throw ResultCodes.ExceptionOf(ResultCodes.ForeignKey, $"FOREIGN KEY constraint failed: rows of {table} refer to missing rows");
         }
+
+        if (draft.Log.Entries is [])
+        {
+            return new([]);
+        }
+
+        Step[]? rows = draft.CollectRows()?.Select(StepOf).ToArray();
+        WriteRequest commit = new([.. draft.Log.Entries.Select(StepOf)])
+        {
+            FollowsSqlite = draft.FollowsSqlite,
+            ChangesSchema = draft.Log.Entries.Any(static entry => entry.ChangesSchema),
+            Draft = new(SqliteLibrary.Version, draft.ComputeDigestChange()) { Rows = rows, IsSlow = draft.IsSlow },
+        };
+        bool fits = rows is null || commit.Encode().Length <= maxBytes - EnvelopeBytes;
+        return fits ? commit : commit with { Draft = commit.Draft with { Rows = null } };
     }
 
-    /// <summary>Within a command, which the caller undoes if the outcome is <see cref="Verdict.Failed"/>.</summary>
+    /// <summary>Within a command or a draft, which the caller undoes if the outcome is <see cref="Verdict.Failed"/>.</summary>
     public Outcome RunOn(WriteSession session)
     {
         if (ChangesSchema)
@@ -72,17 +78,23 @@ internal sealed record WriteRequest(Step[] Steps) : Request
 
         session.FollowsSqlite = FollowsSqlite;
         session.Counters = Counters;
+        if (Draft is not null)
+        {
+            Draft.Reproduce(Steps, session);
+            return new(Verdict.Done);
+        }
+
         List<StepResult> results = [];
         bool hasFailed = false;
 
         // It goes on after an unexpected number of rows, so that a client which tolerates those learns of all at once.
         for (int i = 0; i < Steps.Length && results is not [.., { Error: not null }]; i++)
         {
-            results.Add(Run(Steps[i], session, results));
+            results.Add(Steps[i].RunOn(session, results, isKnownValid: Schema is not null));
             hasFailed |= Steps[i].HasFailed(results[i]);
         }
 
-        // A transaction has its results already.
+        // A transaction of release 0.6.0 has its results already.
         return new(hasFailed ? Verdict.Failed : Verdict.Done)
         {
             Results = hasFailed || Steps is [{ Context: null }, ..] ? [.. results] : [],
@@ -90,117 +102,9 @@ internal sealed record WriteRequest(Step[] Steps) : Request
         };
     }
 
-    private static StepResult Run(Step step, WriteSession session, List<StepResult> earlier)
-    {
-        try
-        {
-            if (step.Context is { } context)
-            {
-                session.Adopt(context);
-            }
+    private static Step StepOf(DraftLog.Entry entry) =>
+        new(entry.Sql, Array.ConvertAll(entry.Names, static name => name ?? ""), entry.Values) { Context = entry.Context };
 
-            return StepResult.Of(new StateReader(session, step.Sql, step.ParametersAfter(earlier)));
-        }
-        catch (SqliteException e) when (ResultCodes.IsOfStatement(e))
-        {
-            return new(0, []) { Error = (e.SqliteExtendedErrorCode, e.Message) };
-        }
-        catch (InvalidOperationException e) when (StateParameters.IsMissingValue(e))
-        {
-            return new(0, []) { Error = (ResultCodes.Ok, e.Message) };
-        }
-    }
-
-    private static byte Bits(params ReadOnlySpan<bool> flags)
-    {
-        int bits = 0;
-        for (int i = 0; i < flags.Length; i++)
-        {
-            bits |= flags[i] ? 1 << i : 0;
-        }
-
-        return (byte)bits;
-    }
-
-    private static Step ReadStep(BinaryReader from, List<string> texts, long[] numbers)
-    {
-        byte flags = from.ReadByte();
-        (string sql, string[] names) = (ReadText(from, texts), from.ReadMany(from => ReadText(from, texts)));
-        object?[] values = Array.ConvertAll(names, _ => ReadValue(from));
-        for (int i = 0; i < ContextNumbers && (flags & 2) != 0; i++)
-        {
-            numbers[i] ^= from.Read7BitEncodedInt64();
-        }
-
-        return new(sql, names, values)
-        {
-            ExpectsOneRow = (flags & 1) != 0,
-            Context = (flags & 2) == 0 ? null : new StatementContext(
-                new DateTimeOffset(numbers[0], TimeSpan.Zero),
-                ((ulong)numbers[1], numbers[2], numbers[3], numbers[4]),
-                IgnoresForeignKeys: (flags & 4) != 0,
-                IsLegacyAlter: (flags & 8) != 0,
-                ChangesPlans: false),
-        };
-    }
-
-    private static object? ReadValue(BinaryReader from) => from.ReadByte() is var type && type == GeneratedType
-        ? new Step.Generated(from.Read7BitEncodedInt(), from.Read7BitEncodedInt())
-        : SqlAnswer.ReadValue(from, type);
-
-    private static void WriteStep(BinaryWriter to, Step step, Dictionary<string, int> texts, long[] numbers)
-    {
-        StatementContext context = step.Context.GetValueOrDefault();
-        to.Write(Bits(step.ExpectsOneRow, step.Context.HasValue, context.IgnoresForeignKeys, context.IsLegacyAlter));
-        WriteText(to, step.Sql, texts);
-        to.Write7BitEncodedInt(step.Names.Length);
-        foreach (string name in step.Names)
-        {
-            WriteText(to, name, texts);
-        }
-
-        foreach (object? value in step.Values)
-        {
-            if (value is Step.Generated source)
-            {
-                to.Write(GeneratedType);
-                to.Write7BitEncodedInt(source.Step);
-                to.Write7BitEncodedInt(source.Column);
-            }
-            else
-            {
-                SqlAnswer.WriteValue(to, value);
-            }
-        }
-
-        (ulong seed, long changes, long totalChanges, long lastRowid) = context.Functions;
-        ReadOnlySpan<long> next = [context.Now.UtcTicks, (long)seed, changes, totalChanges, lastRowid];
-        for (int i = 0; i < ContextNumbers && step.Context.HasValue; i++)
-        {
-            to.Write7BitEncodedInt64(numbers[i] ^ next[i]);
-            numbers[i] = next[i];
-        }
-    }
-
-    // A text is its number in the order of first use, and follows that number only then.
-    private static string ReadText(BinaryReader from, List<string> texts)
-    {
-        int number = from.Read7BitEncodedInt();
-        if (number == texts.Count)
-        {
-            texts.Add(from.ReadString());
-        }
-
-        return texts[number];
-    }
-
-    private static void WriteText(BinaryWriter to, string text, Dictionary<string, int> texts)
-    {
-        bool isNew = texts.TryAdd(text, texts.Count);
-        to.Write7BitEncodedInt(texts[text]);
-        if (isNew)
-        {
-            to.Write(text);
-        }
-    }
+    private static Step StepOf(RowChange row) =>
+        new(row.Sql, Array.ConvertAll(row.Values, static _ => ""), row.Values) { ExpectsOneRow = true };
 }

@@ -1,7 +1,11 @@
+using System.Diagnostics;
 using System.Diagnostics.CodeAnalysis;
 using Microsoft.Data.Sqlite;
 using RaftActors.Internal.Members.FsmCaller.Stores;
+using RaftActors.Sqlite.Ado;
+using RaftActors.Sqlite.Digests;
 using RaftActors.Sqlite.Native;
+using RaftActors.Sqlite.Plans;
 using RaftActors.Sqlite.Sql;
 
 namespace RaftActors.Sqlite.Clients;
@@ -12,6 +16,9 @@ internal sealed class ClientView : IRunningQuery
 {
     // A million steps. Shorter SQL runs to its end, and so costs neither the other readers their view nor a transaction its draft.
     private const int ChecksBeforeInterrupt = 1000;
+
+    // The same for SQL that spends its time in a function, and takes few steps.
+    private static readonly TimeSpan TimeBeforeInterrupt = TimeSpan.FromSeconds(3);
 
     private readonly ClientViews _pool;
     private readonly CancellationTokenSource _closing = new();
@@ -24,6 +31,8 @@ internal sealed class ClientView : IRunningQuery
     private volatile string? _whyClosed;
     private Draft? _draft;
     private int _checks;
+    private long _firstCheckAt;
+    private ulong? _schemaHash;
 
     public ClientView(ClientViews pool, Database db, FailureLatch ofStore, CancellationToken closing)
     {
@@ -86,6 +95,37 @@ internal sealed class ClientView : IRunningQuery
         }
     }
 
+    /// <summary>
+    /// Classifies a text with these values, without running it. The kind holds for the schema with the returned <see cref="Schema.Hash"/>.
+    /// </summary>
+    /// <exception cref="SqliteException">A statement cannot be prepared on this view.</exception>
+    /// <exception cref="InvalidOperationException">The view is closed, or a parameter has no value.</exception>
+    public (WriteKind Kind, ulong Schema) Classify(string sql, StateParameters parameters)
+    {
+        lock (Session.Gate)
+        {
+            Session.CheckAccess();
+            _schemaHash ??= new Schema(Session.Database, withStatistics: false).Hash;
+            Script script = new(sql);
+            try
+            {
+                WriteKind highest = WriteKind.Portable;
+                for (int i = 0; highest != WriteKind.UnknownCost && Session.Prepare(script, i) is { } statement; i++)
+                {
+                    parameters.Bind(Session, statement);
+                    WriteKind kind = WritePlan.KindOf(Session.Database, statement);
+                    highest = kind > highest ? kind : highest;
+                }
+
+                return (highest, _schemaHash.Value);
+            }
+            finally
+            {
+                StatementCache.Return(script);
+            }
+        }
+    }
+
     /// <summary>Closes its readers, and gives it back to the pool.</summary>
     public void Return()
     {
@@ -119,7 +159,20 @@ internal sealed class ClientView : IRunningQuery
         _withStore.Dispose();
     }
 
-    bool IRunningQuery.MustStop(bool seemsEndless) => Cancellation.IsCancellationRequested && ++_checks > ChecksBeforeInterrupt;
+    bool IRunningQuery.MustStop(bool seemsEndless)
+    {
+        if (!Cancellation.IsCancellationRequested)
+        {
+            return false;
+        }
+
+        if (++_checks == 1)
+        {
+            _firstCheckAt = Stopwatch.GetTimestamp();
+        }
+
+        return _checks > ChecksBeforeInterrupt || Stopwatch.GetElapsedTime(_firstCheckAt) > TimeBeforeInterrupt;
+    }
 
     IStoreView? IRunningQuery.TryBeginMove() => null;
 
@@ -137,6 +190,7 @@ internal sealed class ClientView : IRunningQuery
             Session.Cache.Clear();
             db.Query("SELECT 1 FROM sqlite_schema LIMIT 0");
             _knownSchema = schema;
+            _schemaHash = null;
         }
     }
 

@@ -138,10 +138,16 @@ internal sealed class ClientViews(
 
     private ClientView Connect()
     {
-        Database db = new(file, Database.ReadOnly, ClockVfs.Over(options.Vfs));
+        // SQLite leaves CHECK constraints out of the schema of a read-only connection, and classifying a write needs them.
+        Database db = new(file, Database.ReadWrite, ClockVfs.Over(options.Vfs));
         try
         {
-            db.Execute(FormattableString.Invariant($"PRAGMA temp_store = {tempStore}"));
+            db.Execute(FormattableString.Invariant($"PRAGMA query_only = ON; PRAGMA temp_store = {tempStore}"));
+            db.Regexp.Timeout = RegexpFunction.ClientTimeout;
+
+            // A write that is classified here must be prepared as the store will prepare it.
+            db.EnforceForeignKeys(true);
+            db.BeDefensive();
             return new ClientView(this, db, failure, closing);
         }
         catch

@@ -14,8 +14,13 @@ internal sealed class DraftLog : IRedoLog
     /// <summary>No encoding of the entries is smaller.</summary>
     public long LeastBytes => _entries is [.., var last] ? last.LeastBytes : 0;
 
+    /// <summary>A statement has changed the schema or its statistics, even if that was rolled back.</summary>
+    public bool HasChangedPlans { get; private set; }
+
     public void Add(Statement statement, in StatementContext context)
     {
+        HasChangedPlans |= statement.ChangesPlans;
+
         // The application may reuse its arrays.
         object?[] values = Array.ConvertAll(statement.Values, static value => value is byte[] blob ? blob.Clone() : value);
         long bytes = sizeof(ulong) + values.Sum(static value => 1L + (value is string text ? text.Length : (value as byte[])?.Length ?? 0));

@@ -45,6 +45,15 @@ internal sealed unsafe class ContentDigest
     /// <summary>While it is set, it gets the numbers of inserted, updated and deleted rows of each table.</summary>
     public SortedDictionary<string, long[]>? Tally { get; set; }
 
+    /// <summary>If it is set, it gets each changed row, and follows the rollbacks.</summary>
+    public ChangedRows? Rows { get; init; }
+
+    /// <inheritdoc cref="Schema.Hash"/>
+    public ulong SchemaHash => _schema.Hash;
+
+    /// <summary>Whether a table with AUTOINCREMENT has ever existed.</summary>
+    public bool HasSequences => _schema.Physical.Contains("sqlite_sequence");
+
     public bool HasStatistics => _schema.Physical.Contains(Schema.Statistics);
 
     public ulong Value
@@ -85,7 +94,7 @@ internal sealed unsafe class ContentDigest
     public Mark MarkStatement()
     {
         HasLargestRowid = false;
-        return new Mark(_schema, _statementStart = _undo.Count);
+        return new Mark(_schema, _statementStart = _undo.Count, Rows?.Count ?? 0);
     }
 
     public void RollBack(Mark mark)
@@ -96,6 +105,7 @@ internal sealed unsafe class ContentDigest
         }
 
         _undo.RemoveRange(mark.Changes, _undo.Count - mark.Changes);
+        Rows?.Truncate(mark.Rows);
         (_schema, _statementStart) = (mark.Schema, mark.Changes);
     }
 
@@ -127,14 +137,18 @@ internal sealed unsafe class ContentDigest
         }
     }
 
+    /// <summary>The exact <see cref="Value"/> in the middle of a command.</summary>
+    public ulong ComputeValue()
+    {
+        ThrowIfRowIsMissed();
+        ComputeStale();
+        return Value;
+    }
+
     /// <summary>Writes the sums into the open batch.</summary>
     public void Store()
     {
-        if (_hasMissedRow)
-        {
-            throw ResultCodes.ExceptionOf(ResultCodes.NoMemory, "out of memory, or a changed row could not be read");
-        }
-
+        ThrowIfRowIsMissed();
         IsPaused = true;
         if (_hasNewSchema)
         {
@@ -162,7 +176,10 @@ internal sealed unsafe class ContentDigest
         ContentDigest digest = Database.Target<ContentDigest>(state);
         try
         {
-            digest.Apply(operation, MemoryMarshal.CreateReadOnlySpanFromNullTerminated(table), newRowid);
+            ulong seed = TableSum.SeedOf(MemoryMarshal.CreateReadOnlySpanFromNullTerminated(table));
+            TableSum? sum = digest.IsPaused ? null : digest._schema.Tables.GetValueOrDefault(seed);
+            digest.Apply(operation, sum, newRowid);
+            digest.Rows?.Add(sum, operation == Insert ? null : oldRowid, operation == Delete ? null : newRowid);
         }
         catch (OutOfMemoryException)
         {
@@ -170,9 +187,9 @@ internal sealed unsafe class ContentDigest
         }
     }
 
-    private void Apply(int operation, ReadOnlySpan<byte> name, long newRowid)
+    private void Apply(int operation, TableSum? table, long newRowid)
     {
-        if (IsPaused || !_schema.Tables.TryGetValue(TableSum.SeedOf(name), out TableSum? table) || table.Name == Schema.Statistics)
+        if (table is null || table.Name == Schema.Statistics)
         {
             return;
         }
@@ -198,6 +215,14 @@ internal sealed unsafe class ContentDigest
         table.Sum += after - before ?? 0;
     }
 
+    private void ThrowIfRowIsMissed()
+    {
+        if (_hasMissedRow)
+        {
+            throw ResultCodes.ExceptionOf(ResultCodes.NoMemory, "out of memory, or a changed row could not be read");
+        }
+    }
+
     private bool IsNoted(TableSum table)
     {
         for (int i = _statementStart; i < _undo.Count; i++)
@@ -212,5 +237,5 @@ internal sealed unsafe class ContentDigest
     }
 
     /// <summary>A point to roll back to.</summary>
-    public readonly record struct Mark(Schema Schema, int Changes);
+    public readonly record struct Mark(Schema Schema, int Changes, int Rows);
 }

@@ -30,7 +30,7 @@ internal sealed class Schema
             if (type is "table" ? !name.StartsWith("sqlite_", StringComparison.Ordinal) || (withStatistics && name == Statistics)
                 : type is "shadow" && name.EndsWith("_content", StringComparison.Ordinal))
             {
-                TableSum table = new(db, name);
+                TableSum table = new(db, name) { HasRowid = row[4] is 0L, IsShadow = type is "shadow" };
                 Tables.Add(table.Seed, table);
             }
         }

@@ -10,26 +10,47 @@ internal sealed class TableSum
     /// <summary>The runtime's records have blobs as keys. Under a text as key, the table holds the sum of the table of that name.</summary>
     public const string Records = "_raft";
 
+    /// <summary>Of the three names of a rowid, the one that a column is least likely to hide.</summary>
+    public const string Rowid = "_rowid_";
+
     // SQLite's one constant NULL, which it returns wherever a value does not exist.
     private static readonly nint Absent = sqlite3_column_value(0, 0);
 
     private readonly (int Index, string Name, string? Default)[] _columns;
+    private readonly bool _hidesRowid;
 
     public TableSum(Database db, string name)
     {
         Name = name;
         Seed = SeedOf(Encoding.UTF8.GetBytes(name));
+        List<object[]> all = db.Query($"PRAGMA table_xinfo({Database.Quote(name)})");
         _columns =
         [
-            .. from column in db.Query($"PRAGMA table_xinfo({Database.Quote(name)})")
+            .. from column in all
                where column[6] is 0L
                select ((int)(long)column[0], (string)column[1], column[4] as string),
         ];
+        _hidesRowid = all.Exists(static column => Rowid.Equals((string)column[1], StringComparison.OrdinalIgnoreCase));
+        Key = Array.FindAll(_columns, column => all[column.Index][5] is not 0L) is [_, ..] primaryKey ? primaryKey : _columns;
     }
 
     public string Name { get; }
 
     public ulong Seed { get; }
+
+    /// <summary>The columns that are not generated.</summary>
+    public IReadOnlyList<(int Index, string Name, string? Default)> Columns => _columns;
+
+    /// <summary>The columns of the primary key, or all if there is none.</summary>
+    public IReadOnlyList<(int Index, string Name, string? Default)> Key { get; }
+
+    public bool HasRowid { get; init; }
+
+    /// <summary>It holds the content of a virtual table, and only that may write to it.</summary>
+    public bool IsShadow { get; init; }
+
+    /// <summary>Whether a <see cref="RowChange"/> can repeat the change that the hook has just seen.</summary>
+    public bool AcceptsRowChanges => !IsShadow && !_hidesRowid && !IsStale;
 
     public ulong Sum { get; set; }
 

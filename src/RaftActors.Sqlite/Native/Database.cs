@@ -29,6 +29,7 @@ internal sealed unsafe class Database : IDisposable
     private const int FrameHeaderBytes = 24;
     private const int WalIndexBlockBytes = 32768;
     private const int ForeignKeysOption = 1002;
+    private const int TriggersOption = 1003;
     private const int NoCheckpointOnCloseOption = 1006;
     private const int DefensiveOption = 1010;
 
@@ -62,6 +63,7 @@ internal sealed unsafe class Database : IDisposable
         try
         {
             EfFunctions.AddTo(this);
+            Regexp = new RegexpFunction(this);
         }
         catch
         {
@@ -72,6 +74,8 @@ internal sealed unsafe class Database : IDisposable
 
     /// <summary>0 once it is closed.</summary>
     public nint Handle { get; private set; }
+
+    public RegexpFunction Regexp { get; }
 
     public bool IsInTransaction => sqlite3_get_autocommit(Handle) == 0;
 
@@ -85,18 +89,17 @@ internal sealed unsafe class Database : IDisposable
     public static T Target<T>(nint state) => (T)GCHandle.FromIntPtr(state).Target!;
 
     /// <summary>A column of the current row: a long, a double, a string, bytes or <see cref="DBNull"/>.</summary>
-    public static object ValueOf(nint statement, int column)
+    public static object ValueOf(nint statement, int column) => ObjectOf(sqlite3_column_value(statement, column));
+
+    /// <summary>A copy of one of SQLite's values, with the types of <see cref="ValueOf"/>.</summary>
+    public static object ObjectOf(nint value) => sqlite3_value_type(value) switch
     {
-        nint value = sqlite3_column_value(statement, column);
-        return sqlite3_value_type(value) switch
-        {
-            Integer => sqlite3_value_int64(value),
-            Float => sqlite3_value_double(value),
-            Text => Encoding.UTF8.GetString(BytesOf(value)),
-            Blob => BytesOf(value).ToArray(),
-            _ => DBNull.Value,
-        };
-    }
+        Integer => sqlite3_value_int64(value),
+        Float => sqlite3_value_double(value),
+        Text => Encoding.UTF8.GetString(BytesOf(value)),
+        Blob => BytesOf(value).ToArray(),
+        _ => DBNull.Value,
+    };
 
     public static object[] RowOf(nint statement)
     {
@@ -121,6 +124,8 @@ internal sealed unsafe class Database : IDisposable
 
     /// <summary>Unlike the pragma, this works within a transaction.</summary>
     public void EnforceForeignKeys(bool isOn) => Check(Configure(Handle, ForeignKeysOption, isOn ? 1 : 0));
+
+    public void EnableTriggers(bool isOn) => Check(Configure(Handle, TriggersOption, isOn ? 1 : 0));
 
     /// <summary>Refuses SQL that could corrupt the file, such as writes to the tables behind a full-text index.</summary>
     public void BeDefensive() => Check(Configure(Handle, DefensiveOption, 1));

@@ -1,8 +1,6 @@
 using System.Globalization;
 using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
-using System.Text;
-using System.Text.RegularExpressions;
 using static RaftActors.Sqlite.Native.Sqlite3;
 
 namespace RaftActors.Sqlite.Native;
@@ -11,14 +9,14 @@ namespace RaftActors.Sqlite.Native;
 /// The functions and the collation that EF Core's SQL expects of a connection, without the culture that its own depend on. Every
 /// connection has them, because an index, a check or a generated column may use them. Their results must never change.
 /// </summary>
-internal sealed unsafe class EfFunctions
+internal static unsafe class EfFunctions
 {
+    /// <summary>The flags of each function.</summary>
+    public const int Flags = Utf8Text | DeterministicAndInnocuous;
+
     private const int Utf8Text = 1;
     private const int DeterministicAndInnocuous = 0x800 | 0x200000;
-    private const int MaxPatterns = 16;
     private const NumberStyles Number = NumberStyles.Number | NumberStyles.AllowExponent;
-
-    private readonly Dictionary<string, Regex> _patterns = new(StringComparer.Ordinal);
 
     private enum Kind
     {
@@ -36,23 +34,20 @@ internal sealed unsafe class EfFunctions
 
     public static void AddTo(Database db)
     {
-        delegate* unmanaged[Cdecl]<nint, int, nint*, void> compute = &Compute, step = &Step, match = &Match;
+        delegate* unmanaged[Cdecl]<nint, int, nint*, void> compute = &Compute, step = &Step;
         delegate* unmanaged[Cdecl]<nint, void> final = &Final;
         foreach (Kind kind in Enum.GetValues<Kind>())
         {
             fixed (byte* name = Utf8($"ef_{kind}".ToLowerInvariant()))
             {
-                const int flags = Utf8Text | DeterministicAndInnocuous;
                 db.Check(kind < Kind.Sum
-                    ? sqlite3_create_function(db.Handle, name, kind == Kind.Negate ? 1 : 2, flags, (nint)kind, compute, 0, 0)
-                    : sqlite3_create_function(db.Handle, name, 1, flags, (nint)kind, null, (nint)step, (nint)final));
+                    ? sqlite3_create_function(db.Handle, name, kind == Kind.Negate ? 1 : 2, Flags, (nint)kind, compute, 0, 0)
+                    : sqlite3_create_function(db.Handle, name, 1, Flags, (nint)kind, null, (nint)step, (nint)final));
             }
         }
 
-        fixed (byte* regexp = "regexp\0"u8, collation = "EF_DECIMAL\0"u8)
+        fixed (byte* collation = "EF_DECIMAL\0"u8)
         {
-            nint state = db.StateFor(new EfFunctions());
-            db.Check(sqlite3_create_function(db.Handle, regexp, 2, Utf8Text | DeterministicAndInnocuous, state, match, 0, 0));
             db.Check(sqlite3_create_collation(
                 db.Handle, collation, Utf8Text, 0, (delegate* unmanaged[Cdecl]<nint, int, byte*, int, byte*, int>)&Collate));
         }
@@ -126,24 +121,6 @@ internal sealed unsafe class EfFunctions
         return isLeft && isRight ? decimal.Compare(x, y) : isLeft ? -1 : isRight ? 1 : left.SequenceCompareTo(right);
     }
 
-    [UnmanagedCallersOnly(CallConvs = [typeof(CallConvCdecl)])]
-    private static void Match(nint context, int count, nint* arguments)
-    {
-        try
-        {
-            if (TextOf(arguments[0]) is { } pattern && TextOf(arguments[1]) is { } input)
-            {
-                Regex regex = Database.Target<EfFunctions>(sqlite3_user_data(context)).RegexOf(pattern);
-                sqlite3_result_int64(context, regex.IsMatch(input) ? 1 : 0);
-            }
-        }
-        catch (Exception e)
-        {
-            // Nothing may unwind through SQLite.
-            Fail(context, e);
-        }
-    }
-
     private static decimal Combine(Kind kind, decimal left, decimal right) => kind switch
     {
         Kind.Multiply => left * right,
@@ -163,9 +140,6 @@ internal sealed unsafe class EfFunctions
         _ => null,
     };
 
-    private static string? TextOf(nint value) =>
-        sqlite3_value_type(value) is Integer or Float or Text or Blob ? Encoding.UTF8.GetString(BytesOf(value)) : null;
-
     private static void Return(nint context, decimal result)
     {
         byte* text = stackalloc byte[32];
@@ -180,7 +154,6 @@ internal sealed unsafe class EfFunctions
         {
             FormatException => "a value is not a decimal"u8,
             OverflowException => "decimal overflow"u8,
-            ArgumentException => "invalid regular expression"u8,
             _ => default,
         };
         if (why.IsEmpty)
@@ -193,34 +166,6 @@ internal sealed unsafe class EfFunctions
         {
             sqlite3_result_error(context, text, why.Length);
         }
-    }
-
-    // A timeout would end a command on some members only. So a client's pattern is matched in linear time, wherever that is possible.
-    private static Regex Compile(string pattern)
-    {
-        try
-        {
-            return new Regex(pattern, RegexOptions.CultureInvariant | RegexOptions.NonBacktracking, Regex.InfiniteMatchTimeout);
-        }
-        catch (NotSupportedException)
-        {
-            return new Regex(pattern, RegexOptions.CultureInvariant, Regex.InfiniteMatchTimeout);
-        }
-    }
-
-    private Regex RegexOf(string pattern)
-    {
-        if (!_patterns.TryGetValue(pattern, out Regex? regex))
-        {
-            if (_patterns.Count == MaxPatterns)
-            {
-                _patterns.Clear();
-            }
-
-            _patterns[pattern] = regex = Compile(pattern);
-        }
-
-        return regex;
     }
 
     /// <summary>SQLite allocates it, filled with zeros.</summary>

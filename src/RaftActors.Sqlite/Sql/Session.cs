@@ -21,6 +21,8 @@ internal class Session : IDisposable
         _rules = new StatementRules(db, IsAnalyzed);
         Functions = new CommandFunctions(db);
         Meter = new WorkMeter(db, () => ProducedBytes, () => MustStop() || IsMoving);
+        db.Regexp.MustStop = MustStopMatching;
+        db.Regexp.OnTimeout = OnTimeout;
     }
 
     /// <summary>The replicated time of the command that this thread is applying; null if there is none.</summary>
@@ -139,6 +141,14 @@ internal class Session : IDisposable
     /// <summary>A statement of a script, if it may run now; null after the last.</summary>
     public Statement? StatementOf(Script script, int index)
     {
+        Statement? statement = Prepare(script, index);
+        statement?.Admit(PhaseOf(statement));
+        return statement;
+    }
+
+    /// <summary>A statement of a script, to be inspected but not run; null after the last.</summary>
+    public Statement? Prepare(Script script, int index)
+    {
         while (index >= script.Statements.Count)
         {
             if (!TryPrepareNext(script))
@@ -147,9 +157,7 @@ internal class Session : IDisposable
             }
         }
 
-        Statement statement = script.Statements[index];
-        statement.Admit(PhaseOf(statement));
-        return statement;
+        return script.Statements[index];
     }
 
     /// <summary>The phase whose rules a statement has to follow.</summary>
@@ -212,6 +220,11 @@ internal class Session : IDisposable
     /// <summary>Whether ANALYZE gathers statistics of this table.</summary>
     protected virtual bool IsAnalyzed(string table) => false;
 
+    /// <summary>A function has run out of time, and is about to fail its statement with this message.</summary>
+    protected virtual void OnTimeout(string message)
+    {
+    }
+
     /// <summary>Null if the running SQL may go on.</summary>
     protected virtual Exception? WhyStop()
     {
@@ -232,6 +245,13 @@ internal class Session : IDisposable
     private static InvalidOperationException Closed() => new("The database is closed.");
 
     private bool MustStop() => (Interruption ??= WhyStop()) is not null;
+
+    // A match counts no steps, however long it takes. So the query is asked at once.
+    private bool MustStopMatching()
+    {
+        _askQueryAt = 0;
+        return MustStop();
+    }
 
     private void ThrowIfInterrupted()
     {

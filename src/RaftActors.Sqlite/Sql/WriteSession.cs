@@ -24,6 +24,7 @@ internal class WriteSession(
     private bool _isNeverUndone;
     private bool _hasSuspendedForeignKeys;
     private bool _hasChangedPlans;
+    private bool _writesRows;
 
     // The corruption that a full-text index has reported in this command.
     private SqliteException? _indexError;
@@ -37,6 +38,8 @@ internal class WriteSession(
 
     /// <summary>The application has turned foreign keys off, and not on again.</summary>
     public bool IgnoresForeignKeys { get; private set; }
+
+    public ContentDigest Digest => digest;
 
     protected override long ProducedBytes => base.ProducedBytes + digest.AddedBytes;
 
@@ -169,6 +172,26 @@ internal class WriteSession(
         }
     }
 
+    /// <summary>
+    /// Runs <see cref="RowChange"/>s within a command. They have passed the checks, and include the effects of triggers and foreign keys,
+    /// so all those are off meanwhile.
+    /// </summary>
+    public T WriteRows<T>(Func<T> write)
+    {
+        // Only this phase may set the counters of AUTOINCREMENT.
+        Phase = Phase.VersionRaise;
+        Configure(ignoresForeignKeys: true, isLegacyAlter: false, writesRows: true);
+        try
+        {
+            return write();
+        }
+        finally
+        {
+            Phase = Phase.Command;
+            Configure(ignoresForeignKeys: false, isLegacyAlter: false);
+        }
+    }
+
     /// <summary>The name of a table that violates a foreign key because those were turned off; null if there is none.</summary>
     public object? FindOrphans() => _hasSuspendedForeignKeys
         && Database.Query("SELECT \"table\" FROM pragma_foreign_key_check LIMIT 1") is [[var table]] ? table : null;
@@ -202,7 +225,7 @@ internal class WriteSession(
 
     /// <summary>Runs a statement to its end, so that its errors appear now, whatever becomes of the rows that it returns.</summary>
     /// <returns>The number of changed rows; -1 for a change of the schema or its statistics.</returns>
-    public int Write(Statement statement, out Queue<object[]>? rows)
+    public virtual int Write(Statement statement, out Queue<object[]>? rows)
     {
         if (statement.Verb == "ANALYZE" || (statement.ChangesSchema && digest.HasStatistics))
         {
@@ -225,7 +248,10 @@ internal class WriteSession(
         {
             bool isLegacyAlter = statement.ChangesSchema && Database.Number("PRAGMA legacy_alter_table") != 0;
             bool reloads = statement.ChangesPlans && _hasChangedPlans;
-            StatementContext context = new(Now.GetValueOrDefault(), Functions.State, IgnoresForeignKeys, isLegacyAlter, reloads);
+            StatementContext context = new(Now.GetValueOrDefault(), Functions.State, IgnoresForeignKeys, isLegacyAlter, reloads)
+            {
+                WritesRows = _writesRows,
+            };
             rows = null;
             while (Read(statement) is { } row)
             {
@@ -290,6 +316,15 @@ internal class WriteSession(
     // The runtime's records, and the indexes of virtual tables, depend on where each member's batches have ended.
     protected override bool IsAnalyzed(string table) => digest.IsContent(table);
 
+    // A faster member may finish in time, so this must be no rejection, and no error that a handler can ignore.
+    protected override void OnTimeout(string message)
+    {
+        if (Phase != Phase.Reading)
+        {
+            Interruption ??= new CommandAbortedException($"The command's SQL was interrupted, because {message}.");
+        }
+    }
+
     protected override Exception? WhyStop() => Phase == Phase.Command && Meter.Steps > MaxSteps
         ? new CommandAbortedException(
             $"The command's SQL was interrupted after {MaxSteps} steps. If it is not endless, split the command or raise MaxCommandSteps.")
@@ -336,7 +371,7 @@ internal class WriteSession(
         digest.IsPaused = true;
         foreach ((string sql, StatementContext context, object?[] values) in redo.Statements())
         {
-            Configure(context.IgnoresForeignKeys, context.IsLegacyAlter);
+            Configure(context.IgnoresForeignKeys, context.IsLegacyAlter, context.WritesRows);
             nint statement = Database.Prepare(sql);
             try
             {
@@ -364,11 +399,17 @@ internal class WriteSession(
         digest.IsPaused = false;
     }
 
-    private void Configure(bool ignoresForeignKeys, bool isLegacyAlter)
+    private void Configure(bool ignoresForeignKeys, bool isLegacyAlter, bool writesRows = false)
     {
         Database.Execute(isLegacyAlter ? "PRAGMA legacy_alter_table = ON" : "PRAGMA legacy_alter_table = OFF");
         Database.EnforceForeignKeys(!ignoresForeignKeys);
         IgnoresForeignKeys = ignoresForeignKeys;
+        if (writesRows != _writesRows)
+        {
+            Database.EnableTriggers(!writesRows);
+            Database.Execute(writesRows ? "PRAGMA ignore_check_constraints = ON" : "PRAGMA ignore_check_constraints = OFF");
+            _writesRows = writesRows;
+        }
     }
 
     private void Complete(int changes, bool reloads, bool hasAnalyzed)

@@ -1,5 +1,6 @@
 using Dapper;
 using RaftActors.Internal.Members.FsmCaller.Stores;
+using RaftActors.Sqlite.Ado;
 using RaftActors.Sqlite.Files;
 
 namespace RaftActors.Sqlite.Tests.Engine;
@@ -51,6 +52,15 @@ public sealed class EndlessSqlSpec
         {
             Assert.Throws<CommandAbortedException>(() => store.Sql.Execute(Insert));
             _ = Record.Exception(() => store.Sql.Execute("INSERT INTO t (v) VALUES ('outside of the batch')"));
+        });
+
+    [Fact]
+    public void Endless_regular_expression_must_fail_alone_and_be_no_rejection() => AssertFailsAlone<CommandAbortedException>(
+        Limited,
+        store =>
+        {
+            ((StateConnection)store.Sql).Session!.Database.Regexp.Timeout = TimeSpan.FromMilliseconds(50);
+            _ = Record.Exception(() => store.Sql.Execute($"INSERT INTO t (v) VALUES ('{new string('a', 99)}!' REGEXP '^(?!b)(a+ ?)*$')"));
         });
 
     [Fact]

@@ -1,0 +1,78 @@
+using Microsoft.Data.Sqlite;
+using RaftActors.Sqlite.Ado;
+using RaftActors.Sqlite.Clients;
+using RaftActors.Sqlite.Plans;
+
+namespace RaftActors.Sqlite.Tests.Engine;
+
+/// <summary>Which writes go straight to the log. A version of SQLite whose bytecode we misread fails here.</summary>
+[Trait("Tier", "Quick")]
+public sealed class WritePlanSpec
+{
+    private const string Schema = """
+        CREATE TABLE blogs (
+            id INTEGER PRIMARY KEY AUTOINCREMENT, name TEXT UNIQUE CHECK (name LIKE '_%'), json TEXT, score REAL, visits INTEGER,
+            at TEXT DEFAULT CURRENT_TIMESTAMP);
+        CREATE TABLE posts (id TEXT PRIMARY KEY, blog INTEGER REFERENCES blogs ON DELETE CASCADE, text TEXT);
+        CREATE INDEX by_blog ON posts (blog);
+        CREATE TABLE prices (id INTEGER PRIMARY KEY, amount decimal(18,2), label TEXT);
+        CREATE VIRTUAL TABLE search USING fts5(text);
+        """;
+
+    private const string AfterUpdate = "CREATE TRIGGER t AFTER UPDATE ON posts BEGIN ";
+
+    [Theory]
+    [InlineData("INSERT INTO blogs (name, score, visits) VALUES (@text, @real, @int) RETURNING id, at")]
+    [InlineData("INSERT INTO blogs (name) VALUES (@text); SELECT id FROM blogs WHERE changes() = 1 AND rowid = last_insert_rowid()")]
+    [InlineData("-- tagged\nINSERT INTO posts VALUES ('a', 1, @text), ('b', 1, @text)")]
+    [InlineData("INSERT INTO blogs (name) VALUES (@text) ON CONFLICT (name) DO UPDATE SET visits = visits + 1")]
+    [InlineData("UPDATE blogs AS b SET visits = b.visits + 1, score = score * @real WHERE b.id = @int AND name = @text RETURNING 1")]
+    [InlineData("UPDATE blogs SET json = json_set(json, '$.a', @text), score = @real WHERE id = @int RETURNING 1")]
+    [InlineData("UPDATE blogs SET at = rtrim(rtrim(strftime('%Y-%m-%d %H:%M:%f', 'now'), '0'), '.') WHERE name = @text")]
+    [InlineData("UPDATE prices SET amount = ef_add(amount, '1.5'), label = @text WHERE id = @int")]
+    [InlineData("UPDATE posts SET text = text || '!' WHERE blog = @int")]
+    [InlineData("DELETE FROM blogs WHERE id = @int RETURNING 1")]
+    [InlineData("DELETE FROM posts WHERE id IN ('a', 'b', @text)")]
+    [InlineData("UPDATE posts SET text = @text WHERE id = 'a'", AfterUpdate + "UPDATE blogs SET json = randomblob(8) WHERE id = 1; END")]
+    [InlineData("UPDATE posts SET text = @text WHERE id = 'a'", AfterUpdate + "UPDATE search SET text = new.text WHERE rowid = 1; END")]
+    public void A_write_by_key_must_be_portable(string sql, string more = "") => Assert.Equal(WriteKind.Portable, KindOf(sql, more));
+
+    [Theory]
+    [InlineData("UPDATE blogs SET json = json_set(json, '$.a', @real) WHERE id = 1")]
+    [InlineData("UPDATE blogs SET json = json_object('score', score) WHERE id = 1")]
+    [InlineData("UPDATE blogs SET name = 'at ' || score WHERE id = 1")]
+    [InlineData("UPDATE blogs SET visits = length(CAST(score AS TEXT)) WHERE id = 1")]
+    [InlineData("UPDATE posts SET text = text / 3 WHERE id = 'a'")]
+    [InlineData("UPDATE prices SET label = amount || ' EUR' WHERE id = 1")]
+    [InlineData("INSERT INTO posts (id, text) VALUES ('a', @real)")]
+    [InlineData("UPDATE posts SET text = '' WHERE id = 'a'", AfterUpdate + "UPDATE blogs SET json = score WHERE id = 1; END")]
+    public void The_text_of_a_REAL_must_depend_on_the_library(string sql, string more = "") =>
+        Assert.Equal(WriteKind.LibraryDependent, KindOf(sql, more));
+
+    [Theory]
+    [InlineData("UPDATE posts SET text = ''")]
+    [InlineData("DELETE FROM posts WHERE blog BETWEEN 1 AND @int")]
+    [InlineData("DELETE FROM posts WHERE id = 'a' AND text REGEXP @text")]
+    [InlineData("DELETE FROM posts WHERE id = 'a' AND text LIKE @text")]
+    [InlineData("DELETE FROM posts WHERE id = 'a'; DELETE FROM blogs")]
+    [InlineData("DELETE FROM posts WHERE id = (SELECT id FROM posts WHERE blog = 1 LIMIT 1)")]
+    [InlineData("UPDATE blogs SET visits = (WITH n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n) SELECT count(*) FROM n) WHERE id = 1")]
+    [InlineData("INSERT INTO search SELECT a.text FROM posts a, posts b WHERE a.blog = 1 AND b.blog = 1")]
+    [InlineData("INSERT INTO search SELECT value FROM json_each(@text)")]
+    [InlineData("INSERT INTO search SELECT i FROM v", "CREATE VIEW v AS WITH n(i) AS (SELECT 1 UNION ALL SELECT i FROM n) SELECT i FROM n")]
+    [InlineData("INSERT INTO notes VALUES (@text)", "CREATE TABLE notes (text CHECK (text REGEXP 'a'))")]
+    [InlineData("UPDATE posts SET text = '' WHERE id = 'a'", AfterUpdate + "UPDATE blogs SET visits = 0; END")]
+    [InlineData("UPDATE posts SET text = '' WHERE blog = 1", AfterUpdate + "SELECT count(*) FROM posts WHERE blog = 1; END")]
+    public void Any_other_write_must_have_an_unknown_cost(string sql, string more = "") =>
+        Assert.Equal(WriteKind.UnknownCost, KindOf(sql, more));
+
+    private static WriteKind KindOf(string sql, string moreSchema)
+    {
+        using TestStore store = new(Schema + moreSchema);
+        StateParameters values = [new SqliteParameter("@text", "a"), new SqliteParameter("@real", 0.3), new SqliteParameter("@int", 1L)];
+        ClientView view = store.Engine.Clients!.TryRent()!;
+        WriteKind kind = view.Classify(sql, values).Kind;
+        view.Return();
+        return kind;
+    }
+}
