@@ -132,11 +132,14 @@ internal sealed class Tellers(Cluster cluster, Func<long> nextNumber)
         Acknowledge(model, transfer);
     }
 
-    /// <summary>One <c>ExecuteUpdate</c> outside of a transaction.</summary>
+    /// <summary>One update outside of a transaction: by key, with a trial, or with so many steps that members apply its rows.</summary>
     private async Task NotifyAsync(Bank bank, StreamModel model, CancellationToken token)
     {
         long number = nextNumber();
-        IQueryable<Bank.Account> first = bank.Accounts.Where(account => account.Id == 1);
+        IQueryable<Bank.Account> first = cluster.OneOf(
+            bank.Accounts.Where(account => account.Id == 1),
+            bank.Accounts.Where(account => account.Id < 2),
+            bank.Accounts.FromSql($"SELECT * FROM Accounts WHERE Id < 2 AND length(randomblob(3000000)) > 0"));
         await SendAsync(model, number, () => first.ExecuteUpdateAsync(set => set.SetProperty(a => a.Notice, number), token));
         Bank.Transfer? notice = await bank.Transfers.FirstOrDefaultAsync(transfer => transfer.Number == number, token);
         Acknowledge(model, notice ?? throw new ViolationException("lost write", $"notice {number}"));
