@@ -35,9 +35,8 @@ internal sealed class ProblemMiddleware(
     private static bool CanAnswer(HttpContext context, Exception e) =>
         !context.Response.HasStarted && !(e is OperationCanceledException && context.RequestAborted.IsCancellationRequested);
 
-    private static bool IsIdempotent(HttpRequest request) =>
-        HttpMethods.IsGet(request.Method) || HttpMethods.IsHead(request.Method) || HttpMethods.IsPut(request.Method)
-        || HttpMethods.IsDelete(request.Method) || request.Headers["Idempotency-Key"] is [{ Length: > 0 }];
+    private static bool IsIdempotent(string method) =>
+        HttpMethods.IsGet(method) || HttpMethods.IsHead(method) || HttpMethods.IsPut(method) || HttpMethods.IsDelete(method);
 
     private void Log(HttpContext context, Problem problem, Exception e)
     {
@@ -62,7 +61,8 @@ internal sealed class ProblemMiddleware(
         response.Clear();
         response.StatusCode = problem.Status;
         response.Headers.CacheControl = "no-store";
-        if (problem.RetryAfterFor(IsIdempotent(context.Request)) is { } seconds)
+        bool hasKey = context.Request.Headers["Idempotency-Key"] is [{ Length: > 0 }];
+        if (problem.RetryAfterFor(IsIdempotent(context.Request.Method), hasKey) is { } seconds)
         {
             response.Headers.RetryAfter = seconds.ToString(CultureInfo.InvariantCulture);
         }

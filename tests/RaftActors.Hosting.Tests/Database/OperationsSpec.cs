@@ -130,11 +130,14 @@ public sealed class OperationsSpec
         Assert.Equal("200 1", await PostAsync(1));
         Machine[] others = [.. blogs.Hosts.Founders.Except([node]).Select(blogs.Hosts.MachineOf)];
         Array.ForEach(others, other => other.CutOffFrom.Add(blogs.Hosts.MachineOf(node)));
-        Assert.Matches("^503 .*outcome-unknown", await PostAsync(2));
+        Assert.Matches("^503 .*outcome-unknown.*only if that is harmless[.]", await PostAsync(2));
 
         async Task<string> PostAsync(int size)
         {
-            using HttpResponseMessage response = await blogs.Hosts.Http(node).PostAsync($"/{size}", null);
+            // A save ignores the key, so the response must not invite a repetition.
+            using HttpRequestMessage request = new(HttpMethod.Post, $"/{size}") { Headers = { { "Idempotency-Key", "key" } } };
+            using HttpResponseMessage response = await blogs.Hosts.Http(node).SendAsync(request);
+            Assert.Null(response.Headers.RetryAfter);
             return $"{(int)response.StatusCode} {await response.Content.ReadAsStringAsync()}";
         }
     }
