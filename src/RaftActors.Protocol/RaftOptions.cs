@@ -267,6 +267,11 @@ public sealed record RaftOptions
     public bool DefersFounding { get; init; }
 
     /// <summary>
+    /// While this member is empty, neither it nor a listed node that has heard from it founds the stream. It joins one that exists.
+    /// </summary>
+    public bool VetoesFounding { get; init; }
+
+    /// <summary>
     /// The seed of the core's only randomness: the election timeouts, identities of streams, and the number at which the contexts of
     /// forwarded reads begin. Must differ from one run of the node to the next, or an answer to a former run could be mistaken for a new
     /// one.

@@ -31,6 +31,10 @@ public abstract partial record Effect
     /// <summary>All listed nodes are empty, and the member has <see cref="RaftOptions.DefersFounding"/>. It may be repeated.</summary>
     public sealed record FoundingDue : Effect;
 
+    /// <summary>An empty member has heard that a listed node vetoes the founding, or no longer does.</summary>
+    /// <param name="By">One of the nodes that veto it now; none if no other node does.</param>
+    public sealed record FoundingVetoed(NodeId By) : Effect;
+
     /// <summary>
     /// A peer would overwrite a committed entry. This member has changed nothing, and has persisted its commit index: stop permanently. The
     /// core does nothing any more.

@@ -210,6 +210,11 @@ internal sealed class FoundingGate(RaftState state, Introductions introductions,
             return;
         }
 
+        if (message is Introduction introduction && !state.Configured.Members.IsEmpty)
+        {
+            _survey.NoteVeto(from, introduction.VetoesFounding);
+        }
+
         Founding? founding = message switch
         {
             Introduction { Membership: not null } peer when state.Configured.Members.IsEmpty =>

@@ -5,6 +5,9 @@ internal sealed class FoundingSurvey(RaftState state)
 {
     // The member lists of the nodes that are empty too.
     private readonly Dictionary<NodeId, StreamMembership> _lists = [];
+
+    // The nodes whose latest answer was a veto. It holds while they are down, as they are for their restore.
+    private readonly SortedSet<NodeId> _vetoes = [];
     private TimeSpan? _quorumSince;
     private NodeId _olderHolder;
 
@@ -40,7 +43,7 @@ internal sealed class FoundingSurvey(RaftState state)
     /// <summary>The record of a founder, once enough listed nodes are empty and have the same list; null before.</summary>
     public Founding? Conclude()
     {
-        if (Listed.Members.IsEmpty || !_olderHolder.IsNone)
+        if (Listed.Members.IsEmpty || !_olderHolder.IsNone || state.Options.VetoesFounding || _vetoes.Count > 0)
         {
             return null;
         }
@@ -75,6 +78,16 @@ internal sealed class FoundingSurvey(RaftState state)
 
         Absent = [.. Listed.Members.Select(m => m.Id).Where(id => !Agrees(id))];
         return founder;
+    }
+
+    /// <summary>A listed node has said whether it has <see cref="RaftOptions.VetoesFounding"/>.</summary>
+    public void NoteVeto(NodeId from, bool vetoes)
+    {
+        bool hasChanged = vetoes ? _vetoes.Add(from) : _vetoes.Remove(from);
+        if (hasChanged)
+        {
+            state.Emit(new Effect.FoundingVetoed(_vetoes.Count > 0 ? _vetoes.Min : NodeId.None));
+        }
     }
 
     /// <summary>A node has said what it holds.</summary>

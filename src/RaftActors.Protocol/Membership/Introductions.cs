@@ -374,6 +374,12 @@ internal sealed class Introductions
             introduction = introduction with { Membership = membership, Founding = _state.Founding, LogIdentity = _state.LogIdentity };
         }
 
+        if (_state.IsUnfounded && _state.Options.VetoesFounding)
+        {
+            // Releases up to 0.6.0 ignore the veto. Without a list, they at least do not count this node as a founder.
+            introduction = introduction with { Membership = StreamMembership.Empty, VetoesFounding = true };
+        }
+
         _state.Send(to, introduction);
     }
 }

@@ -22,4 +22,7 @@ public sealed record Introduction(Term Term, ulong Context, bool Asks, Immutable
 
     /// <summary>The stream's identity as the sender has it, committed or not.</summary>
     public StreamIdentity LogIdentity { get; init; }
+
+    /// <summary>The sender is empty, and has <see cref="RaftOptions.VetoesFounding"/>. Its list is then empty too.</summary>
+    public bool VetoesFounding { get; init; }
 }

@@ -106,6 +106,12 @@ internal sealed class RolloutWatch(RaftStreams node, IHostOperations operations)
 
         // An old answer may uphold a decision, but not lead to one: the peer may have died while it was starting.
         Finding finding = Judge(status, local, [.. peers.Where(peer => peer.IsFresh || stream.Link.Status.AwaitsRollout)]);
+        if (stream.Link.Status.Veto is { } veto && (veto.By == stream.NodeId || !local.Any(other => other.IsReady)))
+        {
+            // The stream is not new: its data is lost. But one empty peer must not take out the nodes of a cluster that serves.
+            finding = Finding.Other;
+        }
+
         MemberReport? dropped = finding == Finding.NotDeployed ? FindDropped(stream.NodeId, peers) : null;
         finding = dropped is null ? finding : Finding.ReplacesAnother;
         if (!_findings.TryGetValue(stream, out var known) || known.Finding != finding)

@@ -27,10 +27,12 @@ internal sealed class BackedUpBank : IAsyncDisposable
             {
                 host.Configuration["Raft:BackupPath"] = IsOn ? Path.Combine(Folder, isShared ? "" : "{NodeId}") : null;
                 host.Configuration["Raft:BackupRetention"] = retention;
+                host.Configuration["Raft:WaitForAllFounders"] = $"{WaitsForAll}";
+                host.Configuration["Raft:HealEmptyDisks"] = $"{Heals}";
                 host.Services.AddRaftStream<Deposit>(Main).AddHealthChecks();
                 AddCatalog(host.Services);
             },
-            akka => akka.WithRaftStream<Account>(Main))
+            akka => Array.ForEach(Streams, name => akka.WithRaftStream<Account>(name)))
         {
             Timeouts = HostCluster.ProductDefaults,
             Settings = $"raft-actors.stream-defaults {{ snapshot-every-entries = {snapshotEvery}, snapshot-reserved-entries = 2 }}",
@@ -44,6 +46,13 @@ internal sealed class BackedUpBank : IAsyncDisposable
 
     /// <inheritdoc cref="IsOn"/>
     public Action<IServiceCollection> AddCatalog { get; set; } = services => services.AddRaftCatalog<Account, Deposit>("accounts");
+
+    /// <inheritdoc cref="IsOn"/>
+    public string[] Streams { get; set; } = [Main];
+
+    public bool WaitsForAll { get; init; }
+
+    public bool Heals { get; init; }
 
     public string Folder => Hosts.Folder.File("backups");
 

@@ -224,6 +224,12 @@ public sealed class PointInTimeSpec
         (long balance, _) = await bank.DepositAsync(5);
         await WaitAsync(10);
         await bank.KillAsync(losesDisks: true);
+
+        // Only nodes that do not see the backups start empty.
+        bank.IsOn = false;
+        await bank.StartAsync();
+        await bank.Hosts.StopAllAsync();
+        bank.IsOn = true;
         await bank.StartAsync();
         await WaitAsync(10);
         string wanted = (string)(await bank.ListAsync())[0]["history"]!;

@@ -90,6 +90,9 @@ internal sealed class PublishedStatus(StreamContext stream)
     /// <summary>The stream lacks its quorum because a deployment adds or removes it. That holds until it, or its catalog, serves.</summary>
     public bool AwaitsRollout { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
 
+    /// <summary>Null unless the member is empty, and this node or a listed one vetoes the founding.</summary>
+    public FoundingVeto? Veto { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
+
     /// <summary>The node has ended, so that the stream's file is imported before its next run.</summary>
     public bool IsImportDue { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
 

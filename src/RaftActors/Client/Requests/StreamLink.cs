@@ -22,6 +22,11 @@ internal sealed class StreamLink : StreamContext
     /// <summary>Null on a node without a backup folder.</summary>
     public BackupTail? BackupTail { get; init; }
 
+    /// <summary>
+    /// Finds out whether this node vetoes the founding of the stream. It neither blocks nor fails. Null for a member that never does.
+    /// </summary>
+    public Func<Task<FoundingVeto?>>? FindVeto { get; init; }
+
     public QuarantineWatch? Quarantines { get; init; }
 
     /// <summary>Called again and again once the member has had no leader for an election timeout.</summary>

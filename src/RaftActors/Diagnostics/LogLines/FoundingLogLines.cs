@@ -23,6 +23,9 @@ internal static class FoundingLogLines
             + "other nodes run. If the stream was renamed, give it its former id. Otherwise add and remove streams in separate deployments",
             stream, node, dropped);
 
+    public static void Vetoed(ILoggingAdapter log, StreamId stream, NodeId node, string reason) =>
+        log.Event(70).Warning("Stream {Stream} node {Node} does not serve: {Reason}", stream, node, reason);
+
     public static void WaitsToBeAdded(ILoggingAdapter log, StreamId stream, NodeId node, string configured, string advice) =>
         log.Event(61).Warning(
             "Stream {Stream} node {Node}: the configuration lists {Configured}, but the stream already exists: {Advice}",

@@ -8,7 +8,7 @@ namespace RaftActors.Internal.Members.Node;
 /// Which stream this member belongs to, and which history of it since the last forced recovery. Its frames say both; who belongs to another
 /// stream, or lost its journal, is reported.
 /// </summary>
-internal sealed class MemberIdentity(INode node, MemberChannels channels)
+internal sealed class MemberIdentity(INode node, MemberChannels channels, VetoWatch vetoes)
 {
     private StreamId Id => node.Link.Id;
 
@@ -62,6 +62,9 @@ internal sealed class MemberIdentity(INode node, MemberChannels channels)
             case Effect.FoundingStored stored:
                 OnFounded(stored.Founding, stored.Absent);
                 return true;
+            case Effect.FoundingVetoed vetoed:
+                vetoes.OnPeerVeto(vetoed.By);
+                return true;
             case Effect.FoundingDue:
                 OnFoundingDue(node.Link.Definition.Import!);
                 return true;
@@ -98,6 +101,7 @@ internal sealed class MemberIdentity(INode node, MemberChannels channels)
 
     private void OnFounded(Founding founding, IReadOnlyList<NodeId> absent)
     {
+        vetoes.OnFounded();
         channels.Adopt(node.Core.Membership);
         NoteUnusedFile();
         if (founding is { IsExact: true, Joins: false })

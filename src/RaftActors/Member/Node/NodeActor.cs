@@ -236,7 +236,7 @@ internal sealed class NodeActor : UntypedActor, IWithTimers, INode
             case LookForMembers:
                 _hangs.Look();
                 break;
-            case RecoveredEvents or RecoveryFinished or StateMachineReady or ISnapshotReport or ApplyFailed:
+            case RecoveredEvents or RecoveryFinished or StateMachineReady or ISnapshotReport or ApplyFailed or VetoWatch.Checked:
                 if (start.Take(message) is { } core)
                 {
                     Begin(core, start);
@@ -322,6 +322,7 @@ internal sealed class NodeActor : UntypedActor, IWithTimers, INode
             case LookForMembers:
                 _hangs.Look();
                 _peers.Missing.Look();
+                _peers.Vetoes.Look();
                 _health.Review();
                 _health.LogChange();
                 _requests.ReviewPages();

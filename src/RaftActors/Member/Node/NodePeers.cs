@@ -23,7 +23,8 @@ internal sealed class NodePeers : IChannelHost
         Missing = new MissingMembers(node, Channels, environment);
         Heartbeats = new MemberHeartbeats(node, self, Channels, environment);
         _appends = new SharedAppends(node.Link);
-        _identity = new MemberIdentity(node, Channels);
+        Vetoes = new VetoWatch(node, self);
+        _identity = new MemberIdentity(node, Channels, Vetoes);
     }
 
     public MemberChannels Channels { get; }
@@ -33,6 +34,8 @@ internal sealed class NodePeers : IChannelHost
     public MissingMembers Missing { get; }
 
     public MemberHeartbeats Heartbeats { get; }
+
+    public VetoWatch Vetoes { get; }
 
     public IEnumerable<IActorRef> Replicators => Channels.Actors.Values.Select(channel => ((PeerChannel)channel).Replicator);
 
@@ -61,6 +64,9 @@ internal sealed class NodePeers : IChannelHost
                 return true;
             case StrangerFrame stranger:
                 Channels.OnStranger(stranger, sender);
+                return true;
+            case VetoWatch.Checked check:
+                Vetoes.OnChecked(check);
                 return true;
             case RetireChannel retire:
                 Channels.OnRetire(retire.Peer);

@@ -35,6 +35,7 @@ internal sealed class NodeStart(
     private string? _whyStateIsLost;
     private string? _whyStoreIsUnusable;
     private RaftOptions? _options;
+    private VetoWatch.Checked? _vetoCheck;
 
     /// <summary>The snapshot that the log begins behind.</summary>
     public LogIndex Snapshot { get; private set; }
@@ -92,6 +93,9 @@ internal sealed class NodeStart(
                 }
 
                 (_isVerdictRead, Verdict) = (true, new(IsStoring: true, loaded.Verdict, IsUnreadable: loaded.Failure is not null));
+                return MakeCoreWhenReady();
+            case VetoWatch.Checked check:
+                _vetoCheck = check;
                 return MakeCoreWhenReady();
             case SnapshotFound found:
                 SnapshotBytes = found.Bytes;
@@ -153,6 +157,14 @@ internal sealed class NodeStart(
         {
             return null;
         }
+
+        if (_vetoCheck is null && node.Link.FindVeto is not null && JournalUse.IsUnused(_journal.Events))
+        {
+            VetoWatch.Check(node, self);
+            return null;
+        }
+
+        node.Link.Status.Veto = _vetoCheck?.Veto;
 
         // Without comparisons, nothing but a rebuild could lift a verdict.
         if (!_isVerdictRead && Verdict.IsStoring && _journal.Count > 0 && node.Link.Settings.StateCheckInterval > TimeSpan.Zero)
@@ -274,6 +286,7 @@ internal sealed class NodeStart(
             EpochTerm = Epochs.Begin(environment.Clock.Date, Term.Zero, definition.CatalogIndex),
             FoundsInEpoch = definition.StartsAtDate,
             DefersFounding = definition.Import is not null,
+            VetoesFounding = _vetoCheck?.Veto is not null,
             ElectionOrder = node.Link.Id.Value + 1UL,
         };
 

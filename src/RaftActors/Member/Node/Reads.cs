@@ -32,6 +32,10 @@ internal sealed class Reads(
         {
             read.Abandon(failure, RefusalCode.StateMachineFailed);
         }
+        else if (read is { Consistency: ReadConsistency.Stale, IsBarrier: false } && node.Link.Status.Veto is { } veto)
+        {
+            read.Answer(new ReadFailed(veto.Reason, NodeId.None, CanRetry: true));
+        }
         else if (read.Consistency == ReadConsistency.Stale)
         {
             Run(LogIndex.Zero, [read]);
@@ -92,7 +96,7 @@ internal sealed class Reads(
         foreach (PendingRead read in confirmation.Reads)
         {
             read.LastLeader = refused.Leader;
-            read.LastReason = refused.Reason;
+            read.LastReason = node.Link.Status.Veto?.Reason ?? refused.Reason;
             PutAside(read, confirmation.Asked);
         }
     }

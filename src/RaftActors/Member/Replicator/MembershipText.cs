@@ -30,15 +30,18 @@ internal static class MembershipText
         ?? (core.IsJoining ? "this member waits to be added to the stream" : "no leader is known");
 
     /// <summary>Null unless the member is empty, and waits for the listed nodes.</summary>
-    public static string? WhyNotFounded(RaftCore core, StreamLink link) =>
-        core.WhyNotFounded is not null && link.Definition.Import is { Exists: false } import
-            ? $"the stream waits for a node that has its data: {import.WhyMissing}"
-            : core.WhyNotFounded;
+    public static string? WhyNotFounded(RaftCore core, StreamLink link) => link switch
+    {
+        _ when core.WhyNotFounded is null => null,
+        { Status.Veto: { } veto } => veto.Reason,
+        { Definition.Import: { Exists: false } import } => $"the stream waits for a node that has its data: {import.WhyMissing}",
+        _ => core.WhyNotFounded,
+    };
 
     /// <summary>Null unless the stream waits for a deployment, which takes longer than any caller should wait.</summary>
     public static string? WhyNotDeployed(RaftCore core, StreamLink link) =>
         !link.Status.AwaitsRollout || !core.Leader.IsNone ? null
-        : core.WhyNotFounded is { } founding
+        : (link.Status.Veto?.Reason ?? core.WhyNotFounded) is { } founding
             ? $"stream {link.Definition.Label} does not exist yet, because the deployment has not reached all its nodes ({founding})"
             : $"stream {link.Definition.Label} has no leader, because too few nodes run a build that declares it";
 

@@ -8,7 +8,7 @@ namespace RaftActors.Internal.Network.Frames;
 /// <summary>
 /// The body of an introduction, little-endian, extend-only: context 8, flags 1 (1 asks), reserved 1, number of members 2, and for each id 4, the entry that took it in (term 8, index 8), incarnation 8.
 /// With flag 2 there follow the identity in the sender's log 4, the length of its membership 4 and that membership; with flag 4 then its
-/// founding record (<see cref="FoundingBytes"/>). Older releases skip both.
+/// founding record (<see cref="FoundingBytes"/>). Older releases skip both. Flag 8 is a veto of the founding.
 /// </summary>
 internal static class IntroductionBody
 {
@@ -16,6 +16,7 @@ internal static class IntroductionBody
     private const byte FlagAsks = 1;
     private const byte FlagMembership = 2;
     private const byte FlagFounding = 4;
+    private const byte FlagVeto = 8;
 
     public static PeerFrame Encode(Introduction message, StreamId stream, NodeId from, NodeId to, FrameIdentity identity)
     {
@@ -30,6 +31,7 @@ internal static class IntroductionBody
         if (history.Length > 0)
         {
             body[8] |= (byte)(FlagMembership | (message.Founding is null ? 0 : FlagFounding));
+            body[8] |= message.VetoesFounding ? FlagVeto : (byte)0;
             BinaryPrimitives.WriteUInt32LittleEndian(history, message.LogIdentity.Value);
             history.CopyTo(body[^history.Length..]);
         }
@@ -81,6 +83,6 @@ internal static class IntroductionBody
         }
 
         StreamIdentity identity = new(BinaryPrimitives.ReadUInt32LittleEndian(bytes));
-        return plain with { Membership = membership, Founding = founding, LogIdentity = identity };
+        return plain with { Membership = membership, Founding = founding, LogIdentity = identity, VetoesFounding = (flags & FlagVeto) != 0 };
     }
 }

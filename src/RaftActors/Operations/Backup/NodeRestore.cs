@@ -6,6 +6,7 @@ using RaftActors.Internal.Diagnostics;
 using RaftActors.Internal.Diagnostics.LogLines;
 using RaftActors.Internal.Host;
 using RaftActors.Internal.Members;
+using RaftActors.Internal.Members.Log;
 using RaftActors.Internal.Members.Log.Databases;
 using RaftActors.Internal.Members.Snapshots;
 using RaftActors.Internal.Scheduling;
@@ -48,7 +49,8 @@ internal static class NodeRestore
             system.ActorOf(DispatcherKeeper.Props(HoconNames.Consensus));
             ExtensionSetup.CheckReplayFilter(system, settings, log);
             await databases.PrepareAsync(token).ConfigureAwait(false);
-            Dictionary<StreamId, StreamRestore> free = await FindFreeAsync(system, settings, node, streams, token).ConfigureAwait(false);
+            Dictionary<StreamId, StreamRestore> free =
+                await FindFreeAsync(system, settings, databases.JournalPlugin, node, streams, token).ConfigureAwait(false);
             CopyMarker.Prepare(settings.StateDirectory, options.Copy);
             await WriteAsync(plan.Inputs, cluster.Catalogs, free, progress, token).ConfigureAwait(false);
         }
@@ -76,7 +78,8 @@ internal static class NodeRestore
     /// <summary>The streams to write: all, except those that an interrupted run of the same restore has released.</summary>
     /// <exception cref="BackupException">The storage holds other data.</exception>
     private static async Task<Dictionary<StreamId, StreamRestore>> FindFreeAsync(
-        ActorSystem system, RaftSettings settings, NodeId node, Dictionary<StreamId, StreamRestore> streams, CancellationToken token)
+        ActorSystem system, RaftSettings settings, string plugin, NodeId node, Dictionary<StreamId, StreamRestore> streams,
+        CancellationToken token)
     {
         if (system.HasExtension<RaftStreams>() && RaftStreams.Get(system).All.FirstOrDefault(s => streams.ContainsKey(s.Id)) is { } running)
         {
@@ -88,8 +91,14 @@ internal static class NodeRestore
         JournalInventory? inventory = JournalInventory.Of(system, settings);
         foreach (string id in inventory is null ? [] : await inventory.ReadAsync().WaitAsync(token).ConfigureAwait(false))
         {
-            if (PersistenceIds.NodeOf(id) is { IsNone: false } owner
-                && (owner != node || !streams.ContainsKey(PersistenceIds.StreamOf(id))))
+            NodeId owner = PersistenceIds.NodeOf(id);
+            if (owner.IsNone || (owner == node && streams.ContainsKey(PersistenceIds.StreamOf(id))))
+            {
+                continue;
+            }
+
+            // A node that has started on this disk and waited for its restore has left an unused journal for each stream.
+            if (owner != node || !await JournalUse.IsUnusedAsync(system, plugin, id).ConfigureAwait(false))
             {
                 throw NotEmpty($"stream {PersistenceIds.StreamOf(id)} of node {owner}");
             }

@@ -54,12 +54,14 @@ internal sealed class StreamRestore(
         settings.SnapshotTimeout,
         compression: settings);
 
-    /// <summary>False when the storage holds anything of this stream but an interrupted restore. Changes nothing.</summary>
+    /// <summary>False when the storage holds more of this stream than an interrupted restore or an unused journal. Only reads.</summary>
     public async Task<bool> IsFreeAsync(CancellationToken cancellation)
     {
         OfflineJournal.Contents contents = await OpenAsync(cancellation).ConfigureAwait(false);
-        (_mustErase, HasSameIdentity) = (contents.Founding?.Node == Unfinished, contents.State.Identity == membership.Identity);
-        return _mustErase || (contents.IsEmpty
+        bool isInterrupted = contents.Founding?.Node == Unfinished;
+        _mustErase = !contents.IsEmpty;
+        HasSameIdentity = contents.State.Identity == membership.Identity;
+        return isInterrupted || (contents.IsUnused
             && (!HasSnapshot || await Snapshots.NewestBelowAsync(SnapshotStorage.Highest).ConfigureAwait(false) == LogIndex.Zero));
     }
 

@@ -57,7 +57,7 @@ internal sealed class OfflineJournal(Props log, Func<string, Exception?, Excepti
                     .Select(e => (e as IncarnationTaken)?.Founding ?? (e as LogCompacted)?.Founding).LastOrDefault(f => f is not null);
                 _contents = new Contents(IsEmpty: false, founding ?? _contents.Founding)
                 {
-                    IsUnused = _contents.IsUnused && recovered.Events.All(static e => e is IncarnationTaken { Founding: null }),
+                    IsUnused = _contents.IsUnused && JournalUse.IsUnused(recovered.Events),
                     Incarnation = recovered.Events.OfType<IncarnationTaken>().LastOrDefault()?.Incarnation ?? _contents.Incarnation,
                     State = recovered.Events.Select(e => e as TermState ?? (e as LogCompacted)?.State).LastOrDefault(s => s is not null)
                         ?? _contents.State,

@@ -54,6 +54,17 @@ public sealed class FoundingFormatSpec
         Assert.All(Enumerable.Range(0, body.Length), n => Assert.False(IntroductionBody.TryDecode(header, body.Span[..n], out _, out _)));
     }
 
+    [Fact]
+    public void Introduction_must_carry_a_veto_as_flag_8()
+    {
+        Introduction sent = new(Term.Zero, 5, Asks: true, []) { Membership = StreamMembership.Empty, VetoesFounding = true };
+        PeerFrame frame = IntroductionBody.Encode(sent, new StreamId(0), new NodeId(2), new NodeId(1), default);
+        Assert.True(PeerFrameHeader.TryRead(frame.Bytes, out PeerFrameHeader header, out ReadOnlyMemory<byte> body, out _));
+        Assert.Equal("05000000000000000b000000", Convert.ToHexStringLower(body.Span[..12]));
+        Assert.True(IntroductionBody.TryDecode(header, body.Span, out PeerMessage? message, out _));
+        Assert.True(Assert.IsType<Introduction>(message).VetoesFounding);
+    }
+
     private static void MustBeSample(Founding? read)
     {
         Assert.Equal(Founders.Members[0], Assert.Single(read!.Membership.Members));
