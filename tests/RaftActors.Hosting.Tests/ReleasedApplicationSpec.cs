@@ -17,6 +17,9 @@ public abstract class ReleasedApplicationSpec(string commit, string application,
 
     protected JsonNode Expected => field ??= JsonNode.Parse(File.ReadAllText(Released("expected.json")))!;
 
+    /// <summary>The backup file or folder.</summary>
+    protected virtual string Backup => Released($"{application.ToLowerInvariant()}.backup");
+
     public void Dispose()
     {
         Nodes.Dispose();
@@ -29,11 +32,7 @@ public abstract class ReleasedApplicationSpec(string commit, string application,
     [Fact]
     public async Task Restored_backup_must_answer_the_same()
     {
-        string settings = Nodes.Folder.File("appsettings.json");
-        var raft = new { NodeId = 1, DataPath = Nodes.DataOf(1), Nodes = new Dictionary<int, string> { [1] = Nodes.AddressOf(1) } };
-        await File.WriteAllTextAsync(settings, JsonSerializer.Serialize(new { Raft = raft }));
-
-        (await Tool.RunAsync("restore", "--from", Released($"{application.ToLowerInvariant()}.backup"), "--config", settings)).MustBe(0);
+        await RestoreAsync();
 
         await StartAndCheckAsync([1]);
     }
@@ -52,6 +51,15 @@ public abstract class ReleasedApplicationSpec(string commit, string application,
         return StartAndCheckAsync(nodes, options);
     }
 
+    /// <summary>Restores the backup as a cluster of node 1.</summary>
+    protected async Task RestoreAsync(params string[] options)
+    {
+        string settings = Nodes.Folder.File("appsettings.json");
+        var raft = new { NodeId = 1, DataPath = Nodes.DataOf(1), Nodes = new Dictionary<int, string> { [1] = Nodes.AddressOf(1) } };
+        await File.WriteAllTextAsync(settings, JsonSerializer.Serialize(new { Raft = raft }));
+        (await Tool.RunAsync(["restore", "--from", Backup, "--config", settings, .. options])).MustBe(0);
+    }
+
     protected void Start(int[] nodes, string hocon, string[] options)
     {
         foreach (int node in nodes)
@@ -61,9 +69,9 @@ public abstract class ReleasedApplicationSpec(string commit, string application,
         }
     }
 
-    protected async Task AssertAnswersAsync(int node)
+    protected async Task AssertAnswersAsync(int node, string section = "get")
     {
-        foreach ((string path, JsonNode? answer) in Expected["get"]!.AsObject())
+        foreach ((string path, JsonNode? answer) in Expected[section]!.AsObject())
         {
             Assert.Equal(answer!.ToJsonString(), AsRecorded((await Nodes.GetAsync(node, $"/{path}")).As<JsonNode>()).ToJsonString());
         }
@@ -72,5 +80,5 @@ public abstract class ReleasedApplicationSpec(string commit, string application,
     /// <summary>An answer in the form that <c>expected.json</c> has.</summary>
     protected virtual JsonNode AsRecorded(JsonNode answer) => answer;
 
-    private string Released(string path) => Path.Combine(_released.Path, path);
+    protected string Released(string path) => Path.Combine(_released.Path, path);
 }

@@ -28,8 +28,10 @@ internal sealed class EarlierVersion(string commit)
 
     public static EarlierVersion Release040 { get; } = new("425b50c82d560fc94ebf80149dbb6cc4d1e5046a");
 
-    /// <summary>0.5.0, which most users upgrade from. A release changes this line.</summary>
-    public static EarlierVersion Latest { get; } = new("ed5a6fa04f0121abad272b7e5c5a19093001bc39");
+    public static EarlierVersion Release050 { get; } = new("ed5a6fa04f0121abad272b7e5c5a19093001bc39");
+
+    /// <summary>0.6.0, which most users upgrade from. A release changes this line.</summary>
+    public static EarlierVersion Latest { get; } = new("1b85474e556ab5bf21d6c236c19de1666a22164f");
 
     public string Commit => commit;
 
@@ -50,6 +52,27 @@ internal sealed class EarlierVersion(string commit)
     {
         await ExtractAsync();
         return await BuildAsync(example, Path.GetFileName(example));
+    }
+
+    /// <summary>Builds one of today's projects against this version's libraries, unless an earlier run has built the same files.</summary>
+    /// <returns>Its assembly.</returns>
+    public async Task<string> BuildTodaysAsync(string project)
+    {
+        await ExtractAsync();
+        string name = Path.GetFileName(project);
+        string folder = Directory.CreateDirectory(Path.Combine(Source, project)).FullName;
+        foreach (string file in Directory.GetFiles(Path.Combine(Repository.Root, project)))
+        {
+            string copy = Path.Combine(folder, Path.GetFileName(file));
+            string text = await File.ReadAllTextAsync(file);
+            if (!File.Exists(copy) || await File.ReadAllTextAsync(copy) != text)
+            {
+                File.Delete(BuiltMarkOf(name));
+                await File.WriteAllTextAsync(copy, text);
+            }
+        }
+
+        return await BuildAsync(project, name);
     }
 
     /// <summary>Builds the template's application, unless an earlier run has.</summary>
@@ -85,6 +108,8 @@ internal sealed class EarlierVersion(string commit)
         }
     }
 
+    private string BuiltMarkOf(string name) => Path.Combine(Folder, $"{name}.built");
+
     private async Task ExtractAsync()
     {
         string extracted = Path.Combine(Folder, "extracted");
@@ -105,7 +130,7 @@ internal sealed class EarlierVersion(string commit)
     private async Task<string> BuildAsync(string project, string name)
     {
         string output = Path.Combine(Folder, name);
-        string built = Path.Combine(Folder, $"{name}.built");
+        string built = BuiltMarkOf(name);
         if (!File.Exists(built))
         {
             string[] build =

@@ -21,6 +21,11 @@ public sealed class MixedFailoverSpec(ITestOutputHelper output) : IDisposable
 
     [Fact]
     [Trait("Tier", "Extended")]
+    public Task No_command_must_be_applied_twice_or_fail_beside_0_5_0() =>
+        KillLeadersAsync(EarlierVersion.Release050, mayEarlierFail: false);
+
+    [Fact]
+    [Trait("Tier", "Extended")]
     public Task No_command_must_be_applied_twice_and_none_fail_on_an_upgraded_node_beside_0_4_0() =>
         KillLeadersAsync(EarlierVersion.Release040, mayEarlierFail: true);
 

@@ -117,10 +117,16 @@ public sealed class WalletFaultsSpec(ITestOutputHelper output)
 
     [Fact]
     [Trait("Tier", "Extended")]
-    public async Task The_tutorial_of_the_latest_release_must_roll_to_this_one_and_back_in_one_cluster()
+    public Task The_tutorial_of_the_latest_release_must_roll_to_this_one_and_back_in_one_cluster() => RollAsync(EarlierVersion.Latest);
+
+    [Fact]
+    [Trait("Tier", "Extended")]
+    public Task The_tutorial_of_0_5_0_with_its_seed_nodes_must_do_so_too() => RollAsync(EarlierVersion.Release050);
+
+    private async Task RollAsync(EarlierVersion release)
     {
         using WalletNodes nodes = new(output);
-        (string today, string earlier) = (nodes.Program, await EarlierVersion.Latest.BuildAsync(Project));
+        (string today, string earlier) = (nodes.Program, await release.BuildAsync(Project));
         nodes.Program = earlier;
         await nodes.StartAsync(Voters);
         foreach (int node in Voters)
@@ -128,7 +134,7 @@ public sealed class WalletFaultsSpec(ITestOutputHelper output)
             await nodes.DepositAsync(node, mayFail: true);
         }
 
-        // The earlier application does not repeat a message that sharding has dropped.
+        // The application of 0.5.0 does not repeat a message that sharding has dropped.
         foreach (string program in (string[])[today, earlier])
         {
             nodes.Program = program;
