@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""What continuous backups cost the README's program, beside a cluster without them. Prints Markdown tables. Linux only.
+"""What continuous backups cost the hosted counter, beside a cluster without them. Prints Markdown tables. Linux only.
 
 writes   The two clusters take turns. Each turn begins with a lead-in that is not measured: meanwhile the other cluster saves its last
          entries, and this one's writer reaches its steady state. So the measured seconds should be a multiple of its period, 3 s.

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Measures the README's program with the disks and links of a cloud, and prints the medians as Markdown tables. Linux only; needs cc.
+"""Measures the hosted counter with the disks and links of a cloud, and prints the medians as Markdown tables. Linux only; needs cc.
 
 latency   Clients at the leader. The limit is one sync plus one round trip, as measured in the same rig before each load.
 catch-up  A member is removed, wiped and added again, without load. The time runs until it has applied everything.

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Measures the README's program, with snapshots, under loads as users bring them, and prints the medians as a Markdown table. Linux only.
+"""Measures the hosted counter, with snapshots, under loads as users bring them, and prints the medians as a Markdown table. Linux only.
 
 Each load runs with and without deferred batches (spare-appends-below). Progress goes to stderr.
 """

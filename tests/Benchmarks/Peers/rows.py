@@ -40,7 +40,7 @@ def braft(groups: int = 0) -> Row:
 
 
 ROWS = {
-    README: Row("README's program"),
+    README: Row("hosted counter"),
     "client": Row("through StreamClient", arguments=("--client",), base=README),
     "remote": Row("a client in a fourth process", base=README, remote=True),
     "ask": Row("through StreamClient, with Ask", arguments=("--client", "--ask"), base=README),

@@ -1,9 +1,9 @@
 #!/usr/bin/env python3
-"""Measures the README's program beside its peers, in turns on one machine, and prints the medians as Markdown tables. Linux only.
+"""Measures the hosted counter beside its peers, in turns on one machine, and prints the medians as Markdown tables. Linux only.
 
 Each round starts every cluster afresh, measures its first 3 seconds with 64 clients, warms it up, and measures each load.
 The speed of a virtual machine changes from one second to the next. So a row takes turns, slice by slice, with the cluster that it is
-compared to, and ratios are medians of those pairs. Clients are compared to the README's program, a catalog to braft with as many groups,
+compared to, and ratios are medians of those pairs. Clients are compared to the hosted counter, a catalog to braft with as many groups,
 and all else to braft with one. Progress goes to stderr. A row that fails keeps the figures that it has, and makes the exit code 1.
 """
 import argparse, collections, contextlib, os, shlex, signal, statistics, sys, tempfile
@@ -78,7 +78,7 @@ class Measurement:
             with failures_noted(row.title, self.failed):
                 self.programs[name] = ["dotnet", build(row.project, o.no_build, row.published, o.built)]
         if o.against:
-            other = self.rows["against"] = Row("README's program of the other build", base=README)
+            other = self.rows["against"] = Row("hosted counter of the other build", base=README)
             self.programs["against"] = ["dotnet", build(other.project, True, built=o.against)]
         for title, command in (extra.split("=", 1) for extra in o.extra):
             self.rows[title], self.programs[title] = Row(title, project=""), shlex.split(command)

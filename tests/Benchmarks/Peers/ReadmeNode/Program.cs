@@ -1,4 +1,4 @@
-// One of three nodes of the README's program: Hosting, a plain record, and the data folder outside the content root.
+// One of three nodes of the hosted counter: Hosting, a plain record, and the data folder outside the content root.
 //
 //   ReadmeNode --id I --data DIR --ports P0,P1,P2 [--client | --token | --catalog STREAMS] [--snapshots | --keep] [--join] [--count]
 //   ReadmeNode --id 3 --data DIR --ports P0,P1,P2,P3 --remote [--count]
