@@ -17,20 +17,37 @@ public sealed class WriteFormatSpec
         "AAWsAgAAAg4AE0FMVEVSIFRBQkxFIHQgQUREIGMA0NLMhp+3//EIAQAAAAIBNFVQREFURSB0IFNFVCBjID0gZGF0ZXRpbWUoKSB8"
         + "fCByYW5kb20oKSBXSEVSRSBpZCA9ID8BAgABAdDSmrvAyaA+KwECAw==";
 
+    // Of release 0.7.0, with SQLite 3.53.3.
+    private const string CommitWithResult =
+        "ACgAAAABAgAiSU5TRVJUIElOVE8gdCAoYSkgVkFMVUVTICgxLjAgLyAzKQDJ6er72qja7wj425aUq5OOsS0AAAACy6u6AQm0j+ql"
+        + "PpHeAgEAOlJFUExBQ0UgSU5UTyBzcWxpdGVfc2VxdWVuY2Uocm93aWQsbmFtZSxzZXEpIFZBTFVFUyg/LD8sPykDAQABAQEBAwF0"
+        + "AQEBAjhJTlNFUlQgT1IgQUJPUlQgSU5UTyAidCIoX3Jvd2lkXywiaWQiLCJhIikgVkFMVUVTKD8sPyw/KQMBAQEBAQEBAxMwLjMz"
+        + "MzMzMzMzMzMzMzMzMzMy";
+
+    private const string SaveWithSchema = "ABgAAAABAAAdSU5TRVJUIElOVE8gdCAoYSkgVkFMVUVTIChAYSkBAQJAYQMDa2V5vtIlq9VA06c=";
+
+    [Fact]
+    public void Stored_writes_with_a_result_or_a_schema_must_have_the_same_effect_with_every_library()
+    {
+        using TestStore store = new("CREATE TABLE t (id INTEGER PRIMARY KEY AUTOINCREMENT, a TEXT)");
+
+        WriteRequest[] writes = Replay(store, CommitWithResult, SaveWithSchema);
+
+        Assert.Equal("0.33333333333333332,key", store.Text("SELECT a FROM t"));
+        Assert.Equal((3_053_003, 2), (writes[0].Draft!.Library, writes[0].Draft!.Rows!.Length));
+        Assert.Equal(SessionOf(store).Digest.SchemaHash, writes[1].Schema);
+    }
+
     [Fact]
     public void Stored_writes_must_have_the_same_effect_in_every_release()
     {
         using TestStore store = new("CREATE TABLE t (id INTEGER PRIMARY KEY, a, b)");
-        WriteRequest[] writes =
-            [.. new[] { Save, Commit }.Select(sample => (WriteRequest)Request.Decode(Convert.FromBase64String(sample)))];
 
-        store.Batch(() => Array.ForEach(writes, write => Assert.Null(store.Command(() =>
-            Assert.Equal(Verdict.Done, write.RunOn((WriteSession)((StateConnection)store.Sql).Session!).Verdict)))));
+        WriteRequest[] writes = Replay(store, Save, Commit);
 
         Assert.Equal(
             "1 雪 1.5 1970-01-01 00:00:002949826092126892291,2 1 A,3 -7", store.Text("SELECT concat_ws(' ', id, a, b, c) FROM t"));
         Assert.Equal([(0, false, true), (300, true, false)], writes.Select(write => ((int)write.Ticket, write.KeepsLock, write.HasWaited)));
-        Assert.Equal([Save, Commit], writes.Select(write => Convert.ToBase64String(write.Encode())));
     }
 
     [Fact]
@@ -51,5 +68,17 @@ public sealed class WriteFormatSpec
         Assert.All(Enumerable.Range(0, whole.Length), length => Assert.Throws<CommandRejectedException>(
             () => Request.Decode(whole[..length])));
         Assert.Throws<CommandRejectedException>(() => Request.Decode([9, .. whole]));
+    }
+
+    private static WriteSession SessionOf(TestStore store) => (WriteSession)((StateConnection)store.Sql).Session!;
+
+    /// <summary>Applies the samples, and checks that they are encoded to the same bytes again.</summary>
+    private static WriteRequest[] Replay(TestStore store, params string[] samples)
+    {
+        WriteRequest[] writes = [.. samples.Select(sample => (WriteRequest)Request.Decode(Convert.FromBase64String(sample)))];
+        store.Batch(() => Array.ForEach(writes, write => Assert.Null(store.Command(() =>
+            Assert.Equal(Verdict.Done, write.RunOn(SessionOf(store)).Verdict)))));
+        Assert.Equal(samples, writes.Select(write => Convert.ToBase64String(write.Encode())));
+        return writes;
     }
 }
