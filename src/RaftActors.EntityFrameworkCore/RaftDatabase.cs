@@ -38,7 +38,12 @@ public class RaftDatabase : SqliteStateMachine, IStateMachine<byte[], object?>
         var write => Apply((WriteRequest)write),
     }).Encode();
 
-    internal override void Check(IStateStore store) => Queue.Load((SqliteStore)store);
+    internal override void Check(IStateStore store)
+    {
+        SqliteStore sqlite = (SqliteStore)store;
+        sqlite.FollowsSqliteFrom = 2;
+        Queue.Load(sqlite);
+    }
 
     // An open transaction has read the state without this change.
     internal override void OnOperatorChange()

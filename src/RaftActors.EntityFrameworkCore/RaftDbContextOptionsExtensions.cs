@@ -1,5 +1,6 @@
 using Akka.Actor;
 using Microsoft.EntityFrameworkCore.Diagnostics;
+using RaftActors.EntityFrameworkCore.Ado;
 using RaftActors.EntityFrameworkCore.Client;
 using RaftActors.EntityFrameworkCore.Provider;
 
@@ -49,10 +50,16 @@ public static class RaftDbContextOptionsExtensions
         CoreOptionsExtension core = options.UseSqlite(sqlite).Options.GetExtension<CoreOptionsExtension>();
         IDbContextOptionsBuilderInfrastructure builder = options;
 
-        // Here a migration is atomic even if it rebuilds a table, and a connection that contexts share has EF Core's SQL functions.
+        // Like a second UseSqlite, this call replaces the database of an earlier one. A shared connection to the same database stays.
+        RelationalOptionsExtension earlier = RelationalOptionsExtension.Extract(options.Options);
+        if (earlier.Connection is not ReplicatedConnection shared || shared.DataSource != extension.Name)
+        {
+            options.UseSqlite(ConnectionStrings.Of(extension.Name));
+        }
+
+        // Here a migration is atomic even if it rebuilds a table.
         builder.AddOrUpdateExtension(core.WithWarningsConfiguration(core.WarningsConfiguration
-            .TryWithExplicit(RelationalEventId.NonTransactionalMigrationOperationWarning, WarningBehavior.Ignore)
-            .TryWithExplicit(SqliteEventId.UnexpectedConnectionTypeWarning, WarningBehavior.Ignore)));
+            .TryWithExplicit(RelationalEventId.NonTransactionalMigrationOperationWarning, WarningBehavior.Ignore)));
         builder.AddOrUpdateExtension(extension);
         return options;
     }

@@ -29,6 +29,7 @@ internal sealed class SqliteStore : IStateStore, IQueryStore, IMigrationStore, I
     private SafeFileHandle? _importing;
     private FilePurge? _purge;
     private bool _isInBatch;
+    private int _version;
 
     public SqliteStore(string directory, StateConnection connection, StoreOptions options)
     {
@@ -62,12 +63,17 @@ internal sealed class SqliteStore : IStateStore, IQueryStore, IMigrationStore, I
     /// <summary>It serves operators' requests in its own format, and may forbid their SQL.</summary>
     public SqliteStateMachine? Machine { get; init; }
 
+    /// <summary>The version from which an operator's changes have <see cref="Session.FollowsSqlite"/>; null for none.</summary>
+    public int? FollowsSqliteFrom { get; set; }
+
     public bool IsDeleting => Machine?.IsDeleting() == true;
 
     /// <summary>Thread-safe. Null while the store is closed or being replaced.</summary>
     public ClientViews? Clients => Volatile.Read(ref _open)?.Clients;
 
     public void UseFormat(byte format) => _open?.Session.Format = format;
+
+    public void UseVersion(int version) => _version = version;
 
     public byte[] Answer(OperatorQuery query) =>
         !query.IsSql ? Machine!.AnswerOperator(query.Request.ToArray())
@@ -239,9 +245,17 @@ internal sealed class SqliteStore : IStateStore, IQueryStore, IMigrationStore, I
         }
     }
 
-    private string Change(ReadOnlyMemory<byte> change, MemoryStream? results) => Machine?.WhyNoSqlChanges is { } why
-        ? throw new CommandRejectedException(why)
-        : OperatorSql.Change(_connection, Call(0, static (_, open, _) => open.Digest), SqlRequest.Decode(change), results);
+    private string Change(ReadOnlyMemory<byte> change, MemoryStream? results)
+    {
+        if (Machine?.WhyNoSqlChanges is { } why)
+        {
+            throw new CommandRejectedException(why);
+        }
+
+        OpenDatabase open = Call(0, static (_, open, _) => open);
+        open.Session.FollowsSqlite = _version >= FollowsSqliteFrom;
+        return OperatorSql.Change(_connection, open.Digest, SqlRequest.Decode(change), results);
+    }
 
     /// <summary>A batch of its own that is rolled back like a migration's attempt, so that not even a full disk stops the member.</summary>
     private byte[] Preview(ReadOnlyMemory<byte> change)

@@ -15,6 +15,9 @@ namespace RaftActors.EntityFrameworkCore.Ado;
 [SuppressMessage("Design", "MA0042", Justification = "It also serves blocking calls; see Call.")]
 internal sealed class AutocommitWrite(ReplicatedConnection connection, DatabaseClient client, WriteRequest write, Call call)
 {
+    // The setting before the write. A trial may change that of the connection.
+    private readonly bool _isLegacyAlter = connection.IsLegacyAlter;
+
     /// <returns>An outcome that is <see cref="Verdict.Done"/> or <see cref="Verdict.Failed"/>.</returns>
     public async ValueTask<Outcome> RunAsync()
     {
@@ -106,7 +109,9 @@ internal sealed class AutocommitWrite(ReplicatedConnection connection, DatabaseC
 
     private Attempt RunOn(Draft draft)
     {
+        draft.IsLegacyAlter = _isLegacyAlter;
         Outcome outcome = (write with { FollowsSqlite = client.HasCurrentVersion }).RunOn(draft);
+        connection.IsLegacyAlter = draft.IsLegacyAlter;
         if (outcome.Verdict == Verdict.Failed)
         {
             return new(outcome, Commit: null);

@@ -5,6 +5,7 @@ using Microsoft.Data.Sqlite;
 using RaftActors.EntityFrameworkCore.Client;
 using RaftActors.EntityFrameworkCore.Writes;
 using RaftActors.Sqlite.Ado;
+using RaftActors.Sqlite.Native;
 using RaftActors.Sqlite.Sql;
 
 namespace RaftActors.EntityFrameworkCore.Ado;
@@ -33,19 +34,22 @@ internal sealed class ReplicatedConnection(string name, string owner, Func<Datab
     public StepResult? NextResult { get; set; }
 
     /// <inheritdoc cref="Session.Counters"/>
-    public (long Changes, long LastRowid) Counters { get; private set; }
+    public (long Changes, long LastRowid) Counters { get; set; }
+
+    /// <summary>What <c>PRAGMA legacy_alter_table</c> has last set. Each draft begins with it.</summary>
+    public bool IsLegacyAlter { get; set; }
 
     public long AppliedWrites { get; private set; }
 
-    /// <summary>It names no file. Setting it has no effect.</summary>
+    /// <summary>It names no file, and cannot be changed.</summary>
     [AllowNull]
-    public override string ConnectionString { get => $"Raft Stream={name}"; set => _ = value; }
+    public override string ConnectionString { get => ConnectionStrings.Of(name); set => ConnectionStrings.Check(value, name); }
 
     public override string Database => "main";
 
     public override string DataSource => name;
 
-    public override string ServerVersion => "3";
+    public override string ServerVersion => SqliteLibrary.NameOf(SqliteLibrary.Version);
 
     public override ConnectionState State => _state;
 
@@ -108,6 +112,7 @@ internal sealed class ReplicatedConnection(string name, string owner, Func<Datab
         }
 
         _readers.Add(reader);
+        reader.Connection = this;
         reader.OnClosed = closed =>
         {
             _readers.Remove(closed);
@@ -128,17 +133,19 @@ internal sealed class ReplicatedConnection(string name, string owner, Func<Datab
         _view = null;
         WriteRequest write = new(steps) { Counters = Counters };
         Outcome outcome = await new AutocommitWrite(this, client, write, call).RunAsync().ConfigureAwait(false);
-        OnWritten(outcome);
+        Counters = outcome.Counters;
+        if (outcome.Verdict == Verdict.Done)
+        {
+            OnWritten();
+        }
+
         return outcome;
     }
 
-    public void OnWritten(Outcome outcome)
-    {
-        if (outcome.Verdict == Verdict.Done)
-        {
-            (Counters, AppliedWrites) = (outcome.Counters, AppliedWrites + 1);
-        }
-    }
+    public void OnWritten() => AppliedWrites++;
+
+    /// <summary>Runs the statements that the open readers of a transaction have not reached, which its end would drop.</summary>
+    public void FinishReadersOf(IReaderSource source) => _readers.ForEach(reader => reader.FinishIfOf(source));
 
     public void OnTransactionEnded() => (_transaction, _view) = (null, null);
 
@@ -184,13 +191,17 @@ internal sealed class ReplicatedConnection(string name, string owner, Func<Datab
     {
         if (text.Verb.Length == 0)
         {
-            return ReaderOf(StepResult.None);
+            return ReaderOf(text.IsUpkeep ? StepResult.Unchanged : StepResult.None);
         }
 
         (DatabaseClient client, call) = await ConnectAsync(call).ConfigureAwait(false);
         if (!text.IsWrite)
         {
-            _view = _view is { IsOpen: true } ? _view : new(await client.OpenViewAsync(call).ConfigureAwait(false));
+            if (_view is not { IsOpen: true } || !_readers.Exists(open => open.IsReading(_view)))
+            {
+                _view = new(await client.OpenViewAsync(call).ConfigureAwait(false));
+            }
+
             if (_view.TryRead(text.Sql, parameters, Counters, call.Token) is { } reader)
             {
                 return reader;

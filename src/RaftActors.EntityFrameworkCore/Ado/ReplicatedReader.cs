@@ -1,4 +1,5 @@
-using System.Globalization;
+using System.Data;
+using System.Data.Common;
 using RaftActors.Sqlite.Ado;
 
 namespace RaftActors.EntityFrameworkCore.Ado;
@@ -11,6 +12,13 @@ internal sealed class ReplicatedReader(RowReader rows, IReaderSource? source = n
 {
     private object[]? _row;
     private bool _isClosed;
+    private bool _isAfterLastRow;
+
+    // For each column of the current result, the last type that GetFieldType has found in a value. A NULL has that type too.
+    private Type?[]? _knownTypes;
+
+    /// <summary>Set before the application gets the reader.</summary>
+    public DbConnection? Connection { get; set; }
 
     /// <summary>Called once, when it is closed.</summary>
     public Action<ReplicatedReader>? OnClosed { get; set; }
@@ -19,7 +27,11 @@ internal sealed class ReplicatedReader(RowReader rows, IReaderSource? source = n
 
     public override string?[]? DeclaredTypes => rows.DeclaredTypes;
 
-    public override object[]? First => rows.First;
+    public override object[]? First => _isAfterLastRow ? null : rows.First;
+
+    public override bool HasRows => rows.HasRows;
+
+    public override int FieldCount => _isClosed ? throw new InvalidOperationException("The reader is closed.") : base.FieldCount;
 
     // Another thread may close the view at any time. That must not take the row away from the getters.
     public override object[]? Row => _row;
@@ -28,9 +40,21 @@ internal sealed class ReplicatedReader(RowReader rows, IReaderSource? source = n
 
     public override int RecordsAffected => rows.RecordsAffected;
 
-    public override bool Read() => Advance(static rows => rows.Read());
+    /// <summary>Whether it is within a result of that source. SQLite holds on to a state only for so long.</summary>
+    public bool IsReading(IReaderSource view) => source == view && First is not null;
 
-    public override bool NextResult() => Advance(static rows => rows.NextResult());
+    public override bool Read()
+    {
+        _isAfterLastRow = !Advance(static rows => rows.Read());
+        return !_isAfterLastRow;
+    }
+
+    public override bool NextResult()
+    {
+        _isAfterLastRow = false;
+        _knownTypes = null;
+        return Advance(static rows => rows.NextResult());
+    }
 
     // A write that has been applied must not end as cancelled.
     public override Task<bool> ReadAsync(CancellationToken cancellationToken) =>
@@ -44,18 +68,24 @@ internal sealed class ReplicatedReader(RowReader rows, IReaderSource? source = n
     {
         try
         {
-            if (!rows.IsClosed)
-            {
-                Advance(static rows =>
-                {
-                    rows.Close();
-                    return false;
-                });
-            }
+            FinishIfOf(source);
         }
         finally
         {
             Discard();
+        }
+    }
+
+    /// <summary>Runs the remaining statements if it reads from that source.</summary>
+    public void FinishIfOf(IReaderSource? ending)
+    {
+        if (source == ending && !rows.IsClosed)
+        {
+            Advance(static rows =>
+            {
+                rows.Close();
+                return false;
+            });
         }
     }
 
@@ -70,17 +100,43 @@ internal sealed class ReplicatedReader(RowReader rows, IReaderSource? source = n
         }
     }
 
-    // A state machine's reader makes every time UTC, and reads the text 'true' as true.
-    public override T GetFieldValue<T>(int ordinal) => GetValue(ordinal) switch
-    {
-        string text when typeof(T) == typeof(DateTime) || typeof(T) == typeof(DateTime?) => (T)(object)TimeOf(text),
-        long or double when typeof(T) == typeof(DateTime) || typeof(T) == typeof(DateTime?) =>
-            (T)(object)DateTime.SpecifyKind(base.GetFieldValue<DateTime>(ordinal), DateTimeKind.Unspecified),
-        string when typeof(T) == typeof(bool) || typeof(T) == typeof(bool?) => (T)(object)(base.GetFieldValue<long>(ordinal) != 0),
-        _ => base.GetFieldValue<T>(ordinal),
-    };
+    public override T GetFieldValue<T>(int ordinal) => ClientValues.As<T>(GetValue(ordinal));
 
-    private static DateTime TimeOf(string text) => DateTime.Parse(text, CultureInfo.InvariantCulture, DateTimeStyles.AdjustToUniversal);
+    public override object GetValue(int ordinal) => base.GetValue(_row is null ? ordinal : Checked(ordinal, _row));
+
+    // Of columns with the same name, as in a join, Microsoft.Data.Sqlite takes the last.
+    public override int GetOrdinal(string name)
+    {
+        string found = GetName(base.GetOrdinal(name));
+        if (found != name && Array.Exists(Columns!, other => other != found && other.Equals(name, StringComparison.OrdinalIgnoreCase)))
+        {
+            throw new InvalidOperationException($"The name {name} fits several columns, which differ only in case.");
+        }
+
+        return Array.LastIndexOf(Columns!, found);
+    }
+
+    public override string GetName(int ordinal) => base.GetName(Checked(ordinal, Columns));
+
+    public override string GetDataTypeName(int ordinal) => base.GetDataTypeName(Checked(ordinal, Columns));
+
+    public override Type GetFieldType(int ordinal)
+    {
+        Type type = base.GetFieldType(Checked(ordinal, Columns));
+        _knownTypes ??= new Type?[FieldCount];
+        if ((Row ?? First)?[ordinal] is not (null or DBNull))
+        {
+            _knownTypes[ordinal] = type;
+        }
+
+        return _knownTypes[ordinal] ?? type;
+    }
+
+    public override DataTable GetSchemaTable() => SchemaTable.Of(this, (rows as StateReader)?.FindOrigins(), Connection!);
+
+    private static int Checked(int ordinal, Array? columns) => columns is null || (uint)ordinal < columns.Length
+        ? ordinal
+        : throw new ArgumentOutOfRangeException(nameof(ordinal), ordinal, "The result has no such column.");
 
     private bool Advance(Func<RowReader, bool> step)
     {

@@ -39,6 +39,10 @@ internal sealed class ReplicatedTransaction : DbTransaction, IReaderSource
         _draft.FollowsSqlite = client.HasCurrentVersion;
         _draft.IsUnlimited = IsInMigration;
         _savepoints = new(new StateConnection { Session = _draft });
+        if (connection.IsLegacyAlter)
+        {
+            Use(() => _draft.IsLegacyAlter = true);
+        }
     }
 
     public override IsolationLevel IsolationLevel => IsolationLevel.Serializable;
@@ -73,6 +77,11 @@ internal sealed class ReplicatedTransaction : DbTransaction, IReaderSource
     public ReplicatedReader Execute(SqlText text, StateParameters parameters, CancellationToken token) => Use(() =>
     {
         BeforeStep(token);
+        if (text is { IsUpkeep: true, Verb: "" })
+        {
+            return new ReplicatedReader(new ResultReader(StepResult.Unchanged));
+        }
+
         RowReader rows = text.Savepoint() is { } name ? ChangeSavepoint(text.Verb, name) : new StateReader(_draft, text.Sql, parameters);
         int limit = _client.Link.Settings.MaxEntrySize;
         if (rows is StateReader && _draft.Log.LeastBytes > limit)
@@ -108,12 +117,12 @@ internal sealed class ReplicatedTransaction : DbTransaction, IReaderSource
         call.Token.ThrowIfCancellationRequested();
         try
         {
+            _connection.FinishReadersOf(this);
             WriteRequest write = Use(() => WriteRequest.CommitOf(_draft, _client.Link.Settings.MaxEntrySize));
             if (write.Steps.Length > 0)
             {
-                Outcome outcome = new(Verdict.Done) { Counters = Use(() => _draft.Counters) };
                 await SendAsync(write, call, timeOfTrial: TimeSpan.Zero).ConfigureAwait(false);
-                _connection.OnWritten(outcome);
+                _connection.OnWritten();
             }
 
             _isCommitted = true;
@@ -176,12 +185,13 @@ internal sealed class ReplicatedTransaction : DbTransaction, IReaderSource
 
     private ResultReader ChangeSavepoint(string verb, string name)
     {
+        ArgumentNullException.ThrowIfNull(name);
         Action<string> change = verb == "SAVEPOINT" ? _savepoints.Save
             : !_savepoints.HasSavepoint(name) ? throw ResultCodes.ExceptionOf(ResultCodes.Error, $"no such savepoint: {name}")
             : verb == "RELEASE" ? _savepoints.Release
             : _savepoints.Rollback;
         change(name);
-        return new ResultReader(StepResult.None);
+        return new ResultReader(StepResult.Unchanged);
     }
 
     private T Use<T>(Func<T> work)
@@ -216,8 +226,22 @@ internal sealed class ReplicatedTransaction : DbTransaction, IReaderSource
         {
             _hasEnded = true;
             _lock.OnLost = null;
+            KeepConnectionState();
             _connection.OnTransactionEnded();
             _view.Return();
+        }
+    }
+
+    // On a plain file these belong to the connection, and so outlast both a commit and a rollback.
+    private void KeepConnectionState()
+    {
+        lock (_draft.Gate)
+        {
+            if (_draft.Database.Handle != 0)
+            {
+                _connection.Counters = _draft.Counters;
+                _connection.IsLegacyAlter = _draft.IsLegacyAlter;
+            }
         }
     }
 

@@ -12,7 +12,7 @@ internal sealed class ResultReader(StepResult result) : RowReader
 
     public override string[]? Columns => Current?.Columns;
 
-    public override string?[]? DeclaredTypes => null;
+    public override string?[]? DeclaredTypes => Current?.DeclaredTypes;
 
     public override object[]? First => Current?.Rows.FirstOrDefault();
 

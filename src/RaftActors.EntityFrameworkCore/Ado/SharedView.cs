@@ -28,6 +28,7 @@ internal sealed class SharedView(ClientView view) : IReaderSource
                 view.Session.CheckAccess();
                 view.Watch(token);
                 view.Session.Counters = counters;
+                view.Session.FollowsSqlite = true;
                 Admit(view.Session, sql);
                 return reader = new(new StateReader(view.Session, sql, parameters), this, token);
             }

@@ -11,6 +11,9 @@ internal readonly partial record struct SqlText(string Sql, string Verb)
     /// <summary>It certainly writes. Other texts may too.</summary>
     public bool IsWrite => Verb is "INSERT" or "UPDATE" or "DELETE" or "REPLACE";
 
+    /// <summary>The original text began with statements that need not run here.</summary>
+    public bool IsUpkeep { get; private init; }
+
     public static SqlText Of(string sql, bool isInTransaction)
     {
         SqlText text = new(sql, TokensOf(sql, 1) is [var verb] ? verb : "");
@@ -20,42 +23,75 @@ internal readonly partial record struct SqlText(string Sql, string Verb)
             && !(isInTransaction && upkeep.Groups["keys"].Success))
         {
             SqlText rest = Of(sql[upkeep.Length..], isInTransaction);
-            return upkeep.Groups["journal"].Success ? new($"SELECT 'wal' AS journal_mode;{rest.Sql}", "SELECT") : rest;
+            return AnswerTo(upkeep) is { } answer ? new($"SELECT {answer};{rest.Sql}", "SELECT") : rest with { IsUpkeep = true };
         }
 
-        // Members may be in different time zones, so the offset of the node that writes counts.
         return (text.IsWrite || text.Verb == "WITH") && sql.Contains("'localtime'", StringComparison.Ordinal)
-            ? text with { Sql = LocalNow().Replace(sql, Modifier(TimeZoneInfo.Local.GetUtcOffset(DateTime.UtcNow))) }
+            ? text with { Sql = WithLocalOffset(sql) }
             : text;
-
-        static string Modifier(TimeSpan offset) => FormattableString.Invariant($"'now', '{(int)offset.TotalMinutes} minutes'");
     }
 
     /// <summary>Null unless the whole text creates, releases or rolls back to a savepoint. Then its name.</summary>
-    public string? Savepoint() => Verb is not ("SAVEPOINT" or "RELEASE" or "ROLLBACK") ? null
-        : TokensOf(Sql, 8).Where(static token => token is not (";" or "SAVEPOINT" or "TRANSACTION")).ToArray() switch
+    public string? Savepoint()
+    {
+        if (Verb is not ("SAVEPOINT" or "RELEASE" or "ROLLBACK"))
         {
-            [var name] when Verb == "SAVEPOINT" => SqlTokens.NameOf(name),
-            ["RELEASE", var name] => SqlTokens.NameOf(name),
-            ["ROLLBACK", "TO", var name] => SqlTokens.NameOf(name),
-            _ => null,
-        };
+            return null;
+        }
+
+        ReadOnlySpan<string> tokens = TokensOf(Sql, int.MaxValue).ToArray().AsSpan().TrimEnd(";");
+        bool isWhole = tokens is ["SAVEPOINT" or "RELEASE", _] or ["RELEASE", "SAVEPOINT", _]
+            or ["ROLLBACK", "TO", _] or ["ROLLBACK", "TO", "SAVEPOINT", _]
+            or ["ROLLBACK", "TRANSACTION", "TO", _] or ["ROLLBACK", "TRANSACTION", "TO", "SAVEPOINT", _];
+        return isWhole && tokens[^1][0] is '"' or '\'' or '_' or (>= 'A' and <= 'Z') or > '\x7F' ? AsWritten(tokens[^1]) : null;
+    }
+
+    // Tokens are in upper case, but an error has to show the caller's spelling.
+    private string AsWritten(string token)
+    {
+        string name = SqlTokens.NameOf(token);
+        return Sql.LastIndexOf(name, StringComparison.OrdinalIgnoreCase) is >= 0 and var at ? Sql.Substring(at, name.Length) : name;
+    }
 
     private static List<string> TokensOf(string sql, int limit) => SqlTokens.Of(Sqlite3.Utf8(sql), limit);
 
-    // A first statement that only tunes or tidies the file, which each member does by itself.
+    /// <summary>The column with which SQLite confirms a setting; null if it returns no row.</summary>
+    private static string? AnswerTo(Match upkeep) => upkeep.Groups["name"].Value.ToLowerInvariant() switch
+    {
+        "" => null,
+        "journal_mode" => "'wal' AS journal_mode",
+        "busy_timeout" => $"{upkeep.Groups["number"]} AS timeout",
+        var name => $"{upkeep.Groups["number"]} AS {name}",
+    };
+
+    // Members may be in different time zones, so the offset of the node that writes counts.
+    private static string WithLocalOffset(string sql)
+    {
+        string offset = FormattableString.Invariant($"'{(int)TimeZoneInfo.Local.GetUtcOffset(DateTime.UtcNow).TotalMinutes} minutes'");
+        return LocalNow().Replace(sql, match => match.Groups["call"] is { Success: true } call ? call.Value + offset : match.Value);
+    }
+
+    // A first statement that only tunes or tidies the file, which each member does by itself. Asking for a setting is not among them.
     [GeneratedRegex(
         """
         \A\s* ( VACUUM | PRAGMA \s+ (main\.)?
           ( (?<keys> foreign_keys \s*=\s* (on|1|true) )
-          | ( (?<journal>journal_mode) | synchronous | busy_timeout | cache_size | temp_store | mmap_size | page_size | optimize
-            | wal_checkpoint | wal_autocheckpoint | journal_size_limit ) \s* ([=(][-\w\s'")]*)? ) ) \s* (;|\z)
+          | (?<name> busy_timeout | mmap_size | wal_autocheckpoint | journal_size_limit ) \s* [=(] [\s'"]* (?<number>-?[0-9]+) [\s'")]*
+          | ( synchronous | cache_size | temp_store | page_size ) \s* [=(][-\w\s'")]*
+          | ( (?<name>journal_mode) | optimize | wal_checkpoint ) \s* ([=(][-\w\s'")]*)? ) ) \s* (;|\z)
         """,
         RegexOptions.IgnoreCase | RegexOptions.ExplicitCapture | RegexOptions.CultureInvariant | RegexOptions.IgnorePatternWhitespace,
         Timeout.Infinite)]
     private static partial Regex Upkeep();
 
-    // What EF Core makes of DateTime.Now. Within a string, the quotes would be doubled.
-    [GeneratedRegex(@"'now'\s*,\s*'localtime'", RegexOptions.None, Timeout.Infinite)]
+    // The first branch is what EF Core makes of DateTime.Now. The others pass over strings, quoted names and comments, and over all from
+    // the first definition on, which would keep today's offset for good.
+    [GeneratedRegex(
+        """
+        (?<call> \b ( (date|time|datetime|julianday|unixepoch) \s*\( | strftime \s*\( ('[^']*'|[^,()'])+ , ) \s* 'now' \s*,\s* ) 'localtime'
+        | '[^']*' | "[^"]*" | `[^`]*` | \[[^\]]*\] | --.* | /\*[\s\S]*?(\*/|\z) | (?<![\w@:$]) (CREATE|ALTER) \b [\s\S]*
+        """,
+        RegexOptions.IgnoreCase | RegexOptions.ExplicitCapture | RegexOptions.CultureInvariant | RegexOptions.IgnorePatternWhitespace,
+        Timeout.Infinite)]
     private static partial Regex LocalNow();
 }

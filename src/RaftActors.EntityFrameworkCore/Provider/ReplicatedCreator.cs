@@ -7,7 +7,8 @@ using RaftActors.EntityFrameworkCore.Services;
 namespace RaftActors.EntityFrameworkCore.Provider;
 
 /// <summary>
-/// <c>EnsureCreated</c>, <c>EnsureDeleted</c> and <c>CanConnect</c>. The database always exists; deleting it drops its tables.
+/// <c>EnsureCreated</c>, <c>EnsureDeleted</c> and <c>CanConnect</c>. The stream always has a file, so a database without tables and views
+/// stands for a file that does not exist. Deleting the database drops them.
 /// </summary>
 [SuppressMessage("Design", "MA0042", Justification = "It also serves blocking calls; see Call.")]
 internal sealed class ReplicatedCreator(RelationalDatabaseCreatorDependencies dependencies) : RelationalDatabaseCreator(dependencies)
@@ -21,7 +22,10 @@ internal sealed class ReplicatedCreator(RelationalDatabaseCreatorDependencies de
 
     private ReplicatedConnection Link => ReplicatedExtension.ConnectionOf(Dependencies.Connection);
 
-    public override bool Exists() => true;
+    public override bool Exists() => Call.ResultOf(ExistsAsync(isAsync: false, default));
+
+    public override Task<bool> ExistsAsync(CancellationToken cancellationToken = default) =>
+        ExistsAsync(isAsync: true, cancellationToken).AsTask();
 
     public override void Create()
     {
@@ -61,7 +65,7 @@ internal sealed class ReplicatedCreator(RelationalDatabaseCreatorDependencies de
 
     private ValueTask<bool> DeleteAsync(bool isAsync, CancellationToken token) => Link.MigrateAsync(
         Link.BeginCall(isAsync, token),
-        () => HasTablesAsync(isAsync, token),
+        () => ExistsAsync(isAsync, token),
         async () =>
         {
             string script = (string)(await ScalarAsync(Drops, isAsync, token).ConfigureAwait(false))!;
@@ -73,13 +77,16 @@ internal sealed class ReplicatedCreator(RelationalDatabaseCreatorDependencies de
     {
         try
         {
-            return await ScalarAsync("SELECT 1", isAsync, token).ConfigureAwait(false) is not null;
+            return await ExistsAsync(isAsync, token).ConfigureAwait(false);
         }
         catch (RaftActorsException)
         {
             return false;
         }
     }
+
+    private async ValueTask<bool> ExistsAsync(bool isAsync, CancellationToken token) =>
+        await ScalarAsync($"SELECT 1 {StateDatabaseCreator.OwnObjects}", isAsync, token).ConfigureAwait(false) is not null;
 
     private async ValueTask<bool> HasTablesAsync(bool isAsync, CancellationToken token) =>
         await ScalarAsync(StateDatabaseCreator.AnyTable, isAsync, token).ConfigureAwait(false) is not null;

@@ -18,16 +18,19 @@ internal sealed class ReplicatedExtension(string name, Func<IServiceProvider?, D
 {
     public DbContextOptionsExtensionInfo Info => field ??= new SharedInfo(this);
 
+    public string Name => name;
+
     /// <summary>Whether <c>UseSeeding</c> or <c>UseAsyncSeeding</c> was called.</summary>
     public static bool HasSeeding(IDbContextOptions options) =>
         options.FindExtension<CoreOptionsExtension>() is { Seeder: not null } or { AsyncSeeder: not null };
 
     public static ReplicatedConnection ConnectionOf(IRelationalConnection connection) => connection.DbConnection as ReplicatedConnection
-        ?? throw new InvalidOperationException("A context with UseRaft can only be given the connection of another such context.");
+        ?? throw ConnectionStrings.Refusal(connection.Context.GetService<IDbContextOptions>().FindExtension<ReplicatedExtension>()!.Name);
 
     public void ApplyServices(IServiceCollection services)
     {
         services.AddSingleton(new Applied());
+        services.Replace(ServiceDescriptor.Scoped<IRelationalConnection, ContextConnection>());
         services.Replace(ServiceDescriptor.Scoped<IDatabase, ReplicatedDatabase>());
         services.Replace(ServiceDescriptor.Scoped<IModificationCommandBatchFactory, RowBatch.Factory>());
         services.Replace(ServiceDescriptor.Scoped<IRelationalDatabaseCreator, ReplicatedCreator>());
@@ -35,19 +38,6 @@ internal sealed class ReplicatedExtension(string name, Func<IServiceProvider?, D
         services.Replace(ServiceDescriptor.Scoped<IMigrationCommandExecutor, AtomicMigrations>());
         services.Decorate<IMigrator>(
             static (own, scope) => new ReplicatedMigrator(own, scope.GetRequiredService<ICurrentDbContext>().Context));
-
-        // Set here and not in the options, where a file that OnConfiguring names would replace it.
-        services.Decorate<IRelationalConnection>(static (relational, scope) =>
-        {
-            IDbContextOptions options = scope.GetRequiredService<IDbContextOptions>();
-            if (RelationalOptionsExtension.Extract(options).Connection is not ReplicatedConnection)
-            {
-                ReplicatedConnection own = options.FindExtension<ReplicatedExtension>()!.Connect(relational, options);
-                relational.SetDbConnection(own, contextOwnsConnection: true);
-            }
-
-            return relational;
-        });
     }
 
     public void Validate(IDbContextOptions options)
@@ -59,7 +49,7 @@ internal sealed class ReplicatedExtension(string name, Func<IServiceProvider?, D
         }
     }
 
-    private ReplicatedConnection Connect(IRelationalConnection relational, IDbContextOptions options) => new(
+    public ReplicatedConnection Connect(IRelationalConnection relational, IDbContextOptions options) => new(
         name,
         relational.Context.GetType().Name,
         () => find(options.FindExtension<CoreOptionsExtension>()?.ApplicationServiceProvider),

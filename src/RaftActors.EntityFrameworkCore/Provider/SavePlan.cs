@@ -2,7 +2,6 @@ using System.Data.Common;
 using Microsoft.EntityFrameworkCore.Update;
 using RaftActors.EntityFrameworkCore.Ado;
 using RaftActors.EntityFrameworkCore.Writes;
-using RaftActors.Sqlite.Ado;
 
 namespace RaftActors.EntityFrameworkCore.Provider;
 
@@ -86,7 +85,7 @@ internal sealed class SavePlan(IUpdateAdapter tracker, DbCommand parameters)
     }
 
     private object? Stored(IColumnModification column, object? value) =>
-        SqlValues.ToStored(column.TypeMapping!.CreateParameter(parameters, "", value, column.IsNullable));
+        ClientValues.ToStored(column.TypeMapping!.CreateParameter(parameters, "", value, column.IsNullable));
 
     private (Step.Generated, IColumnModification)? SourceOf(IColumnModification column)
     {

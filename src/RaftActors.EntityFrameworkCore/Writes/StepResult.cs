@@ -12,6 +12,9 @@ internal sealed record StepResult(int Changes, StepResult.Set[] Sets)
 {
     public static StepResult None { get; } = new(-1, []);
 
+    /// <summary>The result of a statement that is no query and changes no rows.</summary>
+    public static StepResult Unchanged { get; } = new(0, []);
+
     /// <summary>SQLite's extended result code, or 0 for a parameter without a value.</summary>
     public (int Code, string Message)? Error { get; init; }
 
@@ -29,7 +32,9 @@ internal sealed record StepResult(int Changes, StepResult.Set[] Sets)
                     rows.Add(reader.Row!);
                 }
 
-                sets.Add(new(reader.Columns!, [.. rows]));
+                // Members compare their results, and those of release 0.6.0 have no types.
+                string?[]? types = reader is StateReader { FollowsSqlite: false } ? null : reader.DeclaredTypes;
+                sets.Add(new(reader.Columns!, [.. rows]) { DeclaredTypes = types });
             }
 
             return new(reader.RecordsAffected, [.. sets]);
@@ -52,7 +57,12 @@ internal sealed record StepResult(int Changes, StepResult.Set[] Sets)
         foreach (Set set in Sets)
         {
             to.Write7BitEncodedInt(set.Columns.Length);
-            Array.ForEach(set.Columns, to.Write);
+            foreach ((int i, string column) in set.Columns.Index())
+            {
+                // No name has a zero byte, so that separates it from its type.
+                to.Write(set.DeclaredTypes?[i] is { } type ? $"{column}\0{type}" : column);
+            }
+
             to.Write7BitEncodedInt(set.Rows.Length);
             foreach (object value in set.Rows.SelectMany(static row => row))
             {
@@ -74,12 +84,19 @@ internal sealed record StepResult(int Changes, StepResult.Set[] Sets)
 
     private static Set ReadSet(BinaryReader from)
     {
-        string[] columns = from.ReadMany(static from => from.ReadString());
-        return new(columns, from.ReadMany(_ => Array.ConvertAll(columns, _ => ReadValue())));
+        string[][] columns = from.ReadMany(static from => from.ReadString().Split('\0'));
+        return new(Array.ConvertAll(columns, static parts => parts[0]), from.ReadMany(_ => Array.ConvertAll(columns, _ => ReadValue())))
+        {
+            DeclaredTypes = Array.ConvertAll(columns, static parts => parts.ElementAtOrDefault(1)),
+        };
 
         object ReadValue() => SqlAnswer.ReadValue(from, from.ReadByte()) ?? DBNull.Value;
     }
 
     /// <summary>The result of one statement.</summary>
-    public sealed record Set(string[] Columns, object[][] Rows);
+    public sealed record Set(string[] Columns, object[][] Rows)
+    {
+        /// <inheritdoc cref="RowReader.DeclaredTypes"/>
+        public string?[]? DeclaredTypes { get; init; }
+    }
 }

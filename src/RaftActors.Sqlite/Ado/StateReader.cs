@@ -1,4 +1,5 @@
 using Microsoft.Data.Sqlite;
+using RaftActors.Sqlite.Native;
 using RaftActors.Sqlite.Sql;
 using static RaftActors.Sqlite.Native.Sqlite3;
 
@@ -49,6 +50,19 @@ internal sealed class StateReader : RowReader, IOpenReader
     public override object[]? First => _first;
 
     public override object[]? Row => _row;
+
+    /// <inheritdoc cref="Session.FollowsSqlite"/>
+    public bool FollowsSqlite => _session.FollowsSqlite;
+
+    /// <summary>One for each column of the current result. Only for the sessions of clients, whose readers never move.</summary>
+    public ColumnOrigin?[] FindOrigins()
+    {
+        using (Lock())
+        {
+            CheckOpen();
+            return [.. Enumerable.Range(0, FieldCount).Select(i => ColumnOrigin.Of(_session.Database, _statement!.Handle, i))];
+        }
+    }
 
     public override bool Read()
     {
@@ -163,6 +177,12 @@ internal sealed class StateReader : RowReader, IOpenReader
                 else if (((WriteSession)_session).Write(statement, out _buffered) is >= 0 and var changes)
                 {
                     _changes = Math.Max(_changes, 0) + changes;
+                }
+
+                if (FollowsSqlite && (statement.Writes || statement.Columns is []))
+                {
+                    // Only a text of queries reports -1.
+                    _changes = Math.Max(_changes, 0);
                 }
 
                 (_first, _isBeforeFirst) = (NextRow(), true);

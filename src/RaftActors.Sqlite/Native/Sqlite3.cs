@@ -142,6 +142,16 @@ internal static unsafe class Sqlite3
     [DllImport(Library, CallingConvention = Cdecl)]
     public static extern byte* sqlite3_column_decltype(nint statement, int column);
 
+    [DllImport(Library, CallingConvention = Cdecl)]
+    public static extern byte* sqlite3_column_table_name(nint statement, int column);
+
+    [DllImport(Library, CallingConvention = Cdecl)]
+    public static extern byte* sqlite3_column_origin_name(nint statement, int column);
+
+    [DllImport(Library, CallingConvention = Cdecl)]
+    public static extern int sqlite3_table_column_metadata(
+        nint db, byte* schema, byte* table, byte* column, byte** type, byte** collation, int* notNull, int* key, int* autoIncrement);
+
     [DllImport(Library, CallingConvention = Cdecl), SuppressGCTransition]
     public static extern nint sqlite3_column_value(nint statement, int column);
 
@@ -187,6 +197,9 @@ internal static unsafe class Sqlite3
 
     [DllImport(Library, CallingConvention = Cdecl)]
     public static extern void sqlite3_result_error_nomem(nint context);
+
+    [DllImport(Library, CallingConvention = Cdecl)]
+    public static extern void sqlite3_result_error_code(nint context, int code);
 
     [DllImport(Library, CallingConvention = Cdecl)]
     public static extern void sqlite3_result_error(nint context, byte* message, int length);

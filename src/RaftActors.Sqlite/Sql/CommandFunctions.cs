@@ -3,6 +3,7 @@ using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 using System.Security.Cryptography;
 using RaftActors.Hashing;
+using RaftActors.Sqlite.Digests;
 using RaftActors.Sqlite.Native;
 using static RaftActors.Sqlite.Native.Sqlite3;
 
@@ -24,6 +25,7 @@ internal sealed unsafe class CommandFunctions
     private (EntryId Id, DateTimeOffset Now) _command;
     private long _changes;
     private long _totalChanges;
+    private bool _usesSqliteChanges;
 
     public CommandFunctions(Database db)
     {
@@ -54,6 +56,9 @@ internal sealed unsafe class CommandFunctions
     public long RandomBytes { get; private set; }
 
     public ulong Seed { get => _seed; set => _seed = value; }
+
+    /// <summary>On a plain file it counts for the life of a connection, with triggers and indexes. No command knows that number.</summary>
+    public bool RefusesTotalChanges { get; set; }
 
     /// <summary>All that the next results depend on.</summary>
     public (ulong Seed, long Changes, long TotalChanges, long LastRowid) State
@@ -92,6 +97,30 @@ internal sealed unsafe class CommandFunctions
     }
 
     public void OnChanged(int rows) => (_changes, _totalChanges) = (rows, _totalChanges + rows);
+
+    /// <summary>
+    /// Makes <c>changes()</c> return SQLite's own count, which also follows the statements within a trigger. The digest must be paused.
+    /// </summary>
+    /// <remarks>
+    /// That count has to start from ours, because it may be left from another command, or from the runtime's records. SQLite has no call
+    /// that sets it, so this deletes as many rows, which it inserts first. No real record has a number as its key.
+    /// </remarks>
+    public void UseSqliteChanges()
+    {
+        if (sqlite3_changes(_db.Handle) != _changes)
+        {
+            _db.Execute(FormattableString.Invariant($"""
+                WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n LIMIT {_changes})
+                INSERT INTO {TableSum.Records} SELECT i, 0 FROM n;
+                DELETE FROM {TableSum.Records} WHERE key < ''
+                """));
+        }
+
+        _usesSqliteChanges = true;
+    }
+
+    /// <summary>Ends <see cref="UseSqliteChanges"/>.</summary>
+    public void UseOwnChanges() => _usesSqliteChanges = false;
 
     private static CommandFunctions Of(nint context) => Database.Target<CommandFunctions>(sqlite3_user_data(context));
 
@@ -132,15 +161,31 @@ internal sealed unsafe class CommandFunctions
     }
 
     [UnmanagedCallersOnly(CallConvs = [typeof(CallConvCdecl)])]
-    private static void Changes(nint context, int count, nint* arguments) => sqlite3_result_int64(context, Of(context)._changes);
-
-    [UnmanagedCallersOnly(CallConvs = [typeof(CallConvCdecl)])]
-    private static void TotalChanges(nint context, int count, nint* arguments) => sqlite3_result_int64(context, Of(context)._totalChanges);
-
-    [UnmanagedCallersOnly(CallConvs = [typeof(CallConvCdecl)])]
-    private static void Refuse(nint context, int count, nint* arguments)
+    private static void Changes(nint context, int count, nint* arguments)
     {
-        ReadOnlySpan<byte> why = "functions that describe the SQLite library differ between members, and cannot be used"u8;
+        CommandFunctions functions = Of(context);
+        sqlite3_result_int64(context, functions._usesSqliteChanges ? sqlite3_changes(functions._db.Handle) : functions._changes);
+    }
+
+    [UnmanagedCallersOnly(CallConvs = [typeof(CallConvCdecl)])]
+    private static void TotalChanges(nint context, int count, nint* arguments)
+    {
+        if (Of(context).RefusesTotalChanges)
+        {
+            Fail(context, "total_changes() cannot be used on a replicated database. Add up changes() instead"u8);
+            sqlite3_result_error_code(context, ResultCodes.Refused);
+            return;
+        }
+
+        sqlite3_result_int64(context, Of(context)._totalChanges);
+    }
+
+    [UnmanagedCallersOnly(CallConvs = [typeof(CallConvCdecl)])]
+    private static void Refuse(nint context, int count, nint* arguments) =>
+        Fail(context, "functions that describe the SQLite library differ between members, and cannot be used"u8);
+
+    private static void Fail(nint context, ReadOnlySpan<byte> why)
+    {
         fixed (byte* text = why)
         {
             sqlite3_result_error(context, text, why.Length);

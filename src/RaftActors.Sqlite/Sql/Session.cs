@@ -44,7 +44,7 @@ internal class Session : IDisposable
     /// True if SQL has the meaning that it has on a plain file, also where release 0.6.0 gave it another. Each command begins with false,
     /// because old entries must replay as they did.
     /// </summary>
-    public bool FollowsSqlite { get; set; }
+    public bool FollowsSqlite { get => Functions.RefusesTotalChanges; set => Functions.RefusesTotalChanges = value; }
 
     /// <summary>Once it is set, all further SQL of the command or query throws it.</summary>
     public Exception? Interruption { get; protected set; }

@@ -37,6 +37,9 @@ internal sealed unsafe class Statement(nint handle, string verb)
 
     public bool NeedsVersionRaise { get; set; }
 
+    /// <summary>One of its triggers or views calls <c>changes()</c>.</summary>
+    public bool HasNestedChanges { get; init; }
+
     /// <summary>Why only queries may run it; null if commands may too.</summary>
     public string? WhyLocal { get; set; }
 

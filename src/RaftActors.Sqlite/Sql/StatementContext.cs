@@ -6,4 +6,7 @@ internal readonly record struct StatementContext(
 {
     /// <summary>The statement is one of <see cref="WriteSession.WriteRows"/>.</summary>
     public bool WritesRows { get; init; }
+
+    /// <summary>It has run with <see cref="CommandFunctions.UseSqliteChanges"/>. Only the redo of a batch needs to be told.</summary>
+    public bool UsesSqliteChanges { get; init; }
 }

@@ -36,6 +36,7 @@ internal sealed unsafe class StatementRules
     private bool _isPreparing;
     private string _verb = "";
     private bool _writesSequence;
+    private bool _hasNestedChanges;
     private string? _whyRefused;
     private string? _whyLocal;
 
@@ -92,6 +93,7 @@ internal sealed unsafe class StatementRules
 
         nint handle;
         (_verb, _writesSequence, _whyRefused, _whyLocal) = (verb, false, null, null);
+        _hasNestedChanges = false;
         fixed (byte* text = sql)
         {
             byte* tail;
@@ -103,7 +105,12 @@ internal sealed unsafe class StatementRules
         }
 
         List<string> tokens = SqlTokens.Of(sql[..length]);
-        Statement statement = new(handle, verb) { WhyLocal = _whyLocal, NeedsVersionRaise = _writesSequence };
+        Statement statement = new(handle, verb)
+        {
+            WhyLocal = _whyLocal,
+            NeedsVersionRaise = _writesSequence,
+            HasNestedChanges = _hasNestedChanges,
+        };
         if (WhyRefused(tokens, statement) is { } whyNot)
         {
             _ = sqlite3_finalize(handle);
@@ -214,6 +221,7 @@ internal sealed unsafe class StatementRules
             return ResultCodes.Ok;
         }
 
+        rules._hasNestedChanges |= (Access)action == Access.Function && trigger is not null && StringOf(second) == "changes";
         rules.Note((Access)action, StringOf(first) ?? "", StringOf(second) ?? "", StringOf(schema));
         return rules._whyRefused is null ? ResultCodes.Ok : ResultCodes.Error;
     }

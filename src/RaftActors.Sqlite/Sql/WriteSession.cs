@@ -39,6 +39,13 @@ internal class WriteSession(
     /// <summary>The application has turned foreign keys off, and not on again.</summary>
     public bool IgnoresForeignKeys { get; private set; }
 
+    /// <summary>The setting of <c>PRAGMA legacy_alter_table</c>.</summary>
+    public bool IsLegacyAlter
+    {
+        get => Database.Number("PRAGMA legacy_alter_table") != 0;
+        set => Database.Execute(value ? "PRAGMA legacy_alter_table = ON" : "PRAGMA legacy_alter_table = OFF");
+    }
+
     public ContentDigest Digest => digest;
 
     protected override long ProducedBytes => base.ProducedBytes + digest.AddedBytes;
@@ -53,7 +60,6 @@ internal class WriteSession(
         (Phase, Now, NowOfThread, _thread, _hasWritten) = (phase, now, now, Environment.CurrentManagedThreadId, false);
         (_indexError, _isFatalErrorUncaught, _hasChangedPlans, _isNeverUndone) = (null, false, false, false);
         (_start, _redoStart) = (digest.MarkCommand(), redo.Length);
-        FollowsSqlite = false;
         Functions.BeginCommand(id, now);
         _firstSeed = Functions.Seed;
         Meter.Reset();
@@ -79,6 +85,7 @@ internal class WriteSession(
         EndUnitOfWork();
         Exception? fatal = FatalError ?? unfinished;
         HasUsedRandomness = Functions.Seed != _firstSeed;
+        FollowsSqlite = false;
         (Phase, Now, NowOfThread, Interruption) = (Phase.Reading, null, null, null);
         object? orphans = isRaise ? EndVersionRaise(keepChanges && fatal is null) : null;
         if (!keepChanges || fatal is not null || orphans is not null)
@@ -242,11 +249,18 @@ internal class WriteSession(
             _hasWritten = true;
         }
 
+        bool usesSqliteChanges = FollowsSqlite && statement.HasNestedChanges;
+        if (usesSqliteChanges)
+        {
+            UseSqliteChanges();
+        }
+
+        long totalBefore = FollowsSqlite ? sqlite3_total_changes64(Database.Handle) : 0;
         ContentDigest.Mark mark = digest.MarkStatement();
         digest.IsPaused = statement.Verb == "ALTER";
         try
         {
-            bool isLegacyAlter = statement.ChangesSchema && Database.Number("PRAGMA legacy_alter_table") != 0;
+            bool isLegacyAlter = statement.ChangesSchema && IsLegacyAlter;
             bool reloads = statement.ChangesPlans && _hasChangedPlans;
             StatementContext context = new(Now.GetValueOrDefault(), Functions.State, IgnoresForeignKeys, isLegacyAlter, reloads)
             {
@@ -265,13 +279,23 @@ internal class WriteSession(
 
             int changes = statement.ChangesPlans ? -1 : sqlite3_changes(Database.Handle);
             Complete(changes, reloads, hasAnalyzed: statement.Verb == "ANALYZE");
-            redo.Add(statement, context);
+            redo.Add(statement, context with { UsesSqliteChanges = usesSqliteChanges });
             return changes;
         }
-        catch (SqliteException) when (Failure.First is null && savepoint is not null)
+        catch (SqliteException e) when (Failure.First is null && savepoint is not null)
         {
+            SqliteException? refusal = FollowsSqlite ? FindPartialFailure(statement, e, totalBefore) : null;
             RollBack(savepoint, mark);
-            Functions.OnChanged(0);
+            if (!FollowsSqlite || !statement.ChangesPlans)
+            {
+                Functions.OnChanged(0);
+            }
+
+            if (refusal is not null)
+            {
+                throw refusal;
+            }
+
             throw;
         }
         catch (Exception e) when (e is OutOfMemoryException or IOException or UnauthorizedAccessException)
@@ -282,6 +306,7 @@ internal class WriteSession(
         finally
         {
             digest.IsPaused = false;
+            Functions.UseOwnChanges();
             if (savepoint == _statement && Failure.First is null && Interruption is null)
             {
                 Run(savepoint.Release);
@@ -335,6 +360,33 @@ internal class WriteSession(
         ? new InvalidOperationException("The handler has left a transaction open. Commit it, or dispose it to roll it back.")
         : UnitOfWork?.FindUnfinished();
 
+    private void UseSqliteChanges()
+    {
+        digest.IsPaused = true;
+        try
+        {
+            Functions.UseSqliteChanges();
+        }
+        catch (SqliteException e)
+        {
+            Failure.Record(e);
+            throw;
+        }
+    }
+
+    private SqliteException? FindPartialFailure(Statement statement, SqliteException error, long totalBefore)
+    {
+        try
+        {
+            return PartialFailure.RefusalFor(Database, statement, error, totalBefore);
+        }
+        catch (SqliteException e)
+        {
+            Failure.Record(e);
+            throw;
+        }
+    }
+
     private void RollBack(Savepoint savepoint, ContentDigest.Mark mark)
     {
         // If the batch has changed the schema, a rollback aborts all readers, and batches differ between members.
@@ -378,6 +430,11 @@ internal class WriteSession(
                 Database.BindValues(statement, values);
                 Database.Step(_statement.Begin);
                 (ClockVfs.Now, Functions.State) = (context.Now, context.Functions);
+                if (context.UsesSqliteChanges)
+                {
+                    Functions.UseSqliteChanges();
+                }
+
                 while (Meter.Read(statement) is not null)
                 {
                 }
@@ -386,6 +443,7 @@ internal class WriteSession(
             }
             finally
             {
+                Functions.UseOwnChanges();
                 _ = sqlite3_finalize(statement);
             }
 
@@ -401,7 +459,7 @@ internal class WriteSession(
 
     private void Configure(bool ignoresForeignKeys, bool isLegacyAlter, bool writesRows = false)
     {
-        Database.Execute(isLegacyAlter ? "PRAGMA legacy_alter_table = ON" : "PRAGMA legacy_alter_table = OFF");
+        IsLegacyAlter = isLegacyAlter;
         Database.EnforceForeignKeys(!ignoresForeignKeys);
         IgnoresForeignKeys = ignoresForeignKeys;
         if (writesRows != _writesRows)

@@ -8,6 +8,9 @@ internal interface IOperatedStore
     /// <summary>The typed format of the next commands. What an earlier release refuses stays refused under its format.</summary>
     void UseFormat(byte format);
 
+    /// <summary>The effective state machine version of the next commands, which may decide what an operator's SQL means.</summary>
+    void UseVersion(int version);
+
     /// <summary>Runs as a query. Only SQL that is no preview may run beside commands.</summary>
     byte[] Answer(OperatorQuery query);
 

@@ -118,6 +118,7 @@ internal sealed class TypedStateMachine<TCommand, TResult> : IStateMachine, ITyp
     {
         Memory.Trim();
         Store?.Operated?.UseFormat(Format);
+        Store?.Operated?.UseVersion(entries.EffectiveVersion);
         foreach (CommittedEntry entry in entries)
         {
             try
@@ -268,6 +269,7 @@ internal sealed class TypedStateMachine<TCommand, TResult> : IStateMachine, ITyp
             if (query.IsPreview)
             {
                 store.UseFormat(Format);
+                store.UseVersion(Finalized.Rules.Version);
             }
 
             return store.Answer(query);

@@ -1,0 +1,41 @@
+using System.Data.Common;
+using Microsoft.EntityFrameworkCore.Storage;
+using RaftActors.EntityFrameworkCore.Ado;
+
+namespace RaftActors.EntityFrameworkCore.Provider;
+
+/// <summary>Creates the <see cref="ReplicatedConnection"/> of a context, and refuses options that name another database.</summary>
+internal sealed class ContextConnection : RelationalConnection
+{
+    private readonly ReplicatedExtension _extension;
+
+    // The check is not in the extension's Validate, which EF Core calls only for the first context that uses a set of services.
+    public ContextConnection(RelationalConnectionDependencies dependencies)
+        : base(dependencies)
+    {
+        _extension = dependencies.ContextOptions.FindExtension<ReplicatedExtension>()!;
+        RelationalOptionsExtension options = RelationalOptionsExtension.Extract(dependencies.ContextOptions);
+        if (options.Connection is not (null or ReplicatedConnection))
+        {
+            throw ConnectionStrings.Refusal(_extension.Name);
+        }
+
+        if (options.ConnectionString is { } given)
+        {
+            ConnectionStrings.Check(given, _extension.Name);
+        }
+    }
+
+    // The base class would keep a string that is set before the connection exists, and never show it to that.
+    public override string? ConnectionString
+    {
+        get => base.ConnectionString;
+        set
+        {
+            DbConnection.ConnectionString = value;
+            base.ConnectionString = value;
+        }
+    }
+
+    protected override DbConnection CreateDbConnection() => _extension.Connect(this, Dependencies.ContextOptions);
+}
