@@ -76,6 +76,9 @@ internal sealed class BackupFolder(Cluster cluster)
         return result;
     }
 
+    /// <summary>Whether the folder that this node gets has any backups.</summary>
+    public bool HasBackupsFor(ServiceNode node) => Directory.EnumerateFiles(TargetOf(node), "*.raftlog", SearchOption.AllDirectories).Any();
+
     private bool Has(ServiceNode node, Fault fault) => _faults.Contains((node, fault));
 
     private string TargetOf(ServiceNode node) =>

@@ -65,6 +65,11 @@ internal sealed partial class MomentRestores(
         outbox.OnNewHistory(isPrefix ? last : LogIndex.Zero, clients.Last);
         cluster.BeginHistory(ModelAt(point));
         deployments.OnRestored(build);
+        if (pick / 8 % 2 == 1)
+        {
+            await new EmptyStart(cluster).RunAsync();
+        }
+
         foreach (ServiceNode node in cluster.Nodes)
         {
             await tool.DoAsync(
