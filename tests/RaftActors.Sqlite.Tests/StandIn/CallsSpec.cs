@@ -87,6 +87,52 @@ public sealed class CallsSpec(DatabaseNode node) : IClassFixture<DatabaseNode>
         Assert.Equal("1 2", db.ExecuteScalar(Rows));
     }
 
+    [Fact]
+    public void A_name_that_two_columns_have_must_mean_the_last() => OnBoth(db =>
+    {
+        using IDataReader reader = db.ExecuteReader("SELECT 1 AS id, 2 AS id");
+        Assert.True(reader.Read());
+
+        Assert.Equal(2L, reader["id"]);
+    });
+
+    [Fact]
+    public void Parts_of_values_must_be_read_and_the_reader_must_close_its_connection() => OnBoth(db =>
+    {
+        using DbCommand command = db.CreateCommand();
+
+        // From a table, because Microsoft.Data.Sqlite ends the process when it streams one of several expressions.
+        command.CommandText = "INSERT INTO t VALUES (x'414243', 'aéc'); SELECT a, b FROM t";
+        command.Prepare();
+        using (DbDataReader reader = command.ExecuteReader(CommandBehavior.CloseConnection))
+        {
+            byte[] bytes = new byte[4];
+            char[] letters = new char[2];
+            Assert.True(reader.Read());
+            Assert.Equal((3, 2), (reader.GetBytes(0, 0, null, 0, 0), reader.GetBytes(0, 1, bytes, 1, 3)));
+            Assert.Equal((3, 2), (reader.GetChars(1, 0, null, 0, 0), reader.GetChars(1, 1, letters, 0, 2)));
+            Assert.Equal(("00424300", "éc"), (Convert.ToHexString(bytes), new string(letters)));
+            Assert.Equal((3, 4), (reader.GetStream(0).Length, reader.GetFieldValue<Stream>(1).Length));
+            Assert.Equal(("aéc", "aéc"), (reader.GetTextReader(1).ReadToEnd(), reader.GetFieldValue<TextReader>(1).ReadToEnd()));
+        }
+
+        Assert.Equal(ConnectionState.Closed, db.State);
+        Assert.Throws<InvalidOperationException>(command.ExecuteScalar);
+    });
+
+    [Fact]
+    public void The_local_time_of_EF_Core_must_be_written_but_not_be_built_into_a_trigger()
+    {
+        const string Year = "INSERT INTO t VALUES (length(strftime('%Y, %m', 'now', 'localtime')), 0)";
+        using DbConnection db = WithTable(node.OpenEmpty());
+
+        db.Execute(Year);
+        Exception refusal = Assert.Throws<SqliteException>(() => db.Execute($"{Year}; CREATE TRIGGER r DELETE ON t BEGIN {Year}; END"));
+
+        Assert.Contains("time zone", refusal.Message);
+        Assert.Equal("8 0", db.ExecuteScalar(Rows));
+    }
+
     private static DbConnection WithTable(DbConnection db)
     {
         db.Execute("CREATE TABLE t (a, b)");

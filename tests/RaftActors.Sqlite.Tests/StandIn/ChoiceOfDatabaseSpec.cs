@@ -93,7 +93,7 @@ public sealed class ChoiceOfDatabaseSpec : IClassFixture<DatabaseNode>, IDisposa
         ];
 
         foreach ((string? reached, DbContextOptionsBuilder options) in
-            from second in calls from last in calls select (last.Reached, last.Use(second.Use(OnRaft)).UseSqlite(s => s.CommandTimeout(40))))
+            from second in calls from last in calls select (last.Reached, last.Use(second.Use(OnRaft)).UseSqlite(s => s.MaxBatchSize(9))))
         {
             if (reached is null)
             {

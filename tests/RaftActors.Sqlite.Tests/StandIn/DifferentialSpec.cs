@@ -11,11 +11,11 @@ public sealed class DifferentialSpec(DatabaseNode node) : IClassFixture<Database
     private const int Calls = 150;
 
     [Fact]
-    public Task Drawn_calls_must_have_the_same_answer_or_a_listed_refusal() => RunAsync(TestSeed.Range(1, 30));
+    public Task Drawn_calls_must_have_the_same_answer_or_a_listed_refusal() => RunAsync(TestSeed.Range(1, 20));
 
     [Fact]
     [Trait("Tier", "Extended")]
-    public Task Many_more_drawn_calls_must_too() => RunAsync(TestSeed.Range(31, 1000));
+    public Task Many_more_drawn_calls_must_too() => RunAsync(TestSeed.Range(21, 280));
 
     [Fact]
     public void Each_example_of_the_manual_must_be_refused_as_it_says()

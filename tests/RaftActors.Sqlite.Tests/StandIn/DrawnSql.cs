@@ -99,6 +99,12 @@ internal sealed class DrawnSql
         int number = _parameters.Count + 1;
         string name = _isNumbered && _random.Next(4) > 0 ? $"?{number}" : $"{"@:$"[_random.Next(3)]}p{number}";
         SqliteParameter parameter = new(name[0] != '?' && _random.Next(2) == 0 ? name[1..] : name, Values[_random.Next(Values.Length)]);
+        if (IsScript && parameter.Value is double.NaN)
+        {
+            // The manual says that this fails before the first statement, and not at its own.
+            parameter.Value = 0.5;
+        }
+
         if (_random.Next(3) == 0)
         {
             parameter.SqliteType = (SqliteType)_random.Next(1, 5);

@@ -21,7 +21,8 @@ internal sealed class SideBySide(DatabaseNode node, int seed) : IDisposable
 
     public async Task RunAsync(int calls)
     {
-        string setup = $"{new DrawnSql(_random, "<setup>").Text}; CREATE TABLE t (a UNIQUE); CREATE TABLE mark (id INTEGER PRIMARY KEY)";
+        const string Own = "CREATE TABLE t (a UNIQUE); CREATE TABLE mark (id INTEGER PRIMARY KEY AUTOINCREMENT)";
+        string setup = $"{Own}; {new DrawnSql(_random, "<setup>").Text}";
         await CallAsync(setup, side => side.Connection.Execute(setup));
         await AlignCountersAsync();
         for (int i = 0; i < calls; i++)
@@ -146,10 +147,7 @@ internal sealed class SideBySide(DatabaseNode node, int seed) : IDisposable
             await CompareRowsAsync($"SELECT * FROM {table}");
         }
 
-        if (await _plain.Connection.ExecuteScalarAsync("SELECT 1 FROM sqlite_schema WHERE name = 'sqlite_sequence'") is not null)
-        {
-            await CompareRowsAsync("SELECT * FROM sqlite_sequence ORDER BY name");
-        }
+        await CompareRowsAsync("SELECT * FROM sqlite_sequence ORDER BY name");
     }
 
     private Task CompareRowsAsync(string query) => CompareAsync(query, async side =>
