@@ -1,3 +1,5 @@
+using System.Text.Json.Nodes;
+using System.Text.RegularExpressions;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using RaftActors.Hosting.Tests.Catalog;
@@ -6,12 +8,33 @@ using static RaftActors.Hosting.Tests.Backup.BackedUpBank;
 
 namespace RaftActors.Hosting.Tests.Backup;
 
-/// <summary>The whole backups in a backup folder, for state machines whose snapshots do not work.</summary>
+/// <summary>The whole backups in a backup folder, also for state machines whose snapshots do not work.</summary>
 [Collection(VirtualTime.Name)]
 public sealed class WholeBackupSpec
 {
     private static readonly string[] Hanging = ["hangs1", "hangs2", "hangs3", "hangs4", "hangs5"];
     private static readonly string[] Others = ["throws", "none", "works"];
+
+    [Fact]
+    public async Task Whole_backups_that_no_log_file_follows_must_give_a_moment_that_can_be_restored()
+    {
+        await using BackedUpBank bank = new(1) { IsOn = false };
+        await bank.StartAsync();
+        (long balance, string early) = await bank.DepositAsync(50);
+        await bank.Hosts.StopAllAsync();
+        bank.IsOn = true;
+        await bank.StartAsync();
+        await Poll.UntilAsync(() => Directory.Exists(bank.Folder) && bank.Files("*.backup.zst").Length > 0);
+
+        (int Code, string Output) refusal = await bank.TryRestoreAsync("--until", early);
+
+        Expect(refusal, 5, "The nearest time that can be restored is");
+        string nearest = Regex.Match(refusal.Output, @"can be restored is (\S+Z)").Groups[1].Value;
+        JsonNode period = (await bank.ListAsync())[^1];
+        Assert.Equal($"restorable {nearest} {nearest}", $"{period["outcome"]} {period["from"]} {period["until"]}");
+        await bank.RestoreAsync("--until", nearest);
+        Assert.Equal(balance, await bank.BalanceAsync());
+    }
 
     [Fact]
     public async Task Snapshots_that_hang_or_throw_must_cost_no_stream_its_backups_and_show_in_health()

@@ -6,15 +6,19 @@ internal sealed class History
     /// <summary>The streams that a cluster runs when its backups begin are all in its files within this time.</summary>
     private const long StartTime = 10_000;
 
+    /// <summary>A node that takes whole backups writes a log file more often than this, so a later backup has a wrong date.</summary>
+    private const long MaxWholeLead = 15_000;
+
     private readonly HashSet<string> _unusable = new(StringComparer.Ordinal);
     private readonly long _firstTime;
 
     public History(NodeFiles[] nodes)
     {
         Nodes = [.. nodes.OrderBy(static node => node.Started).ThenBy(static node => node.Name, StringComparer.Ordinal)];
-        (Started, End) = (Nodes[0].Started, nodes.Max(static node => node.LastTime));
+        Started = Nodes[0].Started;
         _firstTime = nodes.Min(static node => node.FirstTime);
         Streams = Build();
+        End = FindEnd();
     }
 
     public NodeFiles[] Nodes { get; }
@@ -24,7 +28,7 @@ internal sealed class History
 
     public long Started { get; private set; }
 
-    /// <summary>The time of its newest file.</summary>
+    /// <summary>The time of its newest log file, or of a later whole backup that makes a stream restorable.</summary>
     public long End { get; }
 
     /// <summary>The oldest moment that its retention promises.</summary>
@@ -126,6 +130,22 @@ internal sealed class History
 
         // A stream that the backups have found when they began is older than they can tell.
         return begin <= _firstTime + StartTime ? 0 : begin;
+    }
+
+    /// <summary>
+    /// A node is healthy as soon as its streams have their whole backups, and may be lost before it writes another log file. Without the
+    /// times of those backups, the history would end before its first moment that can be restored.
+    /// </summary>
+    private long FindEnd()
+    {
+        long logged = Nodes.Max(static node => node.LastTime);
+        IEnumerable<long> rooted =
+            from timeline in Timelines
+            where timeline.Row.Chain.Whole is null
+            from segment in timeline.Restorable
+            where segment.From <= logged + MaxWholeLead
+            select segment.From;
+        return rooted.Append(logged).Max();
     }
 
     private Timeline[][] Build() =>
