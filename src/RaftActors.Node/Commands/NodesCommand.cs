@@ -80,7 +80,8 @@ internal sealed class NodesCommand(TargetNode node, uint old)
                 .ConfigureAwait(false);
         }
 
-        MemberReport[] streams = [.. declared.Where(stream => stream.Membership.All.Contains(old))];
+        NodeReplacement? replacement = successor is null ? null : new(node, old, successor);
+        MemberReport[] streams = [.. declared.Where(s => s.Membership.All.Contains(old) || replacement?.MayBeUnfinished(s) == true)];
         CatalogKey[] catalogs = await node.ListCatalogsAsync(token).ConfigureAwait(false);
         if (streams.Length == 0 && catalogs.Length == 0)
         {
@@ -93,24 +94,17 @@ internal sealed class NodesCommand(TargetNode node, uint old)
             return await ExitCode.FailAsync(why, ExitCode.Failure).ConfigureAwait(false);
         }
 
-        int code = successor is null ? ExitCode.Ok : await ChangeAsync(streams, s => Add(s, successor), token).ConfigureAwait(false);
+        int code = replacement is null ? ExitCode.Ok : await replacement.AddSuccessorAsync(streams, token).ConfigureAwait(false);
         foreach (CatalogKey catalog in catalogs)
         {
             code = code == ExitCode.Ok ? await DrainAsync(catalog, token).ConfigureAwait(false) : code;
         }
 
-        return code == ExitCode.Ok
-            ? await ChangeAsync(streams, _ => new MembershipChange.Remove(new NodeId(old)), token).ConfigureAwait(false)
+        OperatorOptions.Request remove = MembersCommand.Change(new MembershipChange.Remove(new NodeId(old)));
+        return code == ExitCode.Ok && streams.Length > 0
+            ? await AllStreams.ChangeEachAsync(node, streams, _ => remove, token).ConfigureAwait(false)
             : code;
     }
-
-    private MembershipChange.Add Add(MemberReport stream, Member successor) =>
-        new(successor with { Kind = stream.Membership.IntendedKindOf(old), Group = stream.Membership.Groups?.GetValueOrDefault(old) ?? 0 });
-
-    private Task<int> ChangeAsync(MemberReport[] streams, Func<MemberReport, MembershipChange> change, CancellationToken token) =>
-        streams.Length == 0
-            ? Task.FromResult(ExitCode.Ok)
-            : AllStreams.ChangeEachAsync(node, streams, stream => MembersCommand.Change(change(stream)), token);
 
     private async Task<int> DrainAsync(CatalogKey catalog, CancellationToken token)
     {

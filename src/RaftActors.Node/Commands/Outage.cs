@@ -9,6 +9,7 @@ internal sealed class Outage
 
     private readonly HashSet<uint> _running;
     private readonly MemberReport[] _streams;
+    private readonly ILookup<uint, MemberReport> _members;
 
     /// <param name="reports">The streams of each known node; null for a node that does not answer.</param>
     public Outage(IReadOnlyDictionary<uint, MemberReport[]?> reports)
@@ -26,6 +27,7 @@ internal sealed class Outage
                 .Select(stream => stream.MaxBy(r => (r.Generation, r.IsLeader, r.Commit, r.LastIndex))!)
                 .Where(r => r.LastIndex > 0 || seesAll).OrderBy(r => r.StreamId),
         ];
+        _members = all.ToLookup(r => r.StreamId);
     }
 
     public uint[] Down { get; }
@@ -33,6 +35,10 @@ internal sealed class Outage
     /// <summary>The streams that cannot elect a leader without nodes that are down, as their most advanced members see them.</summary>
     public IEnumerable<MemberReport> WithoutQuorum =>
         _streams.Where(s => Down.Length > 0 && !s.IsLeader && s.Membership.ToleratedFailures(_running) < 0);
+
+    /// <summary>The streams that have stopped or hang, as their leaders see them.</summary>
+    public IEnumerable<MemberReport> Halted => _streams.Where(s => s.IsLeader && !s.IsReady
+        && _members[s.StreamId].Any(member => member.KnownHealth is StreamHealth.Failed or StreamHealth.Stalled));
 
     public static string Nodes(IReadOnlyCollection<uint> ids) =>
         ids.Count == 1 ? $"node {ids.First()}" : $"nodes {string.Join(", ", ids.SkipLast(1))} and {ids.Last()}";

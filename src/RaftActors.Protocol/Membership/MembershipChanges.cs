@@ -46,9 +46,11 @@ internal sealed class MembershipChanges
             stuck.Refuse(_state, ChangeRefusal.Withdrawn, "another quorum rule replaced it before it was committed");
         }
 
-        if (leadership.Change is not null || _state.Membership.IsJoint || _state.Memberships.CurrentIndex > SafeIndex(input.Change))
+        PendingChange? overtaken = TryOvertake(leadership, input.Change);
+        bool mustWait = leadership.Change is not null && overtaken is null;
+        if (mustWait || _state.Membership.IsJoint || _state.Memberships.CurrentIndex > SafeIndex(input.Change))
         {
-            Refuse(input.Ticket, ChangeRefusal.Busy, "another membership change is in progress");
+            Refuse(input.Ticket, ChangeRefusal.Busy, WhyBusy(leadership.Change));
             return;
         }
 
@@ -59,6 +61,7 @@ internal sealed class MembershipChanges
         }
 
         Begin(leadership, input.Ticket, target!);
+        leadership.Change?.Overtaken = overtaken;
     }
 
     /// <summary>Why a change is impossible with the present members; null when it leads to <paramref name="target"/>.</summary>
@@ -128,7 +131,7 @@ internal sealed class MembershipChanges
         }
         else if (change.IsDecided)
         {
-            leadership.Change = null;
+            leadership.Change = change.Overtaken;
             _state.Emit(new Effect.ChangeAccepted(change.Ticket, _state.Membership, _state.Memberships.CurrentIndex));
         }
         else if (change.Failure is not null)
@@ -148,6 +151,35 @@ internal sealed class MembershipChanges
             }
         }
     }
+
+    /// <summary>
+    /// The removal of a member that is dead, has stopped or has lost its data does not wait for newcomers. They may be unable to catch up
+    /// before an entry is skipped, and that member prevents the skip.
+    /// </summary>
+    /// <returns>What remains of the waiting change after the removal; null if the request has to wait.</returns>
+    private PendingChange? TryOvertake(Leadership leadership, MembershipChange request)
+    {
+        if (leadership.Change is not { AwaitsNewcomers: true } waiting || request is not MembershipChange.Remove remove
+            || _state.Membership.Find(remove.Id) is null || leadership.Find(remove.Id) is not { } peer)
+        {
+            return null;
+        }
+
+        if (_state.IsHeard(peer) && !peer.IsAnotherIncarnation && peer.Flow.Fitness != Fitness.Stopped)
+        {
+            return null;
+        }
+
+        return TryPlan(waiting.Original, remove, out StreamMembership? original) is null
+            && TryPlan(waiting.Target, remove, out StreamMembership? target) is null
+            && WhyNotWithoutTheLost(leadership, target!) is null
+            ? waiting.Between(original!, target!)
+            : null;
+    }
+
+    private static string WhyBusy(PendingChange? change) => change is { AwaitsNewcomers: true }
+        ? $"another membership change is in progress, until member {string.Join(" and ", change.Newcomers)} has caught up or is removed"
+        : "another membership change is in progress";
 
     private void Begin(Leadership leadership, long ticket, StreamMembership target)
     {

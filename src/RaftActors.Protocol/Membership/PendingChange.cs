@@ -44,6 +44,17 @@ internal sealed class PendingChange
     /// <summary>Who asked for the withdrawal; 0 when nobody did.</summary>
     public long WithdrawalTicket { get; private set; }
 
+    /// <summary>The change that this removal has overtaken. It continues when this one is committed.</summary>
+    public PendingChange? Overtaken { get; set; }
+
+    /// <summary>It has only added learners so far, and waits until they have caught up.</summary>
+    public bool AwaitsNewcomers => !IsDecided && Failure is null && DrainingSince is null;
+
+    public IEnumerable<NodeId> Newcomers => _newcomers.Select(newcomer => newcomer.Id);
+
+    /// <summary>The same request, with the progress of its newcomers, between two other memberships.</summary>
+    public PendingChange Between(StreamMembership original, StreamMembership target) => new(Ticket, original, target, _newcomers);
+
     public bool IsWaitingFor(NodeId id) => !IsDecided && _newcomers.Any(newcomer => newcomer.Id == id);
 
     /// <summary>Looks how far the newcomers are.</summary>
@@ -79,6 +90,7 @@ internal sealed class PendingChange
     {
         NodeId leader = state.Leader;
         state.Emit(new Effect.ChangeRefused(Ticket, refusal, reason, leader));
+        Overtaken?.Refuse(state, refusal, reason);
         if (WithdrawalTicket != 0)
         {
             state.Emit(new Effect.ChangeRefused(WithdrawalTicket, ChangeRefusal.LeadershipLost, reason, leader));

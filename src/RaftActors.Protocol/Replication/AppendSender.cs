@@ -236,6 +236,13 @@ internal sealed class AppendSender(RaftState state, SendPolicy policy)
         // A heartbeat to a peer that is far behind names no entry: it asks for nothing but an answer.
         EntryId before = previous < state.Log.Base.Index ? EntryId.Zero : state.Log.IdAt(previous);
         LogIndex limit = leadership.CommitLimit?.Invoke(batches.Count > 0 ? batches[^1].LastIndex : before.Index) ?? state.CommitIndex;
+        if (state.CommitIndex < peer.Flow.NeededFor && peer.Match < peer.Flow.NeededFor)
+        {
+            // The backlog behind a hung command lasts until the skip, which may need a dead member removed first. A follower with a full
+            // backlog takes entries only from a leader that names a lower commit index than its own.
+            limit = LogIndex.Min(limit, peer.Flow.LastApplied);
+        }
+
         AppendEntries message = new(state.Term, leadership.TakeToken(), before, LogIndex.Min(state.CommitIndex, limit), batches);
         Send(peer, message);
         return message;

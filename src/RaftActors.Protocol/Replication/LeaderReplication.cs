@@ -440,6 +440,11 @@ internal sealed class LeaderReplication
     private void OnAccepted(Leadership leadership, PeerProgress peer, AppendEntriesReply reply)
     {
         peer.Flow.Heard(reply, _state.Now);
+        if (reply.Busy)
+        {
+            peer.Flow.NeededFor = LogIndex.Max(leadership.NoOp, _state.Memberships.CurrentIndex);
+        }
+
         if (reply.Busy && peer.State == PeerState.Replicating && peer.IsCurrent(reply.Token))
         {
             // What is under way behind this is not taken either.

@@ -33,6 +33,12 @@ internal sealed class PeerFlow
     /// <summary>It has more to apply than it may, and has said so.</summary>
     public bool IsBusy { get; private set; }
 
+    /// <summary>
+    /// The leader's first entry or its latest membership, as of the peer's last busy answer. While that entry is not committed, the peer
+    /// has to take it in spite of its backlog.
+    /// </summary>
+    public LogIndex NeededFor { get; set; }
+
     /// <summary>An operator has stopped its replication.</summary>
     public bool IsPaused => _pausedUntil is not null;
 

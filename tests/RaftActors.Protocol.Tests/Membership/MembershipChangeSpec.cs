@@ -217,6 +217,63 @@ public sealed class MembershipChangeSpec
         Assert.Equal(Ticket + 1, leader.Only<Effect.ChangeAccepted>().Ticket);
     }
 
+    [Fact]
+    public void The_removal_of_a_dead_member_overtakes_a_change_that_waits_for_a_new_voter()
+    {
+        CoreDriver leader = AddingWhileThirdIsDead();
+        Change(leader, new MembershipChange.Remove(Node(2)), Ticket + 1);
+        Assert.Contains("until member 4 has caught up", leader.Only<Effect.ChangeRefused>().Reason, StringComparison.Ordinal);
+
+        Change(leader, new MembershipChange.Remove(Node(3)), Ticket + 2);
+        leader.Confirm();
+        leader.Acknowledge(2, 3);
+        Assert.Equal(Ticket + 2, leader.Only<Effect.ChangeAccepted>().Ticket);
+
+        leader.Acknowledge(4, 3);
+        leader.Confirm();
+        leader.Acknowledge(2, 4);
+        Assert.Equal(Ticket, leader.Only<Effect.ChangeAccepted>().Ticket);
+        Assert.Equal([Member(1), Member(2), Member(4)], leader.Core.Membership.Members.ToArray());
+    }
+
+    [Fact]
+    public void An_overtaken_change_that_is_withdrawn_does_not_bring_the_removed_member_back()
+    {
+        CoreDriver leader = AddingWhileThirdIsDead();
+        Change(leader, new MembershipChange.Remove(Node(3)), Ticket + 1);
+        leader.Confirm();
+        leader.Acknowledge(2, 3);
+
+        Change(leader, new MembershipChange.Remove(Node(4)), Ticket + 2);
+
+        Assert.Equal([Member(1), Member(2)], leader.Core.Membership.Members.ToArray());
+    }
+
+    [Fact]
+    public void An_overtaken_change_is_answered_when_the_leadership_ends()
+    {
+        CoreDriver leader = AddingWhileThirdIsDead();
+        Change(leader, new MembershipChange.Remove(Node(3)), Ticket + 1);
+
+        leader.Receive(2, new AppendEntriesReply(new Term(7), leader.LastTokenTo(2), false, LogIndex.Zero));
+
+        Assert.Equal([Ticket + 1, Ticket], leader.Effects.OfType<Effect.ChangeRefused>().Select(refused => refused.Ticket));
+    }
+
+    private static CoreDriver AddingWhileThirdIsDead()
+    {
+        CoreDriver leader = Ready();
+        Change(leader, new MembershipChange.Add(Member(4)));
+        leader.Confirm();
+        for (TimeSpan end = leader.Now + leader.Core.Options.ElectionTimeoutMax; leader.Now < end;)
+        {
+            leader.Elapse(RaftTimer.Heartbeat);
+            leader.Acknowledge(2, 2);
+        }
+
+        return leader;
+    }
+
     [Fact] // 4.3 "the cluster first switches to a transitional configuration... once joint consensus has been committed, the system then transitions to the new"
     public void More_than_one_vote_changes_through_a_joint_membership_that_is_left_by_itself()
     {
