@@ -1,4 +1,5 @@
 using RaftActors.Internal.Client.Published;
+using RaftActors.Internal.Operations.BackupFolder;
 
 namespace RaftActors.Internal.Operations.PointInTime;
 
@@ -9,27 +10,24 @@ internal readonly record struct Piece(StoredRun Stored, long After, long Last)
     public static List<Piece> Cover(IEnumerable<StoredRun> runs)
     {
         StoredRun[] sorted = [.. runs.OrderBy(static stored => stored.Run.After)];
-        PriorityQueue<StoredRun, (int, long, int)> open = new();
+        List<StoredRun> open = [];
         List<Piece> pieces = [];
         for ((long at, int next) = (0, 0); next < sorted.Length || open.Count > 0;)
         {
-            // A member that has caught up late has only late times, so of two that are alike the earlier one is better.
             for (; next < sorted.Length && sorted[next].Run.After <= at; next++)
             {
-                open.Enqueue(sorted[next], (InexactnessOf(sorted[next]), sorted[next].Run.LastTime, next));
+                open.Add(sorted[next]);
             }
 
             long nextBegins = next < sorted.Length ? sorted[next].Run.After : long.MaxValue;
-            if (!open.TryPeek(out StoredRun? best, out _))
+            open.RemoveAll(stored => stored.Run.Last <= at);
+            if (open.Count == 0)
             {
                 at = nextBegins;
             }
-            else if (best.Run.Last <= at)
-            {
-                open.Dequeue();
-            }
             else
             {
+                StoredRun best = MostExactOf(open);
                 long end = Math.Min(best.Run.Last, nextBegins);
                 if (pieces is [.., var last] && ReferenceEquals(last.Stored, best))
                 {
@@ -45,8 +43,6 @@ internal readonly record struct Piece(StoredRun Stored, long After, long Last)
         }
 
         return pieces;
-
-        static int InexactnessOf(StoredRun stored) => stored.Run.Slack switch { 0 => 0, < CommitMark.Unknown => 1, _ => 2 };
     }
 
     /// <summary>The marks of these entries.</summary>
@@ -69,5 +65,22 @@ internal readonly record struct Piece(StoredRun Stored, long After, long Last)
         (LogIndex first, LogIndex last) = (new(After + 1), new(Last));
         return batches.Where(batch => batch.LastIndex >= first && batch.FirstEntryIndex <= last)
             .Select(batch => batch.Slice(LogIndex.Max(first, batch.FirstIndex), LogIndex.Min(last, batch.LastIndex)));
+    }
+
+    /// <summary>Chooses among runs that all have the next entry.</summary>
+    private static StoredRun MostExactOf(List<StoredRun> runs)
+    {
+        long committedBy = runs.Min(static stored => stored.Run.LastTime);
+
+        // A member that has caught up late has only late times, so of two that are alike the earlier one is better.
+        return runs.MinBy(stored => (InexactnessOf(stored.Run), stored.Run.LastTime))!;
+
+        // A follower that was frozen does not know how late it is. Its slack counts only if no other run disproves it.
+        int InexactnessOf(StreamRow.Run run) => run.Slack switch
+        {
+            0 => 0,
+            < CommitMark.Unknown when run.FirstTime - run.Slack <= committedBy => 1,
+            _ => 2,
+        };
     }
 }
