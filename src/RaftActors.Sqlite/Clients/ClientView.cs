@@ -32,7 +32,7 @@ internal sealed class ClientView : IRunningQuery
     private Draft? _draft;
     private int _checks;
     private long _firstCheckAt;
-    private ulong? _schemaHash;
+    private WritePlan? _plan;
 
     public ClientView(ClientViews pool, Database db, FailureLatch ofStore, CancellationToken closing)
     {
@@ -105,7 +105,7 @@ internal sealed class ClientView : IRunningQuery
         lock (Session.Gate)
         {
             Session.CheckAccess();
-            _schemaHash ??= new Schema(Session.Database, withStatistics: false).Hash;
+            _plan ??= new(Session.Database);
             Script script = new(sql);
             try
             {
@@ -113,11 +113,11 @@ internal sealed class ClientView : IRunningQuery
                 for (int i = 0; highest != WriteKind.UnknownCost && Session.Prepare(script, i) is { } statement; i++)
                 {
                     parameters.Bind(Session, statement);
-                    WriteKind kind = WritePlan.KindOf(Session.Database, statement);
+                    WriteKind kind = _plan.KindOf(statement);
                     highest = kind > highest ? kind : highest;
                 }
 
-                return (highest, _schemaHash.Value);
+                return (highest, _plan.SchemaHash);
             }
             finally
             {
@@ -190,7 +190,7 @@ internal sealed class ClientView : IRunningQuery
             Session.Cache.Clear();
             db.Query("SELECT 1 FROM sqlite_schema LIMIT 0");
             _knownSchema = schema;
-            _schemaHash = null;
+            _plan = null;
         }
     }
 

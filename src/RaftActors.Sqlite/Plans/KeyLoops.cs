@@ -12,7 +12,7 @@ internal static class KeyLoops
 
         // A trigger that searches, and fires for each row of another search, is a nested loop.
         List<List<Instruction>> searching = programs.FindAll(static program => SearchesOf(program).Any());
-        return searching.Count <= 1 || !searching.Exists(static program => program[0].P4.Contains("TRIGGER", StringComparison.Ordinal));
+        return searching.Count <= 1 || !searching.Exists(static program => program[0].Trigger is not null);
     }
 
     private static bool IsByKey(List<Instruction> program)

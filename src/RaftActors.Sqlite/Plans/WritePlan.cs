@@ -1,3 +1,4 @@
+using RaftActors.Sqlite.Digests;
 using RaftActors.Sqlite.Native;
 using RaftActors.Sqlite.Sql;
 
@@ -9,28 +10,34 @@ namespace RaftActors.Sqlite.Plans;
 /// <remarks>
 /// SQLite may change its bytecode, so only the caller's node reads it, to choose the way of a write. No member's result depends on that.
 /// </remarks>
-internal static class WritePlan
+/// <param name="db">A connection that enforces foreign keys. This object is valid until its schema changes.</param>
+internal sealed class WritePlan(Database db)
 {
-    /// <param name="db">A connection that enforces foreign keys.</param>
+    private readonly ColumnTypes _types = new(db);
+
+    /// <summary>The <see cref="Schema.Hash"/> for which its answers hold.</summary>
+    public ulong SchemaHash { get; } = new Schema(db, withStatistics: false).Hash;
+
     /// <param name="statement">A statement of that connection, with its values bound.</param>
-    public static WriteKind KindOf(Database db, Statement statement)
+    public WriteKind KindOf(Statement statement)
     {
         if (statement.Verb is not ("INSERT" or "UPDATE" or "DELETE" or "REPLACE" or "SELECT" or "WITH") || statement.NeedsVersionRaise)
         {
             return WriteKind.UnknownCost;
         }
 
-        List<List<Instruction>> programs = ProgramsOf(db, statement);
+        List<List<Instruction>> programs = ProgramsOf(statement);
         if (!KeyLoops.AreAllByKey(programs) || !programs.TrueForAll(static program => program.TrueForAll(KnownFunctions.Allow)))
         {
             return WriteKind.UnknownCost;
         }
 
-        return RealToText.MayOccurIn(programs, statement.Values) ? WriteKind.LibraryDependent : WriteKind.Portable;
+        bool convertsReal = programs.Exists(program => new RealToText(program, statement.Values, _types).MayOccur());
+        return convertsReal ? WriteKind.LibraryDependent : WriteKind.Portable;
     }
 
     /// <summary>The statement's own program, and one for each trigger and each action of a foreign key.</summary>
-    private static List<List<Instruction>> ProgramsOf(Database db, Statement statement)
+    private List<List<Instruction>> ProgramsOf(Statement statement)
     {
         List<List<Instruction>> programs = [];
         foreach (Instruction instruction in db.Query($"EXPLAIN {statement.Text}").Select(Instruction.Of))

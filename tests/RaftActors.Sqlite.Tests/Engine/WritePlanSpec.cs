@@ -35,6 +35,8 @@ public sealed class WritePlanSpec
     [InlineData("DELETE FROM posts WHERE id IN ('a', 'b', @text)")]
     [InlineData("UPDATE posts SET text = @text WHERE id = 'a'", AfterUpdate + "UPDATE blogs SET json = randomblob(8) WHERE id = 1; END")]
     [InlineData("UPDATE posts SET text = @text WHERE id = 'a'", AfterUpdate + "UPDATE search SET text = new.text WHERE rowid = 1; END")]
+    [InlineData("UPDATE prices SET label = label || '!' WHERE id = @int RETURNING amount")]
+    [InlineData("UPDATE prices SET amount = @real WHERE id = @int AND amount = @real AND label = @text RETURNING 1")]
     public void A_write_by_key_must_be_portable(string sql, string more = "") => Assert.Equal(WriteKind.Portable, KindOf(sql, more));
 
     [Theory]
@@ -46,6 +48,13 @@ public sealed class WritePlanSpec
     [InlineData("UPDATE prices SET label = amount || ' EUR' WHERE id = 1")]
     [InlineData("INSERT INTO posts (id, text) VALUES ('a', @real)")]
     [InlineData("UPDATE posts SET text = '' WHERE id = 'a'", AfterUpdate + "UPDATE blogs SET json = score WHERE id = 1; END")]
+    [InlineData("INSERT INTO strict VALUES (1, @real)", "CREATE TABLE strict (id INTEGER, text TEXT) STRICT")]
+    [InlineData("UPDATE prices SET label = amount WHERE id = 1")]
+    [InlineData("INSERT INTO search SELECT 'x' || a FROM u WHERE id = 1", "CREATE TABLE u (a, id INT PRIMARY KEY) WITHOUT ROWID")]
+    [InlineData("DELETE FROM posts WHERE id = 'a' AND text = @real")]
+    [InlineData(
+        "INSERT INTO prices (amount) VALUES (@real)",
+        "CREATE TRIGGER t AFTER INSERT ON prices BEGIN UPDATE posts SET text = new.amount WHERE id = 'a'; END")]
     public void The_text_of_a_REAL_must_depend_on_the_library(string sql, string more = "") =>
         Assert.Equal(WriteKind.LibraryDependent, KindOf(sql, more));
 
