@@ -19,6 +19,7 @@ internal sealed class Checkpointer : IDisposable
     private const int SmallRestFrames = 128;
 
     private readonly Lock _gate = new();
+    private readonly WalCheckpoints _checkpoints = new();
     private readonly Database _writer;
     private readonly Database _db;
     private readonly string _folder;
@@ -87,7 +88,7 @@ internal sealed class Checkpointer : IDisposable
 
             if (_frames - _copied <= _options.CheckpointFrames)
             {
-                _copied = _writer.Checkpoint()?.Copied ?? _copied;
+                _copied = _checkpoints.TryRun(_writer)?.Copied ?? _copied;
             }
         }
 
@@ -133,7 +134,7 @@ internal sealed class Checkpointer : IDisposable
             _round = null;
             if (isNear && frames >= _startAt && _failure.First is null && HasSpace())
             {
-                _copied = _writer.Checkpoint()?.Copied ?? _copied;
+                _copied = _checkpoints.TryRun(_writer)?.Copied ?? _copied;
             }
 
             _startAt = Math.Max(_startAt, frames + (_threshold / 4));
@@ -279,7 +280,7 @@ internal sealed class Checkpointer : IDisposable
     {
         lock (_gate)
         {
-            if (_isClosing || _failure.First is not null || _db.Checkpoint() is not { } pass)
+            if (_isClosing || _failure.First is not null || _checkpoints.TryRun(_db) is not { } pass)
             {
                 return null;
             }
