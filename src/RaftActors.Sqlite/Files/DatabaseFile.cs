@@ -4,7 +4,7 @@ using RaftActors.Sqlite.Native;
 
 namespace RaftActors.Sqlite.Files;
 
-/// <summary>Opens or creates <c>state.db</c>. The time that this takes does not depend on its size.</summary>
+/// <summary>Opens or creates <c>state.db</c>. Only <see cref="ComputedIndexes"/> can take a time that depends on its size.</summary>
 /// <remarks>
 /// A SQLite database in WAL mode. Its <c>application_id</c> is 0x52414654 ("RAFT"), and its <c>user_version</c> is the format, 1. Beside
 /// the application's tables it has the table <c>_raft</c>: see <see cref="TableSum.Records"/>.
@@ -62,6 +62,11 @@ internal static class DatabaseFile
             if (db.Query($"PRAGMA table_info({TableSum.Records})").Count != 2)
             {
                 throw new InvalidDataException($"it lacks the runtime's table {TableSum.Records}");
+            }
+
+            if (ComputedIndexes.Refresh(db) is { } previous)
+            {
+                options.OnOtherSqlite?.Invoke(previous);
             }
 
             db.EnforceForeignKeys(true);

@@ -2,7 +2,7 @@ using RaftActors.Storage;
 
 namespace RaftActors.Sqlite.Files;
 
-/// <summary>The constants of a store. Only tests change them, except for <see cref="MaxCommandSteps"/>.</summary>
+/// <summary>The constants of a store. Only tests change them, except for those that its state machine sets.</summary>
 internal sealed record StoreOptions
 {
     public static StoreOptions Default { get; } = new();
@@ -12,6 +12,9 @@ internal sealed record StoreOptions
 
     /// <inheritdoc cref="SqliteStateMachine.MaxCommandSteps"/>
     public long MaxCommandSteps { get; init; } = 1_000_000_000;
+
+    /// <summary>Hears the version of SQLite that had written a file which is being opened, if that is not this one.</summary>
+    public Action<string>? OnOtherSqlite { get; init; }
 
     /// <summary>Beyond this size, the statements of a batch are kept in a file.</summary>
     public int RedoBufferBytes { get; init; } = 32 << 20;
