@@ -24,6 +24,8 @@ public class RaftDatabase : SqliteStateMachine, IStateMachine<byte[], object?>
 
     internal override IWriteBuffer WriteBuffer => Queue;
 
+    internal override bool RunsOnlySql => true;
+
     /// <summary>Does nothing: the application creates and migrates the schema.</summary>
     /// <param name="previous">The version so far.</param>
     /// <param name="current">The version afterwards.</param>

@@ -2,6 +2,7 @@ using System.Data.Common;
 using RaftActors.Internal.Members.FsmCaller.Stores;
 using RaftActors.Sqlite.Ado;
 using RaftActors.Sqlite.Files;
+using RaftActors.Sqlite.Native;
 using RaftActors.Sqlite.Plain;
 using RaftActors.Sqlite.Sql;
 
@@ -15,9 +16,10 @@ namespace RaftActors.Sqlite;
 /// A rejected command leaves no change. A statement that violates a constraint, or that is refused because it could differ between members,
 /// throws a <see cref="Microsoft.Data.Sqlite.SqliteException"/>, which rejects the command unless it is caught.
 /// </remarks>
-public abstract class SqliteStateMachine : IStateOnDisk, IImportsFiles
+public abstract class SqliteStateMachine : IStateOnDisk, IImportsFiles, IStateInSqlite
 {
     private readonly StateConnection _connection = new();
+    private volatile string? _previousSqlite;
 
     /// <summary>The version of the schema and the logic. Raise it for each change; see <see cref="OnVersionRaised"/>.</summary>
     public virtual int StateMachineVersion => 1;
@@ -47,6 +49,18 @@ public abstract class SqliteStateMachine : IStateOnDisk, IImportsFiles
     /// <summary>Null for a state machine that writes everything at once.</summary>
     internal virtual IWriteBuffer? WriteBuffer => null;
 
+    /// <inheritdoc cref="IStateInSqlite.RunsOnlySql"/>
+    internal virtual bool RunsOnlySql => false;
+
+    /// <inheritdoc/>
+    bool IStateInSqlite.RunsOnlySql => RunsOnlySql;
+
+    /// <inheritdoc/>
+    string IStateInSqlite.SqliteVersion => field ??= SqliteLibrary.NameOf(SqliteLibrary.Version);
+
+    /// <inheritdoc/>
+    string? IStateInSqlite.PreviousSqlite => _previousSqlite;
+
     /// <summary>Creates or changes the schema, which nothing else may. Every member runs it once, at the same log index.</summary>
     /// <param name="previous">The version of the schema so far; 0 for an empty database.</param>
     /// <param name="current">The version that it must have afterwards.</param>
@@ -74,13 +88,16 @@ public abstract class SqliteStateMachine : IStateOnDisk, IImportsFiles
 
     /// <inheritdoc/>
     IStateStore IStateOnDisk.OpenStore(string directory) => MaxCommandSteps is > 0 and var steps
-        ? Checked(new SqliteStore(directory, _connection, StoreOptions.Default with { MaxCommandSteps = steps }) { Machine = this })
+        ? Checked(new SqliteStore(directory, _connection, OptionsWith(steps)) { Machine = this })
         : throw new InvalidOperationException($"{nameof(MaxCommandSteps)} must be positive.");
 
     /// <summary>The store was opened, or filled with a copy. A base class of ours throws if it cannot run on it.</summary>
     internal virtual void Check(IStateStore store)
     {
     }
+
+    private StoreOptions OptionsWith(long steps) =>
+        StoreOptions.Default with { MaxCommandSteps = steps, OnOtherSqlite = version => _previousSqlite = version };
 
     private SqliteStore Checked(SqliteStore store)
     {

@@ -54,6 +54,12 @@ internal sealed record HashReport(LogIndex Index, ulong Hash, uint Basis, TimeSp
     /// <summary>The hash covers only results, which a correct state machine may give differently in a replay.</summary>
     public bool IsOfOutcomes { get; init; }
 
+    /// <summary>
+    /// The member's version of SQLite and, after a space, any other that had written its store. Empty unless the state is in SQLite, and
+    /// from releases up to 0.6.0.
+    /// </summary>
+    public string SqliteVersions { get; init; } = string.Empty;
+
     /// <summary>It is not sent.</summary>
     public Checkpoint? Checkpoint { get; init; }
 
@@ -69,7 +75,7 @@ internal sealed record HashReport(LogIndex Index, ulong Hash, uint Basis, TimeSp
         long[] added = IsInDoubt || Class != 0 || Code != 0
             ? [IsInDoubt ? 1 : 0, Class, (long)Code, (long)Layout, IsOfOutcomes ? 1 : 0, (long)Source]
             : [];
-        return new(6, [Index.Value, (long)Hash, Basis, Cost.Ticks, .. added]);
+        return new(6, [Index.Value, (long)Hash, Basis, Cost.Ticks, .. added], SqliteVersions);
     }
 }
 
@@ -79,8 +85,15 @@ internal sealed record HashVerdict(LogIndex Index, ulong Hash, Agreement Agreeme
     /// <summary>That of the slowest member, which spaces the comparisons. Null from release 0.4.0, which counts members in doubt.</summary>
     public TimeSpan? Cost { get; init; }
 
-    public override MessageFields Encode() =>
-        new(7, [Index.Value, (long)Hash, (long)Agreement, .. Cost is { } cost ? [cost.Ticks] : (long[])[]], Hashes);
+    /// <summary>The hashes differ, and more than one version of SQLite has written the states.</summary>
+    public bool HasMixedSqlite { get; init; }
+
+    public override MessageFields Encode()
+    {
+        long[] flags = HasMixedSqlite ? [1] : [];
+        long[] added = Cost is { } cost ? [cost.Ticks, .. flags] : [];
+        return new(7, [Index.Value, (long)Hash, (long)Agreement, .. added], Hashes);
+    }
 }
 
 internal static class HashMessages
@@ -97,10 +110,12 @@ internal static class HashMessages
                 Layout = n.Length > 7 ? (ulong)n[7] : 0,
                 IsOfOutcomes = n.Length > 8 && n[8] == 1,
                 Source = n.Length > 9 ? (ulong)n[9] : 0,
+                SqliteVersions = fields.Text,
             },
         (7, [>= 0, _, _, ..] n) => new HashVerdict(new LogIndex(n[0]), (ulong)n[1], (Agreement)n[2], fields.Text)
         {
             Cost = n is [_, _, _, >= 0 and <= TimeSpan.TicksPerDay and var cost, ..] ? TimeSpan.FromTicks(cost) : null,
+            HasMixedSqlite = n is [_, _, _, _, 1, ..],
         },
         _ => null,
     };

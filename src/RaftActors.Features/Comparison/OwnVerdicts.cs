@@ -272,11 +272,14 @@ internal sealed class OwnVerdicts : Feature
         }
 
         _isStopped = true;
+        bool isReplaced = verdict.HasMixedSqlite && _member.Machine.RunsOnlySql;
+        string remedy = isReplaced
+            ? "Versions of SQLite have differed, so it fetches the leader's state"
+            : "If it runs a new build or runtime, roll that back, or accept its results by raising history-revision. Otherwise replace the "
+                + "state with 'raftactors rebuild'";
         _stop = new StopMachine(
-            StopCause.Diverged,
-            $"this member's state differs from the majority's at index {verdict.Index}. If it runs a new build or runtime, roll that back, "
-            + $"or accept its results by raising history-revision. Otherwise replace the state with 'raftactors rebuild' "
-            + $"({verdict.Hashes})");
+            isReplaced ? StopCause.SqlDiverged : StopCause.Diverged,
+            $"this member's state differs from the majority's at index {verdict.Index}. {remedy} ({verdict.Hashes})");
         if (_isWriting)
         {
             _retry.Start(_member.Options.HeartbeatInterval);

@@ -202,7 +202,11 @@ internal sealed class StateComparison : Feature
                 _ = isWrong ? _suspects.Add(id) : agreement == Agreement.Agrees && _suspects.Remove(id);
                 _waiting.Remove(id);
                 string text = isWrong ? round.Hashes : agreement == Agreement.Unknown ? WhyUnknown(id, reports, voters) : string.Empty;
-                _member.Peers.Send(id, new HashVerdict(round.Index, report.Hash, agreement, text) { Cost = _cost });
+                _member.Peers.Send(id, new HashVerdict(round.Index, report.Hash, agreement, text)
+                {
+                    Cost = _cost,
+                    HasMixedSqlite = isWrong && round.HasMixedSqlite,
+                });
             }
         }
 
@@ -244,6 +248,14 @@ internal sealed class StateComparison : Feature
 
         public bool HasEnded { get; set; }
 
-        public string Hashes => string.Join(", ", Poll.Reports.Select(r => $"member {r.Key} has {r.Value.Hash:x16}"));
+        public string Hashes => string.Join(", ", Poll.Reports.Select(r => $"member {r.Key} has {r.Value.Hash:x16}{SqliteOf(r.Value)}"));
+
+        public bool HasMixedSqlite => Poll.Reports.Values.SelectMany(VersionsOf).Distinct().Skip(1).Any();
+
+        private static string[] VersionsOf(HashReport report) => report.SqliteVersions.Split(' ', StringSplitOptions.RemoveEmptyEntries);
+
+        /// <summary>Names the member's SQLite if there were different ones, which is then the likely cause.</summary>
+        private string SqliteOf(HashReport report) =>
+            HasMixedSqlite && VersionsOf(report) is [_, ..] versions ? $" with SQLite {string.Join(" after ", versions)}" : string.Empty;
     }
 }

@@ -35,7 +35,7 @@ internal interface IMachine
     void Stop(StopCause cause, string reason);
 
     /// <inheritdoc cref="Skips.EndPause"/>
-    void EndPause(bool isSkipped, string reason);
+    void EndPause(EndPause end);
 
     /// <summary>The hash of its state and the tables, at the applied index. May throw anything.</summary>
     /// <param name="isAtOnce">Commands wait for it even if the state is large.</param>
@@ -58,4 +58,10 @@ internal enum StopCause
 
     /// <summary>Diverged by a command that has thrown on the others. No caller has seen its effect, so the state may be replaced.</summary>
     SkippedCommandKept,
+
+    /// <summary>This member's SQLite cannot apply an entry that is not skipped. The state of any member that is past it will do.</summary>
+    SqlNotApplied,
+
+    /// <summary>Diverged where only SQL runs, under different versions of SQLite. The majority's state replaces this one.</summary>
+    SqlDiverged,
 }

@@ -27,6 +27,9 @@ internal sealed record MachineTraits
     /// <summary>Its class keeps the state on disk, at the latest after a move.</summary>
     public bool IsOnDisk { get; init; }
 
+    /// <summary>Its commands are SQL, and run none of the application's code.</summary>
+    public bool RunsOnlySql { get; init; }
+
     /// <summary>The typed format of its build; 0 for a byte state machine.</summary>
     public byte Format => IsTyped ? LogRules.FormatFor(IsOnDisk) : (byte)0;
 

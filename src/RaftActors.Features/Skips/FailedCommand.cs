@@ -161,7 +161,7 @@ internal sealed class FailedCommand : Feature
         if (_isPaused)
         {
             Unpause();
-            _member.AskMachine(new EndPause(IsSkipped: false, why));
+            _member.AskMachine(new EndPause(IsSkipped: false, why) { IsAppliedElsewhere = _isAppliedElsewhere });
         }
     }
 

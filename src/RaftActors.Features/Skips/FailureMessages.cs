@@ -17,7 +17,10 @@ internal sealed record CommitAdvanced : IFeatureInput;
 /// <param name="Reason">For the caller of a skipped command, and otherwise for the operator.</param>
 internal sealed record EndPause(bool IsSkipped, string Reason) : MachineRequest
 {
-    public override void Run(AppliedState state) => state.Machine.EndPause(IsSkipped, Reason);
+    /// <summary>It is not skipped, because another member has applied it.</summary>
+    public bool IsAppliedElsewhere { get; init; }
+
+    public override void Run(AppliedState state) => state.Machine.EndPause(this);
 }
 
 /// <summary>What an entry has led to on one member. The numbers are part of the wire format.</summary>

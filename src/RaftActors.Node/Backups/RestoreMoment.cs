@@ -43,7 +43,7 @@ internal sealed class RestoreMoment
     /// <summary>Says what will be restored, and returns the words that have to confirm it; null if it has no gaps.</summary>
     public static async Task<string?> AnnounceAsync(FolderRestore folder)
     {
-        foreach (string line in Describe(folder))
+        foreach (string line in Describe(folder).Concat(DescribeSqlite(folder)))
         {
             await Console.Error.WriteLineAsync(TerminalText.Clean(line)).ConfigureAwait(false);
         }
@@ -74,6 +74,13 @@ internal sealed class RestoreMoment
     }
 
     private static string Seconds(long milliseconds) => (milliseconds / 1000.0).ToString("0.###", CultureInfo.InvariantCulture);
+
+    private static IEnumerable<string> DescribeSqlite(FolderRestore folder) =>
+        from stream in folder.Plan.Streams
+        where stream.ReplaysSql
+        group stream.Label by stream.SqliteVersion into streams
+        select $"The node will replay SQL that was applied with SQLite {streams.Key}, in {BackupException.Names([.. streams])}. "
+            + "Another version may give other data; the node then says so in its log and its health.";
 
     private static IEnumerable<string> Describe(FolderRestore folder)
     {

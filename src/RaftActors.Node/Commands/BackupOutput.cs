@@ -27,6 +27,7 @@ internal sealed class BackupOutput(string activity, string waiting) : ProgressLi
                 stream.EffectiveVersion,
                 TakenAt = stream.TakenAt.UtcDateTime,
                 stream.Bytes,
+                stream.SqliteVersion,
             })).ConfigureAwait(false);
         }
 

@@ -80,6 +80,7 @@ internal sealed class SqliteExportCommand
                 LastIndex = found.LastIndex.Value,
                 found.EffectiveVersion,
                 TakenAt = found.TakenAt.UtcDateTime,
+                found.SqliteVersion,
             })).ConfigureAwait(false);
             return ExitCode.Ok;
         }

@@ -6,8 +6,8 @@ namespace RaftActors.Node.Watching;
 /// <summary>The table of <c>raftactors status</c> on a terminal: once, or kept up to date.</summary>
 internal static class StatusScreen
 {
-    // The table's head, its border and its caption, the line about rollback, and the line of the cursor.
-    private const int OtherLines = 8;
+    // The table's head, its border and its caption, the lines about SQLite and rollback, and the line of the cursor.
+    private const int OtherLines = 9;
 
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(500);
 

@@ -54,7 +54,9 @@ internal static class StatusTable
             table.Caption(new TableTitle($"{rows.Count - maxRows} more rows do not fit."));
         }
 
-        return RollbackOf([.. answers.SelectMany(a => a.Reports)]) is { } line ? new Rows(table, line) : table;
+        MemberReport[] members = [.. answers.SelectMany(a => a.Reports)];
+        IRenderable?[] parts = [table, SqliteOf(members), RollbackOf(members)];
+        return new Rows(parts.OfType<IRenderable>());
 
         // Each column has a space and a separator before it, and the table ends with one more.
         bool Fits() => columns.Sum(column => widths[column] + 2) < width;
@@ -65,6 +67,18 @@ internal static class StatusTable
     {
         int longest = rows.Select(row => row[column].Length).Append(Headings[column].Length).Max();
         return Headings[column] == Health ? Math.Min(longest, WrappedWidth) : longest;
+    }
+
+    /// <summary>Null if no member reports a state in SQLite.</summary>
+    private static Text? SqliteOf(MemberReport[] members)
+    {
+        string[] versions =
+        [
+            .. members.Where(m => m.SqliteVersion is not null).OrderBy(m => m.NodeId).GroupBy(m => m.SqliteVersion, m => m.NodeId)
+                .Select(nodes => $"{nodes.Key} on node {string.Join(", ", nodes.Distinct())}"),
+        ];
+        Style style = versions.Length > 1 ? Middling : Style.Plain;
+        return versions is [] ? null : Cell($"SQLite {string.Join("; ", versions)}", style);
     }
 
     /// <summary>Null if no node is of a release that says.</summary>

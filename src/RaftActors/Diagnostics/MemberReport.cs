@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text.Json;
+using System.Text.Json.Serialization;
 
 namespace RaftActors.Internal.Diagnostics;
 
@@ -76,6 +77,9 @@ internal sealed record MemberReport
 
     public int EffectiveVersion { get; init; }
 
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? SqliteVersion { get; init; }
+
     public bool? RollbackPossible { get; init; }
 
     public string? FinalizationWaitsFor { get; init; }
@@ -151,6 +155,7 @@ internal sealed record MemberReport
         VerifiedIndex = s.VerifiedIndex.Value,
         StateMachineVersion = s.StateMachineVersion,
         EffectiveVersion = s.EffectiveVersion,
+        SqliteVersion = s.SqliteVersion,
         RollbackPossible = s.IsRollbackPossible,
         FinalizationWaitsFor = s.FinalizationWaitsFor,
         LogFormat = FormatWithGaps,

@@ -104,7 +104,7 @@ internal sealed class SimulatedApplication : IMachine
                 }
                 else
                 {
-                    EndPause(isSkipped: false, "it stops on exceptions");
+                    EndPause(new EndPause(IsSkipped: false, "it stops on exceptions"));
                 }
 
                 return;
@@ -116,11 +116,11 @@ internal sealed class SimulatedApplication : IMachine
         }
     }
 
-    public void EndPause(bool isSkipped, string reason)
+    public void EndPause(EndPause end)
     {
         (EntryRun entry, _paused) = (_paused!.Value, null);
-        _world.Count(isSkipped ? "resumed" : $"stopped: {reason}");
-        if (isSkipped)
+        _world.Count(end.IsSkipped ? "resumed" : $"stopped: {end.Reason}");
+        if (end.IsSkipped)
         {
             LeaveOut(AppliedIndex = entry.From);
             State.OnApplied();

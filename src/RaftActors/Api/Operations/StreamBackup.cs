@@ -24,6 +24,12 @@ public sealed record StreamBackup
     /// <summary>The state machine version that was in force. The restored nodes need this one or a later one.</summary>
     public int EffectiveVersion { get; internal init; }
 
+    /// <summary>
+    /// The version of SQLite that has produced the state, such as 3.53.3. For entries from a backup folder, it lists with commas all that
+    /// the members had meanwhile. Null unless the state is in SQLite, and in backups of releases up to 0.6.0.
+    /// </summary>
+    public string? SqliteVersion { get; internal init; }
+
     /// <summary>Every write that was acknowledged before this time is in the backup. By the clock of the node that made it.</summary>
     public DateTimeOffset TakenAt { get; internal init; }
 
@@ -45,6 +51,9 @@ public sealed record StreamBackup
 
     /// <summary>The catalog that created the stream; null for any other stream, and in files of release 0.3.0.</summary>
     internal CatalogKey? Catalog { get; init; }
+
+    /// <summary>A restored node runs SQL again, so its data depends on its own SQLite.</summary>
+    internal bool ReplaysSql => SqliteVersion is not null && LastIndex > SnapshotIndex;
 
     internal string Label => Name ?? Id.ToString();
 }

@@ -323,6 +323,7 @@ public sealed partial class RaftStreams : IExtension
         try
         {
             await _databases.PrepareAsync(cancellationToken).ConfigureAwait(false);
+            Environment.Resources.DatabaseWarning = _databases.Warning;
             await _databases.StoredData.RunAsync(definition, cancellationToken).ConfigureAwait(false);
         }
         catch (DatabaseUnusableException e)

@@ -74,6 +74,9 @@ public sealed record StreamStatus
     /// <summary>The state machine version in force, as far as this member has applied the log.</summary>
     public int EffectiveVersion { get; init; }
 
+    /// <summary>The version of this member's SQLite library, such as 3.53.3; null unless its state is in SQLite.</summary>
+    public string? SqliteVersion { get; init; }
+
     /// <summary>
     /// True while this member runs a build that is not finalized, so that the previous one can still take over. It is false in all streams
     /// as soon as this node knows that one of them has finalized the deployment. A catalog's own stream answers for its tenants.

@@ -53,6 +53,12 @@ internal sealed class PublishedStatus(StreamContext stream)
     /// <summary>Its replay has yet to be checked since the stream was started, or has failed that check.</summary>
     public bool HoldsNode { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
 
+    /// <inheritdoc cref="StreamStatus.SqliteVersion"/>
+    public string? SqliteVersion { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
+
+    /// <summary>Set once this process has begun to replay restored entries with another SQLite than the one that applied them.</summary>
+    public string? RestoreWarning { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
+
     /// <summary>Its replay has been checked since the stream was started, so a restart of only this member keeps no node out.</summary>
     public bool HasReleasedNode { get; set; }
 

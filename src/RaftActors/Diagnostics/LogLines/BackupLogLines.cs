@@ -41,6 +41,9 @@ internal static class BackupLogLines
     public static void NotExpired(ILoggingAdapter log, string folder, string reason) =>
         log.Event(508).Warning("Expired files in {Folder} were not deleted: {Reason}", folder, reason);
 
+    public static void OtherSqlite(ILoggingAdapter log, StreamId stream, NodeId node, string reason) =>
+        log.Event(515).Warning("Stream {Stream} node {Node}: {Reason}", stream, node, reason);
+
     public static void NodeLeftOut(ILoggingAdapter log, NodeId node, string reason) =>
         log.Event(750).Warning("A backup continues without node {Node}, and lacks any stream that only it runs: {Reason}", node, reason);
 }

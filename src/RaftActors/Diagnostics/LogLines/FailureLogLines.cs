@@ -17,6 +17,11 @@ internal static class FailureLogLines
         log.Event(932).Warning(
             cause, "Stream {Stream} node {Node} cannot copy its state, so undoing each failed command replays the log", stream, node);
 
+    public static void FetchesState(ILoggingAdapter log, StreamId stream, NodeId node, LogIndex entry, string reason) =>
+        log.Event(933).Warning(
+            "Stream {Stream} node {Node} cannot apply entry {Index}, and fetches the state of a member that has: {Reason}",
+            stream, node, entry, reason);
+
     public static void NotRestored(ILoggingAdapter log, StreamId stream, NodeId node, string field) =>
         log.Event(1010).Warning(
             "Stream {Stream} node {Node} replays commands that change {Field}, which is shared and outside of Save and Load. That is "

@@ -1,5 +1,6 @@
 using Akka.Actor;
 using RaftActors.Features;
+using RaftActors.Features.Machines;
 using RaftActors.Features.Skips;
 using RaftActors.Internal.Client.Codecs;
 using RaftActors.Internal.Client.Requests;
@@ -27,8 +28,9 @@ internal sealed class CommandRunner(
     }
 
     /// <inheritdoc cref="Features.Skips.EndPause"/>
-    public void EndPause(bool isSkipped, string reason)
+    public void EndPause(EndPause end)
     {
+        (bool isSkipped, string reason) = end;
         if (machine.Mode.Command is not { Run.From: var entry } failure)
         {
             return;
@@ -42,8 +44,7 @@ internal sealed class CommandRunner(
         }
         else
         {
-            string why = $"applying the entries {entry} to {entry} failed: {machine.Explain(failure.Cause)}";
-            machine.Stop(StreamHealth.Failed, $"{why} (not skipped, because {reason})", failure.Cause, failure.Run with { To = entry });
+            StopAt(failure, end);
         }
 
         if (isSkipped && machine is { Store: null, Typed.FailedIn: ApplyStage.Handling })
@@ -122,6 +123,29 @@ internal sealed class CommandRunner(
         context.Link.Status.CommandThrewAt = context.Clock.Now;
         features.State.Post(new CommandThrew(pausedAt.Run.From, pausedAt.Reason));
         features.Report();
+    }
+
+    /// <summary>
+    /// Stops at a command that has thrown and is not skipped. A member that runs only SQL asks for another's state whatever the verdict,
+    /// because the one that has applied the command may be heard of only later. Until then it is failed, so that an operator can skip.
+    /// </summary>
+    private void StopAt(CommandFailure failure, EndPause end)
+    {
+        LogIndex entry = failure.Run.From;
+        ApplyRun suspect = failure.Run with { To = entry };
+        string error = machine.Explain(failure.Cause);
+        StopCause? cause = features.State.Traits.RunsOnlySql ? StopCause.SqlNotApplied : null;
+        if (cause is not null && end.IsAppliedElsewhere)
+        {
+            FailureLogLines.FetchesState(context.Log, context.Id, context.NodeId, entry, error);
+            string why = $"this member cannot apply entry {entry}, and fetches the state as soon as one that has applied it leads: {error}";
+            machine.Stop(StreamHealth.CatchingUp, why, failure.Cause, suspect, stopCause: cause);
+        }
+        else
+        {
+            string why = $"applying the entries {entry} to {entry} failed: {error} (not skipped, because {end.Reason})";
+            machine.Stop(StreamHealth.Failed, why, failure.Cause, suspect, stopCause: cause);
+        }
     }
 
     private void ContinueAfterRewind(IReadOnlyList<ApplyRun> runs, LogIndex before)

@@ -6,6 +6,7 @@ using RaftActors.Features.Comparison;
 using RaftActors.Features.Machines;
 using RaftActors.Hashing;
 using RaftActors.Internal.Members.FsmCaller.Inspection;
+using RaftActors.Internal.Members.FsmCaller.Stores;
 using RaftActors.Internal.Members.FsmCaller.Typed;
 using RaftActors.Internal.Values;
 
@@ -53,6 +54,7 @@ internal static class HashReports
         bool isOfOutcomes = typed is { CanDigest: false };
         ulong source = isOfOutcomes ? Hash($"{Sources.GetOrAdd(type, SourceOf)} {state.Traits.Version}") : 0;
         BuildSchema? schema = typed is { CanDigest: true, OwnHash: null, Store: null } ? typed.Finalized.Schema : null;
+        string sqlite = typed?.Store?.Machine is IStateInSqlite on ? $"{on.SqliteVersion} {on.PreviousSqlite}".TrimEnd() : string.Empty;
         return (hash, cost) =>
         {
             // The layout depends on the data too, so it must not keep the same code from being compared.
@@ -67,6 +69,7 @@ internal static class HashReports
                 Code = code,
                 Source = source,
                 Layout = laidOut,
+                SqliteVersions = sqlite,
                 IsOfOutcomes = isOfOutcomes,
                 Checkpoint = new([.. first, .. ofState, .. outcomes], code, RuntimeInformation.FrameworkDescription)
                 {

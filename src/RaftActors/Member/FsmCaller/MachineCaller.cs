@@ -29,7 +29,7 @@ internal sealed class MachineCaller
         _context = context;
         _machine = new GuardedMachine(_context, new ObserverCalls(context.Link.Definition, context.Log, scheduler, context.Self.Calls));
         _features = new MachineFeatures(
-            _context, _machine, (entry, wasBegun) => _commands!.Try(entry, wasBegun), (skips, why) => _commands!.EndPause(skips, why));
+            _context, _machine, (entry, wasBegun) => _commands!.Try(entry, wasBegun), end => _commands!.EndPause(end));
         _sessions = new AppliedSessions(_context.Node, environment.Results, environment.Watcher);
         _stored = new StoredState(_context, _machine, _features, _sessions, scheduler);
         _queries = new QueryRunner(_context, _machine, _stored);

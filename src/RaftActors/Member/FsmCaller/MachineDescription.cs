@@ -3,6 +3,7 @@ using System.Text.Unicode;
 using RaftActors.Features.Commands;
 using RaftActors.Features.Machines;
 using RaftActors.Internal.Client.Codecs;
+using RaftActors.Internal.Members.FsmCaller.Stores;
 using RaftActors.Internal.Members.FsmCaller.Typed;
 
 namespace RaftActors.Internal.Members.FsmCaller;
@@ -44,6 +45,7 @@ internal static class MachineDescription
             IsComparable = StateDigest.IsAvailable(machine),
             IsTyped = typed is not null,
             IsOnDisk = typed?.MachineType.IsAssignableTo(typeof(IStateOnDisk)) == true,
+            RunsOnlySql = typed?.Store?.Machine is IStateInSqlite { RunsOnlySql: true },
             IsTimed = typed is { IsTimed: true },
             Schema = typed?.Finalized.Schema.Bytes ?? [],
             Class = typed?.MachineType ?? machine.GetType(),

@@ -21,7 +21,7 @@ namespace RaftActors.Internal.Members.FsmCaller;
 /// through <see cref="IMachine"/>.
 /// </summary>
 internal sealed class MachineFeatures(
-    CallerContext context, GuardedMachine machine, Func<EntryRun, bool, TrialResult> tryEntry, Action<bool, string> endPause) : IMachine
+    CallerContext context, GuardedMachine machine, Func<EntryRun, bool, TrialResult> tryEntry, Action<EndPause> endPause) : IMachine
 {
     // Subtracted from the cost of the first hash, which includes JIT compilation and the analysis of types.
     private static readonly TimeSpan WarmUp = TimeSpan.FromSeconds(1);
@@ -112,7 +112,7 @@ internal sealed class MachineFeatures(
         machine.Stop(health, reason, new RaftActorsException(reason), stopCause: cause);
     }
 
-    void IMachine.EndPause(bool isSkipped, string reason) => endPause(isSkipped, reason);
+    void IMachine.EndPause(EndPause end) => endPause(end);
 
     HashReport? IMachine.Hash(bool isAtOnce)
     {

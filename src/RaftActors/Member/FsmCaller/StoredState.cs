@@ -44,6 +44,7 @@ internal sealed class StoredState(
         {
             store.Admit(context.Link);
             StorePosition? opened = store.TryOpen(open.Folder, open.Journal, out why);
+            WarnOfOtherSqlite(open, opened);
             if (opened is not null && Move.IsLeftOver(StoredRules()))
             {
                 why = "it is from before the move to disk";
@@ -225,6 +226,16 @@ internal sealed class StoredState(
         catch (StoreFailedException e)
         {
             machine.Fail($"committing the entries up to {machine.Applied} failed", e);
+        }
+    }
+
+    private void WarnOfOtherSqlite(OpenStore open, StorePosition? opened)
+    {
+        if (context.Link.Status.SqliteVersion is { } own
+            && RestoredEntries.In(open.Folder)?.WarningFor(open.Journal, opened?.Applied.Index, own) is { } warning)
+        {
+            context.Link.Status.RestoreWarning = warning;
+            BackupLogLines.OtherSqlite(context.Log, context.Id, context.NodeId, warning);
         }
     }
 

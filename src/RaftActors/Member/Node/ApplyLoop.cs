@@ -151,6 +151,15 @@ internal sealed class ApplyLoop(
         {
             stream.Tell(new StateLost(MayRecur: true));
         }
+        else if (failed.StopCause is StopCause.SqlDiverged)
+        {
+            stream.Tell(new StateLost(MayRecur: true));
+        }
+        else if (failed.StopCause is StopCause.SqlNotApplied)
+        {
+            // This may recur too. But such members may be the majority, so they do not pause between two copies.
+            stream.Tell(new StateLost());
+        }
 
         applying.OnFailed(failed);
         bool hasKilled = failed.Cause is CallHeldException || children.StateMachine.Crashes is { HasDiedInTrial: true };

@@ -58,6 +58,7 @@ internal sealed class StatusRequests(
             IsLeaderLeaseValid = core.IsLeaderLeaseValid,
             IsReadOnly = node.Link.Status.IsReadOnly,
             HasLostJournal = core.HasLostJournal,
+            SqliteVersion = node.Link.Status.SqliteVersion,
             Peers = [.. peers],
             Health = state,
             HealthReason = why,

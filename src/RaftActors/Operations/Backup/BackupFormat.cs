@@ -54,7 +54,14 @@ internal static class BackupFormat
         BinaryPrimitives.WriteInt32LittleEndian(at[80..], stream.EffectiveVersion);
         BinaryPrimitives.WriteInt32LittleEndian(at[84..], name.Length);
         name.CopyTo(at[StreamFieldsSize..]);
-        return stream.Catalog is { } catalog ? [.. bytes, .. Encode(catalog)] : bytes;
+        byte[]? catalog = stream.Catalog is { } key ? Encode(key) : null;
+        if (stream.SqliteVersion is null)
+        {
+            return [.. bytes, .. catalog ?? []];
+        }
+
+        // Every release reads a catalog without a name as none.
+        return [.. bytes, .. catalog ?? new byte[CatalogFieldsSize], .. Encoding.UTF8.GetBytes(stream.SqliteVersion), 0];
     }
 
     /// <summary>Null when the contents are impossible. Bytes after the known fields are skipped.</summary>
@@ -90,6 +97,7 @@ internal static class BackupFormat
             EffectiveVersion = BinaryPrimitives.ReadInt32LittleEndian(at[80..]),
             Name = name == 0 ? null : Encoding.UTF8.GetString(at.Slice(StreamFieldsSize, name)),
             Catalog = DecodeCatalog(at[(StreamFieldsSize + name)..]),
+            SqliteVersion = DecodeSqliteVersion(at[(StreamFieldsSize + name)..]),
         };
         bool hasSnapshot = stream.SnapshotIndex > LogIndex.Zero;
         bool isPossible = stream.LastIndex > LogIndex.Zero && stream.SnapshotIndex >= LogIndex.Zero
@@ -106,6 +114,15 @@ internal static class BackupFormat
         BinaryPrimitives.WriteUInt32LittleEndian(fields[4..], catalog.Last);
         BinaryPrimitives.WriteInt32LittleEndian(fields[8..], name.Length);
         return [.. fields, .. name];
+    }
+
+    /// <param name="at">Starts with the catalog, which the version follows.</param>
+    private static string? DecodeSqliteVersion(ReadOnlySpan<byte> at)
+    {
+        int name = at.Length < CatalogFieldsSize ? -1 : BinaryPrimitives.ReadInt32LittleEndian(at[8..]);
+        ReadOnlySpan<byte> rest = name >= 0 && name <= at.Length - CatalogFieldsSize ? at[(CatalogFieldsSize + name)..] : [];
+        int length = rest.IndexOf((byte)0);
+        return length > 0 ? Encoding.UTF8.GetString(rest[..length]) : null;
     }
 
     private static CatalogKey? DecodeCatalog(ReadOnlySpan<byte> at)

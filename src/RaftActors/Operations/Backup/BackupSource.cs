@@ -104,6 +104,7 @@ internal sealed class BackupSource(ActorSystem system, NodeEnvironment environme
             SnapshotBytes = snapshot?.TotalSize ?? 0,
             Bytes = log.Bytes + (snapshot?.TotalSize ?? 0),
             EffectiveVersion = status.EffectiveVersion,
+            SqliteVersion = status.SqliteVersion,
         };
         await writer.BeginStreamAsync(backup).ConfigureAwait(false);
 

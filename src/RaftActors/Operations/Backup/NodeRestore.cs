@@ -7,6 +7,7 @@ using RaftActors.Internal.Diagnostics.LogLines;
 using RaftActors.Internal.Host;
 using RaftActors.Internal.Members;
 using RaftActors.Internal.Members.Log;
+using RaftActors.Internal.Members.FsmCaller.Stores;
 using RaftActors.Internal.Members.Log.Databases;
 using RaftActors.Internal.Members.Snapshots;
 using RaftActors.Internal.Scheduling;
@@ -32,6 +33,7 @@ internal static class NodeRestore
         }
 
         StreamDatabases databases = new(system, settings);
+        string? states = StoreFolder.RootOf(system.Settings.Config, settings, databases.SnapshotPlugin);
         Dictionary<StreamId, StreamRestore> streams = [];
         ILoggingAdapter log = Logging.GetLogger(system, typeof(RaftBackup));
         try
@@ -42,7 +44,7 @@ internal static class NodeRestore
             {
                 StreamSettings own = settings.ForStream(
                     settings.Streams.FirstOrDefault(s => s.Id == backup.Id)?.Settings, $"stream {backup.Label}.settings");
-                streams.Add(backup.Id, new StreamRestore(system, databases, own, backup, node, membership));
+                streams.Add(backup.Id, new StreamRestore(system, databases, own, backup, node, membership) { StateDirectory = states });
             }
 
             // The streams of this actor system may start long after this.

@@ -4,6 +4,7 @@ using Akka.Actor;
 using RaftActors.Configuration;
 using RaftActors.Internal.Host;
 using RaftActors.Internal.Members;
+using RaftActors.Internal.Members.FsmCaller.Stores;
 using RaftActors.Internal.Members.Log;
 using RaftActors.Internal.Members.Log.Databases;
 using RaftActors.Internal.Members.Snapshots;
@@ -34,6 +35,9 @@ internal sealed class StreamRestore(
     public StreamBackup Backup => backup;
 
     public StreamMembership Membership => membership;
+
+    /// <inheritdoc cref="NodeEnvironment.StateDirectory"/>
+    public string? StateDirectory { get; init; }
 
     /// <summary>The storage was restored from the same backup, with the same members and label. Set by <see cref="IsFreeAsync"/>.</summary>
     public bool HasSameIdentity { get; private set; }
@@ -85,6 +89,7 @@ internal sealed class StreamRestore(
 
         _pending.AddRange([new IncarnationTaken(_incarnation) { Founding = FoundingOf(Unfinished) }, State]);
         await FlushAsync(CancellationToken.None).ConfigureAwait(false);
+        NoteSqliteVersion();
         cancellation.ThrowIfCancellationRequested();
     }
 
@@ -142,6 +147,23 @@ internal sealed class StreamRestore(
     }
 
     private static BackupException Failure(string reason, Exception? cause) => new($"The restore failed: {reason.TrimEnd('.')}.", cause);
+
+    private void NoteSqliteVersion()
+    {
+        if (!backup.ReplaysSql || StateDirectory is not { } root)
+        {
+            return;
+        }
+
+        try
+        {
+            new RestoredEntries(_incarnation, backup.LastIndex, backup.SqliteVersion!).WriteTo(StoreFolder.PathOf(root, backup.Id, node));
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            throw Failure(e.Message, e);
+        }
+    }
 
     private Founding FoundingOf(NodeId owner) =>
         new(owner, new(membership.Members, default, membership.Quorum), IsExact: true, Joins: false);

@@ -19,6 +19,9 @@ internal sealed record StreamRow
 
     public bool IsTyped { get; init; }
 
+    /// <inheritdoc cref="StreamStatus.SqliteVersion"/>
+    public string? SqliteVersion { get; init; }
+
     /// <summary>The member's. By it, a node that starts recognizes its own folder.</summary>
     public ulong Incarnation { get; init; }
 

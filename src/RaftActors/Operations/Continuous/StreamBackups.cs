@@ -213,6 +213,7 @@ internal sealed class StreamBackups(RaftStream stream, CatalogKey? catalog, Back
             Catalog = catalog,
             IsCatalog = stream.Definition.IsCatalog,
             IsTyped = _position.IsTyped,
+            SqliteVersion = stream.Link.Status.SqliteVersion,
             Incarnation = _position.Incarnation,
             Durable = _position.Durable.Value,
             Term = Term,

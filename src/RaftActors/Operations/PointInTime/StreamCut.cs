@@ -58,6 +58,7 @@ internal sealed class StreamCut
         // A whole backup has the decisions about its own entries.
         long[] undecided =
             [.. Timeline.Skips.Keys.Where(entry => entry > backup.LastIndex.Value && entry <= last.Index.Value).Except(decided).Order()];
+        string? sqlite = Timeline.SqliteVersionsOf(backup.LastIndex.Value, last.Index.Value) ?? backup.SqliteVersion;
         _decisions = [.. Decide(undecided, last)];
         last = _decisions is [.., var decision] ? decision.LastId : last;
         string content = $"{Timeline.Row.Key.Id} {Timeline.Row.Key.Identity} {last.Index.Value} {string.Join(',', undecided)} {request}";
@@ -71,6 +72,7 @@ internal sealed class StreamCut
             LastIndex = last.Index,
             Bytes = bytes + _decisions.Sum(static batch => batch.Encoded.Length),
             EffectiveVersion = version,
+            SqliteVersion = sqlite,
         };
     }
 

@@ -31,8 +31,12 @@ internal sealed class StreamFiles(NodeFiles node, StreamKey key)
     /// <summary>The whole backups that rows rely on, each with the latest of those rows.</summary>
     public Dictionary<Chain.Root, (long End, long Time)> Roots { get; } = [];
 
+    /// <summary>The versions of SQLite that the member has had, each with the entries that it may have applied, oldest first.</summary>
+    public List<(string Version, long After, long Last)> SqliteVersions { get; } = [];
+
     public void Take(StreamRow row, long time)
     {
+        TakeSqliteVersion(row);
         (Row, FirstListed) = (row with { Runs = null, Skips = null }, Math.Min(FirstListed, time));
         DoubtUntil = 0;
         Skips.AddRange(row.Skips ?? []);
@@ -60,6 +64,25 @@ internal sealed class StreamFiles(NodeFiles node, StreamKey key)
         if (Row?.Chain.Whole is { } whole)
         {
             Roots[whole] = (Row.Chain.End, time);
+        }
+    }
+
+    private void TakeSqliteVersion(StreamRow row)
+    {
+        if (row.SqliteVersion is not { } version)
+        {
+            return;
+        }
+
+        // Also if the version has changed: the first row after a restart may have entries that the previous process has applied.
+        if (SqliteVersions is [.., var previous])
+        {
+            SqliteVersions[^1] = previous with { Last = Math.Max(previous.Last, row.Chain.End) };
+        }
+
+        if (SqliteVersions.LastOrDefault().Version != version)
+        {
+            SqliteVersions.Add((version, row.Runs is [var first, ..] ? first.After : row.Chain.End, row.Chain.End));
         }
     }
 }

@@ -9,6 +9,7 @@ internal sealed class Timeline
     public const long MaxSilence = 75_000;
 
     private readonly Dictionary<long, long> _confirmed = [];
+    private readonly (string Version, long After, long Last)[] _sqliteVersions;
 
     /// <param name="files">At least one of them has a row.</param>
     /// <param name="unusable">Files to do without.</param>
@@ -16,6 +17,7 @@ internal sealed class Timeline
     {
         StreamFiles holder = files.MaxBy(static f => f.LastListed)!;
         (Row, LastListed) = (holder.Row!, holder.LastListed);
+        _sqliteVersions = [.. files.SelectMany(static f => f.SqliteVersions)];
 
         // The files of a deleted stream expire after the retention, also if that is shorter.
         IsRemoved = holder.Node.LastTime - LastListed > Math.Min(MaxSilence, holder.Node.Retention);
@@ -75,6 +77,17 @@ internal sealed class Timeline
 
     /// <summary>The time up to which no entry after this one was committed; 0 if no row says so.</summary>
     public long ConfirmedAt(long index) => _confirmed.Where(end => end.Key <= index).Max(static end => (long?)end.Value) ?? 0;
+
+    /// <summary>The versions of SQLite with which members have applied these entries, with commas; null if no row names one.</summary>
+    public string? SqliteVersionsOf(long after, long last)
+    {
+        string[] versions =
+        [
+            .. _sqliteVersions.Where(used => Math.Max(used.After, after) < Math.Min(used.Last, last))
+                .Select(static used => used.Version).Distinct().Order(StringComparer.Ordinal),
+        ];
+        return versions is [] ? null : string.Join(", ", versions);
+    }
 
     /// <summary>The periods within these times that cannot be restored. Both ends are excluded.</summary>
     public IEnumerable<(long After, long Before)> GapsWithin(long after, long before)

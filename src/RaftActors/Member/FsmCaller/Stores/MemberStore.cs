@@ -52,6 +52,7 @@ internal sealed class MemberStore(IStateOnDisk machine) : IRecordStore, IDisposa
         member.Resources.Watch(_disk = member.Resources.States);
         (machine as IGeneratesKeys)?.Stream = member.Id;
         member.OnDisk = machine;
+        member.Status.SqliteVersion = (machine as IStateInSqlite)?.SqliteVersion;
 
         // A member that restarts has just given its descriptors back.
         if (!member.Gate.HasRun)

@@ -10,12 +10,13 @@ internal static class SqliteCheck
 {
     private const int Full = 2;
 
+    /// <returns>A warning for health; null if there is none.</returns>
     /// <exception cref="DatabaseUnusableException">It would lose acknowledged writes in a power cut, or cannot be written.</exception>
-    public static async Task RunAsync(SqlPlugin plugin, string file, CancellationToken cancellationToken)
+    public static async Task<string?> RunAsync(SqlPlugin plugin, string file, CancellationToken cancellationToken)
     {
         if (DatabaseDriver.Connect(plugin) is not { } connection)
         {
-            return;
+            return null;
         }
 
         await using (connection.ConfigureAwait(false))
@@ -43,6 +44,7 @@ internal static class SqliteCheck
                         }
                     },
                     cancellationToken).ConfigureAwait(false);
+                return WarningFor(connection.ServerVersion, file);
             }
             catch (DbException e)
             {
@@ -50,4 +52,13 @@ internal static class SqliteCheck
             }
         }
     }
+
+    /// <summary>The plugin writes and checkpoints on connections of its own, so only another library avoids the WAL-reset bug.</summary>
+    public static string? WarningFor(string version, string file) => Version.TryParse(version, out Version? parsed) && !IsFixed(parsed)
+        ? $"SQLite {version} has the WAL-reset bug, which can corrupt {file}. Deploy SQLite 3.51.3 or later, as in "
+            + "SQLitePCLRaw.bundle_e_sqlite3 2.1.12 and 3.0.5"
+        : null;
+
+    private static bool IsFixed(Version version) =>
+        version >= new Version(3, 51, 3) || version is { Minor: 50, Build: >= 7 } or { Minor: 44, Build: >= 6 };
 }

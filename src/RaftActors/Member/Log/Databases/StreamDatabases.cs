@@ -28,6 +28,9 @@ internal sealed class StreamDatabases(ActorSystem system, RaftSettings settings)
     /// <summary>The same of their snapshot store.</summary>
     public string SnapshotPlugin => SqlPlugin.IdForStreams(system.Settings.Config, settings.SnapshotPlugin, SqlPlugin.SnapshotStoreKey);
 
+    /// <summary>Why a database is at risk; null if none is. Known after <see cref="PrepareAsync"/>.</summary>
+    public string? Warning { get; private set; }
+
     private IEnumerable<SqlPlugin> Plugins => new[]
     {
         SqlPlugin.Find(system.Settings.Config, settings.JournalPlugin, SqlPlugin.JournalKey),
@@ -82,7 +85,7 @@ internal sealed class StreamDatabases(ActorSystem system, RaftSettings settings)
             {
                 SqliteFileLock held = await LockAsync(file, cancellationToken).ConfigureAwait(false);
                 system.RegisterOnTermination(held.Dispose);
-                await SqliteCheck.RunAsync(plugin, file, cancellationToken).ConfigureAwait(false);
+                Warning = await SqliteCheck.RunAsync(plugin, file, cancellationToken).ConfigureAwait(false) ?? Warning;
                 SqliteDatabase.Restrict(file);
             }
         }

@@ -28,6 +28,8 @@ internal sealed class MemberHealth(INode node, Applying applying, DiskWatch disk
         member => member.Degraded(),
         member => member.Uncompared(),
         member => member.NotBackedUp(),
+        member => member.RestoredWithOtherSqlite(),
+        member => member.DatabaseAtRisk(),
         member => member.InCopy(),
     ];
 
@@ -247,6 +249,11 @@ internal sealed class MemberHealth(INode node, Applying applying, DiskWatch disk
 
     private Finding? NotBackedUp() =>
         node.Link.Definition.IsDeclared && node.Link.Resources.Backups?.Invoke().Problem is { } why ? (StreamHealth.Degraded, why) : null;
+
+    private Finding? RestoredWithOtherSqlite() => node.Link.Status.RestoreWarning is { } why ? (StreamHealth.Degraded, why) : null;
+
+    private Finding? DatabaseAtRisk() =>
+        node.Link.Definition.IsDeclared && node.Link.Resources.DatabaseWarning is { } why ? (StreamHealth.Degraded, why) : null;
 
     private Finding? InCopy() =>
         node.Link.Definition is { IsInCopy: true, IsDeclared: true } ? (StreamHealth.Degraded, CopyMarker.Reason) : null;

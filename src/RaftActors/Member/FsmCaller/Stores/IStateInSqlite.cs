@@ -1,0 +1,17 @@
+namespace RaftActors.Internal.Members.FsmCaller.Stores;
+
+/// <summary>An <see cref="IStateOnDisk"/> whose results depend on its process's SQLite library, which may differ between members.</summary>
+internal interface IStateInSqlite
+{
+    /// <summary>The version of that library, such as 3.50.4.</summary>
+    string SqliteVersion { get; }
+
+    /// <summary>The other version that had written the open store, before an update or on the member that sent it; else null.</summary>
+    string? PreviousSqlite { get; }
+
+    /// <summary>
+    /// Its commands run none of the application's code. One that throws on only some members then shows no bug that a person has to
+    /// judge, so those members fetch the state of one that has applied it.
+    /// </summary>
+    bool RunsOnlySql { get; }
+}
