@@ -125,6 +125,17 @@ public sealed class StatusTableSpec
         Assert.Null(MemberReport.TryRead("\u001b[2J"));
     }
 
+    [Fact]
+    public void Versions_of_SQLite_must_be_shown_with_their_nodes()
+    {
+        string[] lines = Shown(StatusTable.Make([With(1, "3.50.4"), With(2, "3.53.3"), With(3, "3.50.4")]));
+
+        Assert.Contains("SQLite 3.50.4 on node 1, 3; 3.53.3 on node 2", lines.Select(line => line.Trim()));
+
+        static NodeAnswer With(uint node, string sqlite) =>
+            new($"localhost:400{node}", [Report(node, "follower", 50, 50) with { SqliteVersion = sqlite }], null);
+    }
+
     private static MemberReport Report(uint node, string role, long commit, long applied, uint generation = 0) =>
         MemberReport.TryRead(JsonSerializer.Serialize(new
         {

@@ -14,7 +14,7 @@ internal static class ShopProgram
 {
     public const string Assembly = "RaftActors.Sqlite.Tests.dll";
 
-    public static Task Main(string[] args)
+    public static Task RunAsync(string[] args)
     {
         WebApplicationBuilder builder = WebApplication.CreateBuilder(args);
         builder.Services.AddSingleton(new ShopBuild());
