@@ -110,7 +110,10 @@ internal sealed class SideBySide(DatabaseNode node, int seed) : IDisposable
         // The manual says that a text outside of a transaction is atomic.
         await using (DbTransaction? whole = sql.IsScript && !IsInTransaction ? await _plain.Connection.BeginTransactionAsync() : null)
         {
-            Check(await AnswerAsync(_plain, ExecuteOnAsync), ours);
+            // It also says that a value which cannot be stored fails first, so that error comes before one in the SQL.
+            string plain = await AnswerAsync(_plain, ExecuteOnAsync);
+            bool hasNaN = Array.Exists(sql.Parameters, parameter => parameter.Value is double.NaN);
+            Check(hasNaN && IsError(plain) ? $"error {nameof(InvalidOperationException)}" : plain, ours);
             await (whole is null || IsError(ours) ? Task.CompletedTask : whole.CommitAsync());
         }
 
