@@ -97,7 +97,7 @@ internal sealed class AutocommitWrite(ReplicatedConnection connection, DatabaseC
         TimeSpan timeOfTrial = call.Elapsed;
         using ReplicatedTransaction transaction =
             await ReplicatedTransaction.BeginAsync(connection, client, call.Restart(call.Limit)).ConfigureAwait(false);
-        Attempt attempt = trial is not null && trial.State == StateNow() ? trial : transaction.UseDraft(RunOn, call.Token);
+        Attempt attempt = trial is not null && trial.State == StateNow() ? trial : transaction.UseDraft(RunOn, timeOfTrial, call.Token);
         if (attempt.Commit is { } commit)
         {
             call.Token.ThrowIfCancellationRequested();

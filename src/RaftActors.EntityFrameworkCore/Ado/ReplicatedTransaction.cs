@@ -93,10 +93,11 @@ internal sealed class ReplicatedTransaction : DbTransaction, IReaderSource
         return new ReplicatedReader(rows, this, token);
     });
 
-    /// <summary>Runs work on the draft itself. The token interrupts its SQL.</summary>
-    public T UseDraft<T>(Func<Draft, T> work, CancellationToken token) => Use(() =>
+    /// <summary>Runs work on the draft itself. It may take as long as its trial suggests, and the token interrupts its SQL.</summary>
+    public T UseDraft<T>(Func<Draft, T> work, TimeSpan timeOfTrial, CancellationToken token) => Use(() =>
     {
         BeforeStep(token);
+        _lock.NoteUse(expected: 3 * timeOfTrial);
         return work(_draft);
     });
 

@@ -79,7 +79,10 @@ internal sealed class WriteLock : IDisposable
         }
     }
 
-    public void NoteUse() => Volatile.Write(ref _usedAt, Stopwatch.GetTimestamp());
+    /// <summary>Restarts the time for which the holder has been idle.</summary>
+    /// <param name="expected">How long its next statement is known to need. The idle time begins after that.</param>
+    public void NoteUse(TimeSpan expected = default) =>
+        Volatile.Write(ref _usedAt, Stopwatch.GetTimestamp() + (long)(expected.TotalSeconds * Stopwatch.Frequency));
 
     /// <exception cref="Microsoft.Data.Sqlite.SqliteException">The lock is lost, and nothing was written.</exception>
     public async ValueTask<Outcome> WriteAsync(WriteRequest write, Call call)

@@ -11,6 +11,8 @@ internal sealed record WriteRequest(Step[] Steps) : Request
     // More than a ticket and the envelope of a command add to the request's own bytes.
     private const int EnvelopeBytes = 256;
 
+    private static readonly TimeSpan MaxRepeatedBacktracking = TimeSpan.FromSeconds(1);
+
     /// <summary>It is applied only if this is the head of the <see cref="WriteQueue"/>.</summary>
     public long Ticket { get; init; } = Turn.Shared;
 
@@ -44,7 +46,9 @@ internal sealed record WriteRequest(Step[] Steps) : Request
     /// <summary>The request that repeats the writes of a draft. The caller holds its gate.</summary>
     /// <param name="draft">The draft.</param>
     /// <param name="maxBytes">The size of the largest entry. The changed rows are left out if they would exceed it.</param>
-    /// <exception cref="Microsoft.Data.Sqlite.SqliteException">Foreign keys were turned off, and a row violates one.</exception>
+    /// <exception cref="Microsoft.Data.Sqlite.SqliteException">
+    /// Foreign keys were turned off, and a row violates one. Or all members would have to repeat a slow regular expression.
+    /// </exception>
     public static WriteRequest CommitOf(Draft draft, int maxBytes)
     {
         if (draft.FindOrphans() is { } table)
@@ -64,8 +68,18 @@ internal sealed record WriteRequest(Step[] Steps) : Request
             ChangesSchema = draft.Log.Entries.Any(static entry => entry.ChangesSchema),
             Draft = new(SqliteLibrary.Version, draft.ComputeDigestChange()) { Rows = rows, IsSlow = draft.IsSlow },
         };
-        bool fits = rows is null || commit.Encode().Length <= maxBytes - EnvelopeBytes;
-        return fits ? commit : commit with { Draft = commit.Draft with { Rows = null } };
+        if (rows is not null && commit.Encode().Length <= maxBytes - EnvelopeBytes)
+        {
+            return commit;
+        }
+
+        if (!draft.IsUnlimited && draft.TimeOfSlowMatches > MaxRepeatedBacktracking)
+        {
+            throw ResultCodes.ExceptionOf(
+                ResultCodes.Error, $"every node would have to repeat a regular expression that took over 1 s. {RegexpFunction.Advice}");
+        }
+
+        return commit with { Draft = commit.Draft with { Rows = null } };
     }
 
     /// <summary>Within a command or a draft, which the caller undoes if the outcome is <see cref="Verdict.Failed"/>.</summary>

@@ -47,6 +47,9 @@ internal sealed class Draft : WriteSession
     /// <summary>Its writes have taken so long that queries would notice if a member repeated them.</summary>
     public bool IsSlow => _writeSteps > SlowSteps || _writeTime > SlowTime;
 
+    /// <summary>The <see cref="RegexpFunction.TimeOfSlowMatches"/> of its writes.</summary>
+    public TimeSpan TimeOfSlowMatches { get; private set; }
+
     /// <param name="pages">The state.</param>
     /// <param name="file">The store's file.</param>
     /// <param name="options">The store's options.</param>
@@ -87,6 +90,7 @@ internal sealed class Draft : WriteSession
         IsUnlimited |= statement.ChangesSchema || statement.NeedsVersionRaise || IgnoresForeignKeys;
         _baseSequences ??= ReadSequences();
         _writeStart = Meter.Steps;
+        TimeSpan matchesBefore = Database.Regexp.TimeOfSlowMatches;
         long start = Stopwatch.GetTimestamp();
         try
         {
@@ -96,6 +100,7 @@ internal sealed class Draft : WriteSession
         {
             _writeSteps += Meter.Steps - _writeStart.Value;
             _writeTime += Stopwatch.GetElapsedTime(start);
+            TimeOfSlowMatches += Database.Regexp.TimeOfSlowMatches - matchesBefore;
             _writeStart = null;
         }
     }

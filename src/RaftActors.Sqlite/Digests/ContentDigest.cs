@@ -174,10 +174,15 @@ internal sealed unsafe class ContentDigest
     private static void OnChange(nint state, nint db, int operation, byte* schema, byte* table, long oldRowid, long newRowid)
     {
         ContentDigest digest = Database.Target<ContentDigest>(state);
+        if (digest.IsPaused)
+        {
+            return;
+        }
+
         try
         {
             ulong seed = TableSum.SeedOf(MemoryMarshal.CreateReadOnlySpanFromNullTerminated(table));
-            TableSum? sum = digest.IsPaused ? null : digest._schema.Tables.GetValueOrDefault(seed);
+            TableSum? sum = digest._schema.Tables.GetValueOrDefault(seed);
             digest.Apply(operation, sum, newRowid);
             digest.Rows?.Add(sum, operation == Insert ? null : oldRowid, operation == Delete ? null : newRowid);
         }

@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 using System.Text;
@@ -15,7 +16,11 @@ internal sealed unsafe class RegexpFunction
     /// <summary>For a client's own SQL. It is well below the default, so that members finish what has finished in a draft.</summary>
     public static readonly TimeSpan ClientTimeout = TimeSpan.FromSeconds(5);
 
+    public const string Advice = "Without lookarounds, backreferences and atomic groups, a pattern is matched in linear time";
+
     private const int MaxPatterns = 16;
+
+    private static readonly TimeSpan SlowMatch = TimeSpan.FromMilliseconds(20);
 
     private readonly Dictionary<string, Regex> _patterns = new(StringComparer.Ordinal);
 
@@ -30,6 +35,9 @@ internal sealed unsafe class RegexpFunction
 
     /// <summary>The limit of one match. Set it before the first. The default is about the time that a command's steps may take.</summary>
     public TimeSpan Timeout { get; set; } = TimeSpan.FromSeconds(30);
+
+    /// <summary>The time of all matches so far that have backtracked excessively.</summary>
+    public TimeSpan TimeOfSlowMatches { get; private set; }
 
     /// <summary>Asked before each match that backtracks, as SQLite's progress handler runs only once in hundreds of rows.</summary>
     public Func<bool>? MustStop { get; set; }
@@ -73,7 +81,8 @@ internal sealed unsafe class RegexpFunction
     private void Match(nint context, string pattern, string input)
     {
         Regex regex = RegexOf(pattern);
-        if (!regex.Options.HasFlag(RegexOptions.NonBacktracking) && MustStop?.Invoke() == true)
+        bool backtracks = !regex.Options.HasFlag(RegexOptions.NonBacktracking);
+        if (backtracks && MustStop?.Invoke() == true)
         {
             Fail(context, "interrupted");
             return;
@@ -81,12 +90,17 @@ internal sealed unsafe class RegexpFunction
 
         try
         {
+            long start = Stopwatch.GetTimestamp();
             sqlite3_result_int64(context, regex.IsMatch(input) ? 1 : 0);
+            if (backtracks && Stopwatch.GetElapsedTime(start) is var time && time > SlowMatch)
+            {
+                TimeOfSlowMatches += time;
+            }
         }
         catch (RegexMatchTimeoutException)
         {
-            string message = FormattableString.Invariant($"a regular expression took over {Timeout.TotalSeconds} s for one value. ")
-                + "Without lookarounds, backreferences and atomic groups, it is matched in linear time";
+            string message =
+                FormattableString.Invariant($"a regular expression took over {Timeout.TotalSeconds} s for one value. {Advice}");
             OnTimeout?.Invoke(message);
             Fail(context, message);
         }

@@ -3,19 +3,10 @@ namespace RaftActors.Sqlite.Plans;
 /// <summary>The SQL functions that take linear time, and that all supported versions of SQLite have.</summary>
 internal static class KnownFunctions
 {
-    /// <summary>False if the instruction calls any other function.</summary>
-    public static bool Allow(Instruction instruction) => instruction.Function switch
-    {
-        null => true,
-        "changes" or "total_changes" or "last_insert_rowid" or "random" or "randomblob" => true,
-        "current_date" or "current_time" or "current_timestamp" or "date" or "time" or "datetime" or "strftime" => true,
-        "count" or "typeof" or "json_valid" => true,
-        "ef_add" or "ef_multiply" or "ef_divide" or "ef_mod" or "ef_compare" or "ef_negate" => true,
+    private const int MaxRandomBytes = 1024;
 
-        // These are quadratic in their pattern. PureFunc is a call in a check, an index or a generated column, where no client chooses it.
-        "like" or "glob" or "instr" or "replace" => instruction.Opcode == "PureFunc",
-        var name => MayReturnReal(name) || ReadsText(name) || WritesJson(name),
-    };
+    /// <summary>False if the program calls any other function.</summary>
+    public static bool Cover(List<Instruction> program) => program.TrueForAll(instruction => IsKnown(instruction, program));
 
     public static bool MayReturnReal(string? name) =>
         name is "abs" or "min" or "max" or "nullif" or "julianday" or "unixepoch" or "json_extract" or "->>";
@@ -27,4 +18,24 @@ internal static class KnownFunctions
     /// <summary>Whether it may put any of its arguments into a JSON text.</summary>
     public static bool WritesJson(string? name) =>
         name is "json" or "json_set" or "json_insert" or "json_replace" or "json_remove" or "json_object" or "json_array";
+
+    private static bool IsKnown(Instruction instruction, List<Instruction> program) => instruction.Function switch
+    {
+        null => true,
+        "changes" or "total_changes" or "last_insert_rowid" or "random" => true,
+        "randomblob" => LiteralOf(instruction, 0, program) is { Opcode: "Integer", P1: <= MaxRandomBytes },
+        "current_date" or "current_time" or "current_timestamp" or "date" or "time" or "datetime" or "strftime" => true,
+        "count" or "typeof" or "json_valid" => true,
+        "ef_add" or "ef_multiply" or "ef_divide" or "ef_mod" or "ef_compare" or "ef_negate" => true,
+
+        // These are quadratic in their pattern. PureFunc is a call in a check, an index or a generated column, where no client chooses it.
+        "like" or "glob" or "instr" or "replace" => instruction.Opcode == "PureFunc",
+        _ when instruction.P4 is "trim(2)" or "ltrim(2)" or "rtrim(2)" => LiteralOf(instruction, 1, program) is not null,
+        var name => MayReturnReal(name) || ReadsText(name) || WritesJson(name),
+    };
+
+    /// <summary>The instruction that loads an argument of a call, if that is a literal. P1 has a bit for each constant argument.</summary>
+    private static Instruction? LiteralOf(Instruction call, int argument, List<Instruction> program) => (call.P1 & (1 << argument)) == 0
+        ? null
+        : program.Find(load => load.Opcode is "Integer" or "String8" && load.P2 == call.P2 + argument);
 }

@@ -27,7 +27,7 @@ internal sealed class WritePlan(Database db)
         }
 
         List<List<Instruction>> programs = ProgramsOf(statement);
-        if (!KeyLoops.AreAllByKey(programs) || !programs.TrueForAll(static program => program.TrueForAll(KnownFunctions.Allow)))
+        if (!KeyLoops.AreAllByKey(programs) || !programs.TrueForAll(KnownFunctions.Cover))
         {
             return WriteKind.UnknownCost;
         }

@@ -63,6 +63,29 @@ public sealed class EndlessWriteSpec
         Assert.False(hosts.HasLogged("threw"));
     }
 
+    [Fact]
+    [Trait("Tier", "Extended")]
+    public async Task A_long_write_that_has_finished_its_trial_must_keep_the_lock_while_others_wait()
+    {
+        await using HostCluster hosts = await StartAsync<Unlimited>(nodes: 1);
+        await using BlogContext db = On(hosts, 1), other = On(hosts, 1);
+        other.Database.SetCommandTimeout(0);
+        const long Sample = 10_000_000;
+        TimeSpan took = await Blogs.TimeAsync(() => CountToAsync(Sample));
+
+        Task<int> slow = Task.Run(() => CountToAsync((long)(Sample * (TimeSpan.FromSeconds(30) / took))));
+        while (!slow.IsCompleted)
+        {
+            await other.Database.ExecuteSqlRawAsync("UPDATE Blogs SET Visits = Visits + 1 WHERE Id = 1");
+            await Task.WhenAny(slow, Task.Delay(200));
+        }
+
+        Assert.Equal(1, await slow);
+
+        Task<int> CountToAsync(long last) => db.Database.ExecuteSqlAsync(
+            $"WITH n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n LIMIT {last}) UPDATE Blogs SET Luck = (SELECT max(i) FROM n)");
+    }
+
     private static async Task AssertInterruptedAsync(Func<Task> write)
     {
         var failure = Assert.IsType<ProposalFailedException>((await Assert.ThrowsAnyAsync<Exception>(write)).GetBaseException());

@@ -37,6 +37,7 @@ public sealed class WritePlanSpec
     [InlineData("UPDATE posts SET text = @text WHERE id = 'a'", AfterUpdate + "UPDATE search SET text = new.text WHERE rowid = 1; END")]
     [InlineData("UPDATE prices SET label = label || '!' WHERE id = @int RETURNING amount")]
     [InlineData("UPDATE prices SET amount = @real WHERE id = @int AND amount = @real AND label = @text RETURNING 1")]
+    [InlineData("INSERT INTO u VALUES (@real, @text)", "CREATE TABLE u (r REAL, a TEXT, x REAL AS (r * 2), y TEXT AS (a || ' ' || a))")]
     public void A_write_by_key_must_be_portable(string sql, string more = "") => Assert.Equal(WriteKind.Portable, KindOf(sql, more));
 
     [Theory]
@@ -55,6 +56,11 @@ public sealed class WritePlanSpec
     [InlineData(
         "INSERT INTO prices (amount) VALUES (@real)",
         "CREATE TRIGGER t AFTER INSERT ON prices BEGIN UPDATE posts SET text = new.amount WHERE id = 'a'; END")]
+    [InlineData("INSERT INTO prices (label) VALUES (@real), (@text) RETURNING id")]
+    [InlineData("INSERT INTO blogs (name) SELECT score FROM blogs WHERE id = 1")]
+    [InlineData("UPDATE prices SET label = score FROM blogs WHERE blogs.id = 1 AND prices.id = 1")]
+    [InlineData("UPDATE blogs SET json = CASE WHEN visits THEN score ELSE name END WHERE id = 1")]
+    [InlineData("UPDATE blogs SET json = coalesce(score, name) WHERE id = 1")]
     public void The_text_of_a_REAL_must_depend_on_the_library(string sql, string more = "") =>
         Assert.Equal(WriteKind.LibraryDependent, KindOf(sql, more));
 
@@ -72,6 +78,8 @@ public sealed class WritePlanSpec
     [InlineData("INSERT INTO notes VALUES (@text)", "CREATE TABLE notes (text CHECK (text REGEXP 'a'))")]
     [InlineData("UPDATE posts SET text = '' WHERE id = 'a'", AfterUpdate + "UPDATE blogs SET visits = 0; END")]
     [InlineData("UPDATE posts SET text = '' WHERE blog = 1", AfterUpdate + "SELECT count(*) FROM posts WHERE blog = 1; END")]
+    [InlineData("UPDATE posts SET text = trim(text, @text) WHERE id = 'a'")]
+    [InlineData("UPDATE posts SET text = length(randomblob(20000000)) WHERE blog = 1")]
     public void Any_other_write_must_have_an_unknown_cost(string sql, string more = "") =>
         Assert.Equal(WriteKind.UnknownCost, KindOf(sql, more));
 

@@ -26,7 +26,7 @@ public sealed class DraftResultSpec
         CREATE TABLE "d ""d" (id, u, x TEXT);
         INSERT INTO "d ""d" VALUES (1, 1, 1), (1, 1, 1);
         ALTER TABLE "d ""d" ADD later DEFAULT 5;
-        CREATE TRIGGER audit AFTER UPDATE ON a BEGIN INSERT INTO "d ""d" (id, u, x) VALUES (old.id, new.u, random()); END;
+        CREATE TRIGGER audit AFTER UPDATE ON a BEGIN INSERT INTO "d ""d" (id, u, x) VALUES (old.id, changes(), random()); END;
         """;
 
     private static readonly string[] Tables = ["a", "b", "c", "\"d \"\"d\""];
@@ -122,6 +122,22 @@ public sealed class DraftResultSpec
         });
 
         Assert.Equal("500000,fired", other.Text("SELECT a || '' FROM t"));
+    }
+
+    [Fact]
+    public void Slow_backtracking_that_all_members_would_have_to_repeat_must_be_refused()
+    {
+        using TestStore store = new("CREATE VIRTUAL TABLE search USING fts5(text)");
+
+        SqliteException refusal = Assert.Throws<SqliteException>(() => CommitOf(store, draft =>
+        {
+            for (string text = "a!"; ((Draft)draft.Session!).TimeOfSlowMatches.TotalSeconds <= 1; text = "a" + text)
+            {
+                draft.Execute("INSERT INTO search SELECT @text REGEXP '^(?!b)(a+ ?)*$'", new { text });
+            }
+        }));
+
+        Assert.Contains("every node would have to repeat a regular expression", refusal.Message);
     }
 
     [Fact]
