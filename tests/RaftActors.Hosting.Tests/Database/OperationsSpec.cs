@@ -25,6 +25,7 @@ public sealed class OperationsSpec
         }
 
         await using Blogs blogs = await new Blogs { Stream = Import }.StartAsync();
+        Assert.True(blogs.Hosts.HasLogged("tables, as version 2"));
         await using BlogContext db = blogs.On(2);
         await db.Database.BeginTransactionAsync();
         db.Add(new Blog { Name = "added" });

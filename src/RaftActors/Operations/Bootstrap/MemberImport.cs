@@ -20,23 +20,27 @@ internal sealed class MemberImport(ActorSystem system, StreamLink member, NodeEn
     {
         StreamMembership founders = member.Definition.InitialMembership;
         string folder = StoreFolder.PathOf(environment.StateDirectory!, member.Id, member.Self);
-        using FileBootstrap file = new(folder) { GivenVersion = _import.Version, OnProgress = Show };
-        await file.LoadAsync(Engine(), _import.Path, founders, cancellation).ConfigureAwait(false);
+        (IImportsFiles engine, int version) = EngineAndVersion();
+        using FileBootstrap file = new(folder) { GivenVersion = version, OnProgress = Show };
+        await file.LoadAsync(engine, _import.Path, founders, cancellation).ConfigureAwait(false);
         (string, string) plugins = (environment.JournalPlugin, environment.SnapshotPlugin);
         await MemberBootstrap.ImportAsync(system, member.Id, member.Self, founders, member.Settings, plugins, file, cancellation)
             .ConfigureAwait(false);
         ImportLogLines.Imported(log, member.Id, member.Self, _import.Path, file.File.Tables, file.File.Rows, file.Version);
     }
 
-    private IImportsFiles Engine()
+    private (IImportsFiles Engine, int Version) EngineAndVersion()
     {
         IStateMachine machine = member.Definition.StateMachine();
         try
         {
             ITypedMachine typed = (ITypedMachine)machine;
             (int lowest, int highest) = (typed.Movable?.LastVersionInMemory + 1 ?? 0, machine.StateMachineVersion);
+
+            // The version of a database is that of its commands, not of its schema. Even its first writes need the newest.
+            int version = typed.Store!.Machine is IStateInSqlite { RunsOnlySql: true } ? highest : _import.Version;
             return _import.Version >= lowest && _import.Version <= highest
-                ? (IImportsFiles)typed.Store!.Machine
+                ? ((IImportsFiles)typed.Store.Machine, version)
                 : throw new RaftActorsException(
                     $"{_import.Path} is to be imported as version {_import.Version}, but the state machine allows {lowest} to {highest}");
         }
