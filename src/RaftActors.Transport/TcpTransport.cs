@@ -27,7 +27,8 @@ public sealed class TcpTransport : Akka.Remote.Transport.Transport
     private readonly TlsHandshake? _tls;
     private readonly ExpiryWatch? _expiry;
     private readonly Dialer _dialer;
-    private readonly ReaderThreads _threads;
+    private readonly ConnectionThreads _threads;
+    private readonly ConnectionThreads _handshakes;
     private readonly LogLines _log;
     private readonly CancellationTokenSource _stopping = new();
     private readonly ConcurrentDictionary<Connection, bool> _connections = new(ReferenceEqualityComparer.Instance);
@@ -54,7 +55,8 @@ public sealed class TcpTransport : Akka.Remote.Transport.Transport
         }
 
         _dialer = new Dialer(_settings);
-        _threads = new ReaderThreads(_settings.ReaderThreads);
+        _threads = new ConnectionThreads(_settings.ReaderThreads);
+        _handshakes = new ConnectionThreads(_settings.ReaderThreads);
         SchemeIdentifier = _tls is null ? "tcp" : "ssl.tcp";
         MaximumPayloadBytes = _settings.MaximumFrameSize;
     }
@@ -75,12 +77,16 @@ public sealed class TcpTransport : Akka.Remote.Transport.Transport
                 $"Setting '{SectionOf(System.Settings.Config)}.applied-adapters': must list raft-actors, which enforces ssl.rights.");
         }
 
-        _listener = await BindAsync().ConfigureAwait(false);
+        _listener = await OnOwnThread(Bind).ConfigureAwait(false);
         _expiry?.Start();
         IPEndPoint bound = (IPEndPoint)_listener.LocalEndPoint!;
         Address address = AddressOf(_settings.PublicHostname, _settings.PublicPort > 0 ? _settings.PublicPort : bound.Port);
         TaskCompletionSource<IAssociationEventListener> listener = new(TaskCreationOptions.RunContinuationsAsynchronously);
-        _ = AcceptAsync(_listener, listener.Task);
+        _ = listener.Task.ContinueWith(
+            registered => Accept(_listener, registered.Result),
+            _stopping.Token,
+            TaskContinuationOptions.LongRunning | TaskContinuationOptions.OnlyOnRanToCompletion,
+            TaskScheduler.Default);
         return (address, listener);
     }
 
@@ -92,18 +98,12 @@ public sealed class TcpTransport : Akka.Remote.Transport.Transport
         int port = remoteAddress.Port ?? throw new InvalidAssociationException($"[{remoteAddress}] names no port.");
         using CancellationTokenSource timeout = CancellationTokenSource.CreateLinkedTokenSource(_stopping.Token);
         timeout.CancelAfter(_settings.ConnectionTimeout);
-        Socket? socket = null;
         try
         {
-            socket = await _dialer.ConnectAsync(host, port, timeout.Token).ConfigureAwait(false);
-            ByteChannel channel = _tls is null
-                ? new PlainChannel(socket)
-                : await _tls.ConnectAsync(socket, host.Trim('[', ']'), timeout.Token).ConfigureAwait(false);
-            return Register(channel, (IPEndPoint)socket.LocalEndPoint!, remoteAddress);
+            return await OnOwnThread(() => DialAsync(remoteAddress, host, port, timeout.Token)).Unwrap().ConfigureAwait(false);
         }
         catch (Exception e)
         {
-            socket?.Dispose();
             string reason = _stopping.IsCancellationRequested ? "this system is shutting down"
                 : timeout.IsCancellationRequested ? $"it took longer than connection-timeout ({_settings.ConnectionTimeout.TotalSeconds} s)"
                 : Explain(e);
@@ -121,6 +121,28 @@ public sealed class TcpTransport : Akka.Remote.Transport.Transport
         _listener?.Dispose();
         await Task.WhenAll(_connections.Keys.Select(c => c.LeaveAsync())).ConfigureAwait(false);
         return true;
+    }
+
+    // The caller continues on that thread too.
+    private static Task<T> OnOwnThread<T>(Func<T> work) =>
+        Task.Factory.StartNew(work, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
+
+    /// <summary>Runs a handshake, which the token ends by closing the channel.</summary>
+    private static async Task<ByteChannel> SecureAsync(PlainChannel plain, Func<Task<ByteChannel>> handshake, CancellationToken token)
+    {
+        CancellationTokenRegistration closing = token.UnsafeRegister(_ => plain.Dispose(), null);
+        try
+        {
+            return await handshake().ConfigureAwait(false);
+        }
+        catch (Exception e) when (token.IsCancellationRequested)
+        {
+            throw new TimeoutException("its TLS handshake took longer than connection-timeout", e);
+        }
+        finally
+        {
+            closing.Unregister();
+        }
     }
 
     private static string Explain(Exception e) => (e as SocketException)?.SocketErrorCode switch
@@ -144,7 +166,7 @@ public sealed class TcpTransport : Akka.Remote.Transport.Transport
 
     private Address AddressOf(string host, int port) => new(SchemeIdentifier, System.Name, InAddress(host), port);
 
-    private async Task<Socket> BindAsync()
+    private Socket Bind()
     {
         if (System.Settings.Setup.Get<ListenerSetup>() is { HasValue: true, Value: var given }
             && (_settings.Port == 0 || _settings.Port == given.Port))
@@ -155,7 +177,7 @@ public sealed class TcpTransport : Akka.Remote.Transport.Transport
 
         try
         {
-            IPAddress[] addresses = await _dialer.ResolveAsync(_settings.Hostname, _stopping.Token).ConfigureAwait(false);
+            IPAddress[] addresses = _dialer.Resolve(_settings.Hostname);
             return ListeningSocket.Open(new IPEndPoint(addresses[0], _settings.Port), !_settings.EnforceIpFamily, _settings.Backlog);
         }
         catch (SocketException e)
@@ -171,17 +193,40 @@ public sealed class TcpTransport : Akka.Remote.Transport.Transport
         }
     }
 
-    private async Task AcceptAsync(Socket listener, Task<IAssociationEventListener> registered)
+    /// <summary>Blocks its thread, and returns a completed task.</summary>
+    private async Task<Connection> DialAsync(Address remote, string host, int port, CancellationToken token)
     {
-        IAssociationEventListener associations = await registered.ConfigureAwait(false);
+        Socket socket = _dialer.Connect(host, port, token);
+        try
+        {
+            PlainChannel plain = new(socket);
+            ByteChannel channel = _tls is null
+                ? plain
+                : await SecureAsync(plain, () => _tls.ConnectAsync(plain, host.Trim('[', ']')), token).ConfigureAwait(false);
+            return Register(channel, (IPEndPoint)socket.LocalEndPoint!, remote);
+        }
+        catch
+        {
+            socket.Dispose();
+            throw;
+        }
+    }
+
+    /// <summary>Blocks its thread until the listener is closed.</summary>
+    private void Accept(Socket listener, IAssociationEventListener associations)
+    {
+        Thread.CurrentThread.Name = "raft-accept";
         while (!_stopping.IsCancellationRequested)
         {
             try
             {
-                Socket socket = await listener.AcceptAsync(_stopping.Token).ConfigureAwait(false);
-                _ = WelcomeAsync(socket, associations);
+                Socket socket = listener.Accept();
+                if (_tls is null || !_handshakes.TryStart("raft-handshake", () => _ = WelcomeAsync(socket, associations, mayBlock: true)))
+                {
+                    _ = WelcomeAsync(socket, associations, mayBlock: false);
+                }
             }
-            catch (Exception e) when (e is OperationCanceledException or ObjectDisposedException)
+            catch (Exception e) when (e is ObjectDisposedException || _stopping.IsCancellationRequested)
             {
                 return;
             }
@@ -189,12 +234,12 @@ public sealed class TcpTransport : Akka.Remote.Transport.Transport
             {
                 // Too many open files, for example: those that are connected go on, and others get in when there is room.
                 _log.NotAccepted(e.Message);
-                await Task.Delay(AcceptPause, _stopping.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                Thread.Sleep(AcceptPause);
             }
         }
     }
 
-    private async Task WelcomeAsync(Socket socket, IAssociationEventListener associations)
+    private async Task WelcomeAsync(Socket socket, IAssociationEventListener associations, bool mayBlock)
     {
         EndPoint? remote = null;
         try
@@ -203,9 +248,10 @@ public sealed class TcpTransport : Akka.Remote.Transport.Transport
             _dialer.Configure(socket);
             using CancellationTokenSource timeout = CancellationTokenSource.CreateLinkedTokenSource(_stopping.Token);
             timeout.CancelAfter(_settings.ConnectionTimeout);
+            PlainChannel plain = new(socket);
             ByteChannel channel = _tls is null
-                ? new PlainChannel(socket)
-                : await _tls.AcceptAsync(socket, timeout.Token).ConfigureAwait(false);
+                ? plain
+                : await SecureAsync(plain, () => _tls.AcceptAsync(plain, mayBlock), timeout.Token).ConfigureAwait(false);
             IPEndPoint peer = (IPEndPoint)remote!;
             Connection connection = Register(channel, (IPEndPoint)socket.LocalEndPoint!, AddressOf(peer.Address.ToString(), peer.Port));
             associations.Notify(new InboundAssociation(connection));

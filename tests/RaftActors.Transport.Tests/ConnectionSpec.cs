@@ -51,28 +51,53 @@ public sealed class ConnectionSpec
         GC.KeepAlive(atClient);
     }
 
+    [Fact]
+    public async Task A_preferred_connection_must_get_a_thread_when_others_have_taken_all()
+    {
+        await using LoneTransport server = await LoneTransport.StartAsync("reader-threads = 1");
+        await using LoneTransport client = await LoneTransport.StartAsync();
+        _ = new Received(await client.ConnectAsync(server.Address));
+        _ = new Received(await server.AcceptedAsync());
+        Connection there = await client.ConnectAsync(server.Address);
+        Connection here = await server.AcceptedAsync();
+        Received received = new(here);
+        Assert.DoesNotContain("raft-transport", await ReaderAsync(), StringComparison.Ordinal);
+
+        ((Action)here.GetService(typeof(Action))!)();
+        await ReaderAsync();
+
+        Assert.Contains("raft-transport", await ReaderAsync(), StringComparison.Ordinal);
+
+        async Task<string?> ReaderAsync()
+        {
+            Assert.True(there.Write(Number(7)));
+            Assert.Equal(Number(7), await received.FrameAsync());
+            return received.ThreadName;
+        }
+    }
+
     /// <summary>Nodes whose names stay and whose addresses change are found again without any change of theirs.</summary>
     [Fact]
-    public async Task The_name_of_a_peer_must_be_looked_up_anew_for_each_connection()
+    public void The_name_of_a_peer_must_be_looked_up_anew_for_each_connection()
     {
         using Socket listener = Listen(out Address address);
         bool moved = false;
         TransportSettings settings = new() { Hostname = "127.0.0.1", PublicHostname = "127.0.0.1" };
-        Dialer dialer = new(settings, (_, _) => moved
-            ? Task.FromResult<IPAddress[]>([IPAddress.Loopback])
-            : Task.FromException<IPAddress[]>(new SocketException((int)SocketError.HostNotFound)));
-        await Assert.ThrowsAsync<SocketException>(() => dialer.ConnectAsync("node", address.Port!.Value, default));
+        Dialer dialer = new(settings, _ => moved ? [IPAddress.Loopback] : throw new SocketException((int)SocketError.HostNotFound));
+        Assert.Throws<SocketException>(() => dialer.Connect("node", address.Port!.Value, default));
 
         moved = true;
-        using Socket found = await dialer.ConnectAsync("node", address.Port!.Value, default);
+        using Socket found = dialer.Connect("node", address.Port!.Value, default);
         Assert.Equal(address.Port, ((IPEndPoint)found.RemoteEndPoint!).Port);
     }
 
-    [Fact]
-    public async Task A_slow_peer_must_push_back_instead_of_filling_memory()
+    [Theory]
+    [InlineData("")]
+    [InlineData("reader-threads = 0")]
+    public async Task A_slow_peer_must_push_back_instead_of_filling_memory(string settings)
     {
         const int Bound = 500_000;
-        await using LoneTransport client = await LoneTransport.StartAsync($"write-buffer-high-water-mark = {Bound}b");
+        await using LoneTransport client = await LoneTransport.StartAsync($"write-buffer-high-water-mark = {Bound}b\n{settings}");
         using Socket listener = Listen(out Address address);
         Connection connection = await client.ConnectAsync(address);
         using Socket peer = await listener.AcceptAsync();

@@ -21,7 +21,7 @@ public sealed class FrameSpec
         int[] sizes = [200_000, 65_536, 300, 300, 300, 300, 300, 300, 300, 300];
         byte[][] frames = [.. Enumerable.Range(0, 300).Select(_ => Bytes(random, sizes[random.Next(sizes.Length)]))];
         Recorder channel = new();
-        FrameWriter writer = new(channel, int.MaxValue, bigEndian, e => Assert.Fail(e.ToString()));
+        FrameWriter writer = new(channel, int.MaxValue, bigEndian, e => Assert.Fail(e.ToString()), _ => false);
 
         foreach (byte[] frame in frames)
         {
@@ -78,7 +78,7 @@ public sealed class FrameSpec
     public async Task What_is_written_while_a_write_is_under_way_must_leave_together_and_within_the_bound()
     {
         Recorder channel = new() { Gate = new TaskCompletionSource() };
-        FrameWriter writer = new(channel, highWaterMark: 1000, bigEndian: false, e => Assert.Fail(e.ToString()));
+        FrameWriter writer = new(channel, highWaterMark: 1000, bigEndian: false, e => Assert.Fail(e.ToString()), _ => false);
         ByteString frame = ByteString.CopyFrom(new byte[100]);
         Assert.True(writer.Write(frame));
 
@@ -105,7 +105,7 @@ public sealed class FrameSpec
     {
         List<Exception> failures = [];
         Recorder channel = new() { Failure = new IOException("broken") };
-        FrameWriter writer = new(channel, highWaterMark: 1000, bigEndian: false, failures.Add);
+        FrameWriter writer = new(channel, highWaterMark: 1000, bigEndian: false, failures.Add, _ => false);
 
         writer.Write(ByteString.CopyFromUtf8("lost"));
 
@@ -121,7 +121,7 @@ public sealed class FrameSpec
         return bytes;
     }
 
-    private sealed class Recorder() : ByteChannel(new(System.Net.Sockets.SocketType.Stream, System.Net.Sockets.ProtocolType.Tcp))
+    private sealed class Recorder : ByteChannel
     {
         public List<byte> Sent { get; } = [];
 
@@ -131,7 +131,9 @@ public sealed class FrameSpec
 
         public Exception? Failure { get; init; }
 
-        public override async ValueTask SendAsync(ReadOnlyMemory<byte> bytes)
+        public override bool HasBacklog => Writes > 0 && Gate is { Task.IsCompleted: false };
+
+        public override void Send(ReadOnlySpan<byte> bytes)
         {
             if (Failure is not null)
             {
@@ -139,9 +141,16 @@ public sealed class FrameSpec
             }
 
             Writes++;
-            Sent.AddRange(bytes.Span);
-            await (Gate?.Task ?? Task.CompletedTask);
+            Sent.AddRange(bytes);
         }
+
+        public override Task FlushAsync() => Gate!.Task;
+
+        public override void Flush() => throw new NotSupportedException();
+
+        public override ValueTask FinishSendingAsync() => throw new NotSupportedException();
+
+        public override void Dispose() => throw new NotSupportedException();
 
         public override int Receive(Span<byte> into) => throw new NotSupportedException();
 

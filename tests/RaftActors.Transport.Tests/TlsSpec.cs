@@ -187,6 +187,20 @@ public sealed class TlsSpec : IDisposable
         Assert.Contains(expected, refused.ToString(), StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData(32)]
+    [InlineData(0)]
+    public async Task Messages_must_pass_a_full_socket_with_or_without_own_threads(int threads)
+    {
+        string settings = $"reader-threads = {threads}, send-buffer-size = 8000b";
+        await using TestNode caller = Start("node.pfx", outside: settings);
+        await using TestNode other = Start("node.pfx", outside: settings);
+        byte[] large = new byte[120_000];
+        new Random(4).NextBytes(large);
+
+        Assert.Equal(large, await caller.AskAsync(other, large));
+    }
+
     private static async Task<string> SubjectAsync(TestNode node)
     {
         using TcpClient client = new();

@@ -1,14 +1,22 @@
-using System.Net.Sockets;
-
 namespace RaftActors.Transport.Connections;
 
-/// <summary>What a connection sends and receives through: a socket, or TLS on one. One sender and one receiver at a time.</summary>
-internal abstract class ByteChannel(Socket socket) : IDisposable
+/// <summary>
+/// What a connection sends and receives through: a socket, or TLS on one. One sender and one receiver at a time. Only the asynchronous
+/// methods need the thread pool.
+/// </summary>
+internal abstract class ByteChannel : IDisposable
 {
-    protected Socket Socket { get; } = socket;
+    /// <summary>Bytes are kept that the socket had no room for. The sender has to flush them.</summary>
+    public abstract bool HasBacklog { get; }
 
-    /// <summary>Completes at once when there is room for all of it.</summary>
-    public abstract ValueTask SendAsync(ReadOnlyMemory<byte> bytes);
+    /// <summary>Takes all the bytes, and never waits.</summary>
+    public abstract void Send(ReadOnlySpan<byte> bytes);
+
+    /// <summary>Completes when the socket has taken the backlog.</summary>
+    public abstract Task FlushAsync();
+
+    /// <summary>As <see cref="FlushAsync"/>, but waits on the calling thread.</summary>
+    public abstract void Flush();
 
     /// <summary>At least one byte, or 0 at the end.</summary>
     public abstract ValueTask<int> ReceiveAsync(Memory<byte> into);
@@ -17,24 +25,7 @@ internal abstract class ByteChannel(Socket socket) : IDisposable
     public abstract int Receive(Span<byte> into);
 
     /// <summary>No more from here; what the peer still sends can be read.</summary>
-    public virtual ValueTask FinishSendingAsync()
-    {
-        Socket.Shutdown(SocketShutdown.Send);
-        return default;
-    }
+    public abstract ValueTask FinishSendingAsync();
 
-    public virtual void Dispose()
-    {
-        try
-        {
-            // Those that wait on the socket learn of the end at once.
-            Socket.Shutdown(SocketShutdown.Both);
-        }
-        catch (Exception e) when (e is SocketException or ObjectDisposedException)
-        {
-            // Not connected any more.
-        }
-
-        Socket.Dispose();
-    }
+    public abstract void Dispose();
 }

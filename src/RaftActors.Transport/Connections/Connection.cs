@@ -18,23 +18,26 @@ internal sealed class Connection : AssociationHandle, IServiceProvider
     private readonly ByteChannel _channel;
     private readonly FrameWriter _writer;
     private readonly FrameReader _reader;
-    private readonly ReaderThreads _threads;
+    private readonly ConnectionThreads _threads;
+    private readonly string _threadName;
     private readonly LogLines _log;
     private readonly TaskCompletionSource _closed = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private volatile IHandleEventListener? _listener;
     private volatile bool _leaving;
+    private volatile bool _isPreferred;
     private int _ended;
     private int _told;
     private DisassociateInfo _why = DisassociateInfo.Unknown;
 
     public Connection(
-        ByteChannel channel, Address local, Address remote, TransportSettings settings, ReaderThreads threads, LogLines log)
+        ByteChannel channel, Address local, Address remote, TransportSettings settings, ConnectionThreads threads, LogLines log)
         : base(local, remote)
     {
         _channel = channel;
         _threads = threads;
+        _threadName = $"raft-transport {remote}";
         _log = log;
-        _writer = new FrameWriter(channel, settings.HighWaterMark, settings.BigEndian, End);
+        _writer = new FrameWriter(channel, settings.HighWaterMark, settings.BigEndian, End, TryStartThread);
         _reader = new FrameReader(settings.MaximumFrameSize, settings.BigEndian, Receive);
         _ = ReadHandlerSource.Task.ContinueWith(
             registered => Start(registered.Result),
@@ -50,13 +53,16 @@ internal sealed class Connection : AssociationHandle, IServiceProvider
     public long WaitingBytes => _writer.WaitingBytes;
 
     /// <summary>
-    /// For adapters, which need not reference this assembly: the peer's validated <see cref="X509Certificate2"/>, and a function that is
-    /// like <see cref="Write"/> for a payload in parts.
+    /// For adapters, which need not reference this assembly: the peer's validated <see cref="X509Certificate2"/>, a function that is
+    /// like <see cref="Write"/> for a payload in parts, and an <see cref="Action"/> that gives this connection precedence for threads.
     /// </summary>
-    public object? GetService(Type serviceType) =>
-        serviceType == typeof(X509Certificate2) ? (_channel as TlsChannel)?.PeerCertificate
-        : serviceType == typeof(WriteParts) ? new WriteParts(_writer.Write)
-        : null;
+    public object? GetService(Type serviceType) => serviceType switch
+    {
+        _ when serviceType == typeof(X509Certificate2) => (_channel as TlsChannel)?.PeerCertificate,
+        _ when serviceType == typeof(WriteParts) => new WriteParts(_writer.Write),
+        _ when serviceType == typeof(Action) => new Action(() => _isPreferred = true),
+        _ => null,
+    };
 
     public override bool Write(ByteString payload) => _writer.Write(payload);
 
@@ -102,12 +108,13 @@ internal sealed class Connection : AssociationHandle, IServiceProvider
             return;
         }
 
-        string name = $"raft-transport {RemoteAddress}";
-        if (!_threads.TryStart(name, Read))
+        if (!TryStartThread(Read))
         {
             _ = ReadAsync();
         }
     }
+
+    private bool TryStartThread(Action work) => _threads.TryStart(_threadName, work, _isPreferred);
 
     private void Read()
     {
@@ -133,6 +140,10 @@ internal sealed class Connection : AssociationHandle, IServiceProvider
             while (await _channel.ReceiveAsync(_reader.Free).ConfigureAwait(false) is var received and > 0)
             {
                 _reader.Add(received);
+                if (_isPreferred && TryStartThread(Read))
+                {
+                    return;
+                }
             }
 
             End(null);

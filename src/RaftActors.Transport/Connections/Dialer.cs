@@ -4,23 +4,23 @@ using RaftActors.Transport.Configuration;
 
 namespace RaftActors.Transport.Connections;
 
-/// <summary>Finds the addresses of hosts and connects to them.</summary>
+/// <summary>Finds the addresses of hosts and connects to them. It blocks, because the asynchronous calls need the thread pool.</summary>
 /// <param name="settings">How to connect.</param>
 /// <param name="lookUp">Finds the addresses of a name; null for the system's way.</param>
-internal sealed class Dialer(TransportSettings settings, Func<string, CancellationToken, Task<IPAddress[]>>? lookUp = null)
+internal sealed class Dialer(TransportSettings settings, Func<string, IPAddress[]>? lookUp = null)
 {
-    private readonly Func<string, CancellationToken, Task<IPAddress[]>> _lookUp = lookUp ?? Dns.GetHostAddressesAsync;
+    private readonly Func<string, IPAddress[]> _lookUp = lookUp ?? Dns.GetHostAddresses;
 
     /// <summary>In the order in which to try them, resolved again each time: nodes move.</summary>
     /// <exception cref="SocketException">The host has none.</exception>
-    public async Task<IPAddress[]> ResolveAsync(string host, CancellationToken cancellationToken)
+    public IPAddress[] Resolve(string host)
     {
         if (IPAddress.TryParse(host, out IPAddress? literal))
         {
             return [literal];
         }
 
-        IPAddress[] all = await _lookUp(host, cancellationToken).ConfigureAwait(false);
+        IPAddress[] all = _lookUp(host);
         AddressFamily preferred = settings.PreferIpV6 ? AddressFamily.InterNetworkV6 : AddressFamily.InterNetwork;
         IPAddress[] usable = settings.EnforceIpFamily
             ? [.. all.Where(a => a.AddressFamily == preferred)]
@@ -29,14 +29,14 @@ internal sealed class Dialer(TransportSettings settings, Func<string, Cancellati
     }
 
     /// <exception cref="SocketException">Nobody listens there.</exception>
-    public async Task<Socket> ConnectAsync(string host, int port, CancellationToken cancellationToken)
+    public Socket Connect(string host, int port, CancellationToken cancellationToken)
     {
-        IPAddress[] addresses = await ResolveAsync(host, cancellationToken).ConfigureAwait(false);
+        IPAddress[] addresses = Resolve(host);
         for (int i = 0; ; i++)
         {
             try
             {
-                return await ConnectAsync(new IPEndPoint(Reachable(addresses[i]), port), cancellationToken).ConfigureAwait(false);
+                return Connect(new IPEndPoint(Reachable(addresses[i]), port), cancellationToken);
             }
             catch (SocketException) when (i < addresses.Length - 1 && !cancellationToken.IsCancellationRequested)
             {
@@ -60,26 +60,17 @@ internal sealed class Dialer(TransportSettings settings, Func<string, Cancellati
         }
     }
 
-    private async Task<Socket> ConnectAsync(IPEndPoint remote, CancellationToken cancellationToken)
+    private Socket Connect(IPEndPoint remote, CancellationToken cancellationToken)
     {
         Socket socket = new(remote.AddressFamily, SocketType.Stream, ProtocolType.Tcp);
         try
         {
             Configure(socket);
-            if (settings.Tls is not null || settings.ReaderThreads == 0)
-            {
-                await socket.ConnectAsync(remote, cancellationToken).ConfigureAwait(false);
-                return socket;
-            }
 
-            // A socket that has once waited in the sockets' event loop wakes it for each packet from then on. Closing it ends a connect
-            // that blocks.
-            CancellationTokenRegistration registration = cancellationToken.UnsafeRegister(static s => ((Socket)s!).Dispose(), socket);
-            await using (registration.ConfigureAwait(false))
+            // Closing the socket ends a connect that blocks.
+            using (cancellationToken.UnsafeRegister(static s => ((Socket)s!).Dispose(), socket))
             {
-                Action connect = () => socket.Connect(remote);
-                await Task.Factory.StartNew(connect, cancellationToken, TaskCreationOptions.LongRunning, TaskScheduler.Default)
-                    .ConfigureAwait(false);
+                socket.Connect(remote);
             }
 
             return socket;

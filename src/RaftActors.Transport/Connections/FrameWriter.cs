@@ -12,13 +12,21 @@ namespace RaftActors.Transport.Connections;
 /// <param name="highWaterMark">Bytes that may wait; one frame always may.</param>
 /// <param name="bigEndian">Order of the bytes of the length.</param>
 /// <param name="fail">Called when sending fails; nothing is sent after that.</param>
-internal sealed class FrameWriter(ByteChannel channel, int highWaterMark, bool bigEndian, Action<Exception> fail)
+/// <param name="tryStartThread">Runs work that waits for a full socket. If it declines, the thread pool continues the sending.</param>
+internal sealed class FrameWriter(
+    ByteChannel channel, int highWaterMark, bool bigEndian, Action<Exception> fail, Func<Action, bool> tryStartThread)
 {
     private const int BufferSize = 64 * 1024;
 
+    // The channel copies what a full socket does not take. This keeps that copy off the large object heap.
+    private const int MaxChunk = 80 * 1024;
+
     private readonly Lock _gate = new();
     private List<Part> _waiting = [];
+
+    // The parts that the current sender has taken, and the first of them that is not sent completely.
     private List<Part> _leaving = [];
+    private int _next;
     private long _bytes;
     private bool _sending;
     private bool _complete;
@@ -61,7 +69,7 @@ internal sealed class FrameWriter(ByteChannel channel, int highWaterMark, bool b
             _sending = true;
         }
 
-        _ = SendWaitingAsync();
+        SendWaiting(mayBlock: false);
         return true;
     }
 
@@ -81,31 +89,85 @@ internal sealed class FrameWriter(ByteChannel channel, int highWaterMark, bool b
         }
     }
 
+    private void SendWaiting(bool mayBlock)
+    {
+        try
+        {
+            while (!SendUntilFull())
+            {
+                if (!mayBlock)
+                {
+                    SendElsewhere();
+                    return;
+                }
+
+                channel.Flush();
+            }
+        }
+        catch (Exception e)
+        {
+            Fail(e);
+        }
+    }
+
+    private void SendElsewhere()
+    {
+        if (!tryStartThread(() => SendWaiting(mayBlock: true)))
+        {
+            _ = SendWaitingAsync();
+        }
+    }
+
     private async Task SendWaitingAsync()
+    {
+        try
+        {
+            while (!SendUntilFull())
+            {
+                await channel.FlushAsync().ConfigureAwait(false);
+            }
+        }
+        catch (Exception e)
+        {
+            Fail(e);
+        }
+    }
+
+    /// <summary>True if everything is sent, and the caller is no longer the sender. False if it has to flush the channel.</summary>
+    private bool SendUntilFull()
     {
         byte[] buffer = ArrayPool<byte>.Shared.Rent(BufferSize);
         try
         {
-            while (TakeWaiting())
+            while (!channel.HasBacklog)
             {
-                await SendAsync(buffer).ConfigureAwait(false);
+                if (_next == _leaving.Count && !TakeWaiting())
+                {
+                    return true;
+                }
+
+                channel.Send(TakeChunk(buffer));
             }
 
+            return false;
+        }
+        finally
+        {
             ArrayPool<byte>.Shared.Return(buffer);
         }
-        catch (Exception e)
-        {
-            // The buffer is left to the collector: whether the system has let go of it is not known.
-            lock (_gate)
-            {
-                _complete = true;
-                _sending = false;
-                _waiting = [];
-                _done?.TrySetResult();
-            }
+    }
 
-            fail(e);
+    private void Fail(Exception cause)
+    {
+        lock (_gate)
+        {
+            _complete = true;
+            _sending = false;
+            _waiting = [];
+            _done?.TrySetResult();
         }
+
+        fail(cause);
     }
 
     private bool TakeWaiting()
@@ -113,6 +175,7 @@ internal sealed class FrameWriter(ByteChannel channel, int highWaterMark, bool b
         lock (_gate)
         {
             _leaving.Clear();
+            _next = 0;
             if (_waiting.Count == 0)
             {
                 _sending = false;
@@ -125,51 +188,46 @@ internal sealed class FrameWriter(ByteChannel channel, int highWaterMark, bool b
         }
     }
 
-    private async ValueTask SendAsync(byte[] buffer)
+    // The rest of a large part goes out from where it lies. Small parts are gathered in the buffer.
+    private ReadOnlySpan<byte> TakeChunk(Span<byte> buffer)
     {
-        int filled = 0;
-        for (int i = 0; i < _leaving.Count; i++)
+        if (_leaving[_next] is { FrameLength: null, Bytes.Length: >= BufferSize })
         {
-            (ReadOnlyMemory<byte> part, int? frameLength) = _leaving[i];
-            _leaving[i] = default;
-            if (frameLength is { } length)
-            {
-                if (buffer.Length - filled < FrameReader.PrefixSize)
-                {
-                    await channel.SendAsync(buffer.AsMemory(0, filled)).ConfigureAwait(false);
-                    filled = 0;
-                }
+            return TakeBytes(MaxChunk);
+        }
 
-                WriteLength(buffer.AsSpan(filled), length);
+        int filled = 0;
+        while (_next < _leaving.Count && buffer.Length - filled >= FrameReader.PrefixSize)
+        {
+            if (_leaving[_next].FrameLength is { } length)
+            {
+                WriteLength(buffer[filled..], length);
                 filled += FrameReader.PrefixSize;
             }
 
-            int fits = Math.Min(part.Length, buffer.Length - filled);
-            part.Span[..fits].CopyTo(buffer.AsSpan(filled));
-            filled += fits;
-            if (fits < part.Length)
-            {
-                await channel.SendAsync(buffer.AsMemory(0, filled)).ConfigureAwait(false);
-                filled = await SendRestAsync(part[fits..], buffer).ConfigureAwait(false);
-            }
-
-            Interlocked.Add(ref _bytes, -part.Length);
+            ReadOnlySpan<byte> bytes = TakeBytes(buffer.Length - filled);
+            bytes.CopyTo(buffer[filled..]);
+            filled += bytes.Length;
         }
 
-        await channel.SendAsync(buffer.AsMemory(0, filled)).ConfigureAwait(false);
+        return buffer[..filled];
     }
 
-    // A large rest goes out from where it lies, a small one with what follows. Answers how much of the buffer is filled.
-    private async ValueTask<int> SendRestAsync(ReadOnlyMemory<byte> rest, byte[] buffer)
+    private ReadOnlySpan<byte> TakeBytes(int most)
     {
-        if (rest.Length < buffer.Length)
+        ReadOnlyMemory<byte> bytes = _leaving[_next].Bytes;
+        int taken = Math.Min(bytes.Length, most);
+        if (taken < bytes.Length)
         {
-            rest.CopyTo(buffer);
-            return rest.Length;
+            _leaving[_next] = new Part(bytes[taken..], FrameLength: null);
+        }
+        else
+        {
+            _leaving[_next++] = default;
         }
 
-        await channel.SendAsync(rest).ConfigureAwait(false);
-        return 0;
+        Interlocked.Add(ref _bytes, -taken);
+        return bytes.Span[..taken];
     }
 
     private void WriteLength(Span<byte> prefix, int length)

@@ -41,12 +41,16 @@ internal sealed class TlsHandshake
         _validator = setup?.CustomValidator;
     }
 
+    /// <param name="plain">Disposing it ends the handshake.</param>
+    /// <param name="mayBlock">The caller has a thread of its own, and gets a completed task.</param>
     /// <exception cref="AuthenticationException">The peer is refused; says why.</exception>
-    public async Task<ByteChannel> AcceptAsync(Socket socket, CancellationToken cancellationToken)
+    public async Task<ByteChannel> AcceptAsync(PlainChannel plain, bool mayBlock)
     {
         // SslStream may take plaintext for the start of a long record, and wait for the rest.
+        Socket socket = plain.Socket;
         byte[] first = new byte[1];
-        if (await socket.ReceiveAsync(first, SocketFlags.Peek, cancellationToken).ConfigureAwait(false) > 0 && first[0] != HandshakeRecord)
+        int peeked = mayBlock ? Peek(socket, first) : await socket.ReceiveAsync(first.AsMemory(), SocketFlags.Peek).ConfigureAwait(false);
+        if (peeked > 0 && first[0] != HandshakeRecord)
         {
             throw new AuthenticationException("it does not use TLS, which this node requires");
         }
@@ -62,11 +66,14 @@ internal sealed class TlsHandshake
             CertificateChainPolicy = check.Trust.ChainPolicy(),
             RemoteCertificateValidationCallback = _settings.Mutual ? check.Accepts : null,
         };
-        return await DoAsync(socket, check, stream => stream.AuthenticateAsServerAsync(options, cancellationToken)).ConfigureAwait(false);
+        Func<SslStream, Task> authenticate =
+            mayBlock ? Blocking(stream => stream.AuthenticateAsServer(options)) : stream => stream.AuthenticateAsServerAsync(options);
+        return await DoAsync(plain, check, authenticate).ConfigureAwait(false);
     }
 
+    /// <summary>Blocks its thread, and returns a completed task. Disposing the channel ends the handshake.</summary>
     /// <exception cref="AuthenticationException">The peer is refused; says why.</exception>
-    public async Task<ByteChannel> ConnectAsync(Socket socket, string host, CancellationToken cancellationToken)
+    public async Task<ByteChannel> ConnectAsync(PlainChannel plain, string host)
     {
         PeerCheck check = new(this, host, _settings.CheckHostname);
         SslClientAuthenticationOptions options = new()
@@ -81,21 +88,35 @@ internal sealed class TlsHandshake
         };
         try
         {
-            return await DoAsync(socket, check, s => s.AuthenticateAsClientAsync(options, cancellationToken)).ConfigureAwait(false);
+            return await DoAsync(plain, check, Blocking(stream => stream.AuthenticateAsClient(options))).ConfigureAwait(false);
         }
-        catch (IOException e)
+        catch (Exception e) when (e is IOException or SocketException)
         {
             throw new AuthenticationException("it closed the connection during the TLS handshake, so it probably does not use TLS", e);
         }
     }
 
-    private static async Task<ByteChannel> DoAsync(Socket socket, PeerCheck check, Func<SslStream, Task> authenticate)
+    private static int Peek(Socket socket, byte[] into)
     {
-        SslStream stream = new(new NetworkStream(socket, ownsSocket: false));
+        _ = socket.Poll(Timeout.Infinite, SelectMode.SelectRead);
+        return socket.Receive(into, SocketFlags.Peek);
+    }
+
+    private static Func<SslStream, Task> Blocking(Action<SslStream> authenticate) => stream =>
+    {
+        authenticate(stream);
+        return Task.CompletedTask;
+    };
+
+    private static async Task<ByteChannel> DoAsync(PlainChannel plain, PeerCheck check, Func<SslStream, Task> authenticate)
+    {
+        ChannelStream below = new(plain);
+        SslStream stream = new(below);
         try
         {
             await authenticate(stream).ConfigureAwait(false);
-            return new TlsChannel(socket, stream);
+            below.IsEstablished = true;
+            return new TlsChannel(plain, stream);
         }
         catch (Exception e)
         {

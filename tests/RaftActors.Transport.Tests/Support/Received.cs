@@ -10,7 +10,14 @@ internal sealed class Received : IHandleEventListener
 
     public Received(AssociationHandle connection) => connection.ReadHandlerSource.SetResult(this);
 
-    public void Notify(IHandleEvent ev) => _events.Writer.TryWrite(ev);
+    /// <summary>The name of the thread that has delivered the latest event.</summary>
+    public string? ThreadName { get; private set; }
+
+    public void Notify(IHandleEvent ev)
+    {
+        ThreadName = Thread.CurrentThread.Name;
+        _events.Writer.TryWrite(ev);
+    }
 
     public async Task<byte[]> FrameAsync() => Assert.IsType<InboundPayload>(await NextAsync()).Payload.ToByteArray();
 

@@ -409,6 +409,9 @@ internal sealed class Association : AssociationHandle, IHandleEventListener
         {
             _senderPath = envelope.Sender.ToArray();
             _sender = _adapter.ActorSystem.Provider.ResolveActorRef(Encoding.UTF8.GetString(_senderPath));
+
+            // The peer is a member, so RaftActors' own transport is asked to keep this connection off the thread pool.
+            ((_connection as IServiceProvider)?.GetService(typeof(Action)) as Action)?.Invoke();
         }
 
         bool isHeartbeat = envelope.Message.Bytes is [_, (byte)PeerFrameType.Quiescent, ..];

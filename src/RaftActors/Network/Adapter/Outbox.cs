@@ -25,6 +25,7 @@ internal sealed class Outbox(AssociationHandle connection, long maxFrameBytes = 
     private long _frameBytes;
     private long _akkaBytes;
     private long _consensusLead;
+    private bool _isRetrying;
     private volatile bool _isClosed;
 
     /// <summary>Replication windows keep the queue short. A frame beyond its bound is dropped, and the protocol sends it again.</summary>
@@ -32,11 +33,14 @@ internal sealed class Outbox(AssociationHandle connection, long maxFrameBytes = 
     {
         lock (_guard)
         {
+            // The timer of the retries needs the thread pool. While that is exhausted, new frames keep the queue moving.
+            Drain();
             if (_refused is null)
             {
                 _refused = WriteOrEncode(frame, route);
-                if (_refused is not null)
+                if (_refused is not null && !_isRetrying)
                 {
+                    _isRetrying = true;
                     _ = RetryAsync();
                 }
             }
@@ -105,12 +109,17 @@ internal sealed class Outbox(AssociationHandle connection, long maxFrameBytes = 
                 return true;
             }
 
-            while (_refused is not null && connection.Write(_refused))
-            {
-                _refused = TakeNext();
-            }
+            Drain();
+            _isRetrying = _refused is not null;
+            return !_isRetrying;
+        }
+    }
 
-            return _refused is null;
+    private void Drain()
+    {
+        while (_refused is not null && !_isClosed && connection.Write(_refused))
+        {
+            _refused = TakeNext();
         }
     }
 
