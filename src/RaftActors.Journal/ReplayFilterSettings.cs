@@ -24,5 +24,6 @@ internal sealed record ReplayFilterSettings(ReplayFilterMode Mode, int WindowSiz
     /// <summary>The actor that gets a replay: a filter in front of the persistent actor, or that itself.</summary>
     public IActorRef Before(IActorRef persistentActor, IActorContext context) => Mode == ReplayFilterMode.Disabled
         ? persistentActor
-        : context.ActorOf(ReplayFilter.Props(persistentActor, Mode, WindowSize, MaxOldWriters, Debug));
+        : context.ActorOf(
+            ReplayFilter.Props(persistentActor, Mode, WindowSize, MaxOldWriters, Debug).WithDispatcher(context.Props.Dispatcher));
 }

@@ -8,6 +8,7 @@ using Akka.Persistence.Journal;
 using RaftActors.Disk;
 using RaftActors.Journal.Wal;
 using RaftActors.Protocol;
+using RaftActors.Threads;
 
 // The runtime's request for one page of a replay: the function gets the events, without a replay filter, until it returns false. It has no
 // type of its own, because the runtime and this assembly do not reference each other.
@@ -269,17 +270,17 @@ public sealed class WalJournal : WriteJournalBase, IAsyncRecovery, IWithTimers
     {
         try
         {
-            long highest;
+            WriteAheadLog log = await _opening.ConfigureAwait(false);
             using (CancellationTokenSource timeout = new(_callTimeout))
             {
-                highest = await ReadHighestSequenceNrAsync(request.PersistenceId, Math.Max(0, request.FromSequenceNr - 1), timeout.Token).ConfigureAwait(false);
+                await InlineScheduler.WaitAsync(log.BarrierAsync(request.PersistenceId), timeout.Token).ConfigureAwait(false);
             }
 
+            long highest = log.Highest(request.PersistenceId);
             long to = Math.Min(request.ToSequenceNr, highest);
             if (to > 0 && request.FromSequenceNr <= to)
             {
-                WriteAheadLog log = await _opening.ConfigureAwait(false);
-                await log.ReadWhileAsync(request.PersistenceId, request.FromSequenceNr, to, request.Max, e =>
+                Task read = log.ReadWhileAsync(request.PersistenceId, request.FromSequenceNr, to, request.Max, e =>
                 {
                     bool wantsMore = true;
                     foreach (IPersistentRepresentation adapted in AdaptFromJournal(Decode(request.PersistenceId, e)))
@@ -288,7 +289,8 @@ public sealed class WalJournal : WriteJournalBase, IAsyncRecovery, IWithTimers
                     }
 
                     return wantsMore;
-                }).ConfigureAwait(false);
+                });
+                await InlineScheduler.WaitAsync(read, CancellationToken.None).ConfigureAwait(false);
             }
 
             receiver.Tell(new RecoverySuccess(highest), ActorRefs.NoSender);

@@ -15,13 +15,13 @@ internal sealed class WriteAheadLog : IAsyncDisposable
 
     private readonly LogState _state;
     private readonly LogWriter _writer;
-    private readonly SemaphoreSlim _replays;
+    private readonly ReadThreads _replays;
 
     internal WriteAheadLog(LogState state, LogWriter writer, WalSettings settings)
     {
         _state = state;
         _writer = writer;
-        _replays = new SemaphoreSlim(settings.MaxConcurrentReplays);
+        _replays = new ReadThreads(settings.MaxConcurrentReplays);
     }
 
     /// <summary>How often the log was written and synced since it was opened.</summary>
@@ -90,7 +90,16 @@ internal sealed class WriteAheadLog : IAsyncDisposable
     /// <summary>The highest number, after what was handed in before.</summary>
     public async Task<long> HighestAsync(string persistenceId)
     {
-        await _writer.BarrierAsync(persistenceId).ConfigureAwait(false);
+        await BarrierAsync(persistenceId).ConfigureAwait(false);
+        return Highest(persistenceId);
+    }
+
+    /// <summary>Completes when everything that was handed in before is written.</summary>
+    public Task BarrierAsync(string persistenceId) => _writer.BarrierAsync(persistenceId);
+
+    /// <summary>The highest number that is written.</summary>
+    public long Highest(string persistenceId)
+    {
         lock (_state.Sync)
         {
             return _state.Streams.TryGetValue(persistenceId, out StreamState? stream) ? stream.Highest : 0;
@@ -106,18 +115,8 @@ internal sealed class WriteAheadLog : IAsyncDisposable
         });
 
     /// <summary>The same, until <paramref name="visit"/> returns false.</summary>
-    public async Task ReadWhileAsync(string persistenceId, long from, long to, long max, Func<StoredEvent, bool> visit)
-    {
-        await _replays.WaitAsync().ConfigureAwait(false);
-        try
-        {
-            await Task.Run(() => ReadPages(persistenceId, from, to, max, visit)).ConfigureAwait(false);
-        }
-        finally
-        {
-            _replays.Release();
-        }
-    }
+    public Task ReadWhileAsync(string persistenceId, long from, long to, long max, Func<StoredEvent, bool> visit) =>
+        _replays.RunAsync(() => ReadPages(persistenceId, from, to, max, visit));
 
     public ValueTask DisposeAsync() => new(_writer.CloseAsync());
 
