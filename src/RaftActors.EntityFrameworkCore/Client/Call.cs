@@ -1,13 +1,15 @@
 using System.Diagnostics;
 using System.Diagnostics.CodeAnalysis;
 using RaftActors.Internal.Client.Requests;
+using RaftActors.Internal.Scheduling;
 using RaftActors.Threads;
 
 namespace RaftActors.EntityFrameworkCore.Client;
 
 /// <summary>
 /// How one call of the application waits. ADO.NET has each method in a blocking and an asynchronous form, and both run the same code: in
-/// the first, every await finds its task completed. That form needs no other thread of the pool, which such callers may have exhausted.
+/// the first, every await finds its task completed. Neither form needs a free thread of the pool, which blocking callers may have
+/// exhausted, provided that every wait goes through this type.
 /// </summary>
 /// <param name="IsAsync">False if it blocks its thread.</param>
 /// <param name="Limit">How long it may wait in all.</param>
@@ -45,38 +47,47 @@ internal readonly record struct Call(bool IsAsync, TimeSpan Limit, CancellationT
     public Call Restart(TimeSpan limit) => new(IsAsync, limit < Unlimited ? limit : Unlimited, Token);
 
     /// <summary>Waits for a task that ends by itself, whatever the token says.</summary>
-    public ValueTask<T> AwaitAsync<T>(Task<T> task) => IsAsync ? new(task) : new(task.GetAwaiter().GetResult());
+    public ValueTask<T> AwaitAsync<T>(Task<T> task) => AwaitAsync(task, CancellationToken.None);
+
+    /// <summary>Waits for a task that ends by itself, unless the given token is cancelled first.</summary>
+    public async ValueTask<T> AwaitAsync<T>(Task<T> task, CancellationToken token)
+    {
+        await WaitAsync(task, Timeout.InfiniteTimeSpan, token).ConfigureAwait(false);
+        return await task.ConfigureAwait(false);
+    }
 
     /// <summary>Runs work that blocks. An asynchronous call gives it a thread of its own.</summary>
-    public ValueTask<T> RunBlockingAsync<T>(Func<T> work) => IsAsync ? new(OwnThread.Run(work)) : new(work());
+    public ValueTask<T> RunBlockingAsync<T>(Func<T> work) => IsAsync ? AwaitAsync(OwnThread.Run(work)) : new(work());
 
     /// <summary>True if the task has completed within that time, in whatever way.</summary>
-    public async ValueTask<bool> WaitAsync(Task task, TimeSpan limit)
-    {
-        if (!task.IsCompleted && IsAsync)
-        {
-            await task.WaitAsync(limit, TimeProvider.System, Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        }
-        else if (!task.IsCompleted)
-        {
-            Block(task, limit);
-        }
-
-        Token.ThrowIfCancellationRequested();
-        return task.IsCompleted;
-    }
+    public ValueTask<bool> WaitAsync(Task task, TimeSpan limit) => WaitAsync(task, limit, Token);
 
     public ValueTask<bool> PauseAsync(TimeSpan time) => WaitAsync(Never, time);
 
-    private void Block(Task task, TimeSpan limit)
+    private static void Block(Task task, TimeSpan limit, CancellationToken token)
     {
         try
         {
-            task.Wait(limit, Token);
+            task.Wait(limit, token);
         }
         catch (AggregateException)
         {
             // The caller finds it in the task.
         }
+    }
+
+    private async ValueTask<bool> WaitAsync(Task task, TimeSpan limit, CancellationToken token)
+    {
+        if (!task.IsCompleted && IsAsync)
+        {
+            await WorkScheduler.WaitAsync(task, limit, token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+        else if (!task.IsCompleted)
+        {
+            Block(task, limit, token);
+        }
+
+        token.ThrowIfCancellationRequested();
+        return task.IsCompleted;
     }
 }

@@ -166,7 +166,8 @@ internal sealed class DatabaseClient(RaftStream stream, ActorSystem system)
                 throw Failures.Locked(call);
             }
 
-            await call.WaitAsync(published.Replaced.Task, WriteLock.RenewalInterval(Link.Settings) / 2).ConfigureAwait(false);
+            Task changed = queue.Version < version ? published.Replaced.Task : published.HeadChanged.Task;
+            await call.WaitAsync(changed, WriteLock.RenewalInterval(Link.Settings) / 2).ConfigureAwait(false);
         }
     }
 
@@ -194,6 +195,6 @@ internal sealed class DatabaseClient(RaftStream stream, ActorSystem system)
             Cancellation = call.Token,
         };
         Link.Gate.Submit(read);
-        return call.AwaitAsync(read.Task.WaitAsync(call.Token));
+        return call.AwaitAsync(read.Task, call.Token);
     }
 }

@@ -16,7 +16,8 @@ internal sealed class FifoGate
         }
         catch
         {
-            _ = previous.ContinueWith(_ => pass.Dispose(), CancellationToken.None, TaskContinuationOptions.None, TaskScheduler.Default);
+            _ = previous.ContinueWith(
+                _ => pass.Dispose(), CancellationToken.None, TaskContinuationOptions.ExecuteSynchronously, TaskScheduler.Default);
             throw;
         }
     }
@@ -24,7 +25,8 @@ internal sealed class FifoGate
     /// <summary>Disposing it admits the next caller.</summary>
     public sealed class Pass(FifoGate gate) : IDisposable
     {
-        private readonly TaskCompletionSource _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        // Callers that have given up are skipped inline, without the thread pool. Call continues the others on another thread.
+        private readonly TaskCompletionSource _ended = new();
 
         public Task Ended => _ended.Task;
 

@@ -50,8 +50,13 @@ internal sealed class StoredQueue : IWriteBuffer
         Current = keepChanges ? Current : last.Queue;
         if (!ReferenceEquals(Current, last.Queue))
         {
-            _published = new(Current);
+            bool hasSameHead = Current.Head == last.Queue.Head;
+            _published = hasSameHead ? new(Current) { HeadChanged = last.HeadChanged } : new(Current);
             last.Replaced.SetResult();
+            if (!hasSameHead)
+            {
+                last.HeadChanged.SetResult();
+            }
         }
     }
 
@@ -62,5 +67,8 @@ internal sealed class StoredQueue : IWriteBuffer
     public sealed record Publication(WriteQueue Queue)
     {
         public TaskCompletionSource Replaced { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+        /// <summary>Writers wait for this signal, so that each one that joins the queue does not wake all the others.</summary>
+        public TaskCompletionSource HeadChanged { get; init; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
     }
 }

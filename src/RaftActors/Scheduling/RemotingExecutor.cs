@@ -5,8 +5,8 @@ using RaftActors.Internal.Scheduling;
 namespace RaftActors.Internal.Dispatch;
 
 /// <summary>
-/// Runs Akka.Remote, and with it the application's serializers, on threads of its own (serializers.conf). On the .NET thread pool slow
-/// serializers would delay Akka's scheduler, which drives the heartbeats of consensus.
+/// Runs Akka.Remote, and with it the application's serializers, on threads of its own (serializers.conf). So members can connect
+/// while the .NET thread pool is exhausted.
 /// </summary>
 internal sealed class RemotingExecutor(Config config, IDispatcherPrerequisites prerequisites)
     : ExecutorServiceConfigurator(config, prerequisites)

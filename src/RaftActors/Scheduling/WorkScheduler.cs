@@ -5,7 +5,7 @@ namespace RaftActors.Internal.Scheduling;
 
 /// <summary>
 /// All that the runtime asks of its threads, apart from running actors (see README.md). Under other dispatchers, as in virtual time,
-/// every call declines, and the caller does the work in the ordinary way.
+/// each Try method declines, and the caller does the work in the ordinary way.
 /// </summary>
 internal static class WorkScheduler
 {
@@ -17,6 +17,12 @@ internal static class WorkScheduler
 
     /// <summary>Runs work after everything that is waiting for the consensus threads.</summary>
     public static bool TryDefer(IRunnable work) => ConsensusThreads.TryDefer(work);
+
+    /// <summary>
+    /// Ends with the task, after the limit, which may be infinite, or with the token; the caller finds out which. It continues on a thread
+    /// where the application may block, also while the thread pool is exhausted.
+    /// </summary>
+    public static Task WaitAsync(Task task, TimeSpan limit, CancellationToken token) => Continuations.Shared.WaitAsync(task, limit, token);
 
     /// <summary>Continues on the thread pool, so that long work delays neither consensus nor a state machine.</summary>
     public static ConfiguredTaskAwaitable LeaveActorThread() =>

@@ -4,7 +4,8 @@ using RaftActors.Determinism.Scheduling;
 namespace RaftActors.Determinism.Substitutes;
 
 /// <summary>Delays, time limits and timers, in virtual time.</summary>
-[Replaces(typeof(Task), typeof(Task<>), typeof(CancellationTokenSource), typeof(Timer), typeof(PeriodicTimer))]
+[Replaces(typeof(Task), typeof(Task<>), typeof(CancellationTokenSource), typeof(Timer), typeof(PeriodicTimer),
+    "RaftActors.Internal.Scheduling.WorkScheduler")]
 public static class Timers
 {
     private static readonly ConditionalWeakTable<object, LoopTimer> Attached = [];

@@ -67,7 +67,10 @@ public sealed class AkkaRemoteTransport : IPeerTransport
             adapter.Receiver = new FrameReceiver(receiver, _system.Provider.DefaultAddress);
         }
 
-        _reachability = _system.SystemActorOf(Props.Create<MemberWatch>(), BundleNegotiation.ActorName);
+        // It runs on Akka.Remote's threads, because the default dispatcher needs the thread pool.
+        Props watch = Props.Create<MemberWatch>();
+        watch = (_system.Provider as IRemoteActorRefProvider)?.RemoteSettings.ConfigureDispatcher(watch) ?? watch;
+        _reachability = _system.SystemActorOf(watch, BundleNegotiation.ActorName);
     }
 
     /// <inheritdoc/>
