@@ -64,7 +64,7 @@ internal sealed record DraftResult(int Library, ulong DigestChange)
 
     private string? RunRows(WriteSession session) => session.WriteRows(() => Run(Rows!, session));
 
-    /// <summary>The same library may still give another result: on another platform, or if one of the two files has a damaged row.</summary>
+    /// <summary>The same library may still give another result: on another platform, or if either file has a damaged row.</summary>
     private string? RunStepsOrRows(Step[] steps, ulong digest, WriteSession session)
     {
         WriteSession.NestedStart attempt = session.BeginNested();

@@ -83,6 +83,7 @@ internal static class IntroductionBody
         }
 
         StreamIdentity identity = new(BinaryPrimitives.ReadUInt32LittleEndian(bytes));
-        return plain with { Membership = membership, Founding = founding, LogIdentity = identity, VetoesFounding = (flags & FlagVeto) != 0 };
+        bool vetoes = (flags & FlagVeto) != 0;
+        return plain with { Membership = membership, Founding = founding, LogIdentity = identity, VetoesFounding = vetoes };
     }
 }
