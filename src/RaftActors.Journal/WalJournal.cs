@@ -276,7 +276,7 @@ public sealed class WalJournal : WriteJournalBase, IAsyncRecovery, IWithTimers
                 await InlineScheduler.WaitAsync(log.BarrierAsync(request.PersistenceId), timeout.Token).ConfigureAwait(false);
             }
 
-            long highest = log.Highest(request.PersistenceId);
+            long highest = log.HighestWritten(request.PersistenceId);
             long to = Math.Min(request.ToSequenceNr, highest);
             if (to > 0 && request.FromSequenceNr <= to)
             {

@@ -46,9 +46,6 @@ internal readonly record struct Call(bool IsAsync, TimeSpan Limit, CancellationT
     /// <summary>The same call with a time of its own.</summary>
     public Call Restart(TimeSpan limit) => new(IsAsync, limit < Unlimited ? limit : Unlimited, Token);
 
-    /// <summary>Waits for a task that ends by itself, whatever the token says.</summary>
-    public ValueTask<T> AwaitAsync<T>(Task<T> task) => AwaitAsync(task, CancellationToken.None);
-
     /// <summary>Waits for a task that ends by itself, unless the given token is cancelled first.</summary>
     public async ValueTask<T> AwaitAsync<T>(Task<T> task, CancellationToken token)
     {
@@ -57,12 +54,13 @@ internal readonly record struct Call(bool IsAsync, TimeSpan Limit, CancellationT
     }
 
     /// <summary>Runs work that blocks. An asynchronous call gives it a thread of its own.</summary>
-    public ValueTask<T> RunBlockingAsync<T>(Func<T> work) => IsAsync ? AwaitAsync(OwnThread.Run(work)) : new(work());
+    public ValueTask<T> RunBlockingAsync<T>(Func<T> work) =>
+        IsAsync ? AwaitAsync(OwnThread.Run(work), CancellationToken.None) : new(work());
 
     /// <summary>True if the task has completed within that time, in whatever way.</summary>
     public ValueTask<bool> WaitAsync(Task task, TimeSpan limit) => WaitAsync(task, limit, Token);
 
-    public ValueTask<bool> PauseAsync(TimeSpan time) => WaitAsync(Never, time);
+    public ValueTask<bool> PauseAsync(TimeSpan time) => WaitAsync(Never, time, Token);
 
     private static void Block(Task task, TimeSpan limit, CancellationToken token)
     {

@@ -103,7 +103,7 @@ internal sealed class DatabaseClient(RaftStream stream, ActorSystem system)
         call.Token.ThrowIfCancellationRequested();
 
         // Waiting for its turn may have used the call's time, and a write with too little would end with an unknown outcome.
-        ProposalAnswer answer = await call.AwaitAsync(Propose(request, call.Limit)).ConfigureAwait(false);
+        ProposalAnswer answer = await call.AwaitAsync(Propose(request, call.Limit), CancellationToken.None).ConfigureAwait(false);
         try
         {
             Outcome outcome = Outcome.Decode(TypedAnswers.ResultOf<byte[]>(_codec, answer));

@@ -91,14 +91,14 @@ internal sealed class WriteAheadLog : IAsyncDisposable
     public async Task<long> HighestAsync(string persistenceId)
     {
         await BarrierAsync(persistenceId).ConfigureAwait(false);
-        return Highest(persistenceId);
+        return HighestWritten(persistenceId);
     }
 
     /// <summary>Completes when everything that was handed in before is written.</summary>
     public Task BarrierAsync(string persistenceId) => _writer.BarrierAsync(persistenceId);
 
     /// <summary>The highest number that is written.</summary>
-    public long Highest(string persistenceId)
+    public long HighestWritten(string persistenceId)
     {
         lock (_state.Sync)
         {
