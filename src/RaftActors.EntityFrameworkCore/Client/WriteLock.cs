@@ -126,8 +126,9 @@ internal sealed class WriteLock : IDisposable
                     await client.WaitForTurnAsync(held._ticket, joined.Version, call).ConfigureAwait(false);
                 }
 
-                // Otherwise it was evicted before it noticed its turn.
-                if (joined.Verdict == Verdict.Done || client.Queue.Published.Queue.Head.Ticket == held._ticket)
+                // Otherwise it was evicted before it noticed its turn. The answer counts only until this member has applied the join.
+                WriteQueue queue = client.Queue.Published.Queue;
+                if ((joined.Verdict == Verdict.Done && queue.Version < joined.Version) || queue.Head.Ticket == held._ticket)
                 {
                     held.NoteUse();
                     _ = OwnThread.Run(() => held.Keep(joined.Version));
