@@ -20,7 +20,7 @@ internal sealed unsafe class RegexpFunction
 
     private const int MaxPatterns = 16;
 
-    private static readonly TimeSpan SlowMatch = TimeSpan.FromMilliseconds(20);
+    private static readonly TimeSpan SlowMatch = TimeSpan.FromMilliseconds(1);
 
     private readonly Dictionary<string, Regex> _patterns = new(StringComparer.Ordinal);
 
