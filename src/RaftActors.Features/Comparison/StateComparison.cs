@@ -250,7 +250,12 @@ internal sealed class StateComparison : Feature
 
         public string Hashes => string.Join(", ", Poll.Reports.Select(r => $"member {r.Key} has {r.Value.Hash:x16}{SqliteOf(r.Value)}"));
 
-        public bool HasMixedSqlite => Poll.Reports.Values.SelectMany(VersionsOf).Distinct().Skip(1).Any();
+        /// <summary>
+        /// False if a member names no version. That one runs release 0.6.0, which may have dropped a commit, so its state must not replace
+        /// another without an operator.
+        /// </summary>
+        public bool HasMixedSqlite => Poll.Reports.Values.All(static report => report.SqliteVersions.Length > 0)
+            && Poll.Reports.Values.SelectMany(VersionsOf).Distinct().Skip(1).Any();
 
         private static string[] VersionsOf(HashReport report) => report.SqliteVersions.Split(' ', StringSplitOptions.RemoveEmptyEntries);
 

@@ -36,7 +36,7 @@ internal static class ComputedIndexes
         db.Execute("BEGIN IMMEDIATE");
         foreach (object[] name in db.Query(Names))
         {
-            Rebuild(db, (string)name[0]);
+            Rebuild(db, (string)name[0], previous);
         }
 
         // This writes the first page, and with it the version.
@@ -53,12 +53,20 @@ internal static class ComputedIndexes
         return BinaryPrimitives.ReadInt32BigEndian(version);
     }
 
-    private static void Rebuild(Database db, string index)
+    private static void Rebuild(Database db, string index, int previous)
     {
         db.Execute("SAVEPOINT rebuilding");
         try
         {
             db.Execute($"REINDEX main.{Database.Quote(index)}");
+        }
+        catch (SqliteException e) when (e.SqliteErrorCode == ResultCodes.Constraint)
+        {
+            // With its old entries the index would look damaged, and every member would discard its state.
+            throw new NotSupportedException(
+                $"the rows violate the unique index {index} with SQLite {SqliteLibrary.NameOf(SqliteLibrary.Version)}. Return to "
+                + $"{SqliteLibrary.NameOf(previous)}, and change or drop that index first",
+                e);
         }
         catch (SqliteException e) when (ResultCodes.IsOfStatement(e))
         {

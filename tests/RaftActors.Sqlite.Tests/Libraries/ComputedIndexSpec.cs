@@ -30,6 +30,19 @@ public sealed class ComputedIndexSpec
         Assert.DoesNotContain(unchanged.Disk.Steps, step => step.Call == DiskCall.Write);
     }
 
+    [Fact]
+    public async Task A_library_under_which_an_index_is_not_unique_must_be_refused_and_change_nothing()
+    {
+        const string Unique = "CREATE TABLE u (r); CREATE UNIQUE INDEX digits ON u ('' || r); INSERT INTO u VALUES (0.3), (0.1 + 0.2);";
+        using TemporaryFolder folder = new();
+        new TestStore(Unique + Schema, folder: folder.Path).Dispose();
+
+        Exception refusal = await Assert.ThrowsAnyAsync<Exception>(() => OlderSqlite.RunAsync(nameof(ComputedIndexSpec), folder.Path, ";"));
+
+        Assert.Contains("the unique index digits with SQLite 3.50.4", refusal.Message);
+        Assert.Equal("3,3,0", ApplyAndCount(folder.Path, "DELETE FROM t WHERE id = 1"));
+    }
+
     /// <summary>Opens the store, which checks its content, and returns how many rows each index finds after the command.</summary>
     internal static string ApplyAndCount(string folder, string sql)
     {
