@@ -137,7 +137,7 @@ public sealed class RaftSettingsSpec
             nameof(RaftOptions.CommitNoticesAfterApply), nameof(RaftOptions.FirstLeader), nameof(RaftOptions.Incarnation),
             nameof(RaftOptions.Identifies), nameof(RaftOptions.RandomSeed), nameof(RaftOptions.ElectionOrder),
             nameof(RaftOptions.StoresFounding), nameof(RaftOptions.EpochTerm), nameof(RaftOptions.FoundsInEpoch),
-            nameof(RaftOptions.DefersFounding),
+            nameof(RaftOptions.DefersFounding), nameof(RaftOptions.VetoesFounding),
         ];
         StreamSettings defaults = new RaftSettings(RaftSettings.Reference()).StreamDefaults;
         StreamSettings others = defaults with { };
