@@ -109,15 +109,7 @@ internal sealed class ClientView : IRunningQuery
             Script script = new(sql);
             try
             {
-                WriteKind highest = WriteKind.Portable;
-                for (int i = 0; highest != WriteKind.UnknownCost && Session.Prepare(script, i) is { } statement; i++)
-                {
-                    parameters.Bind(Session, statement);
-                    WriteKind kind = _plan.KindOf(statement);
-                    highest = kind > highest ? kind : highest;
-                }
-
-                return (highest, _plan.SchemaHash);
+                return (_plan.KindOf(BindEach(script, parameters)), _plan.SchemaHash);
             }
             finally
             {
@@ -178,6 +170,16 @@ internal sealed class ClientView : IRunningQuery
 
     void IRunningQuery.OnMoved()
     {
+    }
+
+    // Lazily, because a statement after a change of the schema cannot be prepared yet.
+    private IEnumerable<Statement> BindEach(Script script, StateParameters parameters)
+    {
+        for (int i = 0; Session.Prepare(script, i) is { } statement; i++)
+        {
+            parameters.Bind(Session, statement);
+            yield return statement;
+        }
     }
 
     private void Pin()

@@ -3,17 +3,17 @@ namespace RaftActors.Sqlite.Plans;
 /// <summary>Finds out whether a statement visits only the rows of given keys, so that its work does not grow with the other rows.</summary>
 internal static class KeyLoops
 {
-    public static bool AreAllByKey(List<List<Instruction>> programs)
-    {
-        if (!programs.TrueForAll(IsByKey))
-        {
-            return false;
-        }
+    public static bool AreAllByKey(List<List<Instruction>> programs) => programs.TrueForAll(IsByKey) && !programs.Exists(IsCostlyTrigger);
 
-        // A trigger that searches, and fires for each row of another search, is a nested loop.
-        List<List<Instruction>> searching = programs.FindAll(static program => SearchesOf(program).Any());
-        return searching.Count <= 1 || !searching.Exists(static program => program[0].Trigger is not null);
-    }
+    /// <summary>The number of the program's loops over one key of an index that is not unique. Each may visit a whole table.</summary>
+    public static int CountSearches(List<Instruction> program) => SearchesOf(program).Count();
+
+    /// <summary>
+    /// A trigger runs for each changed row. If it searches, or fires further programs, the work multiplies. The action of a foreign key may
+    /// do both, because it changes each row that it visits, and so does not find it again.
+    /// </summary>
+    private static bool IsCostlyTrigger(List<Instruction> program) => program[0].Trigger is not null
+        && (SearchesOf(program).Any() || program.Exists(static instruction => instruction.Opcode == "Program"));
 
     private static bool IsByKey(List<Instruction> program)
     {

@@ -28,11 +28,17 @@ internal static class KnownFunctions
         "count" or "typeof" or "json_valid" => true,
         "ef_add" or "ef_multiply" or "ef_divide" or "ef_mod" or "ef_compare" or "ef_negate" => true,
 
-        // These are quadratic in their pattern. PureFunc is a call in a check, an index or a generated column, where no client chooses it.
-        "like" or "glob" or "instr" or "replace" => instruction.Opcode == "PureFunc",
+        // These are quadratic in their pattern.
+        "like" or "glob" => IsLiteralOfSchema(instruction, 0, program),
+        "instr" => IsLiteralOfSchema(instruction, 1, program),
+        "replace" => IsLiteralOfSchema(instruction, 1, program) && IsLiteralOfSchema(instruction, 2, program),
         _ when instruction.P4 is "trim(2)" or "ltrim(2)" or "rtrim(2)" => LiteralOf(instruction, 1, program) is not null,
         var name => MayReturnReal(name) || ReadsText(name) || WritesJson(name),
     };
+
+    /// <summary>Whether no client chooses that argument. PureFunc is a call in a check, an index or a generated column.</summary>
+    private static bool IsLiteralOfSchema(Instruction call, int argument, List<Instruction> program) =>
+        call.Opcode == "PureFunc" && LiteralOf(call, argument, program) is not null;
 
     /// <summary>The instruction that loads an argument of a call, if that is a literal. P1 has a bit for each constant argument.</summary>
     private static Instruction? LiteralOf(Instruction call, int argument, List<Instruction> program) => (call.P1 & (1 << argument)) == 0

@@ -1,3 +1,5 @@
+using System.Globalization;
+
 namespace RaftActors.Sqlite.Plans;
 
 /// <summary>
@@ -38,10 +40,15 @@ internal sealed class RealToText(List<Instruction> program, object?[] values, Co
         return false;
     }
 
+    // Versions also parse such a literal differently: 3.50.4 and 3.53.3 do from about 1e-90 down, and from 1e120 up.
+    private static bool HasExtremeExponent(string literal) =>
+        !double.TryParse(literal, CultureInfo.InvariantCulture, out double value) || Math.Abs(value) is (> 0 and < 1e-50) or > 1e50;
+
     private bool Converts(Instruction at) => at.Opcode switch
     {
         "MakeRecord" or "Affinity" => StoresAsText(at.P1, at.P4),
         "TypeCheck" => StoresAsText(at.P1, types.OfTable(at.P4)),
+        "Real" => HasExtremeExponent(at.P4),
         "Concat" => _reals.Overlaps([at.P1, at.P2]),
         "Cast" => at.P2 <= ColumnTypes.Text && _reals.Contains(at.P1),
         "Eq" or "Ne" or "Lt" or "Le" or "Gt" or "Ge" => (at.P5 & AffinityMask) == ColumnTypes.Text && _reals.Overlaps([at.P1, at.P3]),
@@ -97,7 +104,7 @@ internal sealed class RealToText(List<Instruction> program, object?[] values, Co
         "Variable" => (at.P2, values[at.P1 - 1] is double),
         "RealAffinity" => (at.P1, true),
         "Cast" => (at.P1, at.P2 is ColumnTypes.Numeric or ColumnTypes.Real),
-        "Add" or "Subtract" or "Multiply" or "Divide" => (at.P3, true),
+        "Add" or "Subtract" or "Multiply" or "Divide" or "Remainder" => (at.P3, true),
         "Concat" => (at.P3, false),
         "Column" => (at.P3, MayBeReal(cursor: at.P1, column: at.P2)),
         "Param" => (at.P2, TypesOfTriggerRows().ElementAtOrDefault(at.P1) == ColumnTypes.Numeric),

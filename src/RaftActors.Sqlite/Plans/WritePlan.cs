@@ -5,7 +5,7 @@ using RaftActors.Sqlite.Sql;
 namespace RaftActors.Sqlite.Plans;
 
 /// <summary>
-/// Classifies a statement by its bytecode, which unlike its text includes views, triggers, cascades, defaults, checks and indexes.
+/// Classifies a write by its bytecode, which unlike its text includes views, triggers, cascades, defaults, checks and indexes.
 /// </summary>
 /// <remarks>
 /// SQLite may change its bytecode, so only the caller's node reads it, to choose the way of a write. No member's result depends on that.
@@ -13,26 +13,36 @@ namespace RaftActors.Sqlite.Plans;
 /// <param name="db">A connection that enforces foreign keys. This object is valid until its schema changes.</param>
 internal sealed class WritePlan(Database db)
 {
+    // Further searches could visit the same rows again, as often as the text is long.
+    private const int MaxSearches = 1;
+
     private readonly ColumnTypes _types = new(db);
 
     /// <summary>The <see cref="Schema.Hash"/> for which its answers hold.</summary>
     public ulong SchemaHash { get; } = new Schema(db, withStatistics: false).Hash;
 
-    /// <param name="statement">A statement of that connection, with its values bound.</param>
-    public WriteKind KindOf(Statement statement)
+    /// <param name="text">The statements of one text, on that connection, with their values bound.</param>
+    public WriteKind KindOf(IEnumerable<Statement> text)
     {
-        if (statement.Verb is not ("INSERT" or "UPDATE" or "DELETE" or "REPLACE" or "SELECT" or "WITH") || statement.NeedsVersionRaise)
+        bool convertsReal = false;
+        int searches = 0;
+        foreach (Statement statement in text)
         {
-            return WriteKind.UnknownCost;
+            if (statement.Verb is not ("INSERT" or "UPDATE" or "DELETE" or "REPLACE" or "SELECT" or "WITH") || statement.NeedsVersionRaise)
+            {
+                return WriteKind.UnknownCost;
+            }
+
+            List<List<Instruction>> programs = ProgramsOf(statement);
+            searches += KeyLoops.CountSearches(programs[0]);
+            if (searches > MaxSearches || !KeyLoops.AreAllByKey(programs) || !programs.TrueForAll(KnownFunctions.Cover))
+            {
+                return WriteKind.UnknownCost;
+            }
+
+            convertsReal |= programs.Exists(program => new RealToText(program, statement.Values, _types).MayOccur());
         }
 
-        List<List<Instruction>> programs = ProgramsOf(statement);
-        if (!KeyLoops.AreAllByKey(programs) || !programs.TrueForAll(KnownFunctions.Cover))
-        {
-            return WriteKind.UnknownCost;
-        }
-
-        bool convertsReal = programs.Exists(program => new RealToText(program, statement.Values, _types).MayOccur());
         return convertsReal ? WriteKind.LibraryDependent : WriteKind.Portable;
     }
 

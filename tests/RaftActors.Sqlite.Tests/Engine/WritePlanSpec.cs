@@ -38,6 +38,12 @@ public sealed class WritePlanSpec
     [InlineData("UPDATE prices SET label = label || '!' WHERE id = @int RETURNING amount")]
     [InlineData("UPDATE prices SET amount = @real WHERE id = @int AND amount = @real AND label = @text RETURNING 1")]
     [InlineData("INSERT INTO u VALUES (@real, @text)", "CREATE TABLE u (r REAL, a TEXT, x REAL AS (r * 2), y TEXT AS (a || ' ' || a))")]
+    [InlineData("INSERT INTO u VALUES (@text)", "CREATE TABLE u (a TEXT CHECK (instr(a, '@') AND replace(a, ' ', '') GLOB '*.*'))")]
+    [InlineData("UPDATE blogs SET json = @text WHERE name = @text; DELETE FROM posts WHERE id = @text; DELETE FROM posts WHERE blog = 1")]
+    [InlineData(
+        "DELETE FROM blogs WHERE id = @int",
+        "CREATE TRIGGER t AFTER DELETE ON posts BEGIN INSERT INTO prices (label) VALUES (old.text); END")]
+    [InlineData("UPDATE blogs SET score = score * 0.25 + 0.0 - 1.5e10 WHERE id = 1")]
     public void A_write_by_key_must_be_portable(string sql, string more = "") => Assert.Equal(WriteKind.Portable, KindOf(sql, more));
 
     [Theory]
@@ -61,6 +67,8 @@ public sealed class WritePlanSpec
     [InlineData("UPDATE prices SET label = score FROM blogs WHERE blogs.id = 1 AND prices.id = 1")]
     [InlineData("UPDATE blogs SET json = CASE WHEN visits THEN score ELSE name END WHERE id = 1")]
     [InlineData("UPDATE blogs SET json = coalesce(score, name) WHERE id = 1")]
+    [InlineData("UPDATE blogs SET json = score % 7 WHERE id = 1")]
+    [InlineData("UPDATE blogs SET score = 1e-300 WHERE id = 1")]
     public void The_text_of_a_REAL_must_depend_on_the_library(string sql, string more = "") =>
         Assert.Equal(WriteKind.LibraryDependent, KindOf(sql, more));
 
@@ -80,6 +88,15 @@ public sealed class WritePlanSpec
     [InlineData("UPDATE posts SET text = '' WHERE blog = 1", AfterUpdate + "SELECT count(*) FROM posts WHERE blog = 1; END")]
     [InlineData("UPDATE posts SET text = trim(text, @text) WHERE id = 'a'")]
     [InlineData("UPDATE posts SET text = length(randomblob(20000000)) WHERE blog = 1")]
+    [InlineData("UPDATE posts SET text = '' WHERE id = 'a'", AfterUpdate + "DELETE FROM posts WHERE blog = 1 AND text = 'x'; END")]
+    [InlineData("UPDATE posts SET text = '' WHERE blog = 1; UPDATE posts SET text = '' WHERE blog = 1")]
+    [InlineData(
+        "UPDATE posts SET text = '' WHERE id = 'a'",
+        AfterUpdate + "INSERT INTO prices (amount) VALUES (1), (2); END;"
+        + "CREATE TRIGGER u AFTER INSERT ON prices BEGIN INSERT INTO blogs (visits) VALUES (1), (2); END")]
+    [InlineData("INSERT INTO u VALUES (@text, @text)", "CREATE TABLE u (a TEXT, b TEXT, CHECK (instr(a, b) = 0))")]
+    [InlineData("INSERT INTO u VALUES (@text, @text)", "CREATE TABLE u (a TEXT, b TEXT, CHECK ('x' NOT LIKE b))")]
+    [InlineData("INSERT INTO u VALUES (@text, @text)", "CREATE TABLE u (a TEXT, b TEXT, c TEXT AS (replace(a, 'x', b)) STORED)")]
     public void Any_other_write_must_have_an_unknown_cost(string sql, string more = "") =>
         Assert.Equal(WriteKind.UnknownCost, KindOf(sql, more));
 
