@@ -187,11 +187,26 @@ internal sealed class ReplicatedTransaction : DbTransaction, IReaderSource
     private ResultReader ChangeSavepoint(string verb, string name)
     {
         ArgumentNullException.ThrowIfNull(name);
-        Action<string> change = verb == "SAVEPOINT" ? _savepoints.Save
-            : !_savepoints.HasSavepoint(name) ? throw ResultCodes.ExceptionOf(ResultCodes.Error, $"no such savepoint: {name}")
-            : verb == "RELEASE" ? _savepoints.Release
-            : _savepoints.Rollback;
-        change(name);
+
+        // The savepoints ignore the case of all letters, and SQLite only that of ASCII.
+        string key = Uri.EscapeDataString(name);
+        if (verb == "SAVEPOINT")
+        {
+            _savepoints.Save(key);
+        }
+        else if (!_savepoints.HasSavepoint(key))
+        {
+            throw ResultCodes.ExceptionOf(ResultCodes.Error, $"no such savepoint: {name}");
+        }
+        else if (verb == "RELEASE")
+        {
+            _savepoints.Release(key);
+        }
+        else
+        {
+            _savepoints.Rollback(key);
+        }
+
         return new ResultReader(StepResult.Unchanged);
     }
 

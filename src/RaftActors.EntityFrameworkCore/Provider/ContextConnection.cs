@@ -15,14 +15,14 @@ internal sealed class ContextConnection : RelationalConnection
     {
         _extension = dependencies.ContextOptions.FindExtension<ReplicatedExtension>()!;
         RelationalOptionsExtension options = RelationalOptionsExtension.Extract(dependencies.ContextOptions);
-        if (options.Connection is not (null or ReplicatedConnection))
+        if (options.Connection is null)
+        {
+            // UseRaft has set a string. So null, as from a missing setting, is an attempt to choose another database too.
+            ConnectionStrings.Check(options.ConnectionString, _extension.Name);
+        }
+        else if (options.Connection is not ReplicatedConnection)
         {
             throw ConnectionStrings.Refusal(_extension.Name);
-        }
-
-        if (options.ConnectionString is { } given)
-        {
-            ConnectionStrings.Check(given, _extension.Name);
         }
     }
 

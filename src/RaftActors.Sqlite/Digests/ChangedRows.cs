@@ -106,9 +106,9 @@ internal sealed unsafe class ChangedRows(Database db)
             values.Add(rowid);
         }
 
-        foreach ((int index, string name, _) in table.Key)
+        foreach ((int index, string operand) in table.Key)
         {
-            conditions.Add($"{Database.Quote(name)} IS ?");
+            conditions.Add($"{operand} IS ?");
             values.Add(Copy(ValueOf(index, isNew: false)));
         }
 

@@ -51,6 +51,9 @@ internal sealed unsafe class ContentDigest
     /// <inheritdoc cref="Schema.Hash"/>
     public ulong SchemaHash => _schema.Hash;
 
+    /// <inheritdoc cref="Schema.TablesCallChanges"/>
+    public bool TablesCallChanges => _schema.TablesCallChanges;
+
     /// <summary>Whether a table with AUTOINCREMENT has ever existed.</summary>
     public bool HasSequences => _schema.Physical.Contains("sqlite_sequence");
 

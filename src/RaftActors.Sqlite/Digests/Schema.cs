@@ -1,3 +1,4 @@
+using System.Runtime.InteropServices;
 using System.Text;
 using RaftActors.Sqlite.Native;
 
@@ -30,7 +31,7 @@ internal sealed class Schema
             if (type is "table" ? !name.StartsWith("sqlite_", StringComparison.Ordinal) || (withStatistics && name == Statistics)
                 : type is "shadow" && name.EndsWith("_content", StringComparison.Ordinal))
             {
-                TableSum table = new(db, name) { HasRowid = row[4] is 0L, IsShadow = type is "shadow" };
+                TableSum table = new(db, name, hasRowid: row[4] is 0L) { IsShadow = type is "shadow" };
                 Tables.Add(table.Seed, table);
             }
         }
@@ -40,8 +41,9 @@ internal sealed class Schema
         {
             if (!hidden.Contains((string)row[0]))
             {
-                Hash += SqlTokens.Of(Encoding.UTF8.GetBytes((string)row[1]))
-                    .Aggregate(0UL, static (hash, token) => RowHash.Add(hash, Encoding.UTF8.GetBytes(token.TrimStart('"'))));
+                List<string> tokens = SqlTokens.Of(Encoding.UTF8.GetBytes((string)row[1])).ConvertAll(static token => token.TrimStart('"'));
+                Hash += tokens.Aggregate(0UL, static (hash, token) => RowHash.Add(hash, Encoding.UTF8.GetBytes(token)));
+                TablesCallChanges |= tokens is ["CREATE", "TABLE", ..] && CallsChanges(tokens);
             }
         }
     }
@@ -55,5 +57,10 @@ internal sealed class Schema
     /// <summary>Of the application's tables, indexes, views and triggers; 0 if there are none.</summary>
     public ulong Hash { get; }
 
+    /// <summary>A default or a check may call <c>changes()</c>. SQLite does not report such a call when it prepares a statement.</summary>
+    public bool TablesCallChanges { get; }
+
     public bool IsSummed(string table) => Tables.ContainsKey(TableSum.SeedOf(Encoding.UTF8.GetBytes(table)));
+
+    private static bool CallsChanges(List<string> tokens) => CollectionsMarshal.AsSpan(tokens).IndexOf(["CHANGES", "(", ")"]) >= 0;
 }

@@ -19,9 +19,10 @@ internal sealed class TableSum
     private readonly (int Index, string Name, string? Default)[] _columns;
     private readonly bool _hidesRowid;
 
-    public TableSum(Database db, string name)
+    public TableSum(Database db, string name, bool hasRowid)
     {
         Name = name;
+        HasRowid = hasRowid;
         Seed = SeedOf(Encoding.UTF8.GetBytes(name));
         List<object[]> all = db.Query($"PRAGMA table_xinfo({Database.Quote(name)})");
         _columns =
@@ -31,7 +32,7 @@ internal sealed class TableSum
                select ((int)(long)column[0], (string)column[1], column[4] as string),
         ];
         _hidesRowid = all.Exists(static column => Rowid.Equals((string)column[1], StringComparison.OrdinalIgnoreCase));
-        Key = Array.FindAll(_columns, column => all[column.Index][5] is not 0L) is [_, ..] primaryKey ? primaryKey : _columns;
+        Key = hasRowid ? KeyBesideRowid(all) : KeyWithoutRowid(db);
     }
 
     public string Name { get; }
@@ -41,10 +42,10 @@ internal sealed class TableSum
     /// <summary>The columns that are not generated.</summary>
     public IReadOnlyList<(int Index, string Name, string? Default)> Columns => _columns;
 
-    /// <summary>The columns of the primary key, or all if there is none.</summary>
-    public IReadOnlyList<(int Index, string Name, string? Default)> Key { get; }
+    /// <summary>The columns of the primary key, or all if there is none, each with the SQL by which it is compared.</summary>
+    public IReadOnlyList<(int Index, string Operand)> Key { get; }
 
-    public bool HasRowid { get; init; }
+    public bool HasRowid { get; }
 
     /// <summary>It holds the content of a virtual table, and only that may write to it.</summary>
     public bool IsShadow { get; init; }
@@ -121,4 +122,18 @@ internal sealed class TableSum
             _ = sqlite3_finalize(rows);
         }
     }
+
+    private (int Index, string Operand)[] KeyBesideRowid(List<object[]> columnInfo)
+    {
+        var primaryKey = Array.FindAll(_columns, column => columnInfo[column.Index][5] is not 0L);
+        return Array.ConvertAll(primaryKey is [] ? _columns : primaryKey, static column => (column.Index, Database.Quote(column.Name)));
+    }
+
+    // The key may have another collation than its column, and is unique only under its own.
+    private (int Index, string Operand)[] KeyWithoutRowid(Database db) =>
+    [
+        .. from part in db.Query($"PRAGMA index_xinfo({Database.Quote(Name)})")
+           where part[5] is 1L
+           select ((int)(long)part[1], $"{Database.Quote((string)part[2])} COLLATE {Database.Quote((string)part[4])}"),
+    ];
 }

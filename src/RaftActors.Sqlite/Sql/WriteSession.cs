@@ -249,7 +249,7 @@ internal class WriteSession(
             _hasWritten = true;
         }
 
-        bool usesSqliteChanges = FollowsSqlite && statement.HasNestedChanges;
+        bool usesSqliteChanges = FollowsSqlite && (statement.HasNestedChanges || digest.TablesCallChanges);
         if (usesSqliteChanges)
         {
             UseSqliteChanges();

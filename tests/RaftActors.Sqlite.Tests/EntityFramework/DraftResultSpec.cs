@@ -55,6 +55,22 @@ public sealed class DraftResultSpec
     }
 
     [Theory]
+    [InlineData("UPDATE u SET b = 10 WHERE b = 1", "A2,a10")]
+    [InlineData("DELETE FROM u WHERE b = 1", "A2")]
+    public void A_row_must_be_found_with_the_collation_of_its_key(string sql, string expected)
+    {
+        using TestStore store = new("""
+            CREATE TABLE u (a TEXT COLLATE NOCASE, b, PRIMARY KEY (a COLLATE BINARY)) WITHOUT ROWID;
+            INSERT INTO u VALUES ('a', 1), ('A', 2)
+            """);
+        WriteRequest commit = CommitOf(store, sql);
+
+        Apply(store, commit with { Steps = [], Draft = commit.Draft! with { Library = OtherLibrary } });
+
+        Assert.Equal(expected, store.Text("SELECT a || b FROM u ORDER BY b"));
+    }
+
+    [Theory]
     [InlineData("UPDATE t SET a = 'other', b = 'other'", true)]
     [InlineData("UPDATE t SET a = 'other', b = 'other'", false)]
     [InlineData("UPDATE t SET a = function_of_next_year()", true)]

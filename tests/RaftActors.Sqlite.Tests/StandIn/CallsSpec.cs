@@ -19,6 +19,31 @@ public sealed class CallsSpec(DatabaseNode node) : IClassFixture<DatabaseNode>
     });
 
     [Fact]
+    public void A_default_within_a_trigger_must_see_the_changes_of_that_trigger() => InEveryWay("3", db =>
+    {
+        db.Execute("""
+            CREATE TABLE counted (a, before DEFAULT (changes()));
+            CREATE TRIGGER counts AFTER INSERT ON t BEGIN UPDATE counted SET a = a; INSERT INTO counted (a) VALUES (0); END;
+            INSERT INTO counted (a) VALUES (1), (2);
+            INSERT INTO counted (a) VALUES (3)
+            """);
+        db.Execute("INSERT INTO t VALUES (1, 2)");
+        return "SELECT quote(before) FROM counted WHERE a = 0";
+    });
+
+    [Fact]
+    public void Savepoints_must_ignore_the_case_of_ASCII_only() => OnBoth(db =>
+    {
+        using DbTransaction transaction = db.BeginTransaction();
+        transaction.Save("Éa");
+        db.Execute("INSERT INTO t VALUES (1, 2)", transaction: transaction);
+        transaction.Save("éa");
+        transaction.Rollback("ÉA");
+
+        Assert.Null(db.ExecuteScalar(Rows, transaction: transaction));
+    });
+
+    [Fact]
     public void Numbered_parameters_must_be_bound_by_name() => InEveryWay("1 2", db => Insert(db, "?1, ?2", new("?2", 2), new("?1", 1)));
 
     [Fact]

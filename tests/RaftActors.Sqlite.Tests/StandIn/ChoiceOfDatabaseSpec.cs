@@ -47,6 +47,16 @@ public sealed class ChoiceOfDatabaseSpec : IClassFixture<DatabaseNode>, IDisposa
     }
 
     [Fact]
+    public void A_connection_string_from_a_missing_setting_must_be_refused()
+    {
+        using Notes db = new(OnRaft.Options);
+
+        AssertRefused(() => db.Database.SetConnectionString(null));
+        AssertRefused(() => Read(OnRaft.UseSqlite(connectionString: null)));
+        AssertRefused(() => Read(OnRaft.UseSqlite("")));
+    }
+
+    [Fact]
     public void A_file_in_OnConfiguring_must_be_refused_unless_it_is_only_a_fallback()
     {
         using Notes fallback = new Configured(OnRaft.Options, options => _ = options.IsConfigured ? options : options.UseSqlite(Scratch));
