@@ -58,7 +58,7 @@ internal sealed class DatabaseSource(ActorSystem system, HostedStreams.Started h
                 (await client.OpenViewAsync(call.Limit == Call.Unlimited ? call.Restart(Attempt) : call).ConfigureAwait(false)).Return();
                 break;
             }
-            catch (QueryFailedException e) when (e.Answer.CanRetry && call.Limit == Call.Unlimited && !IsStopping())
+            catch (QueryFailedException e) when (MayPass(e.Answer, client) && call.Limit == Call.Unlimited && !IsStopping())
             {
                 if (call.Elapsed >= reportAt)
                 {
@@ -75,6 +75,10 @@ internal sealed class DatabaseSource(ActorSystem system, HostedStreams.Started h
 
     /// <inheritdoc cref="HostedStreams.Started.FirstKeyIn"/>
     public HostedStreams.IFirstKey? FirstKeyIn(Type context) => hosted.FirstKeyIn?.Invoke(context);
+
+    // A member whose state machine has stopped still runs. It may fetch the state or be told to skip, if its process does not end first.
+    private static bool MayPass(ReadFailed failure, DatabaseClient client) =>
+        failure.CanRetry || (failure.IsMemberStopped && !client.HasStopped);
 
     private static ActorSystem? SystemOf(IServiceProvider services)
     {

@@ -1,4 +1,6 @@
 using System.Text.Json;
+using RaftActors.Internal.Operations.BackupFolder;
+using RaftActors.Internal.Operations.Continuous;
 using RaftActors.Sqlite.Tests.Limits;
 using RaftActors.Tests.Shared.Processes;
 using Xunit.Abstractions;
@@ -14,10 +16,10 @@ internal sealed class MeterNodes(ITestOutputHelper output) : WebProcesses(output
 
     public static string PathOf(string sql) => $"/sql?text={Uri.EscapeDataString(sql)}";
 
-    public void Start(int node, string sqlite)
+    public void Start(int node, string sqlite, params string[] settings)
     {
         string[] raft = All.Contains(node) ? [.. RaftArguments(node, All), $"--Raft:BackupPath={Backups}"] : RaftArguments(node, [node]);
-        string[] arguments = [nameof(MeterProgram), .. raft, "--Logging:LogLevel:Microsoft.EntityFrameworkCore=None"];
+        string[] arguments = [nameof(MeterProgram), .. raft, .. settings, "--Logging:LogLevel:Microsoft.EntityFrameworkCore=None"];
         Start(node, Application(node, ShopProgram.Assembly, arguments).WithSqlite(sqlite));
     }
 
@@ -29,6 +31,14 @@ internal sealed class MeterNodes(ITestOutputHelper output) : WebProcesses(output
         Start(node, sqlite);
         await GetAsync(node, "/status/meters", $"Healthy with {sqlite}");
     }
+
+    /// <summary>Whether a log file names a whole backup of the database that was taken after this time.</summary>
+    public bool HasWholeBackupAfter(DateTimeOffset time) => FolderLayout.NodesIn(Backups).Any(node =>
+    {
+        NodeRows latest = new(Path.Combine(Backups, node.Name), node.Node);
+        latest.Refresh();
+        return latest.Rows.Values.Any(row => row.Name == "meters" && row.Chain.Whole?.Time > time.ToUnixTimeMilliseconds());
+    });
 
     /// <summary>Restores the newest backups as a single node.</summary>
     public async Task<ProcessResult> RestoreAsync(int node)

@@ -13,7 +13,7 @@ namespace RaftActors.Sqlite.Tests.Libraries;
 /// <summary>A web application with a replicated database, and with a state machine of its own whose result depends on SQLite.</summary>
 internal static class MeterProgram
 {
-    public static Task RunAsync(string[] args)
+    public static async Task RunAsync(string[] args)
     {
         WebApplicationBuilder builder = WebApplication.CreateBuilder(args);
         builder.Services.AddAkka("app", akka => akka
@@ -31,7 +31,13 @@ internal static class MeterProgram
         app.MapGet("/sql", (string text, MeterContext db) => db.Database.SqlQueryRaw<string>(text).ToListAsync());
         app.MapPost("/shares", (RaftStream<Divide> shares) => shares.ProposeAsync(new Divide(3)));
         app.MapGet("/status/{name}", StatusAsync);
-        return app.RunAsync();
+        if (builder.Configuration["CreatesSchema"] is not null)
+        {
+            await using AsyncServiceScope scope = app.Services.CreateAsyncScope();
+            await scope.ServiceProvider.GetRequiredService<MeterContext>().Database.EnsureCreatedAsync();
+        }
+
+        await app.RunAsync();
     }
 
     private static void CompareOften(RaftStreamOptions stream) => stream.Settings = "state-check-interval = 1s";

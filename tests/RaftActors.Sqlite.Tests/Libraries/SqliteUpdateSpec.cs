@@ -22,6 +22,7 @@ public sealed class SqliteUpdateSpec(ITestOutputHelper output) : IDisposable
         UNION ALL SELECT name || ' ' || sql FROM sqlite_schema WHERE sql NOT NULL ORDER BY 1
         """;
 
+    private const string Thirds = "SELECT third FROM a UNION ALL SELECT third FROM b";
     private const string NewerFunction = "json_array_insert('[2]', '$[0]', 1)";
     private const string CheapOnNewer = "(SELECT count(*) FROM numbers a WHERE EXISTS (SELECT 1 FROM numbers b WHERE b.v = a.v))";
 
@@ -58,6 +59,7 @@ public sealed class SqliteUpdateSpec(ITestOutputHelper output) : IDisposable
         await DeployAsync(1, Older, updated: [2, 3]);
         await DeployAsync(2, Older, updated: [3]);
         await _nodes.ExecuteAsync(3, "ALTER TABLE notes ALTER COLUMN b SET NOT NULL");
+        DateTimeOffset alteredAt = DateTimeOffset.UtcNow;
         await DeployAsync(3, Older, updated: []);
 
         _isOver = true;
@@ -68,12 +70,10 @@ public sealed class SqliteUpdateSpec(ITestOutputHelper output) : IDisposable
         Assert.DoesNotContain(_nodes.Lines, line => line.Contains("damaged", StringComparison.Ordinal));
         Assert.DoesNotContain(_nodes.Lines, line => line.Contains("differs from the majority", StringComparison.Ordinal));
 
-        // The backups hold DDL that the older library cannot replay. It must not be skipped.
+        // The older library cannot replay that DDL. It need not, because a whole backup follows each change of the library.
+        await Poll.UntilAsync(() => _nodes.HasWholeBackupAfter(alteredAt));
         await StopAndRestoreAsync();
         _nodes.Start(4, Older);
-        Assert.Contains(Newer, (await _nodes.GetAsync(4, "/status/meters", "Failed")).Body);
-        await _nodes.KillAsync(4);
-        _nodes.Start(4, Newer);
         Assert.Equal(rows, await _nodes.QueryAsync(4, Everything));
     }
 
@@ -113,6 +113,31 @@ public sealed class SqliteUpdateSpec(ITestOutputHelper output) : IDisposable
         Assert.Equal(["0.333333333333333"], await _nodes.QueryAsync(3, "SELECT text FROM notes"));
         await _nodes.GetAsync(3, "/status/shares", "Diverged");
     }
+
+    [Fact]
+    public async Task Writes_that_each_need_their_own_library_must_reach_a_starting_node_and_a_restore()
+    {
+        Start(Older, Older, Newer);
+        await _nodes.SendAsync(3, HttpMethod.Post, "/schema");
+        await _nodes[3].TerminateAsync();
+        await _nodes.ExecuteAsync(1, Third("a"));
+
+        // The node has to fetch the state while its start-up code waits.
+        _nodes.Start(3, Newer, "--CreatesSchema=true");
+        await _nodes.ExecuteAsync(3, Third("b"));
+        string[] thirds = await _nodes.QueryAsync(1, Thirds);
+        Assert.Equal(2, thirds.Distinct().Count());
+
+        // No library can replay both writes, and neither may be skipped. Each continues where the other has stopped.
+        (await StopAndRestoreAsync()).MustBe(0, $"{Older}, {Newer}");
+        _nodes.Start(4, Older);
+        Assert.Contains($"with SQLite {Newer} on its own node", (await _nodes.GetAsync(4, "/status/meters", "Failed")).Body);
+        await _nodes.KillAsync(4);
+        _nodes.Start(4, Newer);
+        Assert.Equal(thirds, await _nodes.QueryAsync(4, Thirds));
+    }
+
+    private static string Third(string table) => $"CREATE TABLE IF NOT EXISTS {table} AS SELECT CAST(1.0 / 3 AS TEXT) AS third";
 
     private static string Note(string id, string value) => MeterNodes.PathOf($"INSERT INTO notes (id, text) VALUES ('{id}', {value})");
 

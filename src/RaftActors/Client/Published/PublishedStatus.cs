@@ -56,6 +56,9 @@ internal sealed class PublishedStatus(StreamContext stream)
     /// <inheritdoc cref="StreamStatus.SqliteVersion"/>
     public string? SqliteVersion { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
 
+    /// <summary>This process has opened a store that another version of SQLite had written.</summary>
+    public bool HasChangedSqlite { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
+
     /// <summary>Set once this process has begun to replay restored entries with another SQLite than the one that applied them.</summary>
     public string? RestoreWarning { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
 

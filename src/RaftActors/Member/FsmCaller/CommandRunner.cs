@@ -205,11 +205,19 @@ internal sealed class CommandRunner(
                 return;
             }
 
+            bool needsOwnBatch = stored.NeedsOwnBatch(from);
+
             // Skipping an entry changes the tables, which has to happen between its neighbors.
-            LogIndex to = run.Skipped is not null && features.State.Tables is not null ? from : features.State.PauseWithin(from, run.To);
+            bool mayBeSkipped = run.Skipped is not null && features.State.Tables is not null;
+            LogIndex to = needsOwnBatch || mayBeSkipped ? from : features.State.PauseWithin(from, run.To);
             to = Crashes?.EndOfCall(run.Batch, from, to, machine.Typed is not null) ?? to;
             Apply(from == run.From && to == run.To && run.Skipped is null ? run : Part(run, from, to), null, asksSessions: true);
             OnPartApplied();
+            if (needsOwnBatch && machine.Mode.MayApply)
+            {
+                stored.CommitBatch();
+                stored.BeginBatch();
+            }
         }
 
         static ApplyRun Part(ApplyRun run, LogIndex from, LogIndex to) => run with

@@ -28,6 +28,9 @@ internal sealed class StoredState(
     private ICancelable? _commitTimer;
     private bool _isHeld;
 
+    // The last of the restored entries, if several versions of SQLite had applied those; otherwise zero.
+    private LogIndex _mixedUpTo;
+
     /// <summary>A state on disk gets its schema with version 1.</summary>
     public bool LacksSchema => machine.Store is not null && features.Rules.Version == 0;
 
@@ -44,7 +47,7 @@ internal sealed class StoredState(
         {
             store.Admit(context.Link);
             StorePosition? opened = store.TryOpen(open.Folder, open.Journal, out why);
-            WarnOfOtherSqlite(open, opened);
+            NoteOtherSqlite(open, opened);
             if (opened is not null && Move.IsLeftOver(StoredRules()))
             {
                 why = "it is from before the move to disk";
@@ -119,6 +122,12 @@ internal sealed class StoredState(
             machine.Fail("nothing more can be applied", e);
         }
     }
+
+    /// <summary>
+    /// True for a restored entry from a time with several versions of SQLite. It may need this one, and the next entry another. A failure
+    /// loses the open batch, so without a batch for each entry no sequence of versions would get past both.
+    /// </summary>
+    public bool NeedsOwnBatch(LogIndex entry) => entry <= _mixedUpTo;
 
     public void OnApplied(EntryBatch batch)
     {
@@ -229,11 +238,18 @@ internal sealed class StoredState(
         }
     }
 
-    private void WarnOfOtherSqlite(OpenStore open, StorePosition? opened)
+    private void NoteOtherSqlite(OpenStore open, StorePosition? opened)
     {
-        if (context.Link.Status.SqliteVersion is { } own
-            && RestoredEntries.In(open.Folder)?.WarningFor(open.Journal, opened?.Applied.Index, own) is { } warning)
+        if (machine.Store!.Machine is not IStateInSqlite sqlite)
         {
+            return;
+        }
+
+        context.Link.Status.HasChangedSqlite |= sqlite.PreviousSqlite is not null;
+        if (RestoredEntries.In(open.Folder) is { } restored
+            && restored.WarningFor(open.Journal, opened?.Applied.Index, sqlite.SqliteVersion) is { } warning)
+        {
+            _mixedUpTo = restored.HasSeveralVersions ? restored.Last : LogIndex.Zero;
             context.Link.Status.RestoreWarning = warning;
             BackupLogLines.OtherSqlite(context.Log, context.Id, context.NodeId, warning);
         }

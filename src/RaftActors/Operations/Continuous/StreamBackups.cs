@@ -37,6 +37,9 @@ internal sealed class StreamBackups(RaftStream stream, CatalogKey? catalog, Back
     private StreamRow? _written;
     private Chain? _chain;
     private long _trustedSince;
+
+    // Once this member has changed its SQLite: the end of the chain at that time. A replay up to there may need the former version.
+    private long? _formerSqliteUpTo;
     private bool _hasLooked;
     private bool _isCutOff;
     private TimeSpan? _wantsWholeSince;
@@ -111,6 +114,7 @@ internal sealed class StreamBackups(RaftStream stream, CatalogKey? catalog, Back
     public void Forget()
     {
         (_chain, _written, _hasLooked) = (null, null, false);
+        _formerSqliteUpTo = null;
         _tail.OnSaved(LogIndex.Zero);
     }
 
@@ -153,6 +157,7 @@ internal sealed class StreamBackups(RaftStream stream, CatalogKey? catalog, Back
         }
 
         _chain = chain;
+        _formerSqliteUpTo ??= stream.Link.Status.HasChangedSqlite ? Math.Max(chain.End, _position.Last.Value) : null;
         _tail.OnSaved(new LogIndex(chain.End));
         _unrootedSince = chain.Whole is null ? _unrootedSince ?? now : null;
         _wantsWholeSince = NeedsWhole(date) ? _wantsWholeSince ?? now : null;
@@ -246,6 +251,7 @@ internal sealed class StreamBackups(RaftStream stream, CatalogKey? catalog, Back
         || (chain.End >= _position.Base.Value && !stream.Link.Gate.Ended);
 
     private bool NeedsWhole(long date) => _chain is { } chain && (chain.Whole is not { } whole || whole.Version < _position.Version
+        || whole.Index < _formerSqliteUpTo
         || (chain.End > whole.Index && (Math.Abs(date - whole.Time) >= settings.WholeInterval.TotalMilliseconds
             || (_position.HasSnapshot && chain.Bytes > Math.Max(MinBytesForWhole, 2 * whole.Bytes)))));
 

@@ -16,6 +16,8 @@ internal sealed record RestoredEntries(ulong Incarnation, LogIndex Last, string 
 {
     private const string FileName = "restored";
 
+    public bool HasSeveralVersions => SqliteVersion.Contains(',', StringComparison.Ordinal);
+
     /// <summary>Null if the folder has no such note.</summary>
     public static RestoredEntries? In(string folder)
     {
