@@ -75,6 +75,31 @@ public sealed class LostDisksSpec
         Assert.Equal(5, await bank.BalanceAsync());
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Nodes_that_lose_their_disks_one_after_another_must_name_the_backups(bool heals)
+    {
+        await using BackedUpBank bank = await new BackedUpBank(isShared: false) { Heals = heals }.StartAsync();
+        await bank.DepositAsync(5);
+        await WaitAsync(10);
+        foreach (int node in bank.Hosts.Founders)
+        {
+            await bank.Hosts.StopAsync(node);
+            bank.Hosts.LoseDisk(node);
+            await bank.Hosts.StartAsync(node);
+            await WaitAsync(1);
+        }
+
+        await AssertNamesBackupsAsync(bank);
+        await RestartAsync(bank);
+        await AssertNamesBackupsAsync(bank);
+
+        // As they advise.
+        await bank.RestoreAsync();
+        Assert.Equal(5, await bank.BalanceAsync());
+    }
+
     [Fact]
     public async Task Damaged_backups_must_count_too()
     {
@@ -191,11 +216,15 @@ public sealed class LostDisksSpec
     }
 
     /// <summary>Starts or restarts all nodes, and leaves them running.</summary>
-    private static async Task AssertRefusesAsync(BackedUpBank bank)
+    private static async Task RestartAsync(BackedUpBank bank)
     {
         await bank.Hosts.StopAllAsync();
         bank.Hosts.Log.Clear();
         await bank.Hosts.StartAllAsync();
+    }
+
+    private static async Task AssertNamesBackupsAsync(BackedUpBank bank)
+    {
         await WaitAsync(15);
         foreach (int node in bank.Hosts.Founders)
         {
@@ -204,6 +233,13 @@ public sealed class LostDisksSpec
             Assert.Matches(Advice, health.Description);
             Assert.Matches($"node {node} does not serve.*{Advice}", string.Join('\n', bank.Hosts.Log));
         }
+    }
+
+    /// <inheritdoc cref="RestartAsync"/>
+    private static async Task AssertRefusesAsync(BackedUpBank bank)
+    {
+        await RestartAsync(bank);
+        await AssertNamesBackupsAsync(bank);
 
         ProposalFailedException refusal = await Assert.ThrowsAsync<ProposalFailedException>(() => bank.ProposeAsync(1));
         Assert.True(refusal.IsCertainlyNotApplied);

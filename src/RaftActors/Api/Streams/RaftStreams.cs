@@ -177,6 +177,7 @@ public sealed partial class RaftStreams : IExtension
         {
             Resources = Environment.Resources,
             BackupTail = ContinuousBackup?.NewTail(),
+            BackupFolder = Settings.Backup?.Folder,
             FindVeto = LostDataCheck.For(this, definition) is { } check ? check.FindVetoAsync : null,
             MaxMessageBytes = Settings.Remoting.MaxMessageBytes,
             Quarantines = QuarantineWatch.Find(ActorSystem),

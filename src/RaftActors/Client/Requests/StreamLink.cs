@@ -27,6 +27,9 @@ internal sealed class StreamLink : StreamContext
     /// </summary>
     public Func<Task<FoundingVeto?>>? FindVeto { get; init; }
 
+    /// <summary>The node's folder of continuous backups; null if it has none.</summary>
+    public string? BackupFolder { get; init; }
+
     public QuarantineWatch? Quarantines { get; init; }
 
     /// <summary>Called again and again once the member has had no leader for an election timeout.</summary>

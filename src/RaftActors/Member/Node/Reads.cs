@@ -3,6 +3,7 @@ using RaftActors.Internal.Client.Requests;
 using RaftActors.Internal.Members.FsmCaller;
 using RaftActors.Internal.Members.Node.Apply;
 using RaftActors.Internal.Members.Node.Health;
+using RaftActors.Internal.Members.Replicator;
 
 namespace RaftActors.Internal.Members.Node;
 
@@ -96,7 +97,7 @@ internal sealed class Reads(
         foreach (PendingRead read in confirmation.Reads)
         {
             read.LastLeader = refused.Leader;
-            read.LastReason = node.Link.Status.Veto?.Reason ?? refused.Reason;
+            read.LastReason = MembershipText.WhyNotFounded(node.Core, node.Link) ?? refused.Reason;
             PutAside(read, confirmation.Asked);
         }
     }

@@ -1,10 +1,14 @@
 using Akka.Actor;
 using RaftActors.Internal.Client.Published;
 using RaftActors.Internal.Diagnostics.LogLines;
+using RaftActors.Internal.Members.Replicator;
 
 namespace RaftActors.Internal.Members.Node;
 
-/// <summary>Publishes and logs the <see cref="FoundingVeto"/> of an empty member, and notices when this node's own has ended.</summary>
+/// <summary>
+/// Publishes the <see cref="FoundingVeto"/> of an empty member, and notices when this node's own has ended. It logs a veto, or any other
+/// sign that the member waits for a restore.
+/// </summary>
 internal sealed class VetoWatch(INode node, IActorRef self)
 {
     /// <summary>A node on a replaced disk has a veto too, but usually hears from its cluster sooner than this.</summary>
@@ -12,7 +16,7 @@ internal sealed class VetoWatch(INode node, IActorRef self)
 
     private static readonly TimeSpan LogInterval = TimeSpan.FromMinutes(1);
 
-    /// <summary>When the veto is logged next; null while there is none.</summary>
+    /// <summary>When that reason is logged next; null while there is none.</summary>
     private TimeSpan? _logAt;
     private bool _isChecking;
 
@@ -40,7 +44,7 @@ internal sealed class VetoWatch(INode node, IActorRef self)
     /// <summary>Called periodically.</summary>
     public void Look()
     {
-        if (Veto is not { } veto)
+        if ((Veto?.Reason ?? MembershipText.WhyItMayNeedRestore(node.Core, node.Link)) is not { } reason)
         {
             _logAt = null;
             return;
@@ -49,7 +53,7 @@ internal sealed class VetoWatch(INode node, IActorRef self)
         _logAt ??= node.Now + LogDelay;
         if (node.Now >= _logAt)
         {
-            FoundingLogLines.Vetoed(node.Log, node.Link.Id, node.Link.Self, veto.Reason);
+            FoundingLogLines.Vetoed(node.Log, node.Link.Id, node.Link.Self, reason);
             _logAt = node.Now + LogInterval;
         }
 

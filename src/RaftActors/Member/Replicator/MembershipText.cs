@@ -1,3 +1,4 @@
+using RaftActors.Internal.Client.Published;
 using RaftActors.Internal.Client.Requests;
 
 namespace RaftActors.Internal.Members.Replicator;
@@ -24,9 +25,19 @@ internal static class MembershipText
         : core.IsRemoved ? "this member was removed from the stream. Stop the stream on this node, or add the member again"
         : null;
 
+    /// <summary>
+    /// Null unless the node has backups, and the member knows of an existing stream, but has neither its entries nor a leader. All members
+    /// end up like this if their disks are lost one after another. None has a <see cref="FoundingVeto"/> then, because none would found.
+    /// </summary>
+    public static string? WhyItMayNeedRestore(RaftCore core, StreamLink link) =>
+        link is { Definition.IsDeclared: true, BackupFolder: { } folder }
+        && core is { Leader.IsNone: true, Identity.IsGiven: true, Founding.Joins: false } && core.LastEntry == EntryId.Zero
+            ? $"no leader is known, and this node has no data; see whether {folder} holds backups. {FoundingVeto.Remedies(folder)}"
+            : null;
+
     /// <summary>Why a member knows no leader.</summary>
     public static string WhyNoLeader(RaftCore core, StreamLink link) =>
-        WhyNotDeployed(core, link) ?? WhyNotFounded(core, link) ?? WhyNotAdded(core, link)
+        WhyNotDeployed(core, link) ?? WhyNotFounded(core, link) ?? WhyNotAdded(core, link) ?? WhyItMayNeedRestore(core, link)
         ?? (core.IsJoining ? "this member waits to be added to the stream" : "no leader is known");
 
     /// <summary>Null unless the member is empty, and waits for the listed nodes.</summary>

@@ -214,7 +214,15 @@ internal sealed class MemberHealth(INode node, Applying applying, DiskWatch disk
     private Finding? Removed() =>
         node.Core is { IsRemoved: true, HasLostJournal: false } && WhyItLacksEntries is { } why ? (StreamHealth.Removed, why) : null;
 
-    private Finding? LacksEntries() => WhyItLacksEntries is { } why ? (StreamHealth.Failed, why) : null;
+    private Finding? LacksEntries()
+    {
+        if (WhyItLacksEntries is not { } why)
+        {
+            return null;
+        }
+
+        return (StreamHealth.Failed, MembershipText.WhyItMayNeedRestore(node.Core, node.Link) is { } more ? $"{why}. Also, {more}" : why);
+    }
 
     private Finding? Stalled() => progress.WhyStalled is { } why ? (StreamHealth.Stalled, why) : null;
 
