@@ -3,17 +3,38 @@ namespace RaftActors.Sqlite.Plans;
 /// <summary>Finds out whether a statement visits only the rows of given keys, so that its work does not grow with the other rows.</summary>
 internal static class KeyLoops
 {
-    public static bool AreAllByKey(List<List<Instruction>> programs) => programs.TrueForAll(IsByKey) && !programs.Exists(IsCostlyTrigger);
+    private const int MaxTriggerFanOut = 16;
+
+    public static bool AreAllByKey(List<List<Instruction>> programs)
+    {
+        List<List<Instruction>> triggers = programs.FindAll(static program => program[0].Trigger is not null);
+
+        // A trigger runs for each changed row, so a search in it is a nested loop.
+        if (!programs.TrueForAll(IsByKey) || triggers.Exists(static trigger => CountSearches(trigger) > 0))
+        {
+            return false;
+        }
+
+        // No trigger is entered while it runs, so this product bounds the paths on which one changed row fires others.
+        return triggers.Aggregate(1.0, static (paths, trigger) => paths * FanOutOf(trigger)) <= MaxTriggerFanOut;
+    }
 
     /// <summary>The number of the program's loops over one key of an index that is not unique. Each may visit a whole table.</summary>
     public static int CountSearches(List<Instruction> program) => SearchesOf(program).Count();
 
-    /// <summary>
-    /// A trigger runs for each changed row. If it searches, or fires further programs, the work multiplies. The action of a foreign key may
-    /// do both, because it changes each row that it visits, and so does not find it again.
-    /// </summary>
-    private static bool IsCostlyTrigger(List<Instruction> program) => program[0].Trigger is not null
-        && (SearchesOf(program).Any() || program.Exists(static instruction => instruction.Opcode == "Program"));
+    /// <summary>How often one run of a trigger may call other triggers or the actions of foreign keys; at least 1.</summary>
+    private static double FanOutOf(List<Instruction> trigger)
+    {
+        int calls = trigger.Count(static instruction => instruction.Opcode == "Program");
+        if (calls == 0)
+        {
+            return 1;
+        }
+
+        bool changesSeveralRows = LoopsOf(trigger).Any(end => !IsForeignKeyCheck(trigger, end))
+            || trigger.Exists(static instruction => instruction.Opcode == "InitCoroutine");
+        return changesSeveralRows ? double.PositiveInfinity : calls;
+    }
 
     private static bool IsByKey(List<Instruction> program)
     {

@@ -19,6 +19,12 @@ public sealed class WritePlanSpec
         CREATE VIRTUAL TABLE search USING fts5(text);
         """;
 
+    private const string RowVersions = """
+        CREATE TRIGGER inserted AFTER INSERT ON prices BEGIN UPDATE prices SET label = randomblob(8) WHERE rowid = new.rowid; END;
+        CREATE TRIGGER updated AFTER UPDATE ON prices BEGIN UPDATE prices SET label = randomblob(8) WHERE rowid = new.rowid; END;
+        CREATE TRIGGER audited AFTER UPDATE ON prices BEGIN INSERT INTO blogs (visits) VALUES (old.id); END
+        """;
+
     private const string AfterUpdate = "CREATE TRIGGER t AFTER UPDATE ON posts BEGIN ";
 
     [Theory]
@@ -44,6 +50,8 @@ public sealed class WritePlanSpec
         "DELETE FROM blogs WHERE id = @int",
         "CREATE TRIGGER t AFTER DELETE ON posts BEGIN INSERT INTO prices (label) VALUES (old.text); END")]
     [InlineData("UPDATE blogs SET score = score * 0.25 + 0.0 - 1.5e10 WHERE id = 1")]
+    [InlineData("UPDATE prices SET amount = @int WHERE id = @int; SELECT label FROM prices WHERE changes() = 1 AND id = @int", RowVersions)]
+    [InlineData("INSERT INTO prices (amount) VALUES (@int) RETURNING id", RowVersions)]
     public void A_write_by_key_must_be_portable(string sql, string more = "") => Assert.Equal(WriteKind.Portable, KindOf(sql, more));
 
     [Theory]
@@ -99,6 +107,20 @@ public sealed class WritePlanSpec
     [InlineData("INSERT INTO u VALUES (@text, @text)", "CREATE TABLE u (a TEXT, b TEXT, c TEXT AS (replace(a, 'x', b)) STORED)")]
     public void Any_other_write_must_have_an_unknown_cost(string sql, string more = "") =>
         Assert.Equal(WriteKind.UnknownCost, KindOf(sql, more));
+
+    [Theory]
+    [InlineData(3, false)]
+    [InlineData(7, true)]
+    public void Triggers_that_each_fire_the_next_twice_must_have_an_unknown_cost_if_they_are_many(int triggers, bool isUnknown)
+    {
+        IEnumerable<string> tables = Enumerable.Range(0, triggers + 1).Select(i => $"CREATE TABLE t{i} (a);");
+        IEnumerable<string> chain = Enumerable.Range(0, triggers).Select(i =>
+            $"CREATE TRIGGER g{i} AFTER INSERT ON t{i} BEGIN INSERT INTO t{i + 1} VALUES (1); INSERT INTO t{i + 1} VALUES (2); END;");
+
+        WriteKind kind = KindOf("INSERT INTO t0 VALUES (0)", string.Concat(tables.Concat(chain)));
+
+        Assert.Equal(isUnknown ? WriteKind.UnknownCost : WriteKind.Portable, kind);
+    }
 
     private static WriteKind KindOf(string sql, string moreSchema)
     {
