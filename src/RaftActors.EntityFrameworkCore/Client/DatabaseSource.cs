@@ -76,9 +76,9 @@ internal sealed class DatabaseSource(ActorSystem system, HostedStreams.Started h
     /// <inheritdoc cref="HostedStreams.Started.FirstKeyIn"/>
     public HostedStreams.IFirstKey? FirstKeyIn(Type context) => hosted.FirstKeyIn?.Invoke(context);
 
-    // A member whose state machine has stopped still runs. It may fetch the state or be told to skip, if its process does not end first.
+    // An exception in start-up code would end the process before its member has fetched the state, or has been told to skip.
     private static bool MayPass(ReadFailed failure, DatabaseClient client) =>
-        failure.CanRetry || (failure.IsMemberStopped && !client.HasStopped);
+        failure.CanRetry || (failure.IsMemberStopped && client.Link.Status.IsStopRepairable && !client.HasStopped);
 
     private static ActorSystem? SystemOf(IServiceProvider services)
     {

@@ -20,8 +20,9 @@ internal sealed record FoundingVeto(NodeId By, string Reason)
 
     /// <summary>The data folders are moved, because a restore refuses one whose node has met a member that still had its data.</summary>
     public static string Remedies(string folder) =>
-        "If other nodes still have the data, start them. If all disks are lost, stop the nodes, and move the content of their data "
-        + $"folders elsewhere. Then run for each: raftactors restore --from {folder} --config FILE --node-id N. "
+        "If other nodes still have the data, start them, and follow 'raftactors status'. Only if all disks are lost, stop the nodes, "
+        + "and move the content of their data folders elsewhere. "
+        + $"Then run for each: raftactors restore --from {folder} --config FILE --node-id N. "
         + "All need the same files, so if their backup folders differ, give each node a --from for every folder. "
         + "To start empty instead, move the content of every node's backup folder elsewhere too, and start the nodes";
 }

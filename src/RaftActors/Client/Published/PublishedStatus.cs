@@ -56,6 +56,11 @@ internal sealed class PublishedStatus(StreamContext stream)
     /// <inheritdoc cref="StreamStatus.SqliteVersion"/>
     public string? SqliteVersion { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
 
+    /// <summary>
+    /// The state machine's latest stop was at an entry or for a divergence. A skip or a copy can repair that while the process runs.
+    /// </summary>
+    public bool IsStopRepairable { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
+
     /// <summary>This process has opened a store that another version of SQLite had written.</summary>
     public bool HasChangedSqlite { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
 

@@ -188,6 +188,7 @@ internal sealed class GuardedMachine(CallerContext context, ObserverCalls observ
         ApplyMode previous = Mode;
         Enter(Mode.Fail(cause));
         Replays.OnEnded(previous, isStateWrong: health is StreamHealth.Diverged or StreamHealth.CatchingUp);
+        context.Link.Status.IsStopRepairable = suspects is not null || stopCause is not null;
         context.Link.Gate.OnFailure(cause);
         LastCall(machine => machine.OnError(cause));
         Leadership.End(why, LastCall);
