@@ -2,8 +2,9 @@ using System.Collections.Concurrent;
 using System.Collections.ObjectModel;
 using System.Reflection;
 using Microsoft.EntityFrameworkCore.Migrations;
-using RaftActors.EntityFrameworkCore.Models;
-using RaftActors.EntityFrameworkCore.Services;
+using RaftActors.EntityFrameworkCore.ContextStateMachine;
+using RaftActors.EntityFrameworkCore.ContextStateMachine.Models;
+using RaftActors.EntityFrameworkCore.ContextStateMachine.Services;
 using RaftActors.Features.Tables;
 using RaftActors.Features.Versions;
 using RaftActors.Internal.Members.FsmCaller.Stores;
@@ -20,7 +21,8 @@ namespace RaftActors.EntityFrameworkCore;
 /// </summary>
 /// <remarks>
 /// A <see cref="DbUpdateException"/> for a violated constraint or a concurrency conflict rejects the command unless it is caught. A member
-/// refuses to start with a model or with migrations that would make members differ.
+/// refuses to start with a model or with migrations that would make members differ. This class is frozen: it keeps working on EF Core 10,
+/// and gets no new features. New applications use a <see cref="RaftDatabase"/>.
 /// </remarks>
 /// <typeparam name="TContext">The context. It needs a constructor that takes its options.</typeparam>
 public abstract class DbContextStateMachine<TContext> : SqliteStateMachine, IGeneratesKeys
@@ -33,16 +35,21 @@ public abstract class DbContextStateMachine<TContext> : SqliteStateMachine, IGen
             .Where(static c => c.GetParameters() is [var only] && only.ParameterType.IsAssignableFrom(typeof(DbContextOptions<TContext>)))
             .Select(ConstructorInvoker.Create).FirstOrDefault();
 
-    private static readonly Lazy<SharedModel> SharedModel = new(Services.SharedModel.Create);
+    private static readonly Lazy<SharedModel> SharedModel = new(ContextStateMachine.Services.SharedModel.Create);
 
     // The classes of state machine and context in which LocalValues has found nothing.
     private static readonly ConcurrentDictionary<(Type, Type), bool> Deterministic = [];
 
     private MigrationPlan? _plan;
-    private ReplicatedClock? _time;
+    private EntryClock? _time;
 
     /// <summary>Creates the state machine. EF Core is first used when the member opens its store.</summary>
-    protected DbContextStateMachine() => State.AllowsNestedTransactions = true;
+    /// <exception cref="NotSupportedException">The application has another major version of EF Core than 10.</exception>
+    protected DbContextStateMachine()
+    {
+        EfVersion.Check(typeof(DbContext).Assembly.GetName().Version!, GetType());
+        State.AllowsNestedTransactions = true;
+    }
 
     /// <summary>The highest version in <see cref="Migrations"/>, or 1. Override it to raise the version without a migration.</summary>
     public override int StateMachineVersion => Migrations.Keys.Append(1).Max();
@@ -78,7 +85,7 @@ public abstract class DbContextStateMachine<TContext> : SqliteStateMachine, IGen
     /// The clock for the context and its interceptors; pass it on in <see cref="CreateContext"/>. In a command, a timer or a migration it
     /// shows <see cref="IApplyContext.Now"/>, and elsewhere the member's own time. Its time zone is UTC, and it has no timers.
     /// </summary>
-    protected TimeProvider ReplicatedTime => _time ??= new ReplicatedClock();
+    protected TimeProvider ReplicatedTime => _time ??= new EntryClock();
 
     private StateConnection State => (StateConnection)Connection;
 

@@ -16,7 +16,7 @@ internal sealed class ReplicatedCreator(RelationalDatabaseCreatorDependencies de
     // Returns a script. Virtual tables come first, because they drop the tables of their indexes.
     private const string Drops = $"""
         SELECT 'PRAGMA foreign_keys = OFF;' || coalesce(group_concat(statement, ''), '') || 'PRAGMA foreign_keys = ON' FROM (
-            SELECT format('DROP %s IF EXISTS "%w";', type, name) AS statement {StateDatabaseCreator.OwnObjects}
+            SELECT format('DROP %s IF EXISTS "%w";', type, name) AS statement {SchemaQueries.OwnObjects}
             AND type IN ('table', 'view') ORDER BY sql NOT LIKE 'CREATE VIRTUAL%')
         """;
 
@@ -86,10 +86,10 @@ internal sealed class ReplicatedCreator(RelationalDatabaseCreatorDependencies de
     }
 
     private async ValueTask<bool> ExistsAsync(bool isAsync, CancellationToken token) =>
-        await ScalarAsync($"SELECT 1 {StateDatabaseCreator.OwnObjects}", isAsync, token).ConfigureAwait(false) is not null;
+        await ScalarAsync($"SELECT 1 {SchemaQueries.OwnObjects}", isAsync, token).ConfigureAwait(false) is not null;
 
     private async ValueTask<bool> HasTablesAsync(bool isAsync, CancellationToken token) =>
-        await ScalarAsync(StateDatabaseCreator.AnyTable, isAsync, token).ConfigureAwait(false) is not null;
+        await ScalarAsync(SchemaQueries.AnyTable, isAsync, token).ConfigureAwait(false) is not null;
 
     private async ValueTask<object?> ScalarAsync(string sql, bool isAsync, CancellationToken token)
     {

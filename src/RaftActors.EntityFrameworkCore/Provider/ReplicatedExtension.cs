@@ -34,7 +34,7 @@ internal sealed class ReplicatedExtension(string name, Func<IServiceProvider?, D
         services.Replace(ServiceDescriptor.Scoped<IDatabase, ReplicatedDatabase>());
         services.Replace(ServiceDescriptor.Scoped<IModificationCommandBatchFactory, RowBatch.Factory>());
         services.Replace(ServiceDescriptor.Scoped<IRelationalDatabaseCreator, ReplicatedCreator>());
-        services.Replace(ServiceDescriptor.Scoped<IHistoryRepository, StateHistory>());
+        services.Replace(ServiceDescriptor.Scoped<IHistoryRepository, LocklessHistory>());
         services.Replace(ServiceDescriptor.Scoped<IMigrationCommandExecutor, AtomicMigrations>());
         services.Decorate<IMigrator>(
             static (own, scope) => new ReplicatedMigrator(own, scope.GetRequiredService<ICurrentDbContext>().Context));

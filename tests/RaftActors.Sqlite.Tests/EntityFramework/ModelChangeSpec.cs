@@ -6,8 +6,8 @@ using Microsoft.EntityFrameworkCore.Metadata;
 using Microsoft.EntityFrameworkCore.Metadata.Builders;
 using Microsoft.EntityFrameworkCore.Metadata.Conventions;
 using Microsoft.EntityFrameworkCore.Migrations.Operations;
-using RaftActors.EntityFrameworkCore.Models;
-using RaftActors.EntityFrameworkCore.Services;
+using RaftActors.EntityFrameworkCore.ContextStateMachine.Models;
+using RaftActors.EntityFrameworkCore.ContextStateMachine.Services;
 using RaftActors.Tests.Shared;
 using static RaftActors.Sqlite.Tests.EntityFramework.Notebook;
 

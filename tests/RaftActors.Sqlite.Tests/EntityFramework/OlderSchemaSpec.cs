@@ -2,8 +2,8 @@ using Microsoft.Data.Sqlite;
 using Microsoft.EntityFrameworkCore;
 using Microsoft.EntityFrameworkCore.Infrastructure;
 using Microsoft.EntityFrameworkCore.Metadata;
-using RaftActors.EntityFrameworkCore.Models;
-using RaftActors.EntityFrameworkCore.Services;
+using RaftActors.EntityFrameworkCore.ContextStateMachine.Models;
+using RaftActors.EntityFrameworkCore.ContextStateMachine.Services;
 
 namespace RaftActors.Sqlite.Tests.EntityFramework;
 
