@@ -26,11 +26,13 @@ public class RaftDatabase : SqliteStateMachine, IStateMachine<byte[], object?>
 
     internal override bool RunsOnlySql => true;
 
-    /// <summary>Does nothing: the application creates and migrates the schema.</summary>
+    /// <summary>Leaves the schema alone: the application creates and migrates that.</summary>
     /// <param name="previous">The version so far.</param>
     /// <param name="current">The version afterwards.</param>
     public sealed override void OnVersionRaised(int previous, int current)
     {
+        // The queue is stored even if it is empty, because an export recognizes a replicated database by its record.
+        Queue.Current = Queue.Current with { };
     }
 
     /// <inheritdoc/>

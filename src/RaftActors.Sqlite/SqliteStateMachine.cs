@@ -84,7 +84,7 @@ public abstract class SqliteStateMachine : IStateOnDisk, IImportsFiles, IStateIn
 
     /// <inheritdoc/>
     LoadedFile IImportsFiles.Load(string path, string folder, bool mustRepeat, Action<string> onProgress, CancellationToken cancellation) =>
-        PlainImport.Load(path, folder, mustRepeat, onProgress, cancellation);
+        PlainImport.Load(path, folder, mustRepeat, onProgress, cancellation, followsSqlite: RunsOnlySql);
 
     /// <inheritdoc/>
     IStateStore IStateOnDisk.OpenStore(string directory) => MaxCommandSteps is > 0 and var steps

@@ -4,7 +4,6 @@ using RaftActors.EntityFrameworkCore.Writes;
 using RaftActors.Protocol;
 using RaftActors.Sqlite.Clients;
 using RaftActors.Sqlite.Plans;
-using RaftActors.Sqlite.Sql;
 
 namespace RaftActors.EntityFrameworkCore.Ado;
 
@@ -15,14 +14,16 @@ namespace RaftActors.EntityFrameworkCore.Ado;
 [SuppressMessage("Design", "MA0042", Justification = "It also serves blocking calls; see Call.")]
 internal sealed class AutocommitWrite(ReplicatedConnection connection, DatabaseClient client, WriteRequest write, Call call)
 {
-    // The setting before the write. A trial may change that of the connection.
-    private readonly bool _isLegacyAlter = connection.IsLegacyAlter;
-
     /// <returns>An outcome that is <see cref="Verdict.Done"/> or <see cref="Verdict.Failed"/>.</returns>
     public async ValueTask<Outcome> RunAsync()
     {
         try
         {
+            if (Array.Exists(write.Steps, step => connection.Client.Affects(step.Sql)))
+            {
+                return await RunWithTrialAsync().ConfigureAwait(false);
+            }
+
             if (client.Classifier.TryClassify(write.Steps, client.Queue.Views) is { } local
                 && await RunAsync(local).ConfigureAwait(false) is { Verdict: not Verdict.SchemaChanged } outcome)
             {
@@ -69,7 +70,7 @@ internal sealed class AutocommitWrite(ReplicatedConnection connection, DatabaseC
         Attempt trial = RunTrial(view) with { State = state };
 
         // The view was current, so an outcome that changes nothing is as final as the answer to a query.
-        return trial.Commit is null ? trial.Outcome : await RunUnderLockAsync(trial).ConfigureAwait(false);
+        return trial.Commit is null ? Accept(trial) : await RunUnderLockAsync(trial).ConfigureAwait(false);
     }
 
     private Attempt RunTrial(ClientView view)
@@ -104,26 +105,28 @@ internal sealed class AutocommitWrite(ReplicatedConnection connection, DatabaseC
             await transaction.SendAsync(commit, call, timeOfTrial).ConfigureAwait(false);
         }
 
+        return Accept(attempt);
+    }
+
+    private Outcome Accept(Attempt attempt)
+    {
+        connection.Client.Temporary = attempt.Temporary ?? connection.Client.Temporary;
         return attempt.Outcome;
     }
 
     private Attempt RunOn(Draft draft)
     {
-        draft.IsLegacyAlter = _isLegacyAlter;
-        Outcome outcome = (write with { FollowsSqlite = client.HasCurrentVersion }).RunOn(draft);
-        connection.IsLegacyAlter = draft.IsLegacyAlter;
+        draft.FollowsSqlite = client.HasCurrentVersion;
+        Array.ForEach(write.Steps, step => draft.Adopt(connection.Client, step.Sql));
+        Outcome outcome = (write with { FollowsSqlite = draft.FollowsSqlite }).RunOn(draft);
         if (outcome.Verdict == Verdict.Failed)
         {
             return new(outcome, Commit: null);
         }
 
-        if (draft.IgnoresForeignKeys)
-        {
-            throw Rejections.Refusal("Foreign keys can be turned off only within a transaction, and are checked when that commits.");
-        }
-
+        TemporaryObjects temporary = draft.Finish();
         WriteRequest commit = WriteRequest.CommitOf(draft, client.Link.Settings.MaxEntrySize);
-        return new(outcome, commit.ChangesNothing ? null : commit);
+        return new(outcome, commit.ChangesNothing ? null : commit) { Temporary = temporary };
     }
 
     /// <summary>A value that stays the same for as long as this member's data does.</summary>
@@ -138,5 +141,8 @@ internal sealed class AutocommitWrite(ReplicatedConnection connection, DatabaseC
     {
         /// <summary>For a trial, the <see cref="StateNow"/> that it has run on.</summary>
         public (StoredQueue, long) State { get; init; }
+
+        /// <summary>What the connection has once it is applied; null if it has failed.</summary>
+        public TemporaryObjects? Temporary { get; init; }
     }
 }

@@ -1,10 +1,11 @@
 using System.Data;
 using System.Data.Common;
 using System.Diagnostics.CodeAnalysis;
-using Microsoft.Data.Sqlite;
 using RaftActors.EntityFrameworkCore.Client;
+using RaftActors.EntityFrameworkCore.Texts;
 using RaftActors.EntityFrameworkCore.Writes;
 using RaftActors.Sqlite.Ado;
+using RaftActors.Sqlite.Clients;
 using RaftActors.Sqlite.Native;
 using RaftActors.Sqlite.Sql;
 
@@ -22,22 +23,19 @@ internal sealed class ReplicatedConnection(string name, string owner, Func<Datab
 {
     private readonly List<ReplicatedReader> _readers = [];
     private DatabaseClient? _client;
-    private ReplicatedTransaction? _transaction;
     private SharedView? _view;
     private ConnectionState _state;
 
     public string Owner => owner;
 
-    public bool IsInTransaction => _transaction is not null;
+    public bool IsInTransaction => Transactions.Current is not null;
+
+    public TransactionControl Transactions => field ??= new(this);
 
     /// <summary>The next command does not run, but gets this: it has been sent already, as a step of a larger write.</summary>
     public StepResult? NextResult { get; set; }
 
-    /// <inheritdoc cref="Session.Counters"/>
-    public (long Changes, long LastRowid) Counters { get; set; }
-
-    /// <summary>What <c>PRAGMA legacy_alter_table</c> has last set. Each draft begins with it.</summary>
-    public bool IsLegacyAlter { get; set; }
+    public ClientState Client { get; } = new();
 
     public long AppliedWrites { get; private set; }
 
@@ -53,13 +51,15 @@ internal sealed class ReplicatedConnection(string name, string owner, Func<Datab
 
     public override ConnectionState State => _state;
 
+    private TextRunner Texts => field ??= new(this);
+
     public override void ChangeDatabase(string databaseName) => throw new NotSupportedException("A connection belongs to one stream.");
 
     public override void Open() => ChangeState(ConnectionState.Open);
 
     public override void Close()
     {
-        _transaction?.Rollback();
+        Transactions.Rollback();
         while (_readers is [.., var last])
         {
             last.Discard();
@@ -99,18 +99,7 @@ internal sealed class ReplicatedConnection(string name, string owner, Func<Datab
         CheckOpen();
         call.Token.ThrowIfCancellationRequested();
         (StepResult? sent, NextResult) = (NextResult, null);
-        ReplicatedReader reader;
-        try
-        {
-            reader = sent is not null ? ReaderOf(sent)
-                : _transaction is { } transaction ? transaction.Execute(SqlText.Of(sql, isInTransaction: true), parameters, call.Token)
-                : await ExecuteAloneAsync(SqlText.Of(sql, isInTransaction: false), parameters, call).ConfigureAwait(false);
-        }
-        catch (SqliteException e) when (e.Message == StatementRules.OwnTransaction)
-        {
-            throw Rejections.Refusal("Begin and end a transaction with BeginTransaction, Commit and Rollback. A savepoint needs one.");
-        }
-
+        ReplicatedReader reader = sent is not null ? ReaderOf(sent) : await Texts.RunAsync(sql, parameters, call).ConfigureAwait(false);
         _readers.Add(reader);
         reader.Connection = this;
         reader.OnClosed = closed =>
@@ -124,6 +113,17 @@ internal sealed class ReplicatedConnection(string name, string owner, Func<Datab
         return reader;
     }
 
+    /// <summary>Runs statements in the transaction, as a query, or as a write of their own.</summary>
+    public ValueTask<ReplicatedReader> RunAsync(SqlText text, StateParameters parameters, Call call) =>
+        Transactions.Current is { } transaction
+            ? new(transaction.Execute(text, parameters, call.Token))
+            : ExecuteAloneAsync(text, parameters, call);
+
+    /// <summary>The call gets its time anew after the first connection, which may have waited for the start of the node.</summary>
+    public async ValueTask<(DatabaseClient Client, Call Call)> ConnectAsync(Call call) => _client is not null
+        ? (_client, call)
+        : (_client = await find().ConnectAsync(call, isMigration: false).ConfigureAwait(false), call.Restart(call.Limit));
+
     /// <summary>Sends steps as one command.</summary>
     public async ValueTask<Outcome> WriteAsync(Step[] steps, Call call)
     {
@@ -131,9 +131,10 @@ internal sealed class ReplicatedConnection(string name, string owner, Func<Datab
 
         // Later reads must see it, even if its outcome is unknown.
         _view = null;
-        WriteRequest write = new(steps) { Counters = Counters };
+        WriteRequest write = new(steps) { Counters = Client.Counters };
         Outcome outcome = await new AutocommitWrite(this, client, write, call).RunAsync().ConfigureAwait(false);
-        Counters = outcome.Counters;
+        Client.Counters = outcome.Counters;
+        Client.SetOption(SqlOptions.DefersForeignKeys, isOn: false);
         if (outcome.Verdict == Verdict.Done)
         {
             OnWritten();
@@ -147,7 +148,7 @@ internal sealed class ReplicatedConnection(string name, string owner, Func<Datab
     /// <summary>Runs the statements that the open readers of a transaction have not reached, which its end would drop.</summary>
     public void FinishReadersOf(IReaderSource source) => _readers.ForEach(reader => reader.FinishIfOf(source));
 
-    public void OnTransactionEnded() => (_transaction, _view) = (null, null);
+    public void OnTransactionEnded() => _view = null;
 
     protected override DbCommand CreateDbCommand() =>
         new ReplicatedCommand { Connection = this, CommandTimeout = timeout() ?? Call.DefaultSeconds };
@@ -171,38 +172,25 @@ internal sealed class ReplicatedConnection(string name, string owner, Func<Datab
 
     private static ReplicatedReader ReaderOf(StepResult result) => new(new ResultReader(result.Checked()));
 
-    private async ValueTask<(DatabaseClient Client, Call Call)> ConnectAsync(Call call) => _client is not null
-        ? (_client, call)
-        : (_client = await find().ConnectAsync(call, isMigration: false).ConfigureAwait(false), call.Restart(call.Limit));
-
-    private async ValueTask<ReplicatedTransaction> BeginAsync(Call call)
+    private ValueTask<ConnectionTransaction> BeginAsync(Call call)
     {
         CheckOpen();
-        if (IsInTransaction)
-        {
-            throw new InvalidOperationException("The connection is in a transaction already. Use a savepoint.");
-        }
-
-        (DatabaseClient client, call) = await ConnectAsync(call).ConfigureAwait(false);
-        return _transaction = await ReplicatedTransaction.BeginAsync(this, client, call).ConfigureAwait(false);
+        return Transactions.BeginAsync(call);
     }
 
     private async ValueTask<ReplicatedReader> ExecuteAloneAsync(SqlText text, StateParameters parameters, Call call)
     {
-        if (text.Verb.Length == 0)
-        {
-            return ReaderOf(text.IsUpkeep ? StepResult.Unchanged : StepResult.None);
-        }
-
         (DatabaseClient client, call) = await ConnectAsync(call).ConfigureAwait(false);
-        if (!text.IsWrite)
+
+        // Temporary tables exist only in a draft, so a query of them takes the way of a write that changes nothing.
+        if (!text.IsWrite && !Client.Temporary.MayBeUsedBy(text.Sql))
         {
-            if (_view is not { IsOpen: true } || !_readers.Exists(open => open.IsReading(_view)))
+            if (_view?.Serves(Client.Functions) != true || !_readers.Exists(open => open.IsReading(_view)))
             {
-                _view = new(await client.OpenViewAsync(call).ConfigureAwait(false));
+                _view = new(await client.OpenViewAsync(call, Client.Functions.Signature).ConfigureAwait(false));
             }
 
-            if (_view.TryRead(text.Sql, parameters, Counters, call.Token) is { } reader)
+            if (_view.TryRead(text.Sql, parameters, Client, call.Token) is { } reader)
             {
                 return reader;
             }

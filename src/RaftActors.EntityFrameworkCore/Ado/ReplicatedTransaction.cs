@@ -1,8 +1,8 @@
-using System.Data;
-using System.Data.Common;
 using System.Diagnostics;
 using System.Diagnostics.CodeAnalysis;
+using Microsoft.Data.Sqlite;
 using RaftActors.EntityFrameworkCore.Client;
+using RaftActors.EntityFrameworkCore.Texts;
 using RaftActors.EntityFrameworkCore.Writes;
 using RaftActors.Sqlite.Ado;
 using RaftActors.Sqlite.Clients;
@@ -15,7 +15,7 @@ namespace RaftActors.EntityFrameworkCore.Ado;
 /// command, which repeats its writes on the state that it has seen.
 /// </summary>
 [SuppressMessage("Design", "MA0042", Justification = "It also serves blocking calls; see Call.")]
-internal sealed class ReplicatedTransaction : DbTransaction, IReaderSource
+internal sealed class ReplicatedTransaction : IReaderSource, IDisposable
 {
     private readonly ReplicatedConnection _connection;
     private readonly DatabaseClient _client;
@@ -27,29 +27,19 @@ internal sealed class ReplicatedTransaction : DbTransaction, IReaderSource
     private readonly Draft _draft;
     private readonly NestedTransaction _savepoints;
     private readonly long _start = Stopwatch.GetTimestamp();
-    private bool _hasEnded;
-    private bool _isCommitted;
 
     private ReplicatedTransaction(ReplicatedConnection connection, DatabaseClient client, WriteLock held, IDisposable hold, ClientView view)
     {
         (_connection, _client, _lock, _hold, _view) = (connection, client, held, hold, view);
         (held.OnLost, view.IsUnderLock) = (view.Close, held.Refusal is null);
         _draft = view.TryBeginDraft() ?? throw Failures.LockLost(view.WhyClosed);
-        _draft.Counters = connection.Counters;
+        _draft.Counters = connection.Client.Counters;
         _draft.FollowsSqlite = client.HasCurrentVersion;
         _draft.IsUnlimited = IsInMigration;
         _savepoints = new(new StateConnection { Session = _draft });
-        if (connection.IsLegacyAlter)
-        {
-            Use(() => _draft.IsLegacyAlter = true);
-        }
     }
 
-    public override IsolationLevel IsolationLevel => IsolationLevel.Serializable;
-
-    public override bool SupportsSavepoints => true;
-
-    protected override DbConnection? DbConnection => _hasEnded ? null : _connection;
+    public bool HasEnded { get; private set; }
 
     private bool IsInMigration => _hold != _lock;
 
@@ -77,14 +67,10 @@ internal sealed class ReplicatedTransaction : DbTransaction, IReaderSource
     public ReplicatedReader Execute(SqlText text, StateParameters parameters, CancellationToken token) => Use(() =>
     {
         BeforeStep(token);
-        if (text is { IsUpkeep: true, Verb: "" })
-        {
-            return new ReplicatedReader(new ResultReader(StepResult.Unchanged));
-        }
-
-        RowReader rows = text.Savepoint() is { } name ? ChangeSavepoint(text.Verb, name) : new StateReader(_draft, text.Sql, parameters);
+        _draft.Adopt(_connection.Client, text.Sql);
+        StateReader rows = new(_draft, text.Sql, parameters);
         int limit = _client.Link.Settings.MaxEntrySize;
-        if (rows is StateReader && _draft.Log.LeastBytes > limit)
+        if (_draft.Log.LeastBytes > limit)
         {
             rows.Discard();
             throw Failures.TooLarge(_draft.Log.LeastBytes, limit);
@@ -101,24 +87,27 @@ internal sealed class ReplicatedTransaction : DbTransaction, IReaderSource
         return work(_draft);
     });
 
-    public override void Save(string savepointName) => Use(() => ChangeSavepoint("SAVEPOINT", savepointName));
+    public bool HasSavepoint(string name) => _savepoints.HasSavepoint(KeyOf(name));
 
-    public override void Release(string savepointName) => Use(() => ChangeSavepoint("RELEASE", savepointName));
+    /// <inheritdoc cref="NestedTransaction.IsOutermost"/>
+    public bool IsOutermost(string name) => _savepoints.IsOutermost(KeyOf(name));
 
-    public override void Rollback(string savepointName) => Use(() => ChangeSavepoint("ROLLBACK", savepointName));
+    public void Save(string name) => Use(() => _savepoints.Save(KeyOf(name)));
 
-    public override void Commit() => Call.ResultOf(CommitAsync(_connection.BeginCall(isAsync: false, CancellationToken.None)));
+    public void Release(string name) => Use(() => _savepoints.Release(KeyOf(name)));
 
-    public override Task CommitAsync(CancellationToken cancellationToken = default) =>
-        CommitAsync(_connection.BeginCall(isAsync: true, cancellationToken)).AsTask();
+    public void RollBackTo(string name) => Use(() => _savepoints.Rollback(KeyOf(name)));
 
-    /// <summary>It ends the transaction, unless the call is cancelled beforehand. Returns whether it has written anything.</summary>
-    public async ValueTask<bool> CommitAsync(Call call)
+    /// <inheritdoc cref="ForeignKeyCheck.RefusesNewOrphans"/>
+    public void RefuseNewOrphans() => _draft.ForeignKeys.RefusesNewOrphans = true;
+
+    /// <summary>It ends the transaction, unless the call is cancelled beforehand, or a foreign key is violated.</summary>
+    public async ValueTask CommitAsync(Call call)
     {
         call.Token.ThrowIfCancellationRequested();
+        TemporaryObjects temporary = Finish();
         try
         {
-            _connection.FinishReadersOf(this);
             WriteRequest write = Use(() => WriteRequest.CommitOf(_draft, _client.Link.Settings.MaxEntrySize));
             if (write.Steps.Length > 0)
             {
@@ -126,12 +115,11 @@ internal sealed class ReplicatedTransaction : DbTransaction, IReaderSource
                 _connection.OnWritten();
             }
 
-            _isCommitted = true;
-            return write.Steps.Length > 0;
+            _connection.Client.Temporary = temporary;
         }
         finally
         {
-            End();
+            Dispose();
         }
     }
 
@@ -150,22 +138,11 @@ internal sealed class ReplicatedTransaction : DbTransaction, IReaderSource
         Array.ForEach(outcome.Results, static result => result.Checked());
     }
 
-    // After a commit that has failed there is nothing to roll back. But applications try it in the handler of that failure.
-    public override void Rollback()
-    {
-        if (_isCommitted)
-        {
-            throw new InvalidOperationException("The transaction is committed, and cannot be rolled back.");
-        }
-
-        End();
-    }
-
-    public Exception? Explain(Exception error) => !_hasEnded && _view.WhyClosed is { } why ? Failures.LockLost(why) : null;
+    public Exception? Explain(Exception error) => !HasEnded && _view.WhyClosed is { } why ? Failures.LockLost(why) : null;
 
     public void BeforeStep(CancellationToken token)
     {
-        if (_hasEnded)
+        if (HasEnded)
         {
             throw new InvalidOperationException("The reader's transaction has ended. Read its rows before the commit.");
         }
@@ -178,41 +155,42 @@ internal sealed class ReplicatedTransaction : DbTransaction, IReaderSource
     {
     }
 
-    protected override void Dispose(bool disposing)
+    /// <summary>Rolls it back, unless it has ended.</summary>
+    public void Dispose()
     {
-        End();
-        base.Dispose(disposing);
+        EndReads();
+        _hold.Dispose();
     }
 
-    private ResultReader ChangeSavepoint(string verb, string name)
+    // The savepoints ignore the case of all letters, and SQLite only that of ASCII.
+    private static string KeyOf(string savepoint) => Uri.EscapeDataString(savepoint);
+
+    /// <summary>As on a plain file, the application may mend a violated foreign key, and commit again.</summary>
+    private TemporaryObjects Finish()
     {
-        ArgumentNullException.ThrowIfNull(name);
-
-        // The savepoints ignore the case of all letters, and SQLite only that of ASCII.
-        string key = Uri.EscapeDataString(name);
-        if (verb == "SAVEPOINT")
+        bool hasFinishedReaders = false;
+        try
         {
-            _savepoints.Save(key);
+            _connection.FinishReadersOf(this);
+            hasFinishedReaders = true;
+            return Use(_draft.Finish);
         }
-        else if (!_savepoints.HasSavepoint(key))
+        catch (Exception e) when (!hasFinishedReaders || e is not SqliteException { SqliteExtendedErrorCode: ResultCodes.ForeignKey })
         {
-            throw ResultCodes.ExceptionOf(ResultCodes.Error, $"no such savepoint: {name}");
+            Dispose();
+            throw;
         }
-        else if (verb == "RELEASE")
-        {
-            _savepoints.Release(key);
-        }
-        else
-        {
-            _savepoints.Rollback(key);
-        }
-
-        return new ResultReader(StepResult.Unchanged);
     }
+
+    private void Use(Action work) => Use(() =>
+    {
+        work();
+        return true;
+    });
 
     private T Use<T>(Func<T> work)
     {
-        if (_hasEnded)
+        if (HasEnded)
         {
             throw new InvalidOperationException("The transaction has ended.");
         }
@@ -238,32 +216,25 @@ internal sealed class ReplicatedTransaction : DbTransaction, IReaderSource
 
     private void EndReads()
     {
-        if (!_hasEnded)
+        if (!HasEnded)
         {
-            _hasEnded = true;
+            HasEnded = true;
             _lock.OnLost = null;
-            KeepConnectionState();
+            KeepCounters();
             _connection.OnTransactionEnded();
             _view.Return();
         }
     }
 
     // On a plain file these belong to the connection, and so outlast both a commit and a rollback.
-    private void KeepConnectionState()
+    private void KeepCounters()
     {
         lock (_draft.Gate)
         {
             if (_draft.Database.Handle != 0)
             {
-                _connection.Counters = _draft.Counters;
-                _connection.IsLegacyAlter = _draft.IsLegacyAlter;
+                _connection.Client.Counters = _draft.Counters;
             }
         }
-    }
-
-    private void End()
-    {
-        EndReads();
-        _hold.Dispose();
     }
 }

@@ -14,10 +14,11 @@ internal sealed class SharedView(ClientView view) : IReaderSource
 {
     private int _readers;
 
-    public bool IsOpen => _readers > 0 && view.IsUsable;
+    /// <summary>Whether a further query with these functions can share it.</summary>
+    public bool Serves(OwnFunctions functions) => _readers > 0 && view.IsUsable && view.Signature == functions.Signature;
 
     /// <summary>Null if any statement of the text writes. None has run then.</summary>
-    public ReplicatedReader? TryRead(string sql, StateParameters parameters, (long, long) counters, CancellationToken token)
+    public ReplicatedReader? TryRead(string sql, StateParameters parameters, ClientState client, CancellationToken token)
     {
         _readers++;
         ReplicatedReader? reader = null;
@@ -27,7 +28,8 @@ internal sealed class SharedView(ClientView view) : IReaderSource
             {
                 view.Session.CheckAccess();
                 view.Watch(token);
-                view.Session.Counters = counters;
+                view.Use(client.Functions);
+                view.Session.Counters = client.Counters;
                 view.Session.FollowsSqlite = true;
                 Admit(view.Session, sql);
                 return reader = new(new StateReader(view.Session, sql, parameters), this, token);

@@ -43,8 +43,10 @@ internal sealed class DatabaseClient(RaftStream stream, ActorSystem system)
     public static string NameOf(RaftStream stream) => stream.Definition.Name ?? stream.Id.ToString();
 
     /// <summary>A state that has every write which was acknowledged before this call, on any node.</summary>
+    /// <param name="call">The call that waits.</param>
+    /// <param name="signature">The <see cref="OwnFunctions.Signature"/> of the functions that its queries call.</param>
     /// <exception cref="QueryFailedException">This member cannot serve reads now.</exception>
-    public async ValueTask<ClientView> OpenViewAsync(Call call)
+    public async ValueTask<ClientView> OpenViewAsync(Call call, string signature = "")
     {
         while (true)
         {
@@ -57,7 +59,7 @@ internal sealed class DatabaseClient(RaftStream stream, ActorSystem system)
                     $"The stream {Name} is no database for UseRaft. Declare it with WithRaftStream<RaftDatabase>(\"{Name}\").");
             }
 
-            if (failed is null && views?.TryRent() is { } view)
+            if (failed is null && views?.TryRent(signature) is { } view)
             {
                 HasAnswered = true;
                 return view;

@@ -18,6 +18,15 @@ internal sealed record StepResult(int Changes, StepResult.Set[] Sets)
     /// <summary>SQLite's extended result code, or 0 for a parameter without a value.</summary>
     public (int Code, string Message)? Error { get; init; }
 
+    /// <summary>The result of a query with one row.</summary>
+    public static StepResult OfRow(string[] columns, object[] values) =>
+        new(-1, [new(columns, [values]) { DeclaredTypes = new string?[columns.Length] }]);
+
+    /// <summary>The result of a text whose parts have had these.</summary>
+    public static StepResult Concat(List<StepResult> parts) => new(
+        parts.Exists(static part => part.Changes >= 0) ? parts.Sum(static part => Math.Max(part.Changes, 0)) : -1,
+        [.. parts.SelectMany(static part => part.Sets)]);
+
     /// <summary>Runs the reader's statements to their end.</summary>
     public static StepResult Of(RowReader reader)
     {

@@ -12,6 +12,9 @@ internal static class WriteFormat
     // Each number of a step's context is stored as its exclusive or with that of the previous step, which is mostly small.
     private const int ContextNumbers = 5;
 
+    // The flags of a step have its SqlOptions from this bit on.
+    private const int OptionsShift = 2;
+
     public static WriteRequest Read(BinaryReader from)
     {
         (byte flags, long ticket, (long, long) counters) = (from.ReadByte(), from.Read7BitEncodedInt64(), from.ReadCounters());
@@ -112,9 +115,7 @@ internal static class WriteFormat
             Context = (flags & 2) == 0 ? null : new StatementContext(
                 new DateTimeOffset(numbers[0], TimeSpan.Zero),
                 ((ulong)numbers[1], numbers[2], numbers[3], numbers[4]),
-                IgnoresForeignKeys: (flags & 4) != 0,
-                IsLegacyAlter: (flags & 8) != 0,
-                ChangesPlans: false),
+                (SqlOptions)(flags >> OptionsShift)),
         };
     }
 
@@ -125,7 +126,7 @@ internal static class WriteFormat
     private static void WriteStep(BinaryWriter to, Step step, Dictionary<string, int> texts, long[] numbers)
     {
         StatementContext context = step.Context.GetValueOrDefault();
-        to.Write(Bits(step.ExpectsOneRow, step.Context.HasValue, context.IgnoresForeignKeys, context.IsLegacyAlter));
+        to.Write((byte)(Bits(step.ExpectsOneRow, step.Context.HasValue) | ((int)context.Options << OptionsShift)));
         WriteText(to, step.Sql, texts);
         to.Write7BitEncodedInt(step.Names.Length);
         foreach (string name in step.Names)

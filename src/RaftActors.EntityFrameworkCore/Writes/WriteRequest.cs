@@ -43,19 +43,12 @@ internal sealed record WriteRequest(Step[] Steps) : Request
     /// <summary>It is a commit that would leave the database as it is.</summary>
     public bool ChangesNothing => Steps is [] || Draft is { Rows: [] };
 
-    /// <summary>The request that repeats the writes of a draft. The caller holds its gate.</summary>
+    /// <summary>The request that repeats the writes of a finished draft. The caller holds its gate.</summary>
     /// <param name="draft">The draft.</param>
     /// <param name="maxBytes">The size of the largest entry. The changed rows are left out if they would exceed it.</param>
-    /// <exception cref="Microsoft.Data.Sqlite.SqliteException">
-    /// Foreign keys were turned off, and a row violates one. Or all members would have to repeat a slow regular expression.
-    /// </exception>
+    /// <exception cref="Microsoft.Data.Sqlite.SqliteException">All members would have to repeat a slow regular expression.</exception>
     public static WriteRequest CommitOf(Draft draft, int maxBytes)
     {
-        if (draft.FindOrphans() is { } table)
-        {
-            throw ResultCodes.ExceptionOf(ResultCodes.ForeignKey, $"FOREIGN KEY constraint failed: rows of {table} refer to missing rows");
-        }
-
         if (draft.Log.Entries is [])
         {
             return new([]);
@@ -106,6 +99,12 @@ internal sealed record WriteRequest(Step[] Steps) : Request
         {
             results.Add(Steps[i].RunOn(session, results, isKnownValid: Schema is not null));
             hasFailed |= Steps[i].HasFailed(results[i]);
+        }
+
+        if (!hasFailed && session.Database.HasDeferredViolations)
+        {
+            results[^1] = new(0, []) { Error = (ResultCodes.ForeignKey, ResultCodes.ForeignKeyViolation().Message) };
+            hasFailed = true;
         }
 
         // A transaction of release 0.6.0 has its results already.

@@ -28,6 +28,9 @@ internal static class RecordKeys
     /// <summary>The queue for the write lock of a <c>RaftDatabase</c>.</summary>
     public const byte WriteQueue = 12;
 
+    /// <summary>The <c>user_version</c> and <c>application_id</c> of a <c>RaftDatabase</c>. Their values are integers.</summary>
+    public const byte HeaderFields = 13;
+
     public static byte[] Of(byte kind, params ReadOnlySpan<long> numbers)
     {
         byte[] key = new byte[1 + (numbers.Length * sizeof(long))];

@@ -45,6 +45,9 @@ internal sealed class NestedTransaction : DbTransaction
 
     public bool HasSavepoint(string name) => IndexOf(name) >= 0;
 
+    /// <summary>Releasing that savepoint would leave none.</summary>
+    public bool IsOutermost(string name) => IndexOf(name) == 1;
+
     protected override void Dispose(bool disposing)
     {
         if (disposing && _open.Count > 0)

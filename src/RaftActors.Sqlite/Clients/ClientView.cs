@@ -7,6 +7,7 @@ using RaftActors.Sqlite.Digests;
 using RaftActors.Sqlite.Native;
 using RaftActors.Sqlite.Plans;
 using RaftActors.Sqlite.Sql;
+using RaftActors.Threads;
 
 namespace RaftActors.Sqlite.Clients;
 
@@ -24,6 +25,7 @@ internal sealed class ClientView : IRunningQuery
     private readonly CancellationTokenSource _closing = new();
     private readonly CancellationTokenRegistration _withStore;
     private readonly QueryView _view;
+    private readonly FunctionBridge _bridge;
     private readonly nint _begin;
     private readonly nint _commit;
     private readonly nint _schemaVersion;
@@ -33,16 +35,26 @@ internal sealed class ClientView : IRunningQuery
     private int _checks;
     private long _firstCheckAt;
     private WritePlan? _plan;
+    private bool _hasCheckedFunctions;
 
-    public ClientView(ClientViews pool, Database db, FailureLatch ofStore, CancellationToken closing)
+    public ClientView(ClientViews pool, Database db, string signature, FailureLatch ofStore, CancellationToken closing)
     {
         _pool = pool;
+        Signature = signature;
         (_begin, _commit, _schemaVersion) = (db.Keep("BEGIN"), db.Keep("COMMIT"), db.Keep("PRAGMA schema_version"));
         _view = new QueryView(db, this, this, ofStore, _closing.Token);
+        _bridge = new(db, Session.Interrupt);
+        Session.IsOfClient = true;
         _withStore = closing.Register(() => Interrupt("this node's member has stopped, or is replacing its state"));
     }
 
     public Session Session => _view.Session;
+
+    /// <summary>The <see cref="OwnFunctions.Signature"/> of the clients that it serves.</summary>
+    public string Signature { get; }
+
+    /// <summary>Cancelled when it is closed. Work that holds the gate of its session must end then.</summary>
+    public CancellationToken Closing => _closing.Token;
 
     /// <summary>That of the last <see cref="Watch"/>.</summary>
     public CancellationToken Cancellation { get; private set; }
@@ -72,6 +84,19 @@ internal sealed class ClientView : IRunningQuery
             Pin();
             return true;
         }
+    }
+
+    /// <summary>Lets its queries call these functions, which have its <see cref="Signature"/>. The caller holds the gate.</summary>
+    /// <exception cref="SqliteException">The schema uses the name of one of them.</exception>
+    public void Use(OwnFunctions functions)
+    {
+        if (!_hasCheckedFunctions)
+        {
+            functions.RefuseInSchemaOf(Session.Database);
+            _hasCheckedFunctions = true;
+        }
+
+        _bridge.Use(functions);
     }
 
     /// <summary>Moves on to the newest state, and returns a writable copy of it that ends with the view. Null if that is closed.</summary>
@@ -130,6 +155,7 @@ internal sealed class ClientView : IRunningQuery
             {
                 (Cancellation, IsUnderLock) = (default, false);
                 Session.SetQuery(this);
+                _bridge.Release();
                 try
                 {
                     Session.Database.Step(_commit);
@@ -147,8 +173,22 @@ internal sealed class ClientView : IRunningQuery
     /// <param name="why">Completes "The read was ended, because".</param>
     public void Close(string why)
     {
-        Interrupt(why);
-        _withStore.Dispose();
+        _whyClosed ??= why;
+        if (Signature != "" || _draft is { HasOwnFunctions: true })
+        {
+            // Closing waits for the running SQL, which may hang in a function of the application. The caller must not pay for that.
+            _ = OwnThread.Run(CloseNow);
+        }
+        else
+        {
+            CloseNow();
+        }
+
+        void CloseNow()
+        {
+            Interrupt(why);
+            _withStore.Dispose();
+        }
     }
 
     bool IRunningQuery.MustStop(bool seemsEndless)
@@ -193,6 +233,7 @@ internal sealed class ClientView : IRunningQuery
             db.Query("SELECT 1 FROM sqlite_schema LIMIT 0");
             _knownSchema = schema;
             _plan = null;
+            _hasCheckedFunctions = false;
         }
     }
 

@@ -20,7 +20,7 @@ internal sealed class ClientViews(
     private static readonly int MaxIdle = Math.Clamp(2 * Environment.ProcessorCount, 8, 64);
 
     private readonly Lock _gate = new();
-    private readonly Stack<ClientView> _idle = [];
+    private readonly List<ClientView> _idle = [];
     private readonly Dictionary<ClientView, long> _rentedAt = [];
 
     private (long Since, TimeSpan Limit) _gap;
@@ -35,7 +35,8 @@ internal sealed class ClientViews(
     private bool IsInGap => Stopwatch.GetElapsedTime(_gap.Since) < _gap.Limit;
 
     /// <summary>Pins the committed state until the view is disposed. Null if the database is closed, or during a gap.</summary>
-    public ClientView? TryRent()
+    /// <param name="signature">The <see cref="OwnFunctions.Signature"/> of the functions that its queries call.</param>
+    public ClientView? TryRent(string signature = "")
     {
         ClientView? view;
         lock (_gate)
@@ -45,7 +46,7 @@ internal sealed class ClientViews(
                 return null;
             }
 
-            view = _idle.TryPop(out ClientView? idle) ? idle : Connect();
+            view = TakeIdle(signature) ?? Connect(signature);
             _rentedAt.Add(view, Stopwatch.GetTimestamp());
         }
 
@@ -65,18 +66,26 @@ internal sealed class ClientViews(
 
     public void Return(ClientView view, bool isReusable)
     {
+        ClientView surplus = view;
         lock (_gate)
         {
             _rentedAt.Remove(view);
             CheckpointIfDrained();
-            if (isReusable && _idle.Count < MaxIdle)
+            if (isReusable)
             {
-                _idle.Push(view);
-                return;
+                _idle.Add(view);
+                if (_idle.Count <= MaxIdle)
+                {
+                    return;
+                }
+
+                // The one that has been idle for the longest time may have a signature that nobody asks for any more.
+                surplus = _idle[0];
+                _idle.RemoveAt(0);
             }
         }
 
-        view.Close("it has ended");
+        surplus.Close("it has ended");
     }
 
     public void OnBatchBegun() => _isInBatch = true;
@@ -136,7 +145,22 @@ internal sealed class ClientViews(
         });
     }
 
-    private ClientView Connect()
+    private ClientView? TakeIdle(string signature)
+    {
+        for (int i = _idle.Count - 1; i >= 0; i--)
+        {
+            ClientView view = _idle[i];
+            if (view.Signature == signature)
+            {
+                _idle.RemoveAt(i);
+                return view;
+            }
+        }
+
+        return null;
+    }
+
+    private ClientView Connect(string signature)
     {
         // SQLite leaves CHECK constraints out of the schema of a read-only connection, and classifying a write needs them.
         Database db = new(file, Database.ReadWrite, ClockVfs.Over(options.Vfs));
@@ -148,7 +172,7 @@ internal sealed class ClientViews(
             // A write that is classified here must be prepared as the store will prepare it.
             db.EnforceForeignKeys(true);
             db.BeDefensive();
-            return new ClientView(this, db, failure, closing);
+            return new ClientView(this, db, signature, failure, closing);
         }
         catch
         {

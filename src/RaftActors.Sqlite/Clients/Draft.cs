@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using Microsoft.Data.Sqlite;
 using RaftActors.Sqlite.Digests;
 using RaftActors.Sqlite.Files;
 using RaftActors.Sqlite.Native;
@@ -19,6 +20,15 @@ internal sealed class Draft : WriteSession
 
     private readonly DraftFiles _files;
     private readonly ulong _baseDigest;
+    private readonly FunctionBridge _bridge;
+    private ClientState _client = new();
+    private SqlOptions _options;
+    private OwnFunctions _functions = OwnFunctions.None;
+
+    // The length of the log after the client's temporary objects were created; null while this draft does not have them.
+    private long? _temporaryUntil;
+    private bool _isMovingTemporary;
+    private bool _hasChangedTemporary;
 
     // The counters of AUTOINCREMENT before the first write; null until then.
     private List<object[]>? _baseSequences;
@@ -30,16 +40,23 @@ internal sealed class Draft : WriteSession
     // The meter's steps at the start of the running write; null between writes.
     private long? _writeStart;
 
-    private Draft(DraftFiles files, Database db, DraftLog log, long maxSteps, Lock gate, CancellationToken closing)
-        : base(db, gate, new ContentDigest(db) { Rows = new(db) }, log, maxSteps, new FailureLatch(), closing)
+    private Draft(DraftFiles files, Database db, DraftLog log, long maxSteps, Session reader, CancellationToken closing)
+        : base(db, reader.Gate, new ContentDigest(db) { Rows = new(db) }, log, maxSteps, new FailureLatch(), closing)
     {
         _files = files;
         _baseDigest = Digest.Value;
+        _bridge = new(db, Interrupt);
+        ForeignKeys = new(this, reader.Database);
+        IsOfClient = true;
         Log = log;
         Phase = Phase.VersionRaise;
     }
 
     public DraftLog Log { get; }
+
+    public ForeignKeyCheck ForeignKeys { get; }
+
+    public bool HasOwnFunctions => !_functions.IsEmpty;
 
     /// <summary>Whether its writes may take any number of steps. A change of the schema sets it, as it does for a command.</summary>
     public bool IsUnlimited { get; set; }
@@ -66,13 +83,65 @@ internal sealed class Draft : WriteSession
             db.EnforceForeignKeys(true);
             db.BeDefensive();
             db.Regexp.Timeout = RegexpFunction.ClientTimeout;
-            return new Draft(files, db, new DraftLog(), options.MaxCommandSteps, reader.Gate, closing);
+            return new Draft(files, db, new DraftLog(), options.MaxCommandSteps, reader, closing);
         }
         catch
         {
             db?.Dispose();
             files.Dispose();
             throw;
+        }
+    }
+
+    /// <summary>Gives it the state of the client's connection, as far as a text needs that. Call it before each text.</summary>
+    /// <exception cref="SqliteException">The schema uses the name of one of the client's functions.</exception>
+    public void Adopt(ClientState client, string sql)
+    {
+        _client = client;
+        if (client.Functions != _functions)
+        {
+            client.Functions.RefuseInSchemaOf(Database);
+            _bridge.Use(client.Functions);
+            _functions = client.Functions;
+        }
+
+        if (_temporaryUntil is null && (client.Temporary.IsEmpty || client.Temporary.MayBeUsedBy(sql)))
+        {
+            MoveTemporary(client.Temporary, client.Temporary.CreateIn);
+            _temporaryUntil = Log.Length;
+        }
+
+        SetOptions(client.Options);
+    }
+
+    /// <summary>
+    /// Prepares the commit. Afterwards the log has all that members must repeat, and nothing if only temporary objects have changed.
+    /// </summary>
+    /// <returns>The temporary objects that the client has once the commit is applied.</returns>
+    /// <exception cref="SqliteException">A foreign key is violated. The draft can still be used then.</exception>
+    public TemporaryObjects Finish()
+    {
+        ForeignKeys.Run();
+        bool hasTemporary = _temporaryUntil is not null;
+        TemporaryObjects temporary = hasTemporary && _hasChangedTemporary ? TemporaryObjects.Of(Database) : _client.Temporary;
+        if (Log.Entries.All(static entry => entry.IsTemporary))
+        {
+            Log.Truncate(0);
+        }
+        else if (hasTemporary)
+        {
+            MoveTemporary(temporary, temporary.DropIn);
+        }
+
+        return temporary;
+    }
+
+    public override void EndNested(NestedStart start, bool keepChanges)
+    {
+        base.EndNested(start, keepChanges);
+        if (Log.Length < _temporaryUntil)
+        {
+            _temporaryUntil = null;
         }
     }
 
@@ -87,7 +156,11 @@ internal sealed class Draft : WriteSession
 
     public override int Write(Statement statement, out Queue<object[]>? rows)
     {
-        IsUnlimited |= statement.ChangesSchema || statement.NeedsVersionRaise || IgnoresForeignKeys;
+        if (!_isMovingTemporary)
+        {
+            Admit(statement);
+        }
+
         _baseSequences ??= ReadSequences();
         _writeStart = Meter.Steps;
         TimeSpan matchesBefore = Database.Regexp.TimeOfSlowMatches;
@@ -144,6 +217,58 @@ internal sealed class Draft : WriteSession
         return new ProposalFailedException(new ProposalRefused(
             RefusalCode.CommandFailed,
             $"its SQL was interrupted after {MaxSteps} steps. If it is not endless, split the write or raise MaxCommandSteps."));
+    }
+
+    /// <summary>Checks and notes a write of the application.</summary>
+    private void Admit(Statement statement)
+    {
+        if (_client.IsQueryOnly)
+        {
+            throw ResultCodes.ExceptionOf(ResultCodes.ReadOnly, "attempt to write a readonly database");
+        }
+
+        if (!FollowsSqlite && (_options & (SqlOptions.DefersForeignKeys | SqlOptions.RecursiveTriggers)) != 0)
+        {
+            throw Rejections.Refusal($"The pragmas defer_foreign_keys and recursive_triggers {StatementRules.UpgradeFirst}");
+        }
+
+        _functions.RefuseInWrite(statement.Text);
+        ForeignKeys.OnWrite(statement, _options);
+        _hasChangedTemporary |= statement.WritesTemporary;
+        IsUnlimited |= !statement.IsTemporary
+            && (statement.ChangesSchema || statement.NeedsVersionRaise || _options.HasFlag(SqlOptions.IgnoresForeignKeys));
+    }
+
+    private void SetOptions(SqlOptions options)
+    {
+        if (options != _options)
+        {
+            Options.Set(options);
+            _options = options;
+        }
+    }
+
+    /// <summary>Creates or drops temporary objects, without any effect that the application could notice.</summary>
+    private void MoveTemporary(TemporaryObjects objects, Action<Draft> move)
+    {
+        if (objects.IsEmpty)
+        {
+            return;
+        }
+
+        (long, long) counters = Counters;
+        SetOptions(_options | SqlOptions.IgnoresForeignKeys);
+        _isMovingTemporary = true;
+        try
+        {
+            move(this);
+        }
+        finally
+        {
+            _isMovingTemporary = false;
+        }
+
+        Counters = counters;
     }
 
     private List<object[]> ReadSequences() => Digest.HasSequences ? Database.Query("SELECT rowid, name, seq FROM sqlite_sequence") : [];

@@ -24,8 +24,11 @@ internal sealed class DraftLog : IRedoLog
         // The application may reuse its arrays.
         object?[] values = Array.ConvertAll(statement.Values, static value => value is byte[] blob ? blob.Clone() : value);
         long bytes = sizeof(ulong) + values.Sum(static value => 1L + (value is string text ? text.Length : (value as byte[])?.Length ?? 0));
-        bool changesSchema = statement.ChangesSchema || statement.NeedsVersionRaise || context.IgnoresForeignKeys;
-        _entries.Add(new(statement.Text, statement.Parameters, values, context, changesSchema, LeastBytes + bytes));
+        bool changesSchema = statement.ChangesSchema || statement.NeedsVersionRaise || context.Options != SqlOptions.None;
+        _entries.Add(new(statement.Source, statement.Parameters, values, context, changesSchema, LeastBytes + bytes)
+        {
+            IsTemporary = statement.IsTemporary,
+        });
     }
 
     public void Truncate(long length) => _entries.RemoveRange((int)length, _entries.Count - (int)length);
@@ -35,5 +38,9 @@ internal sealed class DraftLog : IRedoLog
 
     /// <summary>One statement. Its bytes include those of the entries before it.</summary>
     public sealed record Entry(
-        string Sql, string?[] Names, object?[] Values, StatementContext Context, bool ChangesSchema, long LeastBytes);
+        string Sql, string?[] Names, object?[] Values, StatementContext Context, bool ChangesSchema, long LeastBytes)
+    {
+        /// <inheritdoc cref="Statement.IsTemporary"/>
+        public bool IsTemporary { get; init; }
+    }
 }

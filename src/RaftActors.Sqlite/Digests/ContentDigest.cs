@@ -54,6 +54,8 @@ internal sealed unsafe class ContentDigest
     /// <inheritdoc cref="Schema.TablesCallChanges"/>
     public bool TablesCallChanges => _schema.TablesCallChanges;
 
+    public IReadOnlyList<string> TablesWithDeferredKeys => _schema.TablesWithDeferredKeys;
+
     /// <summary>Whether a table with AUTOINCREMENT has ever existed.</summary>
     public bool HasSequences => _schema.Physical.Contains("sqlite_sequence");
 
@@ -179,6 +181,13 @@ internal sealed unsafe class ContentDigest
         ContentDigest digest = Database.Target<ContentDigest>(state);
         if (digest.IsPaused)
         {
+            return;
+        }
+
+        if (MemoryMarshal.CreateReadOnlySpanFromNullTerminated(schema).SequenceEqual("temp"u8))
+        {
+            // A temporary table is no part of the state. But its rowids may be copied into that.
+            digest.HasLargestRowid |= operation != Delete && newRowid == long.MaxValue;
             return;
         }
 

@@ -44,6 +44,10 @@ internal sealed class Schema
                 List<string> tokens = SqlTokens.Of(Encoding.UTF8.GetBytes((string)row[1])).ConvertAll(static token => token.TrimStart('"'));
                 Hash += tokens.Aggregate(0UL, static (hash, token) => RowHash.Add(hash, Encoding.UTF8.GetBytes(token)));
                 TablesCallChanges |= tokens is ["CREATE", "TABLE", ..] && CallsChanges(tokens);
+                if (tokens is ["CREATE", "TABLE", ..] && HasDeferredKey(tokens))
+                {
+                    TablesWithDeferredKeys.Add((string)row[0]);
+                }
             }
         }
     }
@@ -59,6 +63,10 @@ internal sealed class Schema
 
     /// <summary>A default or a check may call <c>changes()</c>. SQLite does not report such a call when it prepares a statement.</summary>
     public bool TablesCallChanges { get; }
+
+    public List<string> TablesWithDeferredKeys { get; } = [];
+
+    public static bool HasDeferredKey(List<string> tokens) => CollectionsMarshal.AsSpan(tokens).IndexOf(["INITIALLY", "DEFERRED"]) >= 0;
 
     public bool IsSummed(string table) => Tables.ContainsKey(TableSum.SeedOf(Encoding.UTF8.GetBytes(table)));
 

@@ -24,7 +24,7 @@ internal sealed class TableSum
         Name = name;
         HasRowid = hasRowid;
         Seed = SeedOf(Encoding.UTF8.GetBytes(name));
-        List<object[]> all = db.Query($"PRAGMA table_xinfo({Database.Quote(name)})");
+        List<object[]> all = db.Query($"PRAGMA main.table_xinfo({Database.Quote(name)})");
         _columns =
         [
             .. from column in all
@@ -100,7 +100,8 @@ internal sealed class TableSum
     public ulong Compute(Database db)
     {
         string columns = string.Join(", ", _columns.Select(static column => Database.Quote(column.Name)));
-        nint rows = db.Prepare($"SELECT {columns} FROM {Database.Quote(Name)} {(Name == Records ? "WHERE key >= x''" : "NOT INDEXED")}");
+        string filter = Name == Records ? "WHERE key >= x''" : "NOT INDEXED";
+        nint rows = db.Prepare($"SELECT {columns} FROM main.{Database.Quote(Name)} {filter}");
         try
         {
             ulong sum = 0;
@@ -132,7 +133,7 @@ internal sealed class TableSum
     // The key may have another collation than its column, and is unique only under its own.
     private (int Index, string Operand)[] KeyWithoutRowid(Database db) =>
     [
-        .. from part in db.Query($"PRAGMA index_xinfo({Database.Quote(Name)})")
+        .. from part in db.Query($"PRAGMA main.index_xinfo({Database.Quote(Name)})")
            where part[5] is 1L
            select ((int)(long)part[1], $"{Database.Quote((string)part[2])} COLLATE {Database.Quote((string)part[4])}"),
     ];

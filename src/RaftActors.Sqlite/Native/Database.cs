@@ -32,6 +32,7 @@ internal sealed unsafe class Database : IDisposable
     private const int TriggersOption = 1003;
     private const int NoCheckpointOnCloseOption = 1006;
     private const int DefensiveOption = 1010;
+    private const int DeferredKeysStatus = 10;
 
     // Only another program, such as an operator's shell, can hold a lock.
     private const int BusyMilliseconds = 5000;
@@ -78,6 +79,17 @@ internal sealed unsafe class Database : IDisposable
     public RegexpFunction Regexp { get; }
 
     public bool IsInTransaction => sqlite3_get_autocommit(Handle) == 0;
+
+    /// <summary>A deferred foreign key is violated, so the open transaction could not be committed now.</summary>
+    public bool HasDeferredViolations
+    {
+        get
+        {
+            int current, highest;
+            Check(sqlite3_db_status(Handle, DeferredKeysStatus, &current, &highest, 0));
+            return current != 0;
+        }
+    }
 
     public VfsFile* MainFile => FileOf(MainFileControl);
 

@@ -12,6 +12,7 @@ internal static class ResultCodes
     public const int Busy = 5;
     public const int Locked = 6;
     public const int NoMemory = 7;
+    public const int ReadOnly = 8;
     public const int Interrupted = 9;
     public const int IoError = 10;
     public const int Corrupt = 11;
@@ -49,6 +50,8 @@ internal static class ResultCodes
         : e.SqliteErrorCode is Corrupt or NotADatabase && e.SqliteExtendedErrorCode != CorruptVirtualTable
             ? new InvalidDataException(e.Message, e)
         : e;
+
+    public static SqliteException ForeignKeyViolation() => ExceptionOf(ForeignKey, "FOREIGN KEY constraint failed");
 
     public static SqliteException ExceptionOf(int code, string? message) =>
         new($"{SqliteRejection.Tag}{code & 0xFF}: '{message}'.", code & 0xFF, code);

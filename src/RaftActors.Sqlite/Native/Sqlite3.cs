@@ -50,6 +50,21 @@ internal static unsafe class Sqlite3
     public static extern int sqlite3_libversion_number();
 
     [DllImport(Library, CallingConvention = Cdecl)]
+    public static extern byte* sqlite3_libversion();
+
+    [DllImport(Library, CallingConvention = Cdecl)]
+    public static extern byte* sqlite3_sourceid();
+
+    [DllImport(Library, CallingConvention = Cdecl)]
+    public static extern int sqlite3_compileoption_used(byte* name);
+
+    [DllImport(Library, CallingConvention = Cdecl)]
+    public static extern byte* sqlite3_compileoption_get(int number);
+
+    [DllImport(Library, CallingConvention = Cdecl)]
+    public static extern int sqlite3_db_status(nint db, int counter, int* current, int* highest, int reset);
+
+    [DllImport(Library, CallingConvention = Cdecl)]
     public static extern int sqlite3_exec(nint db, byte* sql, nint callback, nint argument, nint error);
 
     [DllImport(Library, CallingConvention = Cdecl)]
@@ -167,6 +182,9 @@ internal static unsafe class Sqlite3
     [DllImport(Library, CallingConvention = Cdecl)]
     public static extern byte* sqlite3_value_blob(nint value);
 
+    [DllImport(Library, CallingConvention = Cdecl)]
+    public static extern byte* sqlite3_value_text(nint value);
+
     [DllImport(Library, CallingConvention = Cdecl), SuppressGCTransition]
     public static extern int sqlite3_value_bytes(nint value);
 
@@ -188,6 +206,9 @@ internal static unsafe class Sqlite3
 
     [DllImport(Library, CallingConvention = Cdecl)]
     public static extern void sqlite3_result_int64(nint context, long value);
+
+    [DllImport(Library, CallingConvention = Cdecl)]
+    public static extern void sqlite3_result_double(nint context, double value);
 
     [DllImport(Library, CallingConvention = Cdecl)]
     public static extern void sqlite3_result_blob(nint context, byte* bytes, int length, nint destructor);

@@ -88,6 +88,11 @@ internal static class OperatorSql
             }
 
             reader.Close();
+            if (connection is StateConnection { Session: { Phase: Phase.Command, Database.HasDeferredViolations: true } })
+            {
+                throw ResultCodes.ForeignKeyViolation();
+            }
+
             return Math.Max(reader.RecordsAffected, 0);
         }
         catch (SqliteException e) when (ResultCodes.IsOfStatement(e))

@@ -61,7 +61,7 @@ internal sealed class DatabaseCopy(Database source, Database target, FileWork wo
 
     private void CopyRows(SchemaObject table)
     {
-        string[] columns = table.RowidIn(source) is { } rowid ? [rowid, .. table.ColumnsIn(source)] : table.ColumnsIn(source);
+        string[] columns = table.StoredColumnsIn(source);
         string list = string.Join(", ", columns);
         nint read = source.Prepare($"SELECT {list} FROM {table.Quoted} NOT INDEXED");
         nint write = 0;
@@ -78,6 +78,7 @@ internal sealed class DatabaseCopy(Database source, Database target, FileWork wo
                 }
 
                 target.Step(write);
+                work.ThrowIfCancelled();
                 if (++rows % RowsBetweenReports == 0)
                 {
                     work.Show(string.Create(CultureInfo.InvariantCulture, $"copying {table.Name}: {rows:N0} rows"));

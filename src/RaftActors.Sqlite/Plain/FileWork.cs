@@ -16,10 +16,12 @@ internal sealed class FileWork(Action<string> onProgress, CancellationToken canc
 
     public void Show(string activity)
     {
-        cancellation.ThrowIfCancellationRequested();
+        ThrowIfCancelled();
         _activity = activity;
         Report();
     }
+
+    public void ThrowIfCancelled() => cancellation.ThrowIfCancellationRequested();
 
     /// <summary>A connection that knows the same functions as a member's, and enforces no foreign keys.</summary>
     public Database Open(string file, int mode) => Open(file, mode, out _);

@@ -1,16 +1,21 @@
 using System.Globalization;
 using Microsoft.Data.Sqlite;
 using RaftActors.Disk;
+using RaftActors.Features.Tables;
 using RaftActors.Sqlite.Ado;
 using RaftActors.Sqlite.Digests;
 using RaftActors.Sqlite.Files;
 using RaftActors.Sqlite.Native;
+using RaftActors.Sqlite.Sql;
 using RaftActors.Threads;
 
 namespace RaftActors.Sqlite.Plain;
 
 /// <summary>Makes an ordinary database of the copy of a store. The file appears only when it is complete and durable.</summary>
-/// <remarks>Its <c>application_id</c> is 0x52414658 ("RAFX"), and its <c>user_version</c> the state machine version.</remarks>
+/// <remarks>
+/// Its <c>application_id</c> is 0x52414658 ("RAFX"), and its <c>user_version</c> the state machine version. But if the application of a
+/// <c>RaftDatabase</c> has set either, it has that application's numbers.
+/// </remarks>
 internal sealed class PlainExport : IDisposable
 {
     private const int ApplicationId = 0x52414658;
@@ -60,11 +65,10 @@ internal sealed class PlainExport : IDisposable
         {
             try
             {
-                string plain = Path.Combine(Folder, "plain.db");
-                (int, long) size = Write(Path.Combine(Folder, DatabaseFile.Name), plain, version, new FileWork(onProgress, cancellation));
-                HeldFiles.Retry(plain, () => File.Move(plain, _path, overwrite: false), HeldFiles.AfterLongWork);
-                DiskSync.SyncFolder(Path.GetDirectoryName(_path)!);
-                return size;
+                FileWork work = new(onProgress, cancellation);
+                using Database source = work.Open(Path.Combine(Folder, DatabaseFile.Name), Database.ReadWrite);
+                RemoveDeletedRows(source, work);
+                return Write(source, HasOwnHeader(source) ? null : version, work);
             }
             catch (SqliteException e)
             {
@@ -73,29 +77,44 @@ internal sealed class PlainExport : IDisposable
             }
         });
 
+    /// <summary>Writes the application's part of a store that is open already. It only reads that, and blocks.</summary>
+    /// <param name="source">The store.</param>
+    /// <param name="version">The state machine version, for the file's header; null for the application's own numbers.</param>
+    /// <param name="work">Reports the progress, and can cancel it.</param>
+    public (int Tables, long Rows) Write(Database source, int? version, FileWork work)
+    {
+        string plain = Path.Combine(Folder, "plain.db");
+        (int, long) size = Copy(source, plain, version, work);
+        HeldFiles.Retry(plain, () => File.Move(plain, _path, overwrite: false), HeldFiles.AfterLongWork);
+        DiskSync.SyncFolder(Path.GetDirectoryName(_path)!);
+        return size;
+    }
+
     /// <summary>Frees the space of a file in <see cref="Folder"/> early.</summary>
     public void Delete(string name) => HeldFiles.Delete(Path.Combine(Folder, name));
 
     public void Dispose() => HeldFiles.DeleteFolder(Folder);
 
-    private static (int Tables, long Rows) Write(string state, string file, int version, FileWork work)
+    // Only a RaftDatabase has a write queue. Another state machine may have these fields from an import, but cannot use them.
+    private static bool HasOwnHeader(Database store) =>
+        store.Query($"SELECT 1 FROM {TableSum.Records} WHERE key = x'{RecordKeys.WriteQueue:X2}'") is not []
+        && HeaderField.All.Any(header => store.Number(header.ReadSql) != 0);
+
+    private static void RemoveDeletedRows(Database store, FileWork work)
     {
-        OwnerOnly.Open(file, FileMode.CreateNew, FileAccess.Write, FileShare.None).Dispose();
-        using Database source = work.Open(state, Database.ReadWrite);
-        using Database target = work.Open(file, Database.ReadWrite);
-        FileWork.Unprotect(source);
-        List<SchemaObject> all = SchemaObject.AllOf(source).FindAll(static item => !item.IsOfRuntime);
+        FileWork.Unprotect(store);
         work.Show("merging full-text indexes");
-        for (bool isFirst = true; FullTextMerge.Step(source, isFirst);)
+        for (bool isFirst = true; FullTextMerge.Step(store, isFirst);)
         {
             isFirst = false;
         }
+    }
 
-        if (all.Exists(static item => item.Name == Schema.Statistics))
-        {
-            source.Execute($"DELETE FROM {Schema.Statistics} WHERE tbl = '{TableSum.Records}'");
-        }
-
+    private static (int Tables, long Rows) Copy(Database source, string file, int? version, FileWork work)
+    {
+        OwnerOnly.Open(file, FileMode.CreateNew, FileAccess.Write, FileShare.None).Dispose();
+        using Database target = work.Open(file, Database.ReadWrite);
+        List<SchemaObject> all = SchemaObject.AllOf(source).FindAll(static item => !item.IsOfRuntime);
         DatabaseCopy copy = new(source, target, work);
         target.Execute("PRAGMA ignore_check_constraints = ON");
         copy.Begin();
@@ -104,10 +123,29 @@ internal sealed class PlainExport : IDisposable
             copy.Add(item);
         }
 
-        target.Execute(
-            string.Create(CultureInfo.InvariantCulture, $"PRAGMA application_id = {ApplicationId}; PRAGMA user_version = {version}"));
+        if (all.Exists(static item => item.Name == Schema.Statistics))
+        {
+            target.Execute($"DELETE FROM {Schema.Statistics} WHERE tbl = '{TableSum.Records}'");
+        }
+
+        WriteHeader(source, target, version);
         copy.Commit();
         target.SyncMainFile();
         return (SchemaObject.CountTables(all), copy.Rows);
+    }
+
+    private static void WriteHeader(Database source, Database target, int? version)
+    {
+        if (version is not null)
+        {
+            target.Execute(
+                string.Create(CultureInfo.InvariantCulture, $"PRAGMA application_id = {ApplicationId}; PRAGMA user_version = {version}"));
+            return;
+        }
+
+        foreach (HeaderField header in HeaderField.All)
+        {
+            header.CopyToPlainFile(source, target);
+        }
     }
 }

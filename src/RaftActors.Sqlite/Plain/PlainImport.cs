@@ -5,6 +5,7 @@ using RaftActors.Sqlite.Ado;
 using RaftActors.Sqlite.Digests;
 using RaftActors.Sqlite.Files;
 using RaftActors.Sqlite.Native;
+using RaftActors.Sqlite.Sql;
 
 namespace RaftActors.Sqlite.Plain;
 
@@ -12,7 +13,9 @@ namespace RaftActors.Sqlite.Plain;
 internal static class PlainImport
 {
     /// <inheritdoc cref="IImportsFiles.Load"/>
-    public static LoadedFile Load(string path, string folder, bool mustRepeat, Action<string> onProgress, CancellationToken cancellation)
+    /// <remarks>Only a <c>RaftDatabase</c> follows SQLite in accepting deferred keys, and rows that refer to missing rows.</remarks>
+    public static LoadedFile Load(
+        string path, string folder, bool mustRepeat, Action<string> onProgress, CancellationToken cancellation, bool followsSqlite = false)
     {
         FileWork work = new(onProgress, cancellation);
         ImportProblems problems = new(path);
@@ -29,16 +32,17 @@ internal static class PlainImport
 
             using Database source = file.Open(temporary, work, mustRepeat);
             using Database target = work.Open(state, Database.ReadWrite);
-            List<SchemaObject> all = ReadSchema(source, work, problems);
+            List<SchemaObject> all = ReadSchema(source, work, problems, followsSqlite);
             ContentDigest digest = new(target) { IsPaused = true };
             DatabaseCopy copy = new(source, target, work);
-            CheckAndCopy(all, new RowCheck(source, problems), copy, work, problems);
+            CheckAndCopy(all, new RowCheck(source, problems, followsSqlite), copy, work, problems);
             file.CheckUnchanged();
             if (!problems.IsEmpty)
             {
                 throw problems.Refusal();
             }
 
+            CopyHeader(source, target, digest);
             copy.Commit();
             work.Show("computing the digest");
             digest.OnSchemaChanged();
@@ -65,7 +69,7 @@ internal static class PlainImport
         }
     }
 
-    private static List<SchemaObject> ReadSchema(Database source, FileWork work, ImportProblems problems)
+    private static List<SchemaObject> ReadSchema(Database source, FileWork work, ImportProblems problems, bool followsSqlite)
     {
         work.Show("checking the schema");
         List<SchemaObject> all = SchemaObject.AllOf(source);
@@ -79,8 +83,20 @@ internal static class PlainImport
             throw problems.Last("It is the store of a member. Get a plain file with 'raftactors sqlite export', and import that");
         }
 
-        SchemaCheck.Run(all, work, problems);
+        SchemaCheck.Run(all, work, problems, followsSqlite);
         return all;
+    }
+
+    private static void CopyHeader(Database source, Database target, ContentDigest digest)
+    {
+        // The numbers of an export are those of RaftActors. The digest has to see the records.
+        digest.IsPaused = false;
+        foreach (HeaderField header in PlainExport.VersionOf(source) is null ? HeaderField.All : [])
+        {
+            header.CopyToStore(source, target);
+        }
+
+        digest.IsPaused = true;
     }
 
     private static void CheckAndCopy(List<SchemaObject> all, RowCheck rows, DatabaseCopy copy, FileWork work, ImportProblems problems)

@@ -1,11 +1,12 @@
 using System.Globalization;
 using Microsoft.Data.Sqlite;
+using RaftActors.Sqlite.Digests;
 using RaftActors.Sqlite.Native;
 
 namespace RaftActors.Sqlite.Plain;
 
 /// <summary>Finds damage in a table, and rows that no command could have written.</summary>
-internal sealed class RowCheck(Database db, ImportProblems problems)
+internal sealed class RowCheck(Database db, ImportProblems problems, bool allowsOrphans)
 {
     /// <summary>False if the table is damaged.</summary>
     public bool Run(SchemaObject table) =>
@@ -57,6 +58,12 @@ internal sealed class RowCheck(Database db, ImportProblems problems)
 
     private bool CheckForeignKeys(SchemaObject table)
     {
+        // See ForeignKeyCheck for why a table with a deferred key must have none.
+        if (allowsOrphans && !Schema.HasDeferredKey(SqlTokens.Of(Sqlite3.Utf8(table.Sql))))
+        {
+            return true;
+        }
+
         string name = SchemaObject.Literal(table.Name);
         foreach (object[] row in db.Query($"SELECT parent, count(*) FROM pragma_foreign_key_check({name}) GROUP BY parent"))
         {

@@ -15,15 +15,16 @@ internal sealed class SchemaCheck(Database db, ImportProblems problems)
     private readonly StatementRules _rules = new(db, static _ => false);
     private readonly HashSet<(string Table, string Error)> _reported = [];
 
-    public static void Run(List<SchemaObject> all, FileWork work, ImportProblems problems)
+    public static void Run(List<SchemaObject> all, FileWork work, ImportProblems problems, bool followsSqlite)
     {
         using Database db = work.Open(":memory:", Database.ReadWrite | Database.Create);
         SchemaCheck check = new(db, problems);
+        check._rules.FollowsSqlite = followsSqlite;
         SchemaObject[] own =
             [.. all.Where(static o => !o.IsOfSqlite && o.Type != "shadow").OrderBy(static o => Array.IndexOf(Order, o.Type))];
         foreach (SchemaObject item in own)
         {
-            foreach (string why in StatementRules.WhyNotInSchema(item.Sql))
+            foreach (string why in check._rules.WhyNotInSchema(item.Sql))
             {
                 problems.Add(item, why);
             }

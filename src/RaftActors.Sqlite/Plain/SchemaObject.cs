@@ -63,6 +63,9 @@ internal sealed record SchemaObject(string Type, string Name, string Table, stri
     public string[] ColumnsIn(Database db) =>
         [.. from column in db.Query($"PRAGMA table_xinfo({Quoted})") where column[6] is 0L select Database.Quote((string)column[1])];
 
+    /// <summary>The columns that a copy of a row needs: those that it is written with, and its rowid.</summary>
+    public string[] StoredColumnsIn(Database db) => RowidIn(db) is { } rowid ? [rowid, .. ColumnsIn(db)] : ColumnsIn(db);
+
     /// <summary>Null if it has none, or if columns have taken all its names.</summary>
     public string? RowidIn(Database db) => !HasRowid ? null : RowidNames
         .Except(db.Query($"PRAGMA table_xinfo({Quoted})").Select(static column => (string)column[1]), StringComparer.OrdinalIgnoreCase)

@@ -28,7 +28,8 @@ internal sealed class WritePlan(Database db)
         int searches = 0;
         foreach (Statement statement in text)
         {
-            if (statement.Verb is not ("INSERT" or "UPDATE" or "DELETE" or "REPLACE" or "SELECT" or "WITH") || statement.NeedsVersionRaise)
+            if (statement.Verb is not ("INSERT" or "UPDATE" or "DELETE" or "REPLACE" or "SELECT" or "WITH")
+                || statement.NeedsVersionRaise || statement.WhyLocal is not null)
             {
                 return WriteKind.UnknownCost;
             }

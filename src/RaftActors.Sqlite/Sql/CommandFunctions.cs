@@ -43,6 +43,11 @@ internal sealed unsafe class CommandFunctions
             }
         }
 
+        Replace("sqlite_version", 0, &Version);
+        Replace("sqlite_source_id", 0, &SourceId);
+        Replace("sqlite_compileoption_get", 1, &CompileOption);
+        Replace("sqlite_compileoption_used", 1, &HasCompileOption);
+
         void Replace(string name, int arguments, delegate* unmanaged[Cdecl]<nint, int, nint*, void> call)
         {
             fixed (byte* text = Utf8(name))
@@ -59,6 +64,9 @@ internal sealed unsafe class CommandFunctions
 
     /// <summary>On a plain file it counts for the life of a connection, with triggers and indexes. No command knows that number.</summary>
     public bool RefusesTotalChanges { get; set; }
+
+    /// <summary>The running statement may ask about the library, because no other member repeats it.</summary>
+    public bool DescribesLibrary { get; set; }
 
     /// <summary>All that the next results depend on.</summary>
     public (ulong Seed, long Changes, long TotalChanges, long LastRowid) State
@@ -181,7 +189,45 @@ internal sealed unsafe class CommandFunctions
     }
 
     [UnmanagedCallersOnly(CallConvs = [typeof(CallConvCdecl)])]
-    private static void Refuse(nint context, int count, nint* arguments) =>
+    private static void Version(nint context, int count, nint* arguments) => Describe(context, sqlite3_libversion());
+
+    [UnmanagedCallersOnly(CallConvs = [typeof(CallConvCdecl)])]
+    private static void SourceId(nint context, int count, nint* arguments) => Describe(context, sqlite3_sourceid());
+
+    [UnmanagedCallersOnly(CallConvs = [typeof(CallConvCdecl)])]
+    private static void CompileOption(nint context, int count, nint* arguments) =>
+        Describe(context, sqlite3_compileoption_get((int)sqlite3_value_int64(arguments[0])));
+
+    [UnmanagedCallersOnly(CallConvs = [typeof(CallConvCdecl)])]
+    private static void HasCompileOption(nint context, int count, nint* arguments)
+    {
+        byte* name = sqlite3_value_text(arguments[0]);
+        if (!Of(context).DescribesLibrary)
+        {
+            FailForLibrary(context);
+        }
+        else if (name is not null)
+        {
+            sqlite3_result_int64(context, sqlite3_compileoption_used(name));
+        }
+    }
+
+    [UnmanagedCallersOnly(CallConvs = [typeof(CallConvCdecl)])]
+    private static void Refuse(nint context, int count, nint* arguments) => FailForLibrary(context);
+
+    private static void Describe(nint context, byte* text)
+    {
+        if (Of(context).DescribesLibrary)
+        {
+            sqlite3_result_text(context, text, -1, Transient);
+        }
+        else
+        {
+            FailForLibrary(context);
+        }
+    }
+
+    private static void FailForLibrary(nint context) =>
         Fail(context, "functions that describe the SQLite library differ between members, and cannot be used"u8);
 
     private static void Fail(nint context, ReadOnlySpan<byte> why)

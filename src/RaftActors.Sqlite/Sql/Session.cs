@@ -44,7 +44,10 @@ internal class Session : IDisposable
     /// True if SQL has the meaning that it has on a plain file, also where release 0.6.0 gave it another. Each command begins with false,
     /// because old entries must replay as they did.
     /// </summary>
-    public bool FollowsSqlite { get => Functions.RefusesTotalChanges; set => Functions.RefusesTotalChanges = value; }
+    public bool FollowsSqlite { get => _rules.FollowsSqlite; set => _rules.FollowsSqlite = Functions.RefusesTotalChanges = value; }
+
+    /// <inheritdoc cref="StatementRules.IsOfClient"/>
+    public bool IsOfClient { get => _rules.IsOfClient; set => _rules.IsOfClient = value; }
 
     /// <summary>Once it is set, all further SQL of the command or query throws it.</summary>
     public Exception? Interruption { get; protected set; }
@@ -119,6 +122,9 @@ internal class Session : IDisposable
         ThrowIfInterrupted();
     }
 
+    /// <summary>Makes the running statement fail with this error, and all that follow it in the same query or transaction.</summary>
+    public void Interrupt(Exception error) => Interruption ??= error;
+
     public void EndUnitOfWork()
     {
         (IUnitOfWork? ended, UnitOfWork) = (UnitOfWork, null);
@@ -181,6 +187,7 @@ internal class Session : IDisposable
         try
         {
             (ClockVfs.Now, Functions.Seed) = Now is { } now ? (now, Functions.Seed) : statement.Environment;
+            Functions.DescribesLibrary = IsOfClient && !statement.Writes;
             object[]? row = Meter.Read(statement.Handle);
             statement.Environment = (statement.Environment.Now, Functions.Seed);
             ThrowIfInterrupted();

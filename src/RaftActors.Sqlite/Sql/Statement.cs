@@ -7,14 +7,18 @@ internal sealed unsafe class Statement(nint handle, string verb)
 {
     public nint Handle { get; } = handle;
 
+    /// <summary>What SQLite has prepared.</summary>
     public string Text => field ??= StringOf(sqlite3_sql(Handle))!;
+
+    /// <summary>What the application has written. It differs from the text only for the pragma of a <see cref="HeaderField"/>.</summary>
+    public string Source { get => field ?? Text; init; }
 
     /// <summary>Its first keyword.</summary>
     public string Verb { get; } = verb;
 
     public bool Writes { get; } = sqlite3_stmt_readonly(handle) == 0 && verb != "EXPLAIN";
 
-    public bool ChangesSchema { get; } = verb is "CREATE" or "DROP" or "ALTER" or "REINDEX";
+    public bool ChangesSchema { get; init; } = verb is "CREATE" or "DROP" or "ALTER" or "REINDEX";
 
     /// <summary>It changes what the planner knows.</summary>
     public bool ChangesPlans => ChangesSchema || Verb == "ANALYZE";
@@ -34,6 +38,12 @@ internal sealed unsafe class Statement(nint handle, string verb)
 
     /// <summary>In a query it has its own time and random numbers, so that it yields the same rows again after a move.</summary>
     public (DateTimeOffset Now, ulong Seed) Environment { get; set; }
+
+    /// <summary>It may change a temporary object, also through a trigger.</summary>
+    public bool WritesTemporary { get; init; }
+
+    /// <summary>It changes nothing but temporary objects.</summary>
+    public bool IsTemporary { get; init; }
 
     public bool NeedsVersionRaise { get; set; }
 

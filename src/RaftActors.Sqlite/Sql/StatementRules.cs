@@ -22,8 +22,11 @@ internal sealed unsafe class StatementRules
 
     public const string LocalTime = "The modifiers 'localtime' and 'utc' depend on the member's time zone, so only queries may use them.";
 
+    public const string UpgradeFirst = "cannot be used while a node may run release 0.6.0. Finalize the upgrade from that release first.";
+
     private const string Reserved = $"The table {TableSum.Records} belongs to RaftActors.";
     private const string Temporary = "Temporary tables, views and triggers are not replicated. Use WITH, or an ordinary table.";
+    private const string DeferredKey = "A deferred foreign key would be checked after several commands at once. Use an immediate one.";
 
     private const string AnalyzeTooEarly =
         "ANALYZE cannot be used in a command while a node may run release 0.4.0. Finalize the upgrade, or use it in OnVersionRaised.";
@@ -37,6 +40,8 @@ internal sealed unsafe class StatementRules
     private string _verb = "";
     private bool _writesSequence;
     private bool _hasNestedChanges;
+    private bool _writesTemporary;
+    private bool _writesMain;
     private string? _whyRefused;
     private string? _whyLocal;
 
@@ -51,6 +56,7 @@ internal sealed unsafe class StatementRules
     private enum Access
     {
         CreateTemporaryIndex = 3,
+        CreateTemporaryTable = 4,
         CreateTemporaryView = 6,
         Delete = 9,
         Insert = 18,
@@ -64,11 +70,19 @@ internal sealed unsafe class StatementRules
     /// <inheritdoc cref="Session.Format"/>
     public byte Format { get; set; } = 2;
 
+    /// <inheritdoc cref="Session.FollowsSqlite"/>
+    public bool FollowsSqlite { get; set; }
+
+    /// <summary>The connection is a client's view or draft. No member repeats its queries, so these may inspect the replica.</summary>
+    public bool IsOfClient { get; set; }
+
+    private string? WhyNotTemporary => UnlessFollowingSqlite("Temporary tables, views and triggers", Temporary);
+
     public static bool IsLocalTime(string? modifier) =>
         "localtime".Equals(modifier, StringComparison.OrdinalIgnoreCase) || "utc".Equals(modifier, StringComparison.OrdinalIgnoreCase);
 
     /// <summary>Every rule that a definition breaks, whereas <see cref="Prepare"/> stops at the first.</summary>
-    public static IEnumerable<string> WhyNotInSchema(string sql)
+    public IEnumerable<string> WhyNotInSchema(string sql)
     {
         (List<string> tokens, Statement statement) = (SqlTokens.Of(Utf8(sql)), new Statement(0, "CREATE"));
         FindDateModifiers(tokens, statement);
@@ -85,6 +99,12 @@ internal sealed unsafe class StatementRules
             return null;
         }
 
+        if (verb == "PRAGMA" && (IsOfClient || FollowsSqlite) && HeaderField.Named(PragmaOf(start).FirstOrDefault()) is { } header)
+        {
+            length = SqlTokens.LengthOfStatement(sql);
+            return PrepareHeaderPragma(header, sql[..length]);
+        }
+
         // Before SQLite sees it, because many pragmas take effect when they are prepared.
         if (WhyRefused(start, phase) is { } why)
         {
@@ -93,7 +113,7 @@ internal sealed unsafe class StatementRules
 
         nint handle;
         (_verb, _writesSequence, _whyRefused, _whyLocal) = (verb, false, null, null);
-        _hasNestedChanges = false;
+        _hasNestedChanges = _writesTemporary = _writesMain = false;
         fixed (byte* text = sql)
         {
             byte* tail;
@@ -110,6 +130,8 @@ internal sealed unsafe class StatementRules
             WhyLocal = _whyLocal,
             NeedsVersionRaise = _writesSequence,
             HasNestedChanges = _hasNestedChanges,
+            WritesTemporary = _writesTemporary,
+            IsTemporary = _writesTemporary && !_writesMain,
         };
         if (WhyRefused(tokens, statement) is { } whyNot)
         {
@@ -128,28 +150,55 @@ internal sealed unsafe class StatementRules
 
     private static string[] PragmaOf(List<string> tokens) => [.. tokens.Skip(tokens is [_, _, ".", ..] ? 3 : 1).Select(SqlTokens.NameOf)];
 
+    /// <summary>A client's connection has put the pragma into a plain form. Setting the field counts as a change of the schema.</summary>
+    private Statement PrepareHeaderPragma(HeaderField header, ReadOnlySpan<byte> sql)
+    {
+        string[] pragma = [.. PragmaOf(SqlTokens.Of(sql)).TakeWhile(static token => token != ";")];
+        if (pragma is [_])
+        {
+            return new(_db.Prepare(header.ReadSql), "PRAGMA");
+        }
+
+        if (pragma[1] != "=" || !int.TryParse(string.Concat(pragma[2..]), CultureInfo.InvariantCulture, out int value))
+        {
+            throw Rejections.Refusal($"Write PRAGMA {header.Name} = 7, with a whole number.");
+        }
+
+        string source = FormattableString.Invariant($"PRAGMA {header.Name} = {value}");
+        return FollowsSqlite
+            ? new(_db.Prepare(header.WriteSql(value)), "PRAGMA") { Source = source, ChangesSchema = true }
+            : throw Rejections.Refusal($"{source} {UpgradeFirst}");
+    }
+
+    /// <summary>Null if the connection may use what only <see cref="FollowsSqlite"/> allows.</summary>
+    private string? UnlessFollowingSqlite(string what, string whyNotInStateMachine)
+    {
+        string whyNot = IsOfClient ? $"{what} {UpgradeFirst}" : whyNotInStateMachine;
+        return FollowsSqlite ? null : whyNot;
+    }
+
     private string? WhyRefused(List<string> start, Phase phase) => start[0] switch
     {
         "BEGIN" or "COMMIT" or "END" or "ROLLBACK" or "SAVEPOINT" or "RELEASE" => OwnTransaction,
         "ATTACH" or "DETACH" => "Other databases are not replicated, and cannot be attached.",
         "VACUUM" => "VACUUM cannot be used on a replicated database.",
         "ANALYZE" => phase == Phase.Reading ? OnlyInCommand : phase == Phase.Command && Format < 2 ? AnalyzeTooEarly : null,
-        "CREATE" when start is [_, "TEMP" or "TEMPORARY", ..] => Temporary,
+        "CREATE" when start is [_, "TEMP" or "TEMPORARY", ..] && WhyNotTemporary is { } why => why,
         "CREATE" or "DROP" or "ALTER" or "REINDEX" when phase != Phase.VersionRaise => OnlyInVersionRaise,
-        "EXPLAIN" when phase != Phase.Reading || start.Contains("PRAGMA") => "Only queries may use EXPLAIN, and not with a pragma.",
+        "EXPLAIN" when (phase != Phase.Reading && !IsOfClient) || start.Contains("PRAGMA") =>
+            "Only queries may use EXPLAIN, and not with a pragma.",
         "PRAGMA" => PragmaOf(start).FirstOrDefault() switch
         {
             "FOREIGN_KEYS" or "LEGACY_ALTER_TABLE" => phase == Phase.VersionRaise ? null : OnlyInVersionRaise,
             "OPTIMIZE" => "PRAGMA optimize cannot be used: it depends on the queries that each member has run. Use ANALYZE.",
-            var name => DescribesSchema(name) ? null : $"PRAGMA {name?.ToLowerInvariant()} cannot be used on a replicated database.",
+            var name when PragmaRules.DescribesSchema(name) || (IsOfClient && PragmaRules.InspectsReplica(name)) => null,
+            var name when IsOfClient && PragmaRules.IsFileFormat(name) && start is [_, _] or [_, _, ";", ..] => null,
+            var name => $"PRAGMA {name?.ToLowerInvariant()} cannot be used on a replicated database.",
         },
         _ => null,
     };
 
-    private static bool DescribesSchema(string? pragma) => pragma
-        is "TABLE_INFO" or "TABLE_XINFO" or "INDEX_LIST" or "INDEX_INFO" or "INDEX_XINFO" or "FOREIGN_KEY_LIST" or "FOREIGN_KEY_CHECK";
-
-    private static string? WhyRefused(List<string> tokens, Statement statement)
+    private string? WhyRefused(List<string> tokens, Statement statement)
     {
         ReadOnlySpan<string> rest = CollectionsMarshal.AsSpan(tokens);
         for (; !rest.IsEmpty; rest = rest[1..])
@@ -158,8 +207,8 @@ internal sealed unsafe class StatementRules
             {
                 case ["OR" or "CONFLICT", "ROLLBACK", ..] or ["RAISE", "(", "ROLLBACK", ..]:
                     return "ROLLBACK as a conflict resolution would undo other commands too. Use ABORT.";
-                case ["INITIALLY", "DEFERRED", ..]:
-                    return "A deferred foreign key would be checked after several commands at once. Use an immediate one.";
+                case ["INITIALLY", "DEFERRED", ..] when UnlessFollowingSqlite("A deferred foreign key", DeferredKey) is { } why:
+                    return why;
                 case [string name, ..] when statement.ChangesPlans && IsReserved(SqlTokens.NameOf(name)):
                     return Reserved;
             }
@@ -229,11 +278,22 @@ internal sealed unsafe class StatementRules
     // It also sees what views and triggers do.
     private void Note(Access access, string table, string detail, string? schema)
     {
+        if (access is Access.Insert or Access.Update or Access.Delete)
+        {
+            _writesTemporary |= schema == "temp";
+            _writesMain |= schema != "temp";
+        }
+
         switch (access)
         {
-            case >= Access.CreateTemporaryIndex and <= Access.CreateTemporaryView:
-            case Access.Insert or Access.CreateVirtualTable when schema == "temp":
-                _whyRefused = Temporary;
+            case >= Access.CreateTemporaryIndex and <= Access.CreateTemporaryView when !FollowsSqlite:
+            case Access.Insert or Access.CreateVirtualTable when schema == "temp" && !FollowsSqlite:
+                _whyRefused = WhyNotTemporary;
+                break;
+            case Access.CreateVirtualTable when schema == "temp":
+            case Access.CreateTemporaryTable when table.StartsWith("sqlite_", StringComparison.Ordinal):
+                // SQLite's own temporary tables cannot be dropped, and would hide those of the state until the member restarts.
+                _whyRefused = "A temporary table cannot be virtual, and cannot be analyzed. Use an ordinary table, and drop it afterwards.";
                 break;
             case Access.Read or Access.Insert or Access.Update or Access.Delete when IsReserved(table):
                 _whyRefused = Reserved;
@@ -247,8 +307,8 @@ internal sealed unsafe class StatementRules
             case Access.Read when table == "pragma_quick_check" && _verb == "ALTER":
                 // SQLite itself checks the existing rows against a new column this way.
                 break;
-            case Access.Read when table.ToUpperInvariant() is ['P', 'R', 'A', 'G', 'M', 'A', '_', .. string name] && !DescribesSchema(name):
-                _whyRefused = $"{table} cannot be used on a replicated database.";
+            case Access.Read when table.ToUpperInvariant() is ['P', 'R', 'A', 'G', 'M', 'A', '_', .. string name]:
+                NotePragmaTable(table, name);
                 break;
             case Access.Read when table == "sqlite_master" && detail == "rootpage"
                 && _verb is not ("CREATE" or "DROP" or "ALTER" or "ANALYZE"):
@@ -257,6 +317,18 @@ internal sealed unsafe class StatementRules
             case Access.Function when detail is "optimize":
                 _whyRefused = "optimize() writes within a SELECT. Use the INSERT command of the full-text index.";
                 break;
+        }
+    }
+
+    private void NotePragmaTable(string table, string pragma)
+    {
+        if (IsOfClient && (PragmaRules.InspectsReplica(pragma) || PragmaRules.IsFileFormat(pragma)))
+        {
+            _whyLocal = $"{table} may differ between members, so only queries may read it.";
+        }
+        else if (!PragmaRules.DescribesSchema(pragma))
+        {
+            _whyRefused = $"{table} cannot be used on a replicated database.{(IsOfClient ? " Use the PRAGMA statement." : "")}";
         }
     }
 

@@ -24,7 +24,6 @@ internal class WriteSession(
     private bool _isNeverUndone;
     private bool _hasSuspendedForeignKeys;
     private bool _hasChangedPlans;
-    private bool _writesRows;
 
     // The corruption that a full-text index has reported in this command.
     private SqliteException? _indexError;
@@ -36,17 +35,9 @@ internal class WriteSession(
     /// <summary>The last command or raise has drawn a random number.</summary>
     public bool HasUsedRandomness { get; private set; }
 
-    /// <summary>The application has turned foreign keys off, and not on again.</summary>
-    public bool IgnoresForeignKeys { get; private set; }
-
-    /// <summary>The setting of <c>PRAGMA legacy_alter_table</c>.</summary>
-    public bool IsLegacyAlter
-    {
-        get => Database.Number("PRAGMA legacy_alter_table") != 0;
-        set => Database.Execute(value ? "PRAGMA legacy_alter_table = ON" : "PRAGMA legacy_alter_table = OFF");
-    }
-
     public ContentDigest Digest => digest;
+
+    protected OptionSwitch Options { get; } = new(db);
 
     protected override long ProducedBytes => base.ProducedBytes + digest.AddedBytes;
 
@@ -88,6 +79,12 @@ internal class WriteSession(
         FollowsSqlite = false;
         (Phase, Now, NowOfThread, Interruption) = (Phase.Reading, null, null, null);
         object? orphans = isRaise ? EndVersionRaise(keepChanges && fatal is null) : null;
+        if (keepChanges && Database.HasDeferredViolations)
+        {
+            // Each kind of command checks this itself. One that has failed to must not make the commit of the whole batch fail.
+            fatal ??= ResultCodes.ForeignKeyViolation();
+        }
+
         if (!keepChanges || fatal is not null || orphans is not null)
         {
             Undo();
@@ -135,7 +132,7 @@ internal class WriteSession(
     }
 
     /// <summary>Also ends those that began after it. It does nothing once the whole command is ended or certain to be undone.</summary>
-    public void EndNested(NestedStart start, bool keepChanges)
+    public virtual void EndNested(NestedStart start, bool keepChanges)
     {
         int index = _openNested.LastIndexOf(start);
         if (index < 0 || Failure.First is not null || Interruption is not null || Database.Handle == 0)
@@ -174,8 +171,10 @@ internal class WriteSession(
         (Now, Functions.State) = (context.Now, context.Functions);
         if (Phase == Phase.VersionRaise)
         {
-            Configure(context.IgnoresForeignKeys, context.IsLegacyAlter);
-            _hasSuspendedForeignKeys |= context.IgnoresForeignKeys;
+            Options.Set(context.Options);
+
+            // Otherwise the draft has decided whether the commit may leave orphans.
+            _hasSuspendedForeignKeys |= context.Options.HasFlag(SqlOptions.IgnoresForeignKeys) && !FollowsSqlite;
         }
     }
 
@@ -187,7 +186,7 @@ internal class WriteSession(
     {
         // Only this phase may set the counters of AUTOINCREMENT.
         Phase = Phase.VersionRaise;
-        Configure(ignoresForeignKeys: true, isLegacyAlter: false, writesRows: true);
+        Options.Set(SqlOptions.IgnoresForeignKeys | SqlOptions.WritesRows);
         try
         {
             return write();
@@ -195,13 +194,9 @@ internal class WriteSession(
         finally
         {
             Phase = Phase.Command;
-            Configure(ignoresForeignKeys: false, isLegacyAlter: false);
+            Options.Set(SqlOptions.None);
         }
     }
-
-    /// <summary>The name of a table that violates a foreign key because those were turned off; null if there is none.</summary>
-    public object? FindOrphans() => _hasSuspendedForeignKeys
-        && Database.Query("SELECT \"table\" FROM pragma_foreign_key_check LIMIT 1") is [[var table]] ? table : null;
 
     /// <summary>A random GUID that all members of that stream compute alike.</summary>
     public Guid NewGuid(StreamId stream) => Functions.NewGuid(stream);
@@ -225,8 +220,8 @@ internal class WriteSession(
         base.Start(statement);
         if (statement.SetsForeignKeys is { } isOn)
         {
-            _hasSuspendedForeignKeys |= IgnoresForeignKeys = !isOn;
-            Database.EnforceForeignKeys(isOn);
+            _hasSuspendedForeignKeys |= !isOn;
+            Options.EnforceForeignKeys(isOn);
         }
     }
 
@@ -260,12 +255,8 @@ internal class WriteSession(
         digest.IsPaused = statement.Verb == "ALTER";
         try
         {
-            bool isLegacyAlter = statement.ChangesSchema && IsLegacyAlter;
             bool reloads = statement.ChangesPlans && _hasChangedPlans;
-            StatementContext context = new(Now.GetValueOrDefault(), Functions.State, IgnoresForeignKeys, isLegacyAlter, reloads)
-            {
-                WritesRows = _writesRows,
-            };
+            StatementContext context = new(Now.GetValueOrDefault(), Functions.State, Options.For(statement)) { ChangesPlans = reloads };
             rows = null;
             while (Read(statement) is { } row)
             {
@@ -278,7 +269,7 @@ internal class WriteSession(
             }
 
             int changes = statement.ChangesPlans ? -1 : sqlite3_changes(Database.Handle);
-            Complete(changes, reloads, hasAnalyzed: statement.Verb == "ANALYZE");
+            Complete(statement, changes, reloads);
             redo.Add(statement, context with { UsesSqliteChanges = usesSqliteChanges });
             return changes;
         }
@@ -423,7 +414,7 @@ internal class WriteSession(
         digest.IsPaused = true;
         foreach ((string sql, StatementContext context, object?[] values) in redo.Statements())
         {
-            Configure(context.IgnoresForeignKeys, context.IsLegacyAlter, context.WritesRows);
+            Options.Set(context.Options);
             nint statement = Database.Prepare(sql);
             try
             {
@@ -453,24 +444,11 @@ internal class WriteSession(
             }
         }
 
-        Configure(ignoresForeignKeys: false, isLegacyAlter: false);
+        Options.Set(SqlOptions.None);
         digest.IsPaused = false;
     }
 
-    private void Configure(bool ignoresForeignKeys, bool isLegacyAlter, bool writesRows = false)
-    {
-        IsLegacyAlter = isLegacyAlter;
-        Database.EnforceForeignKeys(!ignoresForeignKeys);
-        IgnoresForeignKeys = ignoresForeignKeys;
-        if (writesRows != _writesRows)
-        {
-            Database.EnableTriggers(!writesRows);
-            Database.Execute(writesRows ? "PRAGMA ignore_check_constraints = ON" : "PRAGMA ignore_check_constraints = OFF");
-            _writesRows = writesRows;
-        }
-    }
-
-    private void Complete(int changes, bool reloads, bool hasAnalyzed)
+    private void Complete(Statement statement, int changes, bool reloads)
     {
         if (changes >= 0)
         {
@@ -486,7 +464,10 @@ internal class WriteSession(
                 ReloadSchema();
             }
 
-            digest.OnSchemaChanged(hasAnalyzed);
+            if (!statement.IsTemporary)
+            {
+                digest.OnSchemaChanged(hasAnalyzed: statement.Verb == "ANALYZE");
+            }
         }
         catch (SqliteException e)
         {
@@ -499,8 +480,9 @@ internal class WriteSession(
     private object? EndVersionRaise(bool keepChanges)
     {
         Cache.Clear();
-        Configure(ignoresForeignKeys: false, isLegacyAlter: false);
-        object? orphans = keepChanges ? FindOrphans() : null;
+        Options.Set(SqlOptions.None);
+        object? orphans = keepChanges && _hasSuspendedForeignKeys
+            && Database.Query("SELECT \"table\" FROM pragma_foreign_key_check LIMIT 1") is [[var table]] ? table : null;
         _hasSuspendedForeignKeys = false;
         return orphans;
     }

@@ -1,0 +1,102 @@
+using RaftActors.EntityFrameworkCore.Ado;
+using RaftActors.EntityFrameworkCore.Client;
+using RaftActors.EntityFrameworkCore.Writes;
+using RaftActors.Sqlite.Clients;
+using RaftActors.Sqlite.Sql;
+
+namespace RaftActors.EntityFrameworkCore.Texts;
+
+/// <summary>Carries out the pragmas that concern a connection. None of them needs the cluster, except for <c>data_version</c>.</summary>
+internal sealed class ConnectionPragmas(ReplicatedConnection connection)
+{
+    private readonly Dictionary<string, object> _tuning = new(StringComparer.Ordinal);
+
+    private ClientState State => connection.Client;
+
+    public async ValueTask<StepResult> RunAsync(Pragma pragma, Call call)
+    {
+        if (pragma.Name != "data_version")
+        {
+            return Run(pragma);
+        }
+
+        // It changes with each write that this member applies, which is at least as often as on a plain file.
+        (DatabaseClient client, call) = await connection.ConnectAsync(call).ConfigureAwait(false);
+        (await client.OpenViewAsync(call).ConfigureAwait(false)).Return();
+        return Answer(pragma, client.Queue.Writes);
+    }
+
+    private static StepResult Answer(Pragma pragma, object value) => StepResult.OfRow([pragma.Name], [value]);
+
+    private static StepResult Switch(Pragma pragma, bool isOn, Action<bool> set)
+    {
+        if (pragma.Value is not { } value)
+        {
+            return Answer(pragma, isOn ? 1L : 0L);
+        }
+
+        set(value.IsOn);
+        return StepResult.Unchanged;
+    }
+
+    private static StepResult KeepDefault(Pragma pragma, bool isOn, string why) => Switch(pragma, isOn, wanted =>
+    {
+        if (wanted != isOn)
+        {
+            throw Refusal(pragma, why);
+        }
+    });
+
+    private static Exception Refusal(Pragma pragma, string why) =>
+        Rejections.Refusal($"PRAGMA {pragma.Name} cannot be changed on a replicated database: {why}.");
+
+    private StepResult Run(Pragma pragma) => pragma.Name switch
+    {
+        "foreign_keys" => Switch(pragma, !State.Options.HasFlag(SqlOptions.IgnoresForeignKeys), connection.Transactions.EnforceForeignKeys),
+        "defer_foreign_keys" => Switch(pragma, SqlOptions.DefersForeignKeys),
+        "legacy_alter_table" => Switch(pragma, SqlOptions.LegacyAlter),
+        "recursive_triggers" => Switch(pragma, SqlOptions.RecursiveTriggers),
+        "query_only" => Switch(pragma, State.IsQueryOnly, isOn => State.IsQueryOnly = isOn),
+        "case_sensitive_like" => SetCaseSensitiveLike(pragma),
+
+        "writable_schema" => KeepDefault(pragma, isOn: false, "a mistake would damage every replica. Rebuild the table instead"),
+        "ignore_check_constraints" => KeepDefault(pragma, isOn: false, "members take a violated check for damage"),
+        "count_changes" or "full_column_names" => KeepDefault(pragma, isOn: false, "SQLite has deprecated it"),
+        "short_column_names" => KeepDefault(pragma, isOn: true, "SQLite has deprecated it"),
+        "schema_version" => throw Refusal(pragma, "each member counts for itself. Use user_version"),
+
+        // The path of the replica is not shown, because what is written to it directly is not replicated.
+        "database_list" => StepResult.OfRow(["seq", "name", "file"], [0L, "main", connection.DataSource]),
+        "wal_checkpoint" => StepResult.OfRow(["busy", "log", "checkpointed"], [0L, 0L, 0L]),
+        var name when TuningPragma.All.TryGetValue(name, out TuningPragma? tuning) => Tune(pragma, tuning),
+
+        // The others set the file's format or tidy it, which each member does by itself. And SQLite ignores a name that it does not know.
+        _ => StepResult.Unchanged,
+    };
+
+    private StepResult Switch(Pragma pragma, SqlOptions option) =>
+        Switch(pragma, State.Options.HasFlag(option), isOn => State.SetOption(option, isOn));
+
+    // SQLite has no answer for it.
+    private StepResult SetCaseSensitiveLike(Pragma pragma)
+    {
+        if (pragma.Value is { } value)
+        {
+            State.Functions = State.Functions.WithCaseSensitiveLike(value.IsOn);
+        }
+
+        return StepResult.Unchanged;
+    }
+
+    private StepResult Tune(Pragma pragma, TuningPragma tuning)
+    {
+        if (pragma.Value is { } value)
+        {
+            _tuning[pragma.Name] = tuning.Parse(value);
+        }
+
+        return pragma.Value is null || tuning.IsConfirmed
+            ? StepResult.OfRow([tuning.Column ?? pragma.Name], [_tuning.GetValueOrDefault(pragma.Name, tuning.Default)])
+            : StepResult.Unchanged;
+    }
+}

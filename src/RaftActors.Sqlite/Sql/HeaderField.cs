@@ -1,0 +1,39 @@
+using RaftActors.Features.Tables;
+using RaftActors.Sqlite.Digests;
+using RaftActors.Sqlite.Native;
+
+namespace RaftActors.Sqlite.Sql;
+
+/// <summary>
+/// A number in the header of a SQLite file that belongs to the application. A store uses its own header for its format, so it keeps the
+/// application's numbers among the runtime's records.
+/// </summary>
+/// <param name="Name">The name of its pragma.</param>
+/// <param name="Number">The second byte of its record's key.</param>
+internal sealed record HeaderField(string Name, byte Number)
+{
+    public static IReadOnlyList<HeaderField> All { get; } = [new("user_version", 0), new("application_id", 1)];
+
+    /// <summary>A query of a store that answers like the pragma.</summary>
+    public string ReadSql => $"SELECT coalesce((SELECT value FROM main.{TableSum.Records} WHERE key = {Key}), 0) AS {Name}";
+
+    private string Key => $"x'{Convert.ToHexString([RecordKeys.HeaderFields, Number])}'";
+
+    /// <summary>Null for any other pragma.</summary>
+    public static HeaderField? Named(string? pragma) =>
+        All.FirstOrDefault(field => field.Name.Equals(pragma, StringComparison.OrdinalIgnoreCase));
+
+    /// <summary>A statement that sets it in a store.</summary>
+    public string WriteSql(int value) => FormattableString.Invariant($"REPLACE INTO main.{TableSum.Records} VALUES ({Key}, {value})");
+
+    public void CopyToStore(Database plain, Database store)
+    {
+        if (plain.Number($"PRAGMA {Name}") is not 0 and var value)
+        {
+            store.Execute(WriteSql((int)value));
+        }
+    }
+
+    public void CopyToPlainFile(Database store, Database plain) =>
+        plain.Execute(FormattableString.Invariant($"PRAGMA {Name} = {store.Number(ReadSql)}"));
+}
