@@ -1,3 +1,4 @@
+using System.Data.Common;
 using Akka.Actor;
 using Microsoft.EntityFrameworkCore.Diagnostics;
 using RaftActors.EntityFrameworkCore.Ado;
@@ -13,7 +14,10 @@ public static class RaftDbContextOptionsExtensions
     /// The context reads this node's replica of the database, and its writes are replicated. If it is used before the host has started,
     /// it starts the stream and waits for a majority of the nodes.
     /// </summary>
-    /// <param name="options">The options of <c>AddDbContext</c>, <c>AddDbContextPool</c> or <c>AddDbContextFactory</c>.</param>
+    /// <param name="options">
+    /// The context's options. Without the application's services, as in <c>OnConfiguring</c> of a context that is created with
+    /// <c>new</c>, the database is that of the one host in this process which has it.
+    /// </param>
     /// <param name="name">The name given to <c>WithRaftStream&lt;RaftDatabase&gt;</c>.</param>
     /// <param name="sqlite">Sets further options, as for <c>UseSqlite</c>; null for none.</param>
     public static DbContextOptionsBuilder UseRaft(
@@ -43,6 +47,33 @@ public static class RaftDbContextOptionsExtensions
         return Use(options, new ReplicatedExtension(DatabaseClient.NameOf(stream), _ => source), sqlite);
     }
 
+    /// <summary>The same on a given connection, whose transaction the context can then share with other code.</summary>
+    /// <param name="options">The context's options.</param>
+    /// <param name="connection">
+    /// A connection from <see cref="RaftDataSource"/>, <see cref="RaftProviderFactory"/> or another context. It is not disposed.
+    /// </param>
+    /// <param name="sqlite">Sets further options, as for <c>UseSqlite</c>; null for none.</param>
+    /// <exception cref="ArgumentException">The connection names no replicated database.</exception>
+    public static DbContextOptionsBuilder UseRaft(
+        this DbContextOptionsBuilder options, DbConnection connection, Action<SqliteDbContextOptionsBuilder>? sqlite = null)
+    {
+        ArgumentNullException.ThrowIfNull(connection);
+        if (connection is not ReplicatedConnection { Name.Length: > 0 } shared)
+        {
+            throw new ArgumentException(
+                "The connection names no replicated database. Get it from RaftDataSource or from a context with UseRaft.",
+                nameof(connection));
+        }
+
+        return Use(options.UseSqlite(shared), new ReplicatedExtension(shared.Name, _ => shared.Source), sqlite);
+    }
+
+    /// <inheritdoc cref="UseRaft(DbContextOptionsBuilder, DbConnection, Action{SqliteDbContextOptionsBuilder}?)"/>
+    /// <typeparam name="TContext">The context.</typeparam>
+    public static DbContextOptionsBuilder<TContext> UseRaft<TContext>(
+        this DbContextOptionsBuilder<TContext> options, DbConnection connection, Action<SqliteDbContextOptionsBuilder>? sqlite = null)
+        where TContext : DbContext => (DbContextOptionsBuilder<TContext>)UseRaft((DbContextOptionsBuilder)options, connection, sqlite);
+
     private static DbContextOptionsBuilder Use(
         DbContextOptionsBuilder options, ReplicatedExtension extension, Action<SqliteDbContextOptionsBuilder>? sqlite)
     {
@@ -52,7 +83,7 @@ public static class RaftDbContextOptionsExtensions
 
         // Like a second UseSqlite, this call replaces the database of an earlier one. A shared connection to the same database stays.
         RelationalOptionsExtension earlier = RelationalOptionsExtension.Extract(options.Options);
-        if (earlier.Connection is not ReplicatedConnection shared || shared.DataSource != extension.Name)
+        if (earlier.Connection is not ReplicatedConnection shared || shared.Name != extension.Name)
         {
             options.UseSqlite(ConnectionStrings.Of(extension.Name));
         }

@@ -1,8 +1,10 @@
 using System.Collections.Concurrent;
+using System.Runtime.CompilerServices;
 using Akka.Actor;
 using Akka.Actor.Setup;
 using Akka.DependencyInjection;
 using Akka.Hosting;
+using RaftActors.Hosting.Applications;
 using RaftActors.Hosting.Problems;
 using RaftActors.Hosting.Starting;
 using RaftActors.Internal.Members;
@@ -11,58 +13,83 @@ namespace RaftActors.Hosting;
 
 /// <summary>
 /// The streams of <c>WithRaftStream</c>, by name. The host constructs all hosted services before it starts any, so the container must
-/// be able to hand out a stream that has not started yet.
+/// be able to hand out a stream that has not started yet. Start-up code may create several actor systems from one builder, one after
+/// another, so a stream starts once in each.
 /// </summary>
 internal sealed class DeclaredStreams : Setup
 {
-    private readonly ConcurrentDictionary<string, TaskCompletionSource<RaftStream>> _starts = new(StringComparer.Ordinal);
+    // The builder's own set of setups cannot be read while another thread creates the actor system.
+    private static readonly ConditionalWeakTable<AkkaConfigurationBuilder, DeclaredStreams> ByBuilder = [];
+
+    private readonly ConditionalWeakTable<ActorSystem, ConcurrentDictionary<string, TaskCompletionSource<RaftStream>>> _starts = [];
     private readonly ConcurrentDictionary<string, Func<ActorSystem, Task<RaftStream>>> _steps = new(StringComparer.Ordinal);
     private readonly AbsentStreams _absent = new();
+
+    private DeclaredStreams(AkkaConfigurationBuilder builder) => Builder = builder;
+
+    public AkkaConfigurationBuilder Builder { get; }
+
+    /// <summary>
+    /// Set when the first actor system is created. If the callback of <c>AddAkka</c> runs after that, it does so for a second container.
+    /// </summary>
+    public Application? Application { get; set; }
 
     /// <summary>Throws if the node's configuration is wrong. It precedes the start of a stream.</summary>
     public Action<ActorSystem>? CheckNode { get; set; }
 
     public static DeclaredStreams Of(AkkaConfigurationBuilder builder)
     {
-        if (builder.Setups.OfType<DeclaredStreams>().FirstOrDefault() is not { } declared)
+        if (In(builder) is not { } declared)
         {
-            declared = new DeclaredStreams();
+            declared = new DeclaredStreams(builder);
+            ByBuilder.Add(builder, declared);
             builder.AddSetup(declared).AddSetup(declared._absent).AddSetup(new HostedStreams(declared.StartEarly));
+            ApplicationNode.AddTo(builder);
         }
 
         return declared;
     }
 
+    /// <summary>Null if the builder configures no node.</summary>
+    public static DeclaredStreams? In(AkkaConfigurationBuilder builder) =>
+        ByBuilder.TryGetValue(builder, out DeclaredStreams? declared) ? declared : null;
+
     /// <summary>Returns the step that starts the stream. It finds that done if a client has needed the stream earlier.</summary>
     public Func<ActorSystem, Task<RaftStream>> Declare(string name, Func<ActorSystem, Task<RaftStream>> start)
     {
+        if (Application is not null && _steps.TryGetValue(name, out Func<ActorSystem, Task<RaftStream>>? ofFirstContainer))
+        {
+            return ofFirstContainer;
+        }
+
         _absent.Add(name);
-        TaskCompletionSource<RaftStream> started =
-            _starts.GetOrAdd(name, static _ => new(TaskCreationOptions.RunContinuationsAsynchronously));
-        Lazy<Task<RaftStream>>? once = null;
-        return _steps[name] = system => LazyInitializer.EnsureInitialized(ref once, () => new(() => StartAsync(system))).Value;
+        ConditionalWeakTable<ActorSystem, Lazy<Task<RaftStream>>> once = [];
+        return _steps[name] = system => once.GetValue(system, _ => new(() => StartAsync(system))).Value;
 
         async Task<RaftStream> StartAsync(ActorSystem system)
         {
             RaftStream stream = await start(system).ConfigureAwait(false);
-            started.TrySetResult(stream);
+            StartOf(system, name).TrySetResult(stream);
             return stream;
         }
     }
 
-    public static bool Has(AkkaConfigurationBuilder builder, string name) =>
-        builder.Setups.OfType<DeclaredStreams>().Any(declared => declared._starts.ContainsKey(name));
+    public static bool Has(AkkaConfigurationBuilder builder, string name) => In(builder)?._steps.ContainsKey(name) == true;
 
     public static bool Has(ActorSystem system, string name) =>
-        system.Settings.Setup.Get<DeclaredStreams>() is { HasValue: true } declared && declared.Value._starts.ContainsKey(name);
+        system.Settings.Setup.Get<DeclaredStreams>() is { HasValue: true } declared && declared.Value._steps.ContainsKey(name);
 
     /// <exception cref="StreamNotFoundException">No such stream is declared or running.</exception>
     public static RaftStream<TCommand, TResult> Resolve<TCommand, TResult>(ActorSystem system, string name)
         where TCommand : notnull =>
-        system.Settings.Setup.Get<DeclaredStreams>() is { HasValue: true } declared
-        && declared.Value._starts.GetValueOrDefault(name) is { Task.IsCompletedSuccessfully: false } start
+        system.Settings.Setup.Get<DeclaredStreams>() is { HasValue: true } declared && declared.Value._steps.ContainsKey(name)
+        && declared.Value.StartOf(system, name) is { Task.IsCompletedSuccessfully: false } start
             ? UnlessAbandoned(start, system, name).Typed<TCommand, TResult>(system)
             : Running(system, name).Typed<TCommand, TResult>(system);
+
+    private TaskCompletionSource<RaftStream> StartOf(ActorSystem system, string name) => _starts
+        .GetValue(system, static _ => new(StringComparer.Ordinal))
+        .GetOrAdd(name, static _ => new(TaskCreationOptions.RunContinuationsAsynchronously));
 
     private HostedStreams.Started? StartEarly(ActorSystem system, string name)
     {
@@ -73,7 +100,11 @@ internal sealed class DeclaredStreams : Setup
 
         IServiceProvider services = ((ServiceProviderDependencyResolver)DependencyResolver.For(system).Resolver).ServiceProvider;
         HostShutdown host = HostShutdown.Of(system);
-        return new(StartAsync(), host.Started, host.Stopping) { FirstKeyIn = new FirstKey(services).TakeFor };
+        return new(StartAsync(), host.Started, host.Stopping)
+        {
+            FirstKeyIn = new FirstKey(services).TakeFor,
+            Successor = () => Application?.SuccessorOf(system),
+        };
 
         async Task<RaftStream> StartAsync()
         {

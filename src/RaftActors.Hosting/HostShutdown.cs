@@ -11,6 +11,7 @@ using RaftActors.Configuration;
 using RaftActors.Hosting.Health;
 using RaftActors.Hosting.Logs;
 using RaftActors.Hosting.Starting;
+using RaftActors.Hosting.Testing;
 using RaftActors.Internal.Client.Readers;
 using RaftActors.Internal.Diagnostics;
 
@@ -88,9 +89,9 @@ internal sealed class HostShutdown : IExtension
             reordered.CopyTo(services, 0);
             CheckOrderOfStop(reordered[1..]);
         }
-        else if (akka > 0)
+        else if (akka > 0 && Array.FindAll(services[..akka], service => service is not TestHostScope) is [_, ..] tooLate)
         {
-            HostLogLines.StopTooLate(Logging.GetLogger(_system, this), services[..akka].Select(service => service.GetType().Name));
+            HostLogLines.StopTooLate(Logging.GetLogger(_system, this), tooLate.Select(service => service.GetType().Name));
         }
 
         IHostedService[] HostedServices() => _services.GetServices<IHostedService>() is var all && all is IHostedService[] array

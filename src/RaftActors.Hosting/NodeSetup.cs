@@ -16,6 +16,13 @@ internal static class NodeSetup
     /// <exception cref="RaftConfigurationException">An option is missing or invalid.</exception>
     public static AkkaConfigurationBuilder Add(AkkaConfigurationBuilder builder, RaftNodeOptions options)
     {
+        // A second container runs the callback of AddAkka again, on the builder that the first has configured.
+        if (DeclaredStreams.In(builder)?.Application is { } application)
+        {
+            application.StopEarlyNode();
+            return builder;
+        }
+
         if (TestNode.Current is null)
         {
             CopyNode.Detect(builder, options);

@@ -1,5 +1,6 @@
 using RaftActors.Sqlite.Tests.Libraries;
 using RaftActors.Sqlite.Tests.Limits;
+using RaftActors.Sqlite.Tests.StartUp;
 
 namespace RaftActors.Sqlite.Tests;
 
@@ -14,6 +15,7 @@ internal static class Programs
             [nameof(MeterProgram), .. var rest] => MeterProgram.RunAsync(rest),
             [nameof(WalResetRace), var folder] => Console.Out.WriteLineAsync(WalResetRace.Run(folder)),
             [nameof(ComputedIndexSpec), var folder, var sql] => Console.Out.WriteLineAsync(ComputedIndexSpec.ApplyAndCount(folder, sql)),
+            [nameof(ChoiceOfHostSpec)] => ChoiceOfHostSpec.RunProgramAsync(),
             _ => ShopProgram.RunAsync(args),
         };
     }

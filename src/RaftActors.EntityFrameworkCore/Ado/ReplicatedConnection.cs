@@ -1,6 +1,7 @@
 using System.Data;
 using System.Data.Common;
 using System.Diagnostics.CodeAnalysis;
+using Microsoft.Data.Sqlite;
 using RaftActors.EntityFrameworkCore.Client;
 using RaftActors.EntityFrameworkCore.Texts;
 using RaftActors.EntityFrameworkCore.Writes;
@@ -12,21 +13,33 @@ using RaftActors.Sqlite.Sql;
 namespace RaftActors.EntityFrameworkCore.Ado;
 
 /// <summary>
-/// A context's connection to a <see cref="RaftDatabase"/>, for one caller at a time. Outside of a transaction, a text that only reads runs
+/// A connection to a <see cref="RaftDatabase"/>, for one caller at a time. Outside of a transaction, a text that only reads runs
 /// on this node's replica, and one that writes is a command.
 /// </summary>
 /// <param name="name">The database's name.</param>
-/// <param name="owner">The name of the context.</param>
-/// <param name="find">Called at the first use, so that a context which only builds its model needs no node.</param>
+/// <param name="owner">The name of the context, or of whatever else has created it.</param>
+/// <param name="find">Gets the name at the first use, so that a context which only builds its model needs no node.</param>
 /// <param name="timeout">The context's command timeout.</param>
-internal sealed class ReplicatedConnection(string name, string owner, Func<DatabaseSource> find, Func<int?> timeout) : DbConnection
+internal sealed class ReplicatedConnection(string name, string owner, Func<string, DatabaseSource> find, Func<int?> timeout)
+    : DbConnection
 {
     private readonly List<ReplicatedReader> _readers = [];
+    private DatabaseSource? _source;
     private DatabaseClient? _client;
+    private TextRunner? _texts;
     private SharedView? _view;
     private ConnectionState _state;
 
     public string Owner => owner;
+
+    /// <summary>The database's name. It is empty while a connection of the factory has no connection string.</summary>
+    public string Name { get; private set; } = name;
+
+    /// <summary>True for a connection of the factory. Any other belongs to one database.</summary>
+    public bool CanChangeDatabase { get; init; }
+
+    /// <summary>It is kept, so that the connection never passes to another host with a database of the same name.</summary>
+    public DatabaseSource Source => _source ??= find(Name);
 
     public bool IsInTransaction => Transactions.Current is not null;
 
@@ -35,27 +48,61 @@ internal sealed class ReplicatedConnection(string name, string owner, Func<Datab
     /// <summary>The next command does not run, but gets this: it has been sent already, as a step of a larger write.</summary>
     public StepResult? NextResult { get; set; }
 
-    public ClientState Client { get; } = new();
+    public ClientState Client { get; private set; } = new();
 
     public long AppliedWrites { get; private set; }
 
-    /// <summary>It names no file, and cannot be changed.</summary>
     [AllowNull]
-    public override string ConnectionString { get => ConnectionStrings.Of(name); set => ConnectionStrings.Check(value, name); }
+    public override string ConnectionString
+    {
+        get => Name.Length == 0 ? "" : ConnectionStrings.Of(Name);
+        set
+        {
+            if (CanChangeDatabase)
+            {
+                ChooseDatabase(ConnectionStrings.DatabaseIn(value));
+            }
+            else
+            {
+                ConnectionStrings.Check(value, Name);
+            }
+        }
+    }
 
     public override string Database => "main";
 
-    public override string DataSource => name;
+    public override string DataSource => ConnectionStrings.DataSourceOf(Name);
 
     public override string ServerVersion => SqliteLibrary.NameOf(SqliteLibrary.Version);
 
     public override ConnectionState State => _state;
 
-    private TextRunner Texts => field ??= new(this);
+    protected override DbProviderFactory DbProviderFactory => RaftProviderFactory.Instance;
+
+    private TextRunner Texts => _texts ??= new(this);
 
     public override void ChangeDatabase(string databaseName) => throw new NotSupportedException("A connection belongs to one stream.");
 
-    public override void Open() => ChangeState(ConnectionState.Open);
+    public override DataTable GetSchema() => GetSchema(DbMetaDataCollectionNames.MetaDataCollections);
+
+    public override DataTable GetSchema(string collectionName) => GetSchema(collectionName, []);
+
+    /// <summary>The collections of Microsoft.Data.Sqlite describe only the library, and need no open connection.</summary>
+    public override DataTable GetSchema(string collectionName, string?[] restrictionValues)
+    {
+        using SqliteConnection plain = new();
+        return plain.GetSchema(collectionName, restrictionValues);
+    }
+
+    public override void Open()
+    {
+        if (Name.Length == 0)
+        {
+            throw new InvalidOperationException(ConnectionStrings.Missing);
+        }
+
+        ChangeState(ConnectionState.Open);
+    }
 
     public override void Close()
     {
@@ -76,7 +123,7 @@ internal sealed class ReplicatedConnection(string name, string owner, Func<Datab
     /// <param name="work">The work.</param>
     public async ValueTask<bool> MigrateAsync(Call call, Func<ValueTask<bool>> isNeeded, Func<ValueTask<bool>> work)
     {
-        _client = await find().ConnectAsync(call, isMigration: true).ConfigureAwait(false);
+        _client = await Source.ConnectAsync(call, isMigration: true).ConfigureAwait(false);
         return IsInTransaction ? await work().ConfigureAwait(false)
             : await isNeeded().ConfigureAwait(false) && await WriteLock.MigrateAsync(_client, owner, call, work).ConfigureAwait(false);
     }
@@ -85,7 +132,7 @@ internal sealed class ReplicatedConnection(string name, string owner, Func<Datab
     public async ValueTask<bool> PrepareAsync(Type context, Call call, Func<ValueTask<bool>> isNeeded, Func<ValueTask<bool>> work)
     {
         bool result = await MigrateAsync(call, isNeeded, work).ConfigureAwait(false);
-        if (!IsInTransaction && find().FirstKeyIn(context) is { } key)
+        if (!IsInTransaction && Source.FirstKeyIn(context) is { } key)
         {
             await MigrateAsync(call, () => call.RunBlockingAsync(key.IsMissing), () => call.RunBlockingAsync(key.CreateIfMissing))
                 .ConfigureAwait(false);
@@ -120,9 +167,10 @@ internal sealed class ReplicatedConnection(string name, string owner, Func<Datab
             : ExecuteAloneAsync(text, parameters, call);
 
     /// <summary>The call gets its time anew after the first connection, which may have waited for the start of the node.</summary>
-    public async ValueTask<(DatabaseClient Client, Call Call)> ConnectAsync(Call call) => _client is not null
+    /// <remarks>A node that start-up code has started stops when that of the host replaces it.</remarks>
+    public async ValueTask<(DatabaseClient Client, Call Call)> ConnectAsync(Call call) => _client is { HasStopped: false }
         ? (_client, call)
-        : (_client = await find().ConnectAsync(call, isMigration: false).ConfigureAwait(false), call.Restart(call.Limit));
+        : (_client = await Source.ConnectAsync(call, isMigration: false).ConfigureAwait(false), call.Restart(call.Limit));
 
     /// <summary>Sends steps as one command.</summary>
     public async ValueTask<Outcome> WriteAsync(Step[] steps, Call call)
@@ -199,6 +247,26 @@ internal sealed class ReplicatedConnection(string name, string owner, Func<Datab
         DbParameter[] all = [.. parameters.Cast<DbParameter>()];
         Step step = new(text.Sql, Array.ConvertAll(all, static p => p.ParameterName), Array.ConvertAll(all, SqlValues.ToStored));
         return ReaderOf((await WriteAsync([step], call).ConfigureAwait(false)).Results[0]);
+    }
+
+    /// <summary>As with another file, the application's own functions stay, and what SQL has set does not.</summary>
+    private void ChooseDatabase(string database)
+    {
+        if (database == Name)
+        {
+            return;
+        }
+
+        if (_state != ConnectionState.Closed)
+        {
+            throw new InvalidOperationException("Close the connection before you change its connection string.");
+        }
+
+        Name = database;
+        Client = new() { Functions = Client.Functions };
+        _source = null;
+        _client = null;
+        _texts = null;
     }
 
     private void CheckOpen()

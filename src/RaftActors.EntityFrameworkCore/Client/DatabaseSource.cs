@@ -8,12 +8,13 @@ using RaftActors.Internal.Members;
 namespace RaftActors.EntityFrameworkCore.Client;
 
 /// <summary>
-/// Leads from a context's options to its database. It starts the stream if the host has not, and waits for its first leader.
+/// Leads from a connection to its database. It starts the stream if the host has not, and waits for its first leader.
 /// </summary>
-internal sealed class DatabaseSource(ActorSystem system, HostedStreams.Started hosted)
+internal sealed class DatabaseSource(ActorSystem system, string name, HostedStreams.Started hosted)
 {
     private static readonly ConditionalWeakTable<ActorSystem, ConcurrentDictionary<string, DatabaseSource>> ByName = [];
     private static readonly ConditionalWeakTable<StreamLink, DatabaseClient> Clients = [];
+    private static readonly AsyncLocal<DatabaseSource?> Chosen = new();
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(50);
     private static readonly TimeSpan Attempt = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan ReportEvery = TimeSpan.FromSeconds(10);
@@ -21,26 +22,36 @@ internal sealed class DatabaseSource(ActorSystem system, HostedStreams.Started h
     [ThreadStatic]
     private static bool _isCreatingSystem;
 
+    private string Name => name;
+
     private bool IsHostStarting => hosted.HostStarted is { CanBeCanceled: true, IsCancellationRequested: false };
 
-    public static DatabaseSource Of(RaftStream stream, ActorSystem system) => new(system, new(Task.FromResult(stream), default, default));
+    public static DatabaseSource Of(RaftStream stream, ActorSystem system) =>
+        new(system, DatabaseClient.NameOf(stream), new(Task.FromResult(stream), default, default));
 
-    /// <exception cref="InvalidOperationException">The application does not have that stream.</exception>
+    /// <param name="services">The application's services; null to look for the database in all hosts of this process.</param>
+    /// <param name="name">The database's name.</param>
+    /// <exception cref="InvalidOperationException">No host has that stream, or it is unclear which one is meant.</exception>
     public static DatabaseSource Find(IServiceProvider? services, string name)
     {
         if (EF.IsDesignTime)
         {
             throw new InvalidOperationException(
                 "EF Core's tools do not connect to a replicated database. Call Database.MigrateAsync() when the application starts, and "
-                + "run 'migrations remove' with --force, or 'migrations list' with --no-connect.");
+                + "run 'migrations remove' with --force, or 'migrations list' with --no-connect. They also run the code before Build, "
+                + "which must then leave the database alone: check EF.IsDesignTime there.");
         }
 
-        ActorSystem system = SystemOf(services ?? throw new InvalidOperationException(
-            $"UseRaft(\"{name}\") needs the application's services. Get the context from AddDbContext or AddDbContextFactory, or call "
-            + "UseApplicationServiceProvider on its options.")) ?? throw NotDeclared(name);
-        return ByName.GetValue(system, static _ => new(StringComparer.Ordinal)).GetOrAdd(
-            name, static (name, system) => new(system, HostedStreams.Start(system, name) ?? throw NotDeclared(name)), system);
+        if (services is null && Chosen.Value is { } chosen && chosen.Name == name)
+        {
+            return chosen;
+        }
+
+        return In(SystemOf(services, name) ?? throw (services is null ? NotFound(name) : NotDeclared(name)), name);
     }
+
+    /// <summary>For the rest of the calling asynchronous method, code that knows only the name means this database.</summary>
+    public void Choose() => Chosen.Value = this;
 
     /// <param name="call">The call that needs the database.</param>
     /// <param name="isMigration">It waits without a limit, as does a host that has not started: its peers may start later.</param>
@@ -51,6 +62,11 @@ internal sealed class DatabaseSource(ActorSystem system, HostedStreams.Started h
             ? await hosted.Stream.ConfigureAwait(false)
             : throw Failures.ReadEnded("the stream has not started yet");
         DatabaseClient client = Clients.GetOrAdd(stream.Link, static (_, of) => new(of.stream, of.system), (stream, system));
+        if (client.HasStopped && hosted.Successor?.Invoke() is { } successor)
+        {
+            return await In(successor, name).ConnectAsync(call, isMigration).ConfigureAwait(false);
+        }
+
         for (TimeSpan reportAt = Attempt; !client.HasAnswered || isMigration;)
         {
             try
@@ -74,13 +90,18 @@ internal sealed class DatabaseSource(ActorSystem system, HostedStreams.Started h
     }
 
     /// <inheritdoc cref="HostedStreams.Started.FirstKeyIn"/>
-    public HostedStreams.IFirstKey? FirstKeyIn(Type context) => hosted.FirstKeyIn?.Invoke(context);
+    public HostedStreams.IFirstKey? FirstKeyIn(Type context) =>
+        system.WhenTerminated.IsCompleted ? null : hosted.FirstKeyIn?.Invoke(context);
+
+    private static DatabaseSource In(ActorSystem system, string name) =>
+        ByName.GetValue(system, static _ => new(StringComparer.Ordinal)).GetOrAdd(
+            name, static (name, system) => new(system, name, HostedStreams.Start(system, name) ?? throw NotDeclared(name)), system);
 
     // An exception in start-up code would end the process before its member has fetched the state, or has been told to skip.
     private static bool MayPass(ReadFailed failure, DatabaseClient client) =>
         failure.CanRetry || (failure.IsMemberStopped && client.Link.Status.IsStopRepairable && !client.HasStopped);
 
-    private static ActorSystem? SystemOf(IServiceProvider services)
+    private static ActorSystem? SystemOf(IServiceProvider? services, string name)
     {
         if (_isCreatingSystem)
         {
@@ -90,7 +111,7 @@ internal sealed class DatabaseSource(ActorSystem system, HostedStreams.Started h
         _isCreatingSystem = true;
         try
         {
-            return HostedStreams.SystemOf(services);
+            return HostedStreams.FindSystem(services, name);
         }
         finally
         {
@@ -99,7 +120,13 @@ internal sealed class DatabaseSource(ActorSystem system, HostedStreams.Started h
     }
 
     private static InvalidOperationException NotDeclared(string name) => new(
-        $"UseRaft(\"{name}\") names no stream. Add it in AddAkka: akka.WithRaft(...).WithRaftStream<RaftDatabase>(\"{name}\").");
+        $"The database \"{name}\" is not declared. Add it in AddAkka: akka.WithRaft(...).WithRaftStream<RaftDatabase>(\"{name}\").");
+
+    private static InvalidOperationException NotFound(string name) => new(
+        $"No node in this process has the database \"{name}\": it is not declared with WithRaftStream<RaftDatabase>(\"{name}\") in "
+        + "AddAkka, or its host has stopped, or is not built yet. Before Build, the first use needs the application's services: get the "
+        + "context from Services.BuildServiceProvider(), or move this code after Build. In a program that is not built from C# with the "
+        + "package RaftActors.Hosting, call app.Services.GetRequiredService<ActorSystem>() first.");
 
     private bool IsStopping() => hosted.HostStopping.IsCancellationRequested || system.WhenTerminated.IsCompleted;
 }

@@ -52,7 +52,7 @@ internal sealed class ReplicatedExtension(string name, Func<IServiceProvider?, D
     public ReplicatedConnection Connect(IRelationalConnection relational, IDbContextOptions options) => new(
         name,
         relational.Context.GetType().Name,
-        () => find(options.FindExtension<CoreOptionsExtension>()?.ApplicationServiceProvider),
+        _ => find(options.FindExtension<CoreOptionsExtension>()?.ApplicationServiceProvider),
         () => relational.CommandTimeout);
 
     /// <summary>Marks a container that has these services.</summary>

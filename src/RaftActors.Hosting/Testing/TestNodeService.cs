@@ -2,6 +2,7 @@ using Akka.Actor;
 using Akka.Hosting;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
+using RaftActors.Hosting.Applications;
 using RaftActors.Internal.Members;
 
 namespace RaftActors.Hosting.Testing;
@@ -20,26 +21,16 @@ internal sealed class TestNodeService(TestNode node, ActorSystem system) : IHost
             return;
         }
 
-        services.AddSingleton<TestNode>();
-        if (services.LastOrDefault(s => s.ServiceType == typeof(AkkaConfigurationBuilder)) is { ImplementationFactory: { } application })
+        if (Application.Of(services) is { Node: not null })
         {
-            services.AddSingleton(provider => NodeOf(provider).Configure(() => (AkkaConfigurationBuilder)application(provider)));
-            services.AddHostedService(Create);
-            return;
+            throw new InvalidOperationException(
+                "Start-up code has started the application's real node through Services.BuildServiceProvider(), before AddRaftTestNode "
+                + "was called. Move that code after Build, or let the application itself call AddRaftTestNode before it when under test.");
         }
 
-        // AddAkka comes later, as in Akka.Hosting.TestKit. The first hosted service asks for its builder, unless a database does.
-        services.AddSingleton(provider =>
-        {
-            NodeOf(provider).Configure(() => provider.GetService<AkkaConfigurationBuilder>()
-                ?? throw new InvalidOperationException("AddRaftTestNode needs an actor system: call AddAkka."));
-            return new HostedStreams.Preparation();
-        });
-        services.Insert(0, ServiceDescriptor.Singleton<IHostedService>(provider =>
-        {
-            _ = provider.GetRequiredService<HostedStreams.Preparation>();
-            return Create(provider);
-        }));
+        services.AddSingleton(new TestNode()).AddSingleton<TestNodeOwner>();
+        AddNode(services);
+        TestHostScope.AddTo(services);
     }
 
     public Task StartingAsync(CancellationToken cancellationToken) => Task.CompletedTask;
@@ -73,7 +64,30 @@ internal sealed class TestNodeService(TestNode node, ActorSystem system) : IHost
         return Task.CompletedTask;
     }
 
-    private static TestNode NodeOf(IServiceProvider provider) => provider.GetRequiredService<TestNode>();
+    private static void AddNode(IServiceCollection services)
+    {
+        if (services.LastOrDefault(s => s.ServiceType == typeof(AkkaConfigurationBuilder)) is { ImplementationFactory: { } application })
+        {
+            services.AddSingleton(provider => NodeOf(provider).Configure(() => (AkkaConfigurationBuilder)application(provider)));
+            services.AddHostedService(Create);
+            return;
+        }
+
+        // AddAkka comes later, as in Akka.Hosting.TestKit. The first hosted service asks for its builder, unless a database does.
+        services.AddSingleton(provider =>
+        {
+            NodeOf(provider).Configure(() => provider.GetService<AkkaConfigurationBuilder>()
+                ?? throw new InvalidOperationException("AddRaftTestNode needs an actor system: call AddAkka."));
+            return new HostedStreams.Preparation();
+        });
+        services.Insert(0, ServiceDescriptor.Singleton<IHostedService>(provider =>
+        {
+            _ = provider.GetRequiredService<HostedStreams.Preparation>();
+            return Create(provider);
+        }));
+    }
+
+    private static TestNode NodeOf(IServiceProvider provider) => provider.GetRequiredService<TestNodeOwner>().Node;
 
     private static TestNodeService Create(IServiceProvider provider) =>
         provider.GetRequiredService<ActorSystem>() is var system && TestNode.IsIn(system)

@@ -13,7 +13,24 @@ internal sealed class HostedStreams(Func<ActorSystem, string, HostedStreams.Star
     /// </summary>
     public static Action<IServiceProvider, Exception>? OnFailure { get; set; }
 
-    /// <summary>The application's actor system, which is created now if need be; null if it has none.</summary>
+    /// <summary>Implements <see cref="FindSystem"/>. It is null until RaftActors.Hosting has been loaded.</summary>
+    public static Func<IServiceProvider?, string, ActorSystem?>? Locator { get; set; }
+
+    /// <summary>The actor system of the node that a caller means, which is created now if need be; null if there is none.</summary>
+    /// <param name="services">The caller's services, if it has any.</param>
+    /// <param name="name">The stream that it needs.</param>
+    /// <exception cref="InvalidOperationException">Several hosts have such a stream, and nothing tells which is meant.</exception>
+    public static ActorSystem? FindSystem(IServiceProvider? services, string name)
+    {
+        if (Locator is { } locator)
+        {
+            return locator(services, name);
+        }
+
+        return services is null ? null : SystemOf(services);
+    }
+
+    /// <summary>The container's own actor system, which is created now if need be; null if it has none.</summary>
     public static ActorSystem? SystemOf(IServiceProvider services)
     {
         try
@@ -38,6 +55,9 @@ internal sealed class HostedStreams(Func<ActorSystem, string, HostedStreams.Star
     {
         /// <summary>For the type of context in which the host stores its data protection keys, and only once; otherwise null.</summary>
         public Func<Type, IFirstKey?>? FirstKeyIn { get; init; }
+
+        /// <summary>If start-up code has started this node and it has ended, the actor system that replaces it; else null.</summary>
+        public Func<ActorSystem?>? Successor { get; init; }
     }
 
     /// <summary>The key with which ASP.NET Core protects cookies. Both methods block.</summary>
