@@ -45,8 +45,8 @@ internal sealed class ReplicatedConnection(string name, string owner, Func<strin
 
     public TransactionControl Transactions => field ??= new(this);
 
-    /// <summary>The next command does not run, but gets this: it has been sent already, as a step of a larger write.</summary>
-    public StepResult? NextResult { get; set; }
+    /// <summary>The next command does not run, but gets its result from this: it is a step of a larger write.</summary>
+    public Func<ValueTask<StepResult>>? NextResult { get; set; }
 
     public ClientState Client { get; private set; } = new();
 
@@ -145,8 +145,10 @@ internal sealed class ReplicatedConnection(string name, string owner, Func<strin
     {
         CheckOpen();
         call.Token.ThrowIfCancellationRequested();
-        (StepResult? sent, NextResult) = (NextResult, null);
-        ReplicatedReader reader = sent is not null ? ReaderOf(sent) : await Texts.RunAsync(sql, parameters, call).ConfigureAwait(false);
+        (Func<ValueTask<StepResult>>? sent, NextResult) = (NextResult, null);
+        ReplicatedReader reader = sent is not null
+            ? ReaderOf(await sent().ConfigureAwait(false))
+            : await Texts.RunAsync(sql, parameters, call).ConfigureAwait(false);
         _readers.Add(reader);
         reader.Connection = this;
         reader.OnClosed = closed =>

@@ -4,8 +4,8 @@ using Microsoft.EntityFrameworkCore.Diagnostics;
 namespace RaftActors.EntityFrameworkCore.Provider;
 
 /// <summary>
-/// Finds the interceptors that may change or prevent a command or a commit. A save that is sent as one command shows its statements to
-/// EF Core only afterwards, which is too late for these.
+/// Finds the interceptors that may change or prevent a command or a commit. A save that is sent as one command is planned before EF Core
+/// sees its statements, and sent with the first of them, which is too early for these.
 /// </summary>
 internal static class EarlyInterceptors
 {

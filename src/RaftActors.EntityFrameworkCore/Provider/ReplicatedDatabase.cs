@@ -10,8 +10,8 @@ using RaftActors.EntityFrameworkCore.Writes;
 namespace RaftActors.EntityFrameworkCore.Provider;
 
 /// <summary>
-/// Sends a save as one command, which needs no lock, and then lets EF Core's batches consume the results. Where that would differ from
-/// EF Core's own way, the save takes that way, in a transaction.
+/// Sends a save as one command, which needs no lock. Where that would differ from EF Core's own way, the save takes that way, in a
+/// transaction.
 /// </summary>
 [SuppressMessage("Design", "MA0042", Justification = "It also serves blocking calls; see Call.")]
 internal sealed class ReplicatedDatabase(
@@ -73,7 +73,7 @@ internal sealed class ReplicatedDatabase(
     /// <summary>Null if nothing was sent, and the save has to take EF Core's own way.</summary>
     private async ValueTask<int?> TrySendAsync(IList<IUpdateEntry> entries, Call call)
     {
-        if (Link is not { IsInTransaction: false } link || Connection.CurrentTransaction is not null
+        if (Link is not { IsInTransaction: false } || Connection.CurrentTransaction is not null
             || Behavior != AutoTransactionBehavior.WhenNeeded || EarlyInterceptors.Contain(injected)
             || EarlyInterceptors.Contain(options.FindExtension<CoreOptionsExtension>()?.Interceptors))
         {
@@ -98,7 +98,7 @@ internal sealed class ReplicatedDatabase(
         _ = call.IsAsync ? await Connection.OpenAsync(call.Token).ConfigureAwait(false) : Connection.Open();
         try
         {
-            await SendAsync(link, batches, steps, call).ConfigureAwait(false);
+            await new OneCommandSave(Connection, batches, steps, call).RunAsync().ConfigureAwait(false);
             return batches.Count;
         }
         catch (Exception e) when (e is RaftActorsException or DbException)
@@ -107,7 +107,6 @@ internal sealed class ReplicatedDatabase(
         }
         finally
         {
-            link.NextResult = null;
             _ = call.IsAsync ? await Connection.CloseAsync().ConfigureAwait(false) : Connection.Close();
         }
     }
@@ -122,33 +121,6 @@ internal sealed class ReplicatedDatabase(
         {
             // A value converter has thrown. It does so again on EF Core's own way, and is reported as usual.
             return null;
-        }
-    }
-
-    private async ValueTask SendAsync(ReplicatedConnection link, List<ModificationCommandBatch> batches, Step[] steps, Call call)
-    {
-        Outcome outcome;
-        while ((outcome = await link.WriteAsync(steps, call).ConfigureAwait(false)).Verdict == Verdict.Failed)
-        {
-            // Nothing is applied. EF Core throws the exception of the first failed step, unless an interceptor suppresses that.
-            for (int i = 0; i < outcome.Results.Length; i++)
-            {
-                if (steps[i].HasFailed(outcome.Results[i]))
-                {
-                    link.NextResult = outcome.Results[i];
-                    await ExecuteAsync(batches[i], call).ConfigureAwait(false);
-                    steps[i] = steps[i] with { ExpectsOneRow = false };
-                }
-            }
-        }
-
-        for (int i = 0; i < steps.Length; i++)
-        {
-            if (steps[i].ExpectsOneRow || batches[i].ModificationCommands[0].ColumnModifications.Any(static column => column.IsRead))
-            {
-                link.NextResult = outcome.Results[i];
-                await ExecuteAsync(batches[i], call with { Token = default }).ConfigureAwait(false);
-            }
         }
     }
 

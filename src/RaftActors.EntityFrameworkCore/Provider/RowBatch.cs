@@ -1,3 +1,4 @@
+using Microsoft.EntityFrameworkCore.Storage;
 using Microsoft.EntityFrameworkCore.Update;
 
 namespace RaftActors.EntityFrameworkCore.Provider;
@@ -6,6 +7,20 @@ namespace RaftActors.EntityFrameworkCore.Provider;
 internal sealed class RowBatch(ModificationCommandBatchFactoryDependencies dependencies) : SingularModificationCommandBatch(dependencies)
 {
     public string Sql => StoreCommand!.RelationalCommand.CommandText;
+
+    /// <summary>If set, EF Core reports the command as usual, but neither checks its result nor takes generated values from it.</summary>
+    public bool IgnoresResult { get; set; }
+
+    protected override void Consume(RelationalDataReader reader)
+    {
+        if (!IgnoresResult)
+        {
+            base.Consume(reader);
+        }
+    }
+
+    protected override Task ConsumeAsync(RelationalDataReader reader, CancellationToken cancellationToken = default) =>
+        IgnoresResult ? Task.CompletedTask : base.ConsumeAsync(reader, cancellationToken);
 
     public sealed class Factory(ModificationCommandBatchFactoryDependencies dependencies) : IModificationCommandBatchFactory
     {

@@ -15,7 +15,8 @@ public sealed class NextEfCoreSpec
         "Microsoft.EntityFrameworkCore.Sqlite.Core", "Microsoft.Data.Sqlite.Core", "Microsoft.Extensions.DependencyModel",
     ];
 
-    private static readonly Type[] Specs = [typeof(ApplicationSpec), typeof(CallsSpec), typeof(ChoiceOfDatabaseSpec)];
+    private static readonly Type[] Specs =
+        [typeof(ApplicationSpec), typeof(CommandEventsSpec), typeof(CallsSpec), typeof(ChoiceOfDatabaseSpec)];
 
     [Fact]
     public async Task UseRaft_must_work_and_the_state_machine_must_be_refused()
