@@ -2,6 +2,7 @@ using System.Data;
 using System.Diagnostics.CodeAnalysis;
 using Microsoft.EntityFrameworkCore.Migrations;
 using Microsoft.EntityFrameworkCore.Storage;
+using RaftActors.EntityFrameworkCore.Ado;
 using RaftActors.EntityFrameworkCore.Client;
 
 namespace RaftActors.EntityFrameworkCore.Provider;
@@ -52,9 +53,7 @@ internal sealed class AtomicMigrations : IMigrationCommandExecutor
         int result = 0;
         foreach (MigrationCommand command in commands)
         {
-            result = isAsync
-                ? await command.ExecuteNonQueryAsync(connection, null, token).ConfigureAwait(false)
-                : command.ExecuteNonQuery(connection);
+            result = await ExecuteAsync(command, connection, isAsync, token).ConfigureAwait(false);
         }
 
         if (isAsync && transaction is not null)
@@ -68,5 +67,22 @@ internal sealed class AtomicMigrations : IMigrationCommandExecutor
 
         state.AnyOperationPerformed = true;
         return result;
+    }
+
+    private static async ValueTask<int> ExecuteAsync(
+        MigrationCommand command, IRelationalConnection connection, bool isAsync, CancellationToken token)
+    {
+        TransactionControl? transactions = (connection.DbConnection as ReplicatedConnection)?.Transactions;
+        transactions?.IsSuppressed = command.TransactionSuppressed;
+        try
+        {
+            return isAsync
+                ? await command.ExecuteNonQueryAsync(connection, null, token).ConfigureAwait(false)
+                : command.ExecuteNonQuery(connection);
+        }
+        finally
+        {
+            transactions?.IsSuppressed = false;
+        }
     }
 }

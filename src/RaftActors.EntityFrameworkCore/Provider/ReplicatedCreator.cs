@@ -3,12 +3,14 @@ using Microsoft.EntityFrameworkCore.Storage;
 using RaftActors.EntityFrameworkCore.Ado;
 using RaftActors.EntityFrameworkCore.Client;
 using RaftActors.EntityFrameworkCore.Services;
+using RaftActors.Sqlite.Sql;
 
 namespace RaftActors.EntityFrameworkCore.Provider;
 
 /// <summary>
 /// <c>EnsureCreated</c>, <c>EnsureDeleted</c> and <c>CanConnect</c>. The stream always has a file, so a database without tables and views
-/// stands for a file that does not exist. Deleting the database drops them.
+/// stands for a file that does not exist. Deleting the database drops them, and resets <c>user_version</c> and
+/// <c>application_id</c>.
 /// </summary>
 [SuppressMessage("Design", "MA0042", Justification = "It also serves blocking calls; see Call.")]
 internal sealed class ReplicatedCreator(RelationalDatabaseCreatorDependencies dependencies) : RelationalDatabaseCreator(dependencies)
@@ -65,13 +67,30 @@ internal sealed class ReplicatedCreator(RelationalDatabaseCreatorDependencies de
 
     private ValueTask<bool> DeleteAsync(bool isAsync, CancellationToken token) => Link.MigrateAsync(
         Link.BeginCall(isAsync, token),
-        () => ExistsAsync(isAsync, token),
+        async () => await ExistsAsync(isAsync, token).ConfigureAwait(false)
+            || await HeaderResetsAsync(isAsync, token).ConfigureAwait(false) != "",
         async () =>
         {
-            string script = (string)(await ScalarAsync(Drops, isAsync, token).ConfigureAwait(false))!;
-            await ScalarAsync(script, isAsync, token).ConfigureAwait(false);
+            string resets = await HeaderResetsAsync(isAsync, token).ConfigureAwait(false);
+            string drops = (string)(await ScalarAsync(Drops, isAsync, token).ConfigureAwait(false))!;
+            await ScalarAsync(resets + drops, isAsync, token).ConfigureAwait(false);
             return true;
         });
+
+    // Returns a script. It leaves out fields that are 0, because none can be set while a member may run release 0.6.0.
+    private async ValueTask<string> HeaderResetsAsync(bool isAsync, CancellationToken token)
+    {
+        string script = "";
+        foreach (HeaderField field in HeaderField.All)
+        {
+            if (await ScalarAsync($"PRAGMA {field.Name}", isAsync, token).ConfigureAwait(false) is not 0L)
+            {
+                script += $"PRAGMA {field.Name} = 0;";
+            }
+        }
+
+        return script;
+    }
 
     private async ValueTask<bool> CanConnectAsync(bool isAsync, CancellationToken token)
     {

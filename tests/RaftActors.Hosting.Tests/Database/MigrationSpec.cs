@@ -173,8 +173,9 @@ public sealed class MigrationSpec
         {
             migrationBuilder.Sql("CREATE TABLE Next (Id INTEGER PRIMARY KEY, Name TEXT NOT NULL); INSERT INTO Next SELECT * FROM Owners;");
             migrationBuilder.Sql("PRAGMA foreign_keys = 0;", suppressTransaction: true);
-            migrationBuilder.Sql("DROP TABLE Owners; ALTER TABLE Next RENAME TO Owners; UPDATE Pets SET Owner = 99 WHERE Name = 'stray';");
+            migrationBuilder.Sql("DROP TABLE Owners; ALTER TABLE Next RENAME TO Owners;");
             migrationBuilder.Sql("PRAGMA foreign_keys = 1;", suppressTransaction: true);
+            migrationBuilder.Sql("UPDATE Pets SET Owner = 99 WHERE Name = 'stray';");
             migrationBuilder.Sql("CREATE UNIQUE INDEX ByName ON Owners (Name);");
         }
     }
