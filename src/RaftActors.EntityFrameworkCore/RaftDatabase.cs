@@ -39,6 +39,7 @@ public class RaftDatabase : SqliteStateMachine, IStateMachine<byte[], object?>
     object? IStateMachine<byte[], object?>.Apply(byte[] command) => (Request.Decode(command) switch
     {
         LockRequest request => Apply(request),
+        PartRequest part => Apply(part),
         var write => Apply((WriteRequest)write),
     }).Encode();
 
@@ -56,6 +57,13 @@ public class RaftDatabase : SqliteStateMachine, IStateMachine<byte[], object?>
         Queue.Current = Queue.Current.Evict(Queue.Current.Head);
     }
 
+    private static string? LongWorkOf(WriteRequest write) => write switch
+    {
+        { ChangesSchema: true } => "migration",
+        { Upload: not null } => "large write",
+        _ => null,
+    };
+
     private Outcome Apply(LockRequest request)
     {
         WriteQueue queue = Queue.Current = request.Action switch
@@ -68,6 +76,27 @@ public class RaftDatabase : SqliteStateMachine, IStateMachine<byte[], object?>
         return new(queue.Head.Ticket == request.Turn.Ticket ? Verdict.Done : Verdict.Blocked, queue.Version);
     }
 
+    private Outcome Apply(PartRequest part)
+    {
+        WriteQueue queue = Queue.Current;
+        if (part.Ticket == Turn.Shared || part.Ticket != queue.Head.Ticket)
+        {
+            return new(Verdict.Blocked, queue.Version);
+        }
+
+        // The first part of a later commit replaces those of one that its sender has given up.
+        Upload stored = part.Before.Number > queue.Upload.Number ? new(part.Before.Number, Parts: 0) : queue.Upload;
+        if (part.Before != stored)
+        {
+            bool isDuplicate = part.Before.Number == stored.Number && part.Before.Parts < stored.Parts;
+            return new(isDuplicate ? Verdict.Done : Verdict.OutOfOrder);
+        }
+
+        Queue.Parts.Put(stored.Parts, part.Bytes);
+        Queue.Current = queue.Renew(part.Ticket) with { Upload = stored with { Parts = stored.Parts + 1 } };
+        return new(Verdict.Done);
+    }
+
     private Outcome Apply(WriteRequest write)
     {
         WriteQueue queue = Queue.Current;
@@ -77,20 +106,42 @@ public class RaftDatabase : SqliteStateMachine, IStateMachine<byte[], object?>
             return new(Verdict.Blocked, Queue.Current.Version);
         }
 
-        CallbackWatch.OnDecoded(write, write.ChangesSchema);
+        CallbackWatch.OnDecoded(write, LongWorkOf(write));
         Queue.CountWrite();
         WriteSession session = (WriteSession)((StateConnection)Connection).Session!;
         bool isForOtherSchema = write.Schema is { } schema && schema != session.Digest.SchemaHash;
-        Outcome outcome = isForOtherSchema ? new(Verdict.SchemaChanged) : write.RunOn(session);
+        Outcome outcome = isForOtherSchema ? new(Verdict.SchemaChanged) : Run(write, session);
         if (outcome.Verdict == Verdict.Failed)
         {
             // A rejection undoes the command. And members do not compare its text, which depends on their version of SQLite.
             throw outcome.AsRejection();
         }
 
+        if (write.Upload is { } applied)
+        {
+            queue = queue with { Upload = applied with { Parts = 0 } };
+        }
+
         Queue.Current = write.Ticket == Turn.Shared ? (write.HasWaited ? queue.RemoveWaitingWrite() : queue)
             : write.KeepsLock ? queue.Renew(write.Ticket)
             : queue.Leave(write.Ticket);
         return outcome;
+    }
+
+    private Outcome Run(WriteRequest write, WriteSession session)
+    {
+        if (write.Upload is not { } upload)
+        {
+            return write.RunOn(session);
+        }
+
+        if (upload != Queue.Current.Upload || upload.Parts == 0)
+        {
+            throw new CommandRejectedException("Nothing was written, because parts of this large write are missing. Repeat it.");
+        }
+
+        // Its values alone may exceed the limit on steps, and it has come to an end on its draft.
+        session.IsUnlimited = true;
+        return write.RunOn(session, PartFormat.Join(Queue.Parts.Read(upload.Parts)));
     }
 }

@@ -14,10 +14,12 @@ internal sealed class RecordTable(Database db, RedoLog redo)
     private const string Table = TableSum.Records;
     private const string PutSql = $"REPLACE INTO {Table} VALUES (?, ?)";
     private const string DeleteSql = $"DELETE FROM {Table} WHERE key = ?";
+    private const string DeleteRangeSql = $"DELETE FROM {Table} WHERE key >= ? AND key < ?";
 
     private readonly nint _get = db.Keep($"SELECT value FROM {Table} WHERE key = ?");
     private readonly nint _put = db.Keep(PutSql);
     private readonly nint _delete = db.Keep(DeleteSql);
+    private readonly nint _deleteRange = db.Keep(DeleteRangeSql);
     private readonly nint _scan = db.Keep(ScanSql);
 
     public byte[]? Get(ReadOnlySpan<byte> key)
@@ -41,6 +43,14 @@ internal sealed class RecordTable(Database db, RedoLog redo)
         db.Bind(_delete, 1, key);
         db.Step(_delete);
         redo.Add(DeleteSql, key);
+    }
+
+    public void Delete(ReadOnlySpan<byte> from, ReadOnlySpan<byte> before)
+    {
+        db.Bind(_deleteRange, 1, from);
+        db.Bind(_deleteRange, 2, before);
+        db.Step(_deleteRange);
+        redo.Add(DeleteRangeSql, from, before);
     }
 
     public List<KeyValuePair<byte[], byte[]>> Scan(ReadOnlySpan<byte> from, ReadOnlySpan<byte> before, int limit) =>

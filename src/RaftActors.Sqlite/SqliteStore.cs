@@ -164,8 +164,16 @@ internal sealed class SqliteStore : IStateStore, IQueryStore, IMigrationStore, I
         return true;
     });
 
-    /// <summary>For <see cref="IWriteBuffer.Write"/> in the store's own command, which is never undone.</summary>
-    public void PutBuffered(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value) => _open!.Records.Put(key, value);
+    /// <summary>Only within a command that is never undone, such as the store's own for <see cref="IWriteBuffer.Write"/>.</summary>
+    public void PutBuffered(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value) =>
+        Call(new SpanArguments(key, value), static (_, open, record) =>
+        {
+            open.Records.Put(record.First, record.Second);
+            return true;
+        });
+
+    /// <summary>Deletes a range of records in the store's own command.</summary>
+    public void DeleteBuffered(ReadOnlySpan<byte> from, ReadOnlySpan<byte> before) => _open!.Records.Delete(from, before);
 
     public void Delete(ReadOnlySpan<byte> key) => Call(key, static (store, open, k) =>
     {

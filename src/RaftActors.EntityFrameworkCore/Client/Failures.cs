@@ -1,4 +1,5 @@
 using Microsoft.Data.Sqlite;
+using RaftActors.EntityFrameworkCore.Writes;
 using RaftActors.Features.Commands;
 using RaftActors.Protocol;
 using RaftActors.Sqlite.Native;
@@ -18,11 +19,26 @@ internal static class Failures
     public static QueryFailedException ReadEnded(string why) =>
         new(new ReadFailed($"the read was ended, because {why}", NodeId.None, CanRetry: true));
 
-    public static ProposalFailedException TooLarge(long bytes, int limit) => new(new ProposalRefused(
-        RefusalCode.EntryTooLarge,
-        $"the write has at least {bytes} bytes, and one SaveChanges, transaction or migration may have {limit}. Nothing of it was saved. "
-        + "Save in smaller parts, change many rows with ExecuteUpdate or INSERT ... SELECT, or raise the stream's max-entry-size on all "
-        + "nodes."));
+    /// <param name="bytes">The size of the write, or of as much as is known.</param>
+    /// <param name="limit">See <see cref="DatabaseClient.MaxWriteBytes"/>.</param>
+    public static ProposalFailedException TooLarge(long bytes, int limit)
+    {
+        string upgrade = limit == PartFormat.MaxBytes
+            ? ""
+            : $" The limit is max-entry-size until the upgrade from release 0.6.0 is finalized, and then {PartFormat.MaxBytes >> 20} MiB.";
+        return new(new ProposalRefused(
+            RefusalCode.EntryTooLarge,
+            $"the write has at least {bytes} bytes, and one SaveChanges, transaction or migration may have {limit}. Nothing of it was "
+            + $"saved. Save in smaller parts, or change many rows with ExecuteUpdate or INSERT ... SELECT.{upgrade}"));
+    }
+
+    public static ProposalFailedException NoSpace(long bytes) => new(new ProposalRefused(
+        RefusalCode.DiskFull,
+        $"this large write needs {(bytes >> 20) + 1} MiB of disk space on each node, beyond min-free-disk-space, and this node has less. "
+        + "Nothing of it was saved. Free disk space, or save in smaller parts."));
+
+    public static ProposalFailedException PartsNotStored() =>
+        new(new NotLeader(NodeId.None, null) { Reason = "a majority has not stored the parts of this large write in time" });
 
     private static SqliteException Busy(string reason) =>
         OwnFailure.Mark(ResultCodes.ExceptionOf(ResultCodes.Busy, $"database is locked: {reason}"));

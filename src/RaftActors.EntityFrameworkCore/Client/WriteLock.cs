@@ -26,6 +26,7 @@ internal sealed class WriteLock : IDisposable
     private volatile bool _isMigration;
     private volatile string? _whyLost;
     private int _hasLeft;
+    private PartSender? _parts;
 
     private WriteLock(DatabaseClient client, FifoGate.Pass pass, string owner) => (_client, _pass, _owner) = (client, pass, owner);
 
@@ -96,6 +97,16 @@ internal sealed class WriteLock : IDisposable
         if (!write.KeepsLock)
         {
             OnLost = null;
+        }
+
+        if (write.Draft is not null && _client.NeedsParts(write))
+        {
+            _parts ??= new(_client, _ticket, () => NoteUse());
+            Upload upload = await _parts.SendAsync(write.Steps, call).ConfigureAwait(false) ?? throw Failures.LockLost(_whyLost);
+            write = write with { Steps = [], Upload = upload };
+
+            // Reading the parts takes the members about as long as storing them.
+            call = call.Restart(call.Limit + call.Elapsed);
         }
 
         Outcome outcome = await _client.SendAsync(write with { Ticket = _ticket }, call).ConfigureAwait(false);

@@ -11,10 +11,12 @@ internal static class Binary
     public static byte[] Write<T>(T value, Action<BinaryWriter, T> write)
     {
         using MemoryStream bytes = new();
-        using BinaryWriter to = new(bytes, Utf8);
+        using BinaryWriter to = WriterOf(bytes);
         write(to, value);
         return bytes.ToArray();
     }
+
+    public static BinaryWriter WriterOf(Stream bytes) => new(bytes, Utf8);
 
     public static T Read<T>(byte[] bytes, Func<BinaryReader, T> read)
     {

@@ -19,7 +19,7 @@ internal sealed record DraftResult(int Library, ulong DigestChange)
     /// <exception cref="CommandAbortedException">
     /// This member cannot reach the result. A rejection would be wrong, because other members may apply the commit.
     /// </exception>
-    public void Reproduce(Step[] steps, WriteSession session)
+    public void Reproduce(IEnumerable<Step> steps, WriteSession session)
     {
         ulong digest = session.Digest.Value + DigestChange;
         string? failure;
@@ -45,7 +45,7 @@ internal sealed record DraftResult(int Library, ulong DigestChange)
     }
 
     /// <summary>Returns why a step has failed; null if none has.</summary>
-    private static string? Run(Step[] steps, WriteSession session)
+    private static string? Run(IEnumerable<Step> steps, WriteSession session)
     {
         foreach (Step step in steps)
         {
@@ -65,7 +65,7 @@ internal sealed record DraftResult(int Library, ulong DigestChange)
     private string? RunRows(WriteSession session) => session.WriteRows(() => Run(Rows!, session));
 
     /// <summary>The same library may still give another result: on another platform, or if either file has a damaged row.</summary>
-    private string? RunStepsOrRows(Step[] steps, ulong digest, WriteSession session)
+    private string? RunStepsOrRows(IEnumerable<Step> steps, ulong digest, WriteSession session)
     {
         WriteSession.NestedStart attempt = session.BeginNested();
         bool isReproduced = Run(steps, session) is null && Verify(digest, session) is null;

@@ -58,4 +58,7 @@ internal enum Verdict : byte
 
     /// <summary>Nothing has run, because the database no longer has the request's <see cref="WriteRequest.Schema"/>.</summary>
     SchemaChanged = 3,
+
+    /// <summary>A <see cref="PartRequest"/> is not kept, because the part before it has not arrived.</summary>
+    OutOfOrder = 4,
 }

@@ -19,6 +19,9 @@ internal sealed class StoredQueue : IWriteBuffer
     /// <summary>For the running command.</summary>
     public WriteQueue Current { get; set; } = WriteQueue.Empty;
 
+    /// <summary>For the running command. It is set once the store is open.</summary>
+    public StoredParts Parts { get; private set; } = null!;
+
     /// <summary>Thread-safe.</summary>
     public Publication Published => _published;
 
@@ -35,6 +38,7 @@ internal sealed class StoredQueue : IWriteBuffer
     public void Load(SqliteStore store)
     {
         Current = _stored = store.Get(Key) is { } bytes ? WriteQueue.Decode(bytes) : WriteQueue.Empty;
+        Parts = new(store, Current.Upload.Parts);
         _store = store;
         CountWrite();
         EndCommand(keepChanges: true);
@@ -42,7 +46,11 @@ internal sealed class StoredQueue : IWriteBuffer
 
     public void CountWrite() => Interlocked.Increment(ref _writes);
 
-    public void Write() => _store!.PutBuffered(Key, (_stored = Current).Encode());
+    public void Write()
+    {
+        _store!.PutBuffered(Key, (_stored = Current).Encode());
+        Parts.Truncate(Current.Upload.Parts);
+    }
 
     public void EndCommand(bool keepChanges)
     {

@@ -14,8 +14,14 @@ internal sealed record WriteQueue(long Version, ImmutableArray<Turn> Turns)
 
     public Turn Head => Turns is [var head, ..] ? head : new(Turn.Shared);
 
+    /// <summary>What the head has sent of a large commit. It has no parts once that is applied, or the head has left.</summary>
+    public Upload Upload { get; init; }
+
     public static WriteQueue Decode(byte[] bytes) => Binary.Read(bytes, static from => new WriteQueue(
-        from.Read7BitEncodedInt64(), [.. from.ReadMany(static from => new Turn(from.ReadInt64(), from.Read7BitEncodedInt64()))]));
+        from.Read7BitEncodedInt64(), [.. from.ReadMany(static from => new Turn(from.ReadInt64(), from.Read7BitEncodedInt64()))])
+    {
+        Upload = from.BaseStream.Position < from.BaseStream.Length ? Upload.Read(from) : default,
+    });
 
     public byte[] Encode() => Binary.Write(this, static (to, queue) =>
     {
@@ -25,6 +31,11 @@ internal sealed record WriteQueue(long Version, ImmutableArray<Turn> Turns)
         {
             to.Write(turn.Ticket);
             to.Write7BitEncodedInt64(turn.Count);
+        }
+
+        if (queue.Upload != default)
+        {
+            queue.Upload.Write(to);
         }
     });
 
@@ -59,5 +70,8 @@ internal sealed record WriteQueue(long Version, ImmutableArray<Turn> Turns)
         With(Turns.SetItem(index, Turns[index] with { Count = Turns[index].Count + change }));
 
     // A shared turn is needed only in front of a transaction, or behind one.
-    private WriteQueue With(ImmutableArray<Turn> turns) => new(Version + 1, turns is [{ Ticket: Turn.Shared }] ? [] : turns);
+    private WriteQueue With(ImmutableArray<Turn> turns) => new(Version + 1, turns is [{ Ticket: Turn.Shared }] ? [] : turns)
+    {
+        Upload = turns is [var head, ..] && head.Ticket == Head.Ticket ? Upload : default,
+    };
 }

@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
+using System.Text;
 using Microsoft.Win32.SafeHandles;
 using RaftActors.Sqlite.Native;
 
@@ -17,10 +18,16 @@ internal sealed class RedoLog(string path, int maxBufferBytes) : IRedoLog, IDisp
     private const int MinBufferBytes = 16 << 10;
     private const int Null = 0;
 
+    // After SQLite's own types. Its Text stands for UTF-16 here.
+    private const int Utf8Text = 6;
+
     private byte[] _buffer = [];
     private SafeFileHandle? _file;
     private long _spilled;
     private long _readAt;
+
+    // The text of the last statement, which the next need not repeat; null if that statement was dropped.
+    private string? _lastSql;
 
     public long Length { get; private set; }
 
@@ -36,6 +43,9 @@ internal sealed class RedoLog(string path, int maxBufferBytes) : IRedoLog, IDisp
                     break;
                 case byte[] bytes:
                     AddBytes(Sqlite3.Blob, bytes);
+                    break;
+                case PinnedValue large:
+                    AddBytes(large.IsText ? Utf8Text : Sqlite3.Blob, large.Bytes);
                     break;
                 case long number:
                     Write((Sqlite3.Integer, number));
@@ -67,20 +77,29 @@ internal sealed class RedoLog(string path, int maxBufferBytes) : IRedoLog, IDisp
 
     public IEnumerable<(string Sql, StatementContext Context, object?[] Values)> Statements()
     {
+        string sql = "";
         for (_readAt = 0; _readAt < Length;)
         {
             (StatementContext context, int values) = Read<(StatementContext, int)>();
-            yield return ((string)ReadValue()!, context, [.. Enumerable.Range(0, values).Select(_ => ReadValue())]);
+            sql = (string?)ReadValue() ?? sql;
+            yield return (sql, context, [.. Enumerable.Range(0, values).Select(_ => ReadValue())]);
         }
     }
 
-    public void Truncate(long length) => (Length, _spilled) = (length, Math.Min(_spilled, length));
+    public void Truncate(long length)
+    {
+        Length = length;
+        _spilled = Math.Min(_spilled, length);
+        _lastSql = null;
+    }
 
     public void Clear()
     {
         ArrayPool<byte>.Shared.Return(_buffer);
         _file?.Dispose();
-        (_buffer, _file, _spilled, Length) = ([], null, 0, 0);
+        _buffer = [];
+        _file = null;
+        Truncate(0);
     }
 
     public void Dispose() => Clear();
@@ -88,7 +107,14 @@ internal sealed class RedoLog(string path, int maxBufferBytes) : IRedoLog, IDisp
     private void AddHeader(string sql, in StatementContext context, int values)
     {
         Write((context, values));
+        if (ReferenceEquals(sql, _lastSql))
+        {
+            Write((Null, 0L));
+            return;
+        }
+
         AddBytes(Sqlite3.Text, MemoryMarshal.AsBytes(sql.AsSpan()));
+        _lastSql = sql;
     }
 
     private void AddBytes(int type, ReadOnlySpan<byte> bytes)
@@ -129,6 +155,7 @@ internal sealed class RedoLog(string path, int maxBufferBytes) : IRedoLog, IDisp
         (Sqlite3.Integer, long number) => number,
         (Sqlite3.Float, long bits) => BitConverter.Int64BitsToDouble(bits),
         (Sqlite3.Text, long length) => new string(MemoryMarshal.Cast<byte, char>(ReadBytes((int)length))),
+        (Utf8Text, long length) => Encoding.UTF8.GetString(ReadBytes((int)length)),
         (Sqlite3.Blob, long length) => ReadBytes((int)length),
         _ => null,
     };

@@ -1,5 +1,6 @@
 using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
+using System.Text;
 using RaftActors.Sqlite.Native;
 using static RaftActors.Sqlite.Native.Sqlite3;
 
@@ -34,6 +35,18 @@ internal sealed unsafe class WorkMeter
     }
 
     public long Steps => _steps + (_bytes() * StepsForByte);
+
+    /// <summary>About what it counts while a bound statement stores its own text and values, and returns a key.</summary>
+    public static long StepsToStore(Statement statement)
+    {
+        long bytes = Encoding.UTF8.GetByteCount(statement.Text);
+        foreach (object? value in statement.Values)
+        {
+            bytes += value is string text ? Encoding.UTF8.GetByteCount(text) : (value as byte[])?.Length ?? 0;
+        }
+
+        return StepsForStatement + (bytes * StepsForByte);
+    }
 
     public void Reset() => _steps -= Steps;
 

@@ -6,6 +6,7 @@ compare  Each system keeps three copies, and answers when two have synced the wr
          the default one, or one that prepares statements. These four take turns. A row shows the medians of its rounds, and the median
          of the ratios within each round.
 limits   Our side alone: the size of SQLite's WAL beside readers, and the blocking API.
+large    Our side alone: large saves from a follower, each on new processes, with the peak memory of the nodes and the elections.
 profile  Where the processor time of our side goes, by thread, module and method. It needs perf.
 
 At the end, every process must find exactly the rows whose saves were counted.
@@ -18,7 +19,7 @@ HERE = os.path.dirname(os.path.abspath(__file__))
 sys.dont_write_bytecode = True
 sys.path += [os.path.join(HERE, "..", "Peers"), os.path.join(HERE, "..", "LargeState")]
 from application import Application
-from cluster import PLACE, Cluster, Failure, Run
+from cluster import PLACE, Cluster, Failure, Run, proc_number
 from cost import FOR_PERF, profiled
 from postgresql import PORT, PostgreSql, find_programs
 from rows import build
@@ -38,10 +39,13 @@ ROWS = {
     "read1": ("read by key, 1 client", "read", 1),
 }
 
+# For large: the number of rows, and the length of a text in each.
+SAVES = [(1, 5_000_000), (100_000, 100), (1 << 18, 1 << 10), (256, 1 << 20), (1, 256 << 20)]
+
 
 def options() -> argparse.Namespace:
     a = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    a.add_argument("mode", choices=["compare", "limits", "profile"])
+    a.add_argument("mode", choices=["compare", "limits", "large", "profile"])
     a.add_argument("--rows", nargs="+", choices=ROWS, default=list(ROWS), help="for compare and profile")
     a.add_argument("--rounds", type=int, default=5)
     a.add_argument("--seconds", type=float, default=2, help="for each load")
@@ -182,6 +186,29 @@ def limits(o: argparse.Namespace, data: str) -> None:
             [rate(kind) for kind in ("save", "read", *["blocking-save", "blocking-read"] * 2)])
 
 
+def large(o: argparse.Namespace, data: str) -> None:
+    def measure(rows: int, characters: int) -> list[str]:
+        with replicated(o, data) as shop:
+            cluster, sender = shop.cluster, shop.follower()
+            others = [node for node in cluster.nodes if node != sender]
+
+            def peak(nodes: list[int]) -> str:
+                return size(max(proc_number(f"/proc/{cluster.nodes[node].pid}/status", "VmHWM") for node in nodes) * 1024)
+
+            def term() -> int:
+                return max(int(cluster.ask(node, "state", 60).split()[1]) for node in cluster.nodes)
+
+            before, first = peak(others), term()
+            run = shop.call(sender, f"import {rows} {characters}")
+            shop.written["orders"] += rows
+            shop.verify()
+            return [f"{rows:,} of {characters:,} bytes", f"{run['secs']:.1f} s", before, peak(others), peak([sender]), f"{term() - first}"]
+
+    table(
+        ["Rows", "The save", "Peak memory of another node before", "Afterwards", "Of the sender", "New terms"],
+        [measure(*shape) for shape in SAVES])
+
+
 def profile(o: argparse.Namespace, data: str) -> None:
     with replicated(o, data, FOR_PERF) as shop:
         warm_up(lambda *load: shop.run(shop.leader(), *load), o.rows, o.warm_up)
@@ -195,7 +222,7 @@ def main() -> int:
     o = options()
     with tempfile.TemporaryDirectory(prefix="raftactors-contexts-", dir=o.data) as data:
         try:
-            {"compare": compare, "limits": limits, "profile": profile}[o.mode](o, data)
+            {"compare": compare, "limits": limits, "large": large, "profile": profile}[o.mode](o, data)
         except Failure as failure:
             sys.exit("\n".join([str(failure), *getattr(failure, "__notes__", [])]))
     return 0

@@ -119,24 +119,25 @@ public sealed class OperationsSpec
         await using Blogs blogs = await new Blogs(app =>
         {
             app.UseRaftProblemDetails();
-            app.MapPost("/{size}", (int size, BlogContext db) =>
+            app.MapPost("/{size}/{copies}", (int size, int copies, BlogContext db) =>
             {
-                db.Add(new Blog { Name = new string('a', size) });
+                string text = new('a', size);
+                db.AddRange(Enumerable.Range(0, copies).Select(_ => new Blog { Name = text }));
                 return db.SaveChangesAsync();
             });
         }).StartAsync();
         int node = (await blogs.LeaderAsync() % 3) + 1;
 
-        Assert.Matches("^413 .*not-applied", await PostAsync(5 << 20));
+        Assert.Matches("^413 .*not-applied", await PostAsync(1 << 20, copies: 513));
         Assert.Equal("200 1", await PostAsync(1));
         Machine[] others = [.. blogs.Hosts.Founders.Except([node]).Select(blogs.Hosts.MachineOf)];
         Array.ForEach(others, other => other.CutOffFrom.Add(blogs.Hosts.MachineOf(node)));
         Assert.Matches("^503 .*outcome-unknown.*only if that is harmless[.]", await PostAsync(2));
 
-        async Task<string> PostAsync(int size)
+        async Task<string> PostAsync(int size, int copies = 1)
         {
             // A save ignores the key, so the response must not invite a repetition.
-            using HttpRequestMessage request = new(HttpMethod.Post, $"/{size}") { Headers = { { "Idempotency-Key", "key" } } };
+            using HttpRequestMessage request = new(HttpMethod.Post, $"/{size}/{copies}") { Headers = { { "Idempotency-Key", "key" } } };
             using HttpResponseMessage response = await blogs.Hosts.Http(node).SendAsync(request);
             Assert.Null(response.Headers.RetryAfter);
             return $"{(int)response.StatusCode} {await response.Content.ReadAsStringAsync()}";

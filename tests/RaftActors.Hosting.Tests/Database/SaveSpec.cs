@@ -181,11 +181,12 @@ public sealed class SaveSpec
         await using Blogs blogs = await new Blogs().StartAsync();
         await using BlogContext db = blogs.On(2);
         await using IDbContextTransaction? transaction = inTransaction ? await db.Database.BeginTransactionAsync() : null;
-        db.AddRange(Enumerable.Range(0, 5).Select(n => new Blog { Name = new string((char)('a' + n), 1 << 20) }));
+        string text = new('a', 8 << 20);
+        db.Add(new Blog()).Entity.Posts.AddRange(Enumerable.Range(0, 65).Select(_ => new Post { Text = text }));
 
         DbUpdateException refused = await Assert.ThrowsAsync<DbUpdateException>(() => db.SaveChangesAsync());
 
-        Assert.Matches("Nothing of it was saved. Save in smaller parts.*max-entry-size", refused.Message);
+        Assert.Contains("may have 536870912. Nothing of it was saved. Save in smaller parts", refused.Message, StringComparison.Ordinal);
         Assert.True(Assert.IsType<ProposalFailedException>(refused.InnerException).IsCertainlyNotApplied);
         await (transaction?.CommitAsync() ?? Task.CompletedTask);
         Assert.Equal("", await blogs.NamesAsync(1));

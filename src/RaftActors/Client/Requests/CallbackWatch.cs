@@ -27,7 +27,7 @@ internal sealed class CallbackWatch(StreamContext member, RaftClock clock) : IRu
     private PendingRead? _read;
     private TimeSpan? _deadline;
     private bool _isAwaiting;
-    private volatile bool _isMigration;
+    private volatile string? _longWork;
     private volatile bool _isAbandoned;
 
     /// <summary>Nothing may follow the current call, which stays the current one even if it returns.</summary>
@@ -43,7 +43,7 @@ internal sealed class CallbackWatch(StreamContext member, RaftClock clock) : IRu
                 return _kind is not { } kind ? null : new MachineCall(kind, clock.Now - _since, _entries?.Reached ?? LogIndex.Zero, _type)
                 {
                     Read = kind == MachineCallKind.Query ? _read : null,
-                    IsMigration = _isMigration,
+                    LongWork = _longWork,
                 };
             }
         }
@@ -66,13 +66,13 @@ internal sealed class CallbackWatch(StreamContext member, RaftClock clock) : IRu
 
     /// <summary>A typed command or query is about to be handled on this thread.</summary>
     /// <param name="request">The command or query.</param>
-    /// <param name="isMigration">See <see cref="MachineCall.IsMigration"/>.</param>
-    public static object OnDecoded(object request, bool isMigration = false)
+    /// <param name="longWork">See <see cref="MachineCall.LongWork"/>.</param>
+    public static object OnDecoded(object request, string? longWork = null)
     {
         if (_current is { _kind: MachineCallKind.Command or MachineCallKind.Query } watch)
         {
             watch.Begin(watch._kind.Value, watch._entries, request?.GetType());
-            watch._isMigration = isMigration;
+            watch._longWork = longWork;
         }
 
         return request!;
@@ -91,7 +91,7 @@ internal sealed class CallbackWatch(StreamContext member, RaftClock clock) : IRu
         lock (_gate)
         {
             ThrowIfAbandoned();
-            (_kind, _since, _entries, _type, _isAwaiting, _isMigration) = (kind, clock.Now, entries, type, false, false);
+            (_kind, _since, _entries, _type, _isAwaiting, _longWork) = (kind, clock.Now, entries, type, false, null);
         }
     }
 

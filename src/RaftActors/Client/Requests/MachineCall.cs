@@ -16,8 +16,10 @@ internal readonly record struct MachineCall(MachineCallKind Kind, TimeSpan Durat
     /// <summary>Null unless it is a query.</summary>
     public PendingRead? Read { get; init; }
 
-    /// <summary>It is a command that changes a schema. That may take long, but it has come to an end on one node already.</summary>
-    public bool IsMigration { get; init; }
+    /// <summary>
+    /// What to call a command that may take long, but has come to an end on one node already, such as <c>migration</c>; null for others.
+    /// </summary>
+    public string? LongWork { get; init; }
 
     /// <summary>It is a query whose answer nobody waits for any more.</summary>
     public bool IsCallerGone => Read is { IsCallerGone: true };
@@ -28,7 +30,7 @@ internal readonly record struct MachineCall(MachineCallKind Kind, TimeSpan Durat
 
     private string Subject => Kind switch
     {
-        MachineCallKind.Command when IsMigration => $"the migration in entry {Entry}",
+        MachineCallKind.Command when LongWork is not null => $"the {LongWork} in entry {Entry}",
         MachineCallKind.Command => $"applying entry {Entry}{TypeName}",
         MachineCallKind.Query => $"a query{TypeName}",
         MachineCallKind.Snapshot => "saving or loading a snapshot",

@@ -26,7 +26,7 @@ internal sealed class HungCalls(INode node, MachineMailbox machine)
         }
 
         (_logAt, _logged) = (node.Now + LogInterval, call.Entry);
-        if (call is { Kind: MachineCallKind.Command, IsMigration: false })
+        if (call is { Kind: MachineCallKind.Command, LongWork: null })
         {
             HangLogLines.CommandHangs(node.Log, node.Link.Id, node.Link.Self, call.ToString(), call.Entry);
         }

@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.Globalization;
 using System.Text.Json;
 using Microsoft.EntityFrameworkCore;
@@ -36,6 +37,10 @@ internal sealed class ShopHost(IServiceProvider services, RaftStream? member, Ac
         // KIND CLIENTS SECONDS. Each client has one operation in flight.
         ["run", var load] when load.Split(' ') is [var kind, var clients, var seconds] =>
             RunAsync(kind, int.Parse(clients, CultureInfo.InvariantCulture), double.Parse(seconds, CultureInfo.InvariantCulture)),
+
+        // ROWS CHARACTERS. One save of so many orders, each with an address of that length.
+        ["import", var size] when size.Split(' ') is [var rows, var characters] => InScopeAsync(
+            db => ImportAsync(db, int.Parse(rows, CultureInfo.InvariantCulture), int.Parse(characters, CultureInfo.InvariantCulture))),
         _ => null,
     } is { } answer ? ControlServer.ReportAsync(answer) : null;
 
@@ -57,6 +62,15 @@ internal sealed class ShopHost(IServiceProvider services, RaftStream? member, Ac
         lines = await db.Lines.CountAsync(),
         revisions = await db.Orders.SumAsync(order => order.Revision),
     });
+
+    private static async Task<string> ImportAsync(ShopContext db, int rows, int characters)
+    {
+        string address = new('a', characters);
+        db.Orders.AddRange(Enumerable.Range(0, rows).Select(n => new Order { Customer = $"Imported {n}", Address = address }));
+        long start = Stopwatch.GetTimestamp();
+        int saved = await db.SaveChangesAsync();
+        return JsonSerializer.Serialize(new { ops = saved, secs = Stopwatch.GetElapsedTime(start).TotalSeconds, errors = 0 });
+    }
 
     private static int AnyKey() => Random.Shared.Next(Filled) + 1;
 

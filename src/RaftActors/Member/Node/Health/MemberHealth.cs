@@ -132,7 +132,7 @@ internal sealed class MemberHealth(INode node, Applying applying, DiskWatch disk
     public void Review()
     {
         bool mayApply = applying.Failure is null && !disk.IsSilent && _receiving <= node.Core.AppliedIndex
-            && !applying.ServesBesideMigration && LongMigration() is null;
+            && !applying.ServesBesideMigration && LongWork() is null;
         progress.Review(!mayApply || node.Core.Leader.IsNone || IsFarBehind || !_hasCaughtUp || WhyItLacksEntries is not null, mayApply);
         NoteLeadership();
         if (node.Core.Leader.IsNone && node.Now - _changingSince >= node.Link.Settings.ElectionTimeoutMax)
@@ -227,13 +227,13 @@ internal sealed class MemberHealth(INode node, Applying applying, DiskWatch disk
     private Finding? Stalled() => progress.WhyStalled is { } why ? (StreamHealth.Stalled, why) : null;
 
     private Finding? Degraded() =>
-        (applying.Migration?.Describe(node.Now) ?? LongMigration() ?? Shortage() ?? node.Core.HealingStatus ?? progress.WhyDegraded
+        (applying.Migration?.Describe(node.Now) ?? LongWork() ?? Shortage() ?? node.Core.HealingStatus ?? progress.WhyDegraded
             ?? node.Link.ClientWarning ?? Warnings()) is { } why
             ? (StreamHealth.Degraded, why)
             : null;
 
     // All members apply it at once. If they were unready for that, the whole service would be gone.
-    private string? LongMigration() => node.Link.CurrentCall is { IsMigration: true, IsHung: true } call ? call.ToString() : null;
+    private string? LongWork() => node.Link.CurrentCall is { LongWork: not null, IsHung: true } call ? call.ToString() : null;
 
     // A catalog speaks for its tenants, which would all say the same.
     private string? Shortage() => !node.Link.Definition.IsDeclared ? null

@@ -1,0 +1,39 @@
+using RaftActors.Features.Tables;
+using RaftActors.Internal.Members.FsmCaller.Stores;
+using RaftActors.Sqlite;
+
+namespace RaftActors.EntityFrameworkCore.Writes;
+
+/// <summary>
+/// The parts of a member's <see cref="WriteQueue.Upload"/>. Each is one of the runtime's records, under its index, so that they survive a
+/// restart and are in copies of the state. Only the queue says how many of them count.
+/// </summary>
+/// <param name="store">The member's store.</param>
+/// <param name="count">How many it has.</param>
+internal sealed class StoredParts(SqliteStore store, int count)
+{
+    // The store has no record from this index on.
+    private int _end = count;
+
+    public void Put(int index, byte[] bytes)
+    {
+        store.PutBuffered(KeyOf(index), bytes);
+        _end = Math.Max(_end, index + 1);
+    }
+
+    /// <exception cref="CommandAbortedException">One is missing. Other members may have it, so this is no rejection.</exception>
+    public IEnumerable<byte[]> Read(int parts) => Enumerable.Range(0, parts).Select(index =>
+        store.Get(KeyOf(index)) ?? throw new CommandAbortedException($"Part {index} of a large write is missing on this member."));
+
+    /// <summary>Deletes all but the first ones.</summary>
+    public void Truncate(int parts)
+    {
+        if (_end > parts)
+        {
+            store.DeleteBuffered(KeyOf(parts), KeyOf(_end));
+            _end = parts;
+        }
+    }
+
+    private static byte[] KeyOf(int index) => RecordKeys.Of(RecordKeys.WriteParts, index);
+}
