@@ -203,7 +203,8 @@ public sealed class LargeWriteSpec
                 await blogs.Hosts.ReadyAsync();
                 break;
             default:
-                await blogs.ToolAsync(leader, "sql", "--stream", Blogs.Name, "UPDATE Blogs SET Visits = 1", "--confirm", "change 1 row of blogs");
+                await blogs.ToolAsync(
+                    leader, "sql", "--stream", Blogs.Name, "UPDATE Blogs SET Visits = 1", "--confirm", "change 1 row in blogs");
                 Assert.Contains("rolled back", (await Assert.ThrowsAsync<DbUpdateException>(() => save)).Message, StringComparison.Ordinal);
                 break;
         }

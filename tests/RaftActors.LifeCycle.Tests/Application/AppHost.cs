@@ -133,7 +133,8 @@ internal static class AppHost
 
             if (kind.HasBank)
             {
-                akka.WithRaftStream<RaftDatabase>(Bank.Name);
+                akka.WithRaftStream<RaftDatabase>(
+                    Bank.Name, kind.HasSmallEntries ? bank => bank.Settings = "max-entry-size = 512" : null);
             }
         });
         builder.Services.AddRaftStream<TCommand>(IAppClient.Orders).AddRaftCatalog<TMachine, TCommand>(IAppClient.Catalog);

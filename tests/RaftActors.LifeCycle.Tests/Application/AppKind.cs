@@ -7,4 +7,6 @@ namespace RaftActors.LifeCycle.Tests.Application;
 /// <param name="HasTape">It declares a <see cref="Tape"/>.</param>
 /// <param name="HasBank">It uses a <see cref="Bank"/>.</param>
 /// <param name="HasTally">It declares a <see cref="Tally"/>.</param>
-internal sealed record AppKind(StateKind State, bool HasJournal, bool IsSharded, bool HasTape, bool HasBank, bool HasTally);
+/// <param name="HasSmallEntries">Most commits of its <see cref="Bank"/> exceed one entry.</param>
+internal sealed record AppKind(
+    StateKind State, bool HasJournal, bool IsSharded, bool HasTape, bool HasBank, bool HasTally, bool HasSmallEntries);

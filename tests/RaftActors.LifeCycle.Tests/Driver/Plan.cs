@@ -27,7 +27,8 @@ internal sealed record Plan(int Seed, int Nodes, bool IsManual, int SnapshotEver
         IsSharded,
         HasTape: Setup.HasFlag(Setup.Bytes),
         HasBank: Setup.HasFlag(Setup.EfCore),
-        HasTally: Setup.HasFlag(Setup.Immutable));
+        HasTally: Setup.HasFlag(Setup.Immutable),
+        HasSmallEntries: Setup.HasFlag(Setup.Parts));
 
     private IEnumerable<Setup> Setups => Enum.GetValues<Setup>().Where(one => (Setup & one) != 0);
 

@@ -15,6 +15,7 @@ internal static class RandomPlans
     // Likewise for a replicated database.
     private const int BankDivisor = 33;
     private static readonly uint[] BankRemainders = [0, 2, 16, 18, 24, 30];
+    private static readonly uint[] PartsRemainders = [2, 24];
 
     private static readonly Procedure[] Common = [.. Enum.GetValues<Procedure>().Except([Procedure.RestoreMoment])];
 
@@ -46,6 +47,7 @@ internal static class RandomPlans
         Procedure[] possible = [.. Procedures.Where(procedure => Fits(procedure, plan))];
         plan = plan with { Steps = [.. random.GetItems(possible, isLong ? 7 : OneOf(0, 0, 0, 1)).Prepend(first).Select(DrawStep)] };
         plan = BankRemainders.Contains((uint)seed % BankDivisor) ? plan with { Setup = plan.Setup | Setup.EfCore } : plan;
+        plan = PartsRemainders.Contains((uint)seed % BankDivisor) ? plan with { Setup = plan.Setup | Setup.Parts } : plan;
         bool isImmutable = seed % 2 == 0 && plan.Steps.Any(step => step.Has(Disturbance.BadCommands));
         plan = isImmutable ? plan with { Setup = plan.Setup | Setup.Immutable } : plan;
         return BackupRemainders.Contains((uint)seed % BackupDivisor) ? WithBackups() : plan;

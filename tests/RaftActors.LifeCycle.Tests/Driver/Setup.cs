@@ -56,4 +56,7 @@ internal enum Setup
 
     /// <summary>One more stream has an immutable state, and gets bad commands whenever the declared stream does.</summary>
     Immutable = 1 << 16,
+
+    /// <summary>With <see cref="EfCore"/>: the entries of the database are so small that most commits are sent in parts.</summary>
+    Parts = 1 << 17,
 }

@@ -19,6 +19,7 @@ using (IServiceScope scope = app.Services.CreateScope())
 app.UseRaftProblemDetails();
 app.MapRaftHealthChecks("/health");
 app.MapPost("/save", (CountsDb db) => SaveAsync(db, "save"));
+app.MapPost("/large", (CountsDb db) => SaveAsync(db, new string('l', 5 << 20)));
 app.MapPost("/update", (CountsDb db) =>
     db.Counters.Where(c => c.Id.StartsWith("up")).ExecuteUpdateAsync(set => set.SetProperty(c => c.Value, c => c.Value + 1)));
 app.MapPost("/transaction", async (CountsDb db) =>
