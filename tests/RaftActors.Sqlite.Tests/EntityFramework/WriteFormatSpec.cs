@@ -61,6 +61,26 @@ public sealed class WriteFormatSpec
     }
 
     [Fact]
+    public void A_stored_commit_in_parts_must_stay_readable()
+    {
+        string[] samples =
+        [
+            "BSwBAAAAAAAAAQAUAQAAGElOU0VSVCBJTlRPIHQgVkE=", "BSwBAAAAAAAAAQERTFVFUyAoPykBAQADA+mbqgA=", "BgECKKwCAAAAAMurugEHAAAAAAAAAA==",
+        ];
+        Request[] requests = [.. samples.Select(sample => Request.Decode(Convert.FromBase64String(sample)))];
+        PartRequest[] parts = [.. requests.OfType<PartRequest>()];
+        WriteRequest commit = (WriteRequest)requests[^1];
+
+        Step step = Assert.Single(PartFormat.Join(parts.Select(part => part.Bytes)));
+
+        Assert.Equal("INSERT INTO t VALUES (?) 雪", $"{step.Sql} {step.Values.Single()}");
+        Assert.Equal([(300, new Upload(1, 0)), (300, new Upload(1, 1))], parts.Select(part => ((int)part.Ticket, part.Before)));
+        Assert.Equal((300L, new Upload(1, 2), 7UL), (commit.Ticket, commit.Upload!.Value, commit.Draft!.DigestChange));
+        Assert.Equal(samples, requests.Select(request => Convert.ToBase64String(request.Encode())));
+        Assert.Equal(new Upload(1, 2), WriteQueue.Decode(Convert.FromBase64String("AwEsAQAAAAAAAAIBAg==")).Upload);
+    }
+
+    [Fact]
     public void Any_other_bytes_must_be_rejected()
     {
         byte[] whole = Convert.FromBase64String(Commit);
