@@ -19,7 +19,8 @@ internal sealed class AutocommitWrite(ReplicatedConnection connection, DatabaseC
     {
         try
         {
-            if (Array.Exists(write.Steps, step => connection.Client.Affects(step.Sql)))
+            // Only a commit can be sent in parts, and its trial shows how long it will need the lock.
+            if (client.NeedsParts(write) || Array.Exists(write.Steps, step => connection.Client.Affects(step.Sql)))
             {
                 return await RunWithTrialAsync().ConfigureAwait(false);
             }

@@ -69,7 +69,7 @@ internal sealed class ReplicatedTransaction : IReaderSource, IDisposable
         BeforeStep(token);
         _draft.Adopt(_connection.Client, text.Sql);
         StateReader rows = new(_draft, text.Sql, parameters);
-        int limit = _client.Link.Settings.MaxEntrySize;
+        int limit = _client.MaxWriteBytes;
         if (_draft.Log.LeastBytes > limit)
         {
             rows.Discard();
@@ -133,8 +133,7 @@ internal sealed class ReplicatedTransaction : IReaderSource, IDisposable
 
         // Every member takes about as long as the draft has.
         TimeSpan limit = call.Limit + (3 * (timeOfTrial + Stopwatch.GetElapsedTime(_start)));
-        Outcome outcome = await _lock.WriteAsync(commit with { KeepsLock = IsInMigration }, call.Restart(limit) with { Token = default })
-            .ConfigureAwait(false);
+        Outcome outcome = await _lock.WriteAsync(commit with { KeepsLock = IsInMigration }, call.Restart(limit)).ConfigureAwait(false);
         Array.ForEach(outcome.Results, static result => result.Checked());
     }
 

@@ -32,6 +32,9 @@ internal sealed class DatabaseClient(RaftStream stream, ActorSystem system)
     /// <summary>No member can run release 0.6.0 any more, so writes may use <see cref="RaftDatabase.CurrentVersion"/>.</summary>
     public bool HasCurrentVersion => Link.Status.EffectiveVersion >= RaftDatabase.CurrentVersion;
 
+    /// <summary>The size of the largest write. Release 0.6.0 knows no parts.</summary>
+    public int MaxWriteBytes => HasCurrentVersion ? PartFormat.MaxBytes : Link.Settings.MaxEntrySize;
+
     /// <summary>The member has stopped for good, so its queue no longer changes.</summary>
     public bool HasStopped => Link.Gate is { Ended: true } or { Finished.IsCancellationRequested: true };
 
@@ -77,6 +80,20 @@ internal sealed class DatabaseClient(RaftStream stream, ActorSystem system)
         }
     }
 
+    /// <summary>Whether a write is too large for one entry, and so has to be a commit in parts.</summary>
+    /// <exception cref="ProposalFailedException">It exceeds <see cref="MaxWriteBytes"/>.</exception>
+    public bool NeedsParts(WriteRequest write)
+    {
+        long bytes = write.CountBytes();
+        int limit = MaxWriteBytes;
+        if (bytes > limit)
+        {
+            throw Failures.TooLarge(bytes, limit);
+        }
+
+        return HasCurrentVersion && bytes > Link.Settings.MaxEntrySize - WriteRequest.EnvelopeBytes;
+    }
+
     /// <summary>Sends a write outside of a transaction, again after each transaction that has blocked it.</summary>
     /// <returns>An outcome that is not <see cref="Verdict.Blocked"/>.</returns>
     public async ValueTask<Outcome> WriteAsync(WriteRequest write, Call call)
@@ -108,7 +125,7 @@ internal sealed class DatabaseClient(RaftStream stream, ActorSystem system)
         ProposalAnswer answer = await call.AwaitAsync(Propose(request, call.Limit), CancellationToken.None).ConfigureAwait(false);
         try
         {
-            Outcome outcome = Outcome.Decode(TypedAnswers.ResultOf<byte[]>(_codec, answer));
+            Outcome outcome = Decode(answer);
             if (request is WriteRequest && outcome.Verdict == Verdict.Done)
             {
                 _ = SentCommands.Note(Task.FromResult(true));
@@ -173,8 +190,11 @@ internal sealed class DatabaseClient(RaftStream stream, ActorSystem system)
         }
     }
 
-    // Unlike the methods of RaftStream, these requests never continue the application's code on a thread of consensus.
-    private Task<ProposalAnswer> Propose(Request request, TimeSpan limit)
+    /// <exception cref="ProposalFailedException">The answer has no result.</exception>
+    public Outcome Decode(ProposalAnswer answer) => Outcome.Decode(TypedAnswers.ResultOf<byte[]>(_codec, answer));
+
+    /// <summary>Unlike the methods of RaftStream, this never continues the application's code on a thread of consensus.</summary>
+    public Task<ProposalAnswer> Propose(Request request, TimeSpan limit)
     {
         byte[] bytes = request.Encode();
         if (bytes.Length > Link.Settings.MaxEntrySize

@@ -6,7 +6,9 @@ namespace RaftActors.EntityFrameworkCore.Writes;
 /// <summary>The bytes of a <see cref="WriteRequest"/>. Release 0.6.0 ignores the flags from 8 on, and all that follows the steps.</summary>
 internal static class WriteFormat
 {
-    // After the types of SqlAnswer's values.
+    // Two of the types of SqlAnswer's values, and one after those.
+    private const byte TextType = 3;
+    private const byte BlobType = 4;
     private const byte GeneratedType = 5;
 
     // Each number of a step's context is stored as its exclusive or with that of the previous step, which is mostly small.
@@ -70,14 +72,14 @@ internal static class WriteFormat
         }
     }
 
-    private static Step[] ReadSteps(BinaryReader from)
+    public static Step[] ReadSteps(BinaryReader from)
     {
         List<string> texts = [];
         long[] numbers = new long[ContextNumbers];
         return from.ReadMany(_ => ReadStep(from, texts, numbers));
     }
 
-    private static void WriteSteps(BinaryWriter to, Step[] steps)
+    public static void WriteSteps(BinaryWriter to, Step[] steps)
     {
         Dictionary<string, int> texts = new(StringComparer.Ordinal);
         long[] numbers = new long[ContextNumbers];
@@ -119,9 +121,13 @@ internal static class WriteFormat
         };
     }
 
-    private static object? ReadValue(BinaryReader from) => from.ReadByte() is var type && type == GeneratedType
-        ? new Step.Generated(from.Read7BitEncodedInt(), from.Read7BitEncodedInt())
-        : SqlAnswer.ReadValue(from, type);
+    private static object? ReadValue(BinaryReader from) => from.ReadByte() switch
+    {
+        GeneratedType => new Step.Generated(from.Read7BitEncodedInt(), from.Read7BitEncodedInt()),
+        TextType when from.BaseStream is PartStream parts => parts.ReadValue(from.Read7BitEncodedInt(), isText: true),
+        BlobType when from.BaseStream is PartStream parts => parts.ReadValue(from.Read7BitEncodedInt(), isText: false),
+        var type => SqlAnswer.ReadValue(from, type),
+    };
 
     private static void WriteStep(BinaryWriter to, Step step, Dictionary<string, int> texts, long[] numbers)
     {

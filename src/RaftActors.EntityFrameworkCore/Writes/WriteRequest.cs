@@ -8,8 +8,8 @@ namespace RaftActors.EntityFrameworkCore.Writes;
 /// <summary>Steps that are applied together or not at all.</summary>
 internal sealed record WriteRequest(Step[] Steps) : Request
 {
-    // More than a ticket and the envelope of a command add to the request's own bytes.
-    private const int EnvelopeBytes = 256;
+    /// <summary>More than a ticket and the envelope of a command add to a request's own bytes.</summary>
+    public const int EnvelopeBytes = 256;
 
     private static readonly TimeSpan MaxRepeatedBacktracking = TimeSpan.FromSeconds(1);
 
@@ -40,6 +40,9 @@ internal sealed record WriteRequest(Step[] Steps) : Request
     /// <summary>For a commit, unless release 0.6.0 has written it.</summary>
     public DraftResult? Draft { get; init; }
 
+    /// <summary>For a commit that is too large for one entry: the parts that hold its steps. It then has none of its own.</summary>
+    public Upload? Upload { get; init; }
+
     /// <summary>It is a commit that would leave the database as it is.</summary>
     public bool ChangesNothing => Steps is [] || Draft is { Rows: [] };
 
@@ -61,7 +64,7 @@ internal sealed record WriteRequest(Step[] Steps) : Request
             ChangesSchema = draft.Log.Entries.Any(static entry => entry.ChangesSchema),
             Draft = new(SqliteLibrary.Version, draft.ComputeDigestChange()) { Rows = rows, IsSlow = draft.IsSlow },
         };
-        if (rows is not null && commit.Encode().Length <= maxBytes - EnvelopeBytes)
+        if (rows is not null && commit.CountBytes() <= maxBytes - EnvelopeBytes)
         {
             return commit;
         }
@@ -76,7 +79,9 @@ internal sealed record WriteRequest(Step[] Steps) : Request
     }
 
     /// <summary>Within a command or a draft, which the caller undoes if the outcome is <see cref="Verdict.Failed"/>.</summary>
-    public Outcome RunOn(WriteSession session)
+    /// <param name="session">The session.</param>
+    /// <param name="uploaded">The steps of its <see cref="Upload"/>, if it has one.</param>
+    public Outcome RunOn(WriteSession session, IEnumerable<Step>? uploaded = null)
     {
         if (ChangesSchema)
         {
@@ -87,7 +92,7 @@ internal sealed record WriteRequest(Step[] Steps) : Request
         session.Counters = Counters;
         if (Draft is not null)
         {
-            Draft.Reproduce(Steps, session);
+            Draft.Reproduce(uploaded ?? Steps, session);
             return new(Verdict.Done);
         }
 

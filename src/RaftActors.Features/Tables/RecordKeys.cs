@@ -31,6 +31,9 @@ internal static class RecordKeys
     /// <summary>The <c>user_version</c> and <c>application_id</c> of a <c>RaftDatabase</c>. Their values are integers.</summary>
     public const byte HeaderFields = 13;
 
+    /// <summary>The parts of its large commit that have arrived, by their index.</summary>
+    public const byte WriteParts = 14;
+
     public static byte[] Of(byte kind, params ReadOnlySpan<long> numbers)
     {
         byte[] key = new byte[1 + (numbers.Length * sizeof(long))];

@@ -19,7 +19,7 @@ internal static class SqlValues
     private static readonly CultureInfo Invariant = CultureInfo.InvariantCulture;
 
     public static object? ToStored(DbParameter parameter) =>
-        parameter.Value is (long or string or byte[] or double) and var stored ? stored : Converted(parameter);
+        parameter.Value is (long or string or byte[] or double or PinnedValue) and var stored ? stored : Converted(parameter);
 
     public static T As<T>(object stored) => stored is T same ? same
         : stored is DBNull ? throw new InvalidOperationException("The value is NULL. Check that with IsDBNull first.")

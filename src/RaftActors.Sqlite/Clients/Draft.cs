@@ -37,6 +37,9 @@ internal sealed class Draft : WriteSession
     private long _writeSteps;
     private TimeSpan _writeTime;
 
+    // The steps that its writes may take beyond the limit, so that the mere size of their values never reaches that.
+    private long _freeSteps;
+
     // The meter's steps at the start of the running write; null between writes.
     private long? _writeStart;
 
@@ -57,9 +60,6 @@ internal sealed class Draft : WriteSession
     public ForeignKeyCheck ForeignKeys { get; }
 
     public bool HasOwnFunctions => !_functions.IsEmpty;
-
-    /// <summary>Whether its writes may take any number of steps. A change of the schema sets it, as it does for a command.</summary>
-    public bool IsUnlimited { get; set; }
 
     /// <summary>Its writes have taken so long that queries would notice if a member repeated them.</summary>
     public bool IsSlow => _writeSteps > SlowSteps || _writeTime > SlowTime;
@@ -162,6 +162,7 @@ internal sealed class Draft : WriteSession
         }
 
         _baseSequences ??= ReadSequences();
+        _freeSteps += WorkMeter.StepsToStore(statement);
         _writeStart = Meter.Steps;
         TimeSpan matchesBefore = Database.Regexp.TimeOfSlowMatches;
         long start = Stopwatch.GetTimestamp();
@@ -209,7 +210,7 @@ internal sealed class Draft : WriteSession
 
     protected override Exception? WhyStop()
     {
-        if (IsUnlimited || _writeStart is not { } start || _writeSteps + Meter.Steps - start <= MaxSteps)
+        if (IsUnlimited || _writeStart is not { } start || _writeSteps + Meter.Steps - start - _freeSteps <= MaxSteps)
         {
             return base.WhyStop();
         }

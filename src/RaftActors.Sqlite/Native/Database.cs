@@ -245,6 +245,9 @@ internal sealed unsafe class Database : IDisposable
             case byte[] bytes:
                 Bind(statement, index, bytes);
                 break;
+            case PinnedValue large:
+                Check(large.BindTo(statement, index));
+                break;
             case long number:
                 Check(sqlite3_bind_int64(statement, index, number));
                 break;

@@ -35,6 +35,9 @@ internal class WriteSession(
     /// <summary>The last command or raise has drawn a random number.</summary>
     public bool HasUsedRandomness { get; private set; }
 
+    /// <summary>Whether its writes may take any number of steps. Each command begins with false.</summary>
+    public bool IsUnlimited { get; set; }
+
     public ContentDigest Digest => digest;
 
     protected OptionSwitch Options { get; } = new(db);
@@ -53,6 +56,7 @@ internal class WriteSession(
         (_start, _redoStart) = (digest.MarkCommand(), redo.Length);
         Functions.BeginCommand(id, now);
         _firstSeed = Functions.Seed;
+        IsUnlimited = false;
         Meter.Reset();
     }
 
@@ -341,7 +345,7 @@ internal class WriteSession(
         }
     }
 
-    protected override Exception? WhyStop() => Phase == Phase.Command && Meter.Steps > MaxSteps
+    protected override Exception? WhyStop() => Phase == Phase.Command && !IsUnlimited && Meter.Steps > MaxSteps
         ? new CommandAbortedException(
             $"The command's SQL was interrupted after {MaxSteps} steps. If it is not endless, split the command or raise MaxCommandSteps.")
         : Phase == Phase.VersionRaise && IsRaiseCancelled?.Invoke() == true ? new CommandAbortedException("The migration was called off.")
