@@ -99,7 +99,7 @@ public sealed class LargeWriteSpec
         }
 
         await db.Database.CurrentTransaction!.CreateSavepointAsync("before");
-        await db.Posts.ExecuteDeleteAsync();
+        await db.Blogs.ExecuteDeleteAsync();
         await db.Database.CurrentTransaction.RollbackToSavepointAsync("before");
         Assert.Equal("", await blogs.NamesAsync(1));
 
@@ -209,7 +209,7 @@ public sealed class LargeWriteSpec
                 break;
         }
 
-        await blogs.AddAsync(leader, "after");
+        await blogs.AddAsync(blogs.Hosts.Running.Contains(sender) ? sender : leader, "after");
         Assert.Equal("before after", await blogs.NamesAsync(leader));
         await AssertSettledAsync(blogs, posts: 0);
     }
@@ -278,6 +278,7 @@ public sealed class LargeWriteSpec
     }
 
     [Fact]
+    [Trait("Tier", "Extended")]
     public async Task A_save_of_256_MiB_must_outlast_its_leader_with_the_default_settings()
     {
         await using Blogs blogs = await new Blogs().StartAsync();
@@ -331,8 +332,8 @@ public sealed class LargeWriteSpec
         Assert.All(blogs.Hosts.Running, node => Assert.Equal(0, PartsOn(blogs, node)));
     }
 
-    private static string FileOf(Blogs blogs, int node) =>
-        Directory.GetFiles(blogs.Hosts.DataOf(node), "state.db", SearchOption.AllDirectories).Single();
+    private static string FileOf(Blogs blogs, int node) => Directory.GetFiles(
+        RaftStreams.Get(blogs.Hosts.System(node)).Environment.StateDirectory!, "state.db", SearchOption.AllDirectories).Single();
 
     private static long PartsOn(Blogs blogs, int node)
     {

@@ -182,12 +182,21 @@ public sealed class SaveSpec
         await using BlogContext db = blogs.On(2);
         await using IDbContextTransaction? transaction = inTransaction ? await db.Database.BeginTransactionAsync() : null;
         string text = new('a', 8 << 20);
-        db.Add(new Blog()).Entity.Posts.AddRange(Enumerable.Range(0, 65).Select(_ => new Post { Text = text }));
+        int updates = inTransaction ? 63 : 0;
+        await (transaction?.CreateSavepointAsync("start") ?? Task.CompletedTask);
+        for (int i = 0; i < updates; i++)
+        {
+            // Its value counts, although it finds no row.
+            await db.Posts.ExecuteUpdateAsync(set => set.SetProperty(post => post.Text, text));
+        }
+
+        db.Add(new Blog()).Entity.Posts.AddRange(Enumerable.Range(0, 65 - updates).Select(_ => new Post { Text = text }));
 
         DbUpdateException refused = await Assert.ThrowsAsync<DbUpdateException>(() => db.SaveChangesAsync());
 
         Assert.Contains("may have 536870912. Nothing of it was saved. Save in smaller parts", refused.Message, StringComparison.Ordinal);
         Assert.True(Assert.IsType<ProposalFailedException>(refused.InnerException).IsCertainlyNotApplied);
+        await (transaction?.RollbackToSavepointAsync("start") ?? Task.CompletedTask);
         await (transaction?.CommitAsync() ?? Task.CompletedTask);
         Assert.Equal("", await blogs.NamesAsync(1));
     }

@@ -24,6 +24,11 @@ public sealed class WriteFormatSpec
         + "AQEBAjhJTlNFUlQgT1IgQUJPUlQgSU5UTyAidCIoX3Jvd2lkXywiaWQiLCJhIikgVkFMVUVTKD8sPyw/KQMBAQEBAQEBAxMwLjMz"
         + "MzMzMzMzMzMzMzMzMzMy";
 
+    // Two steps with defer_foreign_keys, and one with recursive_triggers.
+    private const string CommitWithOptions =
+        "AAwAAAADEgAcSU5TRVJUIElOVE8gY2hpbGQgVkFMVUVTICgxKQAAAAAAABIBHUlOU0VSVCBJTlRPIHBhcmVudCBWQUxVRVMgKDEp"
+        + "AAAAAAAAIgIcSU5TRVJUIElOVE8gY2hhaW4gVkFMVUVTICgxKQAAAAAAAA==";
+
     private const string SaveWithSchema = "ABgAAAABAAAdSU5TRVJUIElOVE8gdCAoYSkgVkFMVUVTIChAYSkBAQJAYQMDa2V5vtIlq9VA06c=";
 
     [Fact]
@@ -48,6 +53,19 @@ public sealed class WriteFormatSpec
         Assert.Equal(
             "1 雪 1.5 1970-01-01 00:00:002949826092126892291,2 1 A,3 -7", store.Text("SELECT concat_ws(' ', id, a, b, c) FROM t"));
         Assert.Equal([(0, false, true), (300, true, false)], writes.Select(write => ((int)write.Ticket, write.KeepsLock, write.HasWaited)));
+    }
+
+    [Fact]
+    public void A_stored_commit_must_run_with_the_options_of_its_steps()
+    {
+        using TestStore store = new("""
+            CREATE TABLE parent (id PRIMARY KEY); CREATE TABLE child (id REFERENCES parent); CREATE TABLE chain (n);
+            CREATE TRIGGER next AFTER INSERT ON chain WHEN new.n < 3 BEGIN INSERT INTO chain VALUES (new.n + 1); END
+            """);
+
+        Replay(store, CommitWithOptions);
+
+        Assert.Equal("1,1,2,3", store.Text("SELECT id || '' FROM child UNION ALL SELECT n || '' FROM chain"));
     }
 
     [Fact]
