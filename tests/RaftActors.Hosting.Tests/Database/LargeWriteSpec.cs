@@ -201,6 +201,8 @@ public sealed class LargeWriteSpec
                 Assert.True(Assert.IsType<ProposalFailedException>(failure.InnerException).IsCertainlyNotApplied);
                 blogs.Hosts.MachineOf(sender).IsPartitioned = false;
                 await blogs.Hosts.ReadyAsync();
+                await blogs.UseAsync(sender, db => db.Blogs.ExecuteUpdateAsync(set => set.SetProperty(blog => blog.Visits, 1)));
+                await Poll.UntilAsync(() => blogs.StreamOn(sender).GetStatusAsync(), status => status.Health == StreamHealth.Healthy);
                 break;
             default:
                 await blogs.ToolAsync(
@@ -209,7 +211,7 @@ public sealed class LargeWriteSpec
                 break;
         }
 
-        await blogs.AddAsync(blogs.Hosts.Running.Contains(sender) ? sender : leader, "after");
+        await blogs.AddAsync(leader, "after");
         Assert.Equal("before after", await blogs.NamesAsync(leader));
         await AssertSettledAsync(blogs, posts: 0);
     }

@@ -38,7 +38,8 @@ public sealed class PartFormatSpec
     {
         using TestStore store = new("CREATE TABLE t (v)", TestStore.Options with { MaxCommandSteps = 100_000 });
         WriteSession session = (WriteSession)((StateConnection)store.Sql).Session!;
-        List<byte[]> parts = PartFormat.Split([new(Insert, [""], [new string('雪', 500_000)]), new(Insert, [""], [new byte[2 << 20]])], 999);
+        Step[] steps = [new(Insert, [""], [new string('雪', 500_000)]), new(Insert, [""], [new byte[2 << 20]])];
+        List<byte[]> parts = PartFormat.Split(steps, partBytes: 999);
         const string Endless = "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n) INSERT INTO t SELECT i FROM n";
 
         store.Batch(() =>
