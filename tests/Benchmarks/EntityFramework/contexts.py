@@ -201,6 +201,8 @@ def large(o: argparse.Namespace, data: str) -> None:
             before, first = peak(others), term()
             run = shop.call(sender, f"import {rows} {characters}")
             shop.written["orders"] += rows
+
+            # Its queries wait until each node has applied the save.
             shop.verify()
             return [f"{rows:,} of {characters:,} bytes", f"{run['secs']:.1f} s", before, peak(others), peak([sender]), f"{term() - first}"]
 

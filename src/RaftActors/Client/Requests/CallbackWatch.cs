@@ -30,6 +30,9 @@ internal sealed class CallbackWatch(StreamContext member, RaftClock clock) : IRu
     private volatile string? _longWork;
     private volatile bool _isAbandoned;
 
+    // The last long work since Enter. The store then has to commit what that has written, which takes long too.
+    private string? _longWorkToStore;
+
     /// <summary>Nothing may follow the current call, which stays the current one even if it returns.</summary>
     public bool IsAbandoned => _isAbandoned;
 
@@ -73,6 +76,7 @@ internal sealed class CallbackWatch(StreamContext member, RaftClock clock) : IRu
         {
             watch.Begin(watch._kind.Value, watch._entries, request?.GetType());
             watch._longWork = longWork;
+            watch._longWorkToStore = longWork ?? watch._longWorkToStore;
         }
 
         return request!;
@@ -81,6 +85,7 @@ internal sealed class CallbackWatch(StreamContext member, RaftClock clock) : IRu
     public void Enter(MachineCallKind kind)
     {
         _current = this;
+        _longWorkToStore = null;
         Begin(kind);
     }
 
@@ -91,7 +96,8 @@ internal sealed class CallbackWatch(StreamContext member, RaftClock clock) : IRu
         lock (_gate)
         {
             ThrowIfAbandoned();
-            (_kind, _since, _entries, _type, _isAwaiting, _longWork) = (kind, clock.Now, entries, type, false, null);
+            (_kind, _since, _entries, _type, _isAwaiting) = (kind, clock.Now, entries, type, false);
+            _longWork = kind == MachineCallKind.Store ? _longWorkToStore : null;
         }
     }
 

@@ -18,6 +18,7 @@ internal readonly record struct MachineCall(MachineCallKind Kind, TimeSpan Durat
 
     /// <summary>
     /// What to call a command that may take long, but has come to an end on one node already, such as <c>migration</c>; null for others.
+    /// The store's commit of its batch has it too.
     /// </summary>
     public string? LongWork { get; init; }
 
