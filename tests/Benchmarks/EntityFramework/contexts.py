@@ -40,7 +40,7 @@ ROWS = {
 }
 
 # For large: the number of rows, and the length of a text in each.
-SAVES = [(1, 5_000_000), (100_000, 100), (1 << 18, 1 << 10), (256, 1 << 20), (1, 256 << 20)]
+SAVES = [(100_000, 100), (1 << 18, 1 << 10), (1, 256 << 20)]
 
 
 def options() -> argparse.Namespace:
