@@ -1,4 +1,6 @@
+using Microsoft.EntityFrameworkCore.Query;
 using RaftActors.EntityFrameworkCore.Tests.Suites;
+using Xunit.Abstractions;
 using static RaftActors.EntityFrameworkCore.Tests.Stores.Target;
 
 namespace RaftActors.EntityFrameworkCore.Tests;
@@ -69,4 +71,45 @@ public static class OnRaft
 
     public sealed class SaveChangesInterception(Intercepted<Raft> fixture)
         : SaveChangesInterceptionTestBase(fixture), IClassFixture<Intercepted<Raft>>;
+
+    public sealed class Migrations(MigrationsSuite<Raft>.Model fixture) : MigrationsSuite<Raft>(fixture);
+
+    public sealed class Migrator(MigratorSuite<Raft>.Model fixture) : MigratorSuite<Raft>(fixture);
+
+    public sealed class BulkUpdates(BulkNorthwind<Raft> fixture, ITestOutputHelper output) : BulkUpdatesSuite<Raft>(fixture, output);
+
+    [Trait("Tier", "Extended")]
+    public sealed class BulkUpdatesAutocommit(BulkNorthwind<RaftAutocommit> fixture, ITestOutputHelper output)
+        : BulkUpdatesSuite<RaftAutocommit>(fixture, output);
+
+    public sealed class BulkUpdatesTph(BulkUpdatesTphSuite<Raft>.Model fixture, ITestOutputHelper output)
+        : BulkUpdatesTphSuite<Raft>(fixture, output);
+
+    public sealed class BulkUpdatesTphAutocommit(BulkUpdatesTphSuite<RaftAutocommit>.Model fixture, ITestOutputHelper output)
+        : BulkUpdatesTphSuite<RaftAutocommit>(fixture, output);
+
+    public sealed class BulkUpdatesTpt(BulkUpdatesTptSuite<Raft>.Model fixture, ITestOutputHelper output)
+        : BulkUpdatesTptSuite<Raft>(fixture, output);
+
+    public sealed class BulkUpdatesTptAutocommit(BulkUpdatesTptSuite<RaftAutocommit>.Model fixture, ITestOutputHelper output)
+        : BulkUpdatesTptSuite<RaftAutocommit>(fixture, output);
+
+    public sealed class BulkUpdatesTpc(BulkUpdatesTpcSuite<Raft>.Model fixture, ITestOutputHelper output)
+        : BulkUpdatesTpcSuite<Raft>(fixture, output);
+
+    public sealed class BulkUpdatesTpcAutocommit(BulkUpdatesTpcSuite<RaftAutocommit>.Model fixture, ITestOutputHelper output)
+        : BulkUpdatesTpcSuite<RaftAutocommit>(fixture, output);
+
+    public sealed class NonSharedModelBulkUpdates(NonSharedFixture fixture) : NonSharedModelBulkUpdatesSuite<Raft>(fixture);
+
+    public sealed class NonSharedModelBulkUpdatesAutocommit(NonSharedFixture fixture)
+        : NonSharedModelBulkUpdatesSuite<RaftAutocommit>(fixture);
+
+    public sealed class FromSql(Northwind<Raft, NoopModelCustomizer> fixture) : FromSqlSuite<Raft>(fixture);
+
+    public sealed class SqlQuery(Northwind<Raft, NoopModelCustomizer> fixture) : SqlQuerySuite<Raft>(fixture);
+
+    public sealed class ScalarSqlQuery(Northwind<Raft, NoopModelCustomizer> fixture) : ScalarSqlQuerySuite<Raft>(fixture);
+
+    public sealed class SqlExecutor(Northwind<Raft, SqlExecutorModelCustomizer> fixture) : SqlExecutorSuite<Raft>(fixture);
 }

@@ -1,4 +1,6 @@
+using Microsoft.EntityFrameworkCore.Query;
 using RaftActors.EntityFrameworkCore.Tests.Suites;
+using Xunit.Abstractions;
 using static RaftActors.EntityFrameworkCore.Tests.Stores.Target;
 
 namespace RaftActors.EntityFrameworkCore.Tests;
@@ -91,4 +93,60 @@ public static class OnSqlite
     [Trait("Tier", "Extended")]
     public sealed class SaveChangesInterception(Intercepted<Plain> fixture)
         : SaveChangesInterceptionTestBase(fixture), IClassFixture<Intercepted<Plain>>;
+
+    [Trait("Tier", "Extended")]
+    public sealed class Migrations(MigrationsSuite<Plain>.Model fixture) : MigrationsSuite<Plain>(fixture);
+
+    [Trait("Tier", "Extended")]
+    public sealed class Migrator(MigratorSuite<Plain>.Model fixture) : MigratorSuite<Plain>(fixture);
+
+    [Trait("Tier", "Extended")]
+    public sealed class BulkUpdates(BulkNorthwind<Plain> fixture, ITestOutputHelper output) : BulkUpdatesSuite<Plain>(fixture, output);
+
+    [Trait("Tier", "Extended")]
+    public sealed class BulkUpdatesAutocommit(BulkNorthwind<PlainAutocommit> fixture, ITestOutputHelper output)
+        : BulkUpdatesSuite<PlainAutocommit>(fixture, output);
+
+    [Trait("Tier", "Extended")]
+    public sealed class BulkUpdatesTph(BulkUpdatesTphSuite<Plain>.Model fixture, ITestOutputHelper output)
+        : BulkUpdatesTphSuite<Plain>(fixture, output);
+
+    [Trait("Tier", "Extended")]
+    public sealed class BulkUpdatesTphAutocommit(BulkUpdatesTphSuite<PlainAutocommit>.Model fixture, ITestOutputHelper output)
+        : BulkUpdatesTphSuite<PlainAutocommit>(fixture, output);
+
+    [Trait("Tier", "Extended")]
+    public sealed class BulkUpdatesTpt(BulkUpdatesTptSuite<Plain>.Model fixture, ITestOutputHelper output)
+        : BulkUpdatesTptSuite<Plain>(fixture, output);
+
+    [Trait("Tier", "Extended")]
+    public sealed class BulkUpdatesTptAutocommit(BulkUpdatesTptSuite<PlainAutocommit>.Model fixture, ITestOutputHelper output)
+        : BulkUpdatesTptSuite<PlainAutocommit>(fixture, output);
+
+    [Trait("Tier", "Extended")]
+    public sealed class BulkUpdatesTpc(BulkUpdatesTpcSuite<Plain>.Model fixture, ITestOutputHelper output)
+        : BulkUpdatesTpcSuite<Plain>(fixture, output);
+
+    [Trait("Tier", "Extended")]
+    public sealed class BulkUpdatesTpcAutocommit(BulkUpdatesTpcSuite<PlainAutocommit>.Model fixture, ITestOutputHelper output)
+        : BulkUpdatesTpcSuite<PlainAutocommit>(fixture, output);
+
+    [Trait("Tier", "Extended")]
+    public sealed class NonSharedModelBulkUpdates(NonSharedFixture fixture) : NonSharedModelBulkUpdatesSuite<Plain>(fixture);
+
+    [Trait("Tier", "Extended")]
+    public sealed class NonSharedModelBulkUpdatesAutocommit(NonSharedFixture fixture)
+        : NonSharedModelBulkUpdatesSuite<PlainAutocommit>(fixture);
+
+    [Trait("Tier", "Extended")]
+    public sealed class FromSql(Northwind<Plain, NoopModelCustomizer> fixture) : FromSqlSuite<Plain>(fixture);
+
+    [Trait("Tier", "Extended")]
+    public sealed class SqlQuery(Northwind<Plain, NoopModelCustomizer> fixture) : SqlQuerySuite<Plain>(fixture);
+
+    [Trait("Tier", "Extended")]
+    public sealed class ScalarSqlQuery(Northwind<Plain, NoopModelCustomizer> fixture) : ScalarSqlQuerySuite<Plain>(fixture);
+
+    [Trait("Tier", "Extended")]
+    public sealed class SqlExecutor(Northwind<Plain, SqlExecutorModelCustomizer> fixture) : SqlExecutorSuite<Plain>(fixture);
 }

@@ -1,3 +1,4 @@
+using Microsoft.EntityFrameworkCore.ChangeTracking;
 using Microsoft.EntityFrameworkCore.Metadata;
 using Microsoft.EntityFrameworkCore.Update;
 using Microsoft.Extensions.DependencyInjection.Extensions;
@@ -6,7 +7,7 @@ namespace RaftActors.EntityFrameworkCore.Tests.Stores;
 
 /// <summary>
 /// Fails a save that is not sent as one command, because the suite would then pass without testing that code. Only such a save, or one in
-/// a transaction, reaches EF Core's executor. It is expected of a table per type, whose derived rows need the generated key first.
+/// a transaction, reaches EF Core's executor. It is expected of an entity in several tables, whose later rows need its key first.
 /// </summary>
 internal sealed class OneCommandGuard(IBatchExecutor own) : IBatchExecutor
 {
@@ -24,11 +25,13 @@ internal sealed class OneCommandGuard(IBatchExecutor own) : IBatchExecutor
         IEnumerable<ModificationCommandBatch> batches, IRelationalConnection connection, CancellationToken token) =>
         own.ExecuteAsync(batches, Checked(connection), token);
 
+    private static bool HasSeveralTables(EntityEntry entry) =>
+        entry.Metadata.GetMappingStrategy() == RelationalAnnotationNames.TptMappingStrategy || entry.Metadata.GetMappingFragments().Any();
+
     private static IRelationalConnection Checked(IRelationalConnection connection)
     {
         Assert.True(
-            connection.CurrentTransaction is not null || connection.Context.ChangeTracker.Entries().Any(
-                entry => entry.Metadata.GetMappingStrategy() == RelationalAnnotationNames.TptMappingStrategy),
+            connection.CurrentTransaction is not null || connection.Context.ChangeTracker.Entries().Any(HasSeveralTables),
             "This save was not sent as one command.");
         return connection;
     }

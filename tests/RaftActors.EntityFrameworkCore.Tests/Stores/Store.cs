@@ -21,6 +21,22 @@ public abstract class Store(string name, DbConnection connection, bool autocommi
         }
     }
 
+    /// <summary>The <c>UseTransaction</c> of suites that always begin a transaction. They call <see cref="RestoreRows"/> later.</summary>
+    public void JoinOrEnd(DatabaseFacade database, IDbContextTransaction transaction)
+    {
+        if (autocommits)
+        {
+            transaction.Dispose();
+        }
+        else
+        {
+            Join(database, transaction);
+        }
+    }
+
+    /// <summary>Undoes what a test has committed.</summary>
+    public void RestoreRows() => _seed?.Restore();
+
     /// <summary>The suites' <c>BeginTransaction</c>. Disposing of the result undoes the test's changes.</summary>
     public IDbContextTransaction Begin(DatabaseFacade database) => autocommits ? new NoTransaction(_seed!) : database.BeginTransaction();
 
@@ -45,7 +61,7 @@ public abstract class Store(string name, DbConnection connection, bool autocommi
 
     /// <summary>Contexts share one connection where the suite passes a transaction from one to another.</summary>
     public override DbContextOptionsBuilder AddProviderOptions(DbContextOptionsBuilder builder) =>
-        (autocommits ? ConnectSeparately(builder) : builder.UseSqlite(Connection))
+        (autocommits || UseConnectionString ? ConnectSeparately(builder) : builder.UseSqlite(Connection))
             .UseSqlite(sqlite => sqlite.UseQuerySplittingBehavior(QuerySplittingBehavior.SingleQuery));
 
     /// <summary>Options for a context that has a connection of its own.</summary>

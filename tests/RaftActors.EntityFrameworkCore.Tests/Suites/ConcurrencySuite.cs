@@ -19,7 +19,7 @@ public abstract class ConcurrencySuite<TTarget>(ConcurrencySuite<TTarget>.Model 
 
     public sealed class Model : F1RelationalFixture<byte[]>
     {
-        public override TestHelpers TestHelpers => new Helpers();
+        public override TestHelpers TestHelpers => new PlainHelpers();
 
         protected override string StoreName => "Concurrency";
 
@@ -45,13 +45,5 @@ public abstract class ConcurrencySuite<TTarget>(ConcurrencySuite<TTarget>.Model 
                 await context.Database.ExecuteSqlRawAsync(script);
             }
         }
-    }
-
-    // The fixture builds its model outside of a context, with these conventions.
-    private sealed class Helpers : RelationalTestHelpers
-    {
-        public override IServiceCollection AddProviderServices(IServiceCollection services) => services.AddEntityFrameworkSqlite();
-
-        public override DbContextOptionsBuilder UseProviderOptions(DbContextOptionsBuilder optionsBuilder) => optionsBuilder.UseSqlite();
     }
 }
