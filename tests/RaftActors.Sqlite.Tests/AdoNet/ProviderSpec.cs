@@ -1,15 +1,18 @@
 using System.Data;
 using System.Data.Common;
+using Akka.Actor;
 using Dapper;
 using Microsoft.Data.Sqlite;
 using Microsoft.EntityFrameworkCore;
+using Microsoft.Extensions.DependencyInjection;
 using RaftActors.EntityFrameworkCore;
+using RaftActors.Hosting;
 using RaftActors.Sqlite.Tests.StandIn;
 using RaftActors.Tests.Shared;
 
 namespace RaftActors.Sqlite.Tests.AdoNet;
 
-/// <summary>The factory and its connection strings. It runs alone, because other tests have databases of the same names.</summary>
+/// <summary>The factory and the data source. It runs alone, because other tests have databases of the same names.</summary>
 [Collection(Alone.Name)]
 public sealed class ProviderSpec(DatabaseNode node) : IClassFixture<DatabaseNode>
 {
@@ -105,6 +108,59 @@ public sealed class ProviderSpec(DatabaseNode node) : IClassFixture<DatabaseNode
         Assert.Throws<ArgumentException>(() => replicated.GetSchema("Tables"));
 
         static string[] Rows(DataTable table) => [.. table.Rows.Cast<DataRow>().Select(row => string.Join(' ', row.ItemArray))];
+    }
+
+    [Fact]
+    public async Task Migrations_must_take_turns_across_their_connections()
+    {
+        using DbConnection own = node.OpenEmpty();
+        RaftDataSource source = new(DatabaseNode.Name, node.Services);
+        TaskCompletionSource begun = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        TaskCompletionSource mayEnd = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        Task first = source.MigrateAsync(async () =>
+        {
+            await ExecuteAsync("CREATE TABLE t (a)");
+            begun.SetResult();
+            await mayEnd.Task;
+            await ExecuteAsync("INSERT INTO t VALUES ('first')");
+        });
+        await Task.WhenAny(begun.Task, first);
+
+        Task second = source.MigrateAsync(() => ExecuteAsync("INSERT INTO t VALUES ('second')"));
+        using CancellationTokenSource impatient = new(TimeSpan.FromMilliseconds(200));
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(
+            () => source.MigrateAsync(() => ExecuteAsync("INSERT INTO t VALUES ('cancelled')"), impatient.Token));
+        mayEnd.SetResult();
+        await Task.WhenAll(first, second);
+
+        Assert.Equal(["first", "second"], await own.QueryAsync<string>("SELECT a FROM t ORDER BY rowid"));
+
+        async Task ExecuteAsync(string sql)
+        {
+            await using DbConnection connection = await source.OpenConnectionAsync();
+            await connection.ExecuteAsync(sql);
+        }
+    }
+
+    [Fact]
+    public async Task Migration_with_nothing_to_write_must_pass_in_read_only_mode()
+    {
+        using DbConnection own = node.OpenEmpty();
+        RaftDataSource source = new(DatabaseNode.Name, node.Services);
+        RaftStream stream = node.Services.GetRequiredService<ActorSystem>().GetRaftStream(DatabaseNode.Name);
+        await stream.EnterReadOnlyModeAsync();
+        try
+        {
+            int runs = 0;
+            source.Migrate(() => runs += own.ExecuteScalar<int>("SELECT 1"));
+
+            Assert.Equal(1, runs);
+            Assert.Throws<ProposalFailedException>(() => source.Migrate(() => own.Execute("CREATE TABLE t (a)")));
+        }
+        finally
+        {
+            await stream.LeaveReadOnlyModeAsync();
+        }
     }
 
     [Fact]
