@@ -16,7 +16,7 @@ using RaftActors.EntityFrameworkCore;
 
 namespace RaftActors.Sqlite.Tests.AdoNet;
 
-/// <summary>The code of docs/guides/ado-net.md. <see cref="RecipesSpec"/> runs it, and compares it with that page.</summary>
+/// <summary>The code of docs/guides/ado-net.md. <see cref="RecipesSpec"/> runs it.</summary>
 internal static class Recipes
 {
     public const string Name = "shop";

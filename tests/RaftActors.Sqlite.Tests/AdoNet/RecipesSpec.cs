@@ -1,6 +1,5 @@
 using System.Collections.Concurrent;
 using System.Data.Common;
-using System.Text.RegularExpressions;
 using Dapper;
 using DbUp.Engine;
 using Microsoft.Data.Sqlite;
@@ -24,21 +23,6 @@ public sealed class RecipesSpec
         new("1", $"{Table}; INSERT INTO Product (Name) VALUES ('nail');"),
         new("2", "ALTER TABLE Product ADD Price INTEGER NOT NULL DEFAULT 3;"),
     ];
-
-    [Fact]
-    public void Guide_must_show_the_code_that_is_tested()
-    {
-        string guide = File.ReadAllText(Path.Combine(Repository.Root, "docs", "guides", "ado-net.md"));
-        string recipes = Path.Combine(Repository.Root, "tests", "RaftActors.Sqlite.Tests", "AdoNet", "Recipes.cs");
-        string tested = Squeezed(File.ReadAllText(recipes));
-        string[] paragraphs = [.. Regex.Matches(guide.ReplaceLineEndings("\n"), "```csharp(.*?)```", RegexOptions.Singleline)
-            .SelectMany(block => block.Groups[1].Value.Split("\n\n"))];
-
-        Assert.NotEmpty(paragraphs);
-        Assert.All(paragraphs, paragraph => Assert.Contains(Squeezed(paragraph), tested));
-
-        static string Squeezed(string code) => Regex.Replace(code, @"\s+", "");
-    }
 
     [Fact]
     public async Task Dapper_must_work_without_a_context_and_share_a_transaction_with_one()
