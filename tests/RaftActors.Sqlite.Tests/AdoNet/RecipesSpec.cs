@@ -121,6 +121,10 @@ public sealed class RecipesSpec
         await Task.WhenAll(names[12..].Select((name, i) => ScheduleAsync(schedulers[1 + (i % 2)], name)));
 
         await Poll.UntilAsync(() => runs.Count >= names.Length);
+
+        // A scheduler cannot stop while its database has no majority, so both stop before either node does.
+        await schedulers[1].Shutdown(waitForJobsToComplete: true);
+        await schedulers[2].Shutdown(waitForJobsToComplete: true);
         Assert.Equal(names, runs.Order());
 
         static async Task ScheduleAsync(IScheduler scheduler, string name) => await scheduler.ScheduleJob(
