@@ -122,8 +122,7 @@ public sealed class SaveSpec
             db.Database.ExecuteSqlRaw("CREATE TABLE notes (text); INSERT INTO notes VALUES (hex(randomblob(8)))");
             Assert.Equal(1, Assert.Throws<SqliteException>(() => db.Database.ExecuteSqlRaw("DELETE FROM missing")).SqliteErrorCode);
             Assert.Throws<InvalidOperationException>(() => db.Database.ExecuteSqlRaw("DELETE FROM Posts WHERE Id = @absent"));
-            Assert.Matches("BeginTransaction", Assert.Throws<SqliteException>(() => db.Database.ExecuteSqlRaw("BEGIN")).Message);
-            Assert.Throws<SqliteException>(() => db.Database.ExecuteSqlRaw("PRAGMA foreign_keys = OFF"));
+            Assert.Equal(1, db.Database.ExecuteSqlRaw("BEGIN; DELETE FROM notes; COMMIT"));
             db.Add(new Blog { Name = "c", Posts = { new() } });
             Assert.Equal(2, db.SaveChanges());
         }

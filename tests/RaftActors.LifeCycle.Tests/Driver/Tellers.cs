@@ -67,6 +67,18 @@ internal sealed class Tellers(Cluster cluster, Func<long> nextNumber)
         model.Read(await bank.Transfers.CountAsync(token), least);
     }
 
+    /// <summary>As a migration tool would: it replaces the row, so its postings lack it meanwhile, and leaves its temporary table.</summary>
+    private static Task<int> SetBalanceByScriptAsync(Bank bank, int id, long balance, CancellationToken token) =>
+        bank.Database.ExecuteSqlAsync(
+            $"""
+            PRAGMA defer_foreign_keys = ON;
+            CREATE TEMP TABLE IF NOT EXISTS changed (Id, Balance, Notice);
+            INSERT INTO changed SELECT Id, {balance}, Notice FROM Accounts WHERE Id = {id};
+            DELETE FROM Accounts WHERE Id IN (SELECT Id FROM changed);
+            INSERT INTO Accounts SELECT * FROM changed
+            """,
+            token);
+
     /// <summary>Only a <see cref="DbOutcomeUnknownException"/> leaves open whether it is applied.</summary>
     private static async Task SendAsync(StreamModel model, long number, Func<Task> write)
     {
@@ -117,7 +129,9 @@ internal sealed class Tellers(Cluster cluster, Func<long> nextNumber)
         foreach (Bank.Posting posting in transfer.Postings)
         {
             (int id, long balance) = (posting.Account.Id, posting.Before + posting.Amount);
-            await bank.Accounts.Where(a => a.Id == id).ExecuteUpdateAsync(set => set.SetProperty(a => a.Balance, balance), token);
+            await (transfer.Amount % 4 == 0
+                ? SetBalanceByScriptAsync(bank, id, balance, token)
+                : bank.Accounts.Where(a => a.Id == id).ExecuteUpdateAsync(set => set.SetProperty(a => a.Balance, balance), token));
         }
 
         // The model does not know the numbers that are rolled back, and so permits them nowhere.
