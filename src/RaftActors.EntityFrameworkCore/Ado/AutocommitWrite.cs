@@ -125,7 +125,7 @@ internal sealed class AutocommitWrite(ReplicatedConnection connection, DatabaseC
             return new(outcome, Commit: null);
         }
 
-        TemporaryObjects temporary = draft.Finish();
+        TemporaryObjects? temporary = draft.Finish();
         WriteRequest commit = WriteRequest.CommitOf(draft, client.Link.Settings.MaxEntrySize);
         return new(outcome, commit.ChangesNothing ? null : commit) { Temporary = temporary };
     }

@@ -31,7 +31,8 @@ internal static class FunctionCalls
         Type[] types = Array.ConvertAll(invoke.GetParameters(), static parameter => parameter.ParameterType);
         if (invoke.ReturnType == typeof(void) || (isStep && types is []))
         {
-            throw new ArgumentException("A function must return a value, and the step of an aggregate must take the accumulator first.");
+            throw new ArgumentException(
+                "A function must return a value, and the step of an aggregate must take the accumulator first.", nameof(type));
         }
 
         ParameterExpression function = Expression.Parameter(typeof(Delegate));

@@ -233,7 +233,7 @@ internal sealed class ReplicatedConnection(string name, string owner, Func<strin
         (DatabaseClient client, call) = await ConnectAsync(call).ConfigureAwait(false);
 
         // Temporary tables exist only in a draft, so a query of them takes the way of a write that changes nothing.
-        if (!text.IsWrite && !Client.Temporary.MayBeUsedBy(text.Sql))
+        if (!text.IsWrite && !Client.NeedsTemporary(text.Sql))
         {
             if (_view?.Serves(Client.Functions) != true || !_readers.Exists(open => open.IsReading(_view)))
             {

@@ -105,7 +105,7 @@ internal sealed class ReplicatedTransaction : IReaderSource, IDisposable
     public async ValueTask CommitAsync(Call call)
     {
         call.Token.ThrowIfCancellationRequested();
-        TemporaryObjects temporary = Finish();
+        TemporaryObjects? temporary = Finish();
         try
         {
             WriteRequest write = Use(() => WriteRequest.CommitOf(_draft, _client.Link.Settings.MaxEntrySize));
@@ -115,7 +115,7 @@ internal sealed class ReplicatedTransaction : IReaderSource, IDisposable
                 _connection.OnWritten();
             }
 
-            _connection.Client.Temporary = temporary;
+            _connection.Client.Temporary = temporary ?? _connection.Client.Temporary;
         }
         finally
         {
@@ -165,7 +165,7 @@ internal sealed class ReplicatedTransaction : IReaderSource, IDisposable
     private static string KeyOf(string savepoint) => Uri.EscapeDataString(savepoint);
 
     /// <summary>As on a plain file, the application may mend a violated foreign key, and commit again.</summary>
-    private TemporaryObjects Finish()
+    private TemporaryObjects? Finish()
     {
         bool hasFinishedReaders = false;
         try

@@ -23,8 +23,10 @@ internal sealed class ClientState
 
     public void SetOption(SqlOptions option, bool isOn) => Options = isOn ? Options | option : Options & ~option;
 
+    public bool NeedsTemporary(string sql) => !Temporary.NeededBy(sql).IsEmpty;
+
     /// <summary>True if a write with this text may have another result here than on a member's connection.</summary>
     public bool Affects(string sql) =>
-        (Options & ~SqlOptions.LegacyAlter) != SqlOptions.None || IsQueryOnly || Temporary.MayBeUsedBy(sql)
+        (Options & ~SqlOptions.LegacyAlter) != SqlOptions.None || IsQueryOnly || NeedsTemporary(sql)
         || Functions.FindIn(sql) is not null;
 }

@@ -24,11 +24,8 @@ internal sealed class Draft : WriteSession
     private ClientState _client = new();
     private SqlOptions _options;
     private OwnFunctions _functions = OwnFunctions.None;
-
-    // The length of the log after the client's temporary objects were created; null while this draft does not have them.
-    private long? _temporaryUntil;
-    private bool _isMovingTemporary;
-    private bool _hasChangedTemporary;
+    private DraftTemporaries? _temporaries;
+    private bool _isUnnoticed;
 
     // The counters of AUTOINCREMENT before the first write; null until then.
     private List<object[]>? _baseSequences;
@@ -105,44 +102,50 @@ internal sealed class Draft : WriteSession
             _functions = client.Functions;
         }
 
-        if (_temporaryUntil is null && (client.Temporary.IsEmpty || client.Temporary.MayBeUsedBy(sql)))
-        {
-            MoveTemporary(client.Temporary, client.Temporary.CreateIn);
-            _temporaryUntil = Log.Length;
-        }
-
+        _temporaries ??= new(this, client.Temporary);
+        _temporaries.Provide(sql);
         SetOptions(client.Options);
     }
 
     /// <summary>
     /// Prepares the commit. Afterwards the log has all that members must repeat, and nothing if only temporary objects have changed.
     /// </summary>
-    /// <returns>The temporary objects that the client has once the commit is applied.</returns>
+    /// <returns>The temporary objects that the client has once the commit is applied; null if no text has run.</returns>
     /// <exception cref="SqliteException">A foreign key is violated. The draft can still be used then.</exception>
-    public TemporaryObjects Finish()
+    public TemporaryObjects? Finish()
     {
         ForeignKeys.Run();
-        bool hasTemporary = _temporaryUntil is not null;
-        TemporaryObjects temporary = hasTemporary && _hasChangedTemporary ? TemporaryObjects.Of(Database) : _client.Temporary;
-        if (Log.Entries.All(static entry => entry.IsTemporary))
+        bool isReplicated = !Log.Entries.All(static entry => entry.IsTemporary);
+        if (!isReplicated)
         {
             Log.Truncate(0);
         }
-        else if (hasTemporary)
+
+        return _temporaries?.Finish(isReplicated);
+    }
+
+    /// <summary>Runs writes that the application has not asked for, with foreign keys off. They leave its counters as they are.</summary>
+    public void WriteUnnoticed(Action<Draft> write)
+    {
+        (long, long) counters = Counters;
+        SetOptions(_options | SqlOptions.IgnoresForeignKeys);
+        _isUnnoticed = true;
+        try
         {
-            MoveTemporary(temporary, temporary.DropIn);
+            write(this);
+        }
+        finally
+        {
+            _isUnnoticed = false;
         }
 
-        return temporary;
+        Counters = counters;
     }
 
     public override void EndNested(NestedStart start, bool keepChanges)
     {
         base.EndNested(start, keepChanges);
-        if (Log.Length < _temporaryUntil)
-        {
-            _temporaryUntil = null;
-        }
+        _temporaries?.OnRolledBack();
     }
 
     // Reads are not repeated, so they may use the local time zone.
@@ -156,7 +159,7 @@ internal sealed class Draft : WriteSession
 
     public override int Write(Statement statement, out Queue<object[]>? rows)
     {
-        if (!_isMovingTemporary)
+        if (!_isUnnoticed)
         {
             Admit(statement);
         }
@@ -235,7 +238,7 @@ internal sealed class Draft : WriteSession
 
         _functions.RefuseInWrite(statement.Text);
         ForeignKeys.OnWrite(statement, _options);
-        _hasChangedTemporary |= statement.WritesTemporary;
+        _temporaries?.OnWrite(statement);
         IsUnlimited |= !statement.IsTemporary
             && (statement.ChangesSchema || statement.NeedsVersionRaise || _options.HasFlag(SqlOptions.IgnoresForeignKeys));
     }
@@ -247,29 +250,6 @@ internal sealed class Draft : WriteSession
             Options.Set(options);
             _options = options;
         }
-    }
-
-    /// <summary>Creates or drops temporary objects, without any effect that the application could notice.</summary>
-    private void MoveTemporary(TemporaryObjects objects, Action<Draft> move)
-    {
-        if (objects.IsEmpty)
-        {
-            return;
-        }
-
-        (long, long) counters = Counters;
-        SetOptions(_options | SqlOptions.IgnoresForeignKeys);
-        _isMovingTemporary = true;
-        try
-        {
-            move(this);
-        }
-        finally
-        {
-            _isMovingTemporary = false;
-        }
-
-        Counters = counters;
     }
 
     private List<object[]> ReadSequences() => Digest.HasSequences ? Database.Query("SELECT rowid, name, seq FROM sqlite_sequence") : [];

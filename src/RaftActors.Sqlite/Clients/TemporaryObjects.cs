@@ -6,14 +6,19 @@ using RaftActors.Sqlite.Plain;
 namespace RaftActors.Sqlite.Clients;
 
 /// <summary>
-/// The temporary tables, indexes, views and triggers of a client's connection, between its drafts. A draft that needs them creates them
-/// again with ordinary statements. So its commit carries them, and members need to keep nothing for a connection.
+/// The temporary tables, indexes, views and triggers of a client's connection, between its drafts. A draft creates those that it needs
+/// again, with ordinary statements. So its commit carries them, and members keep nothing for a connection. Immutable.
 /// </summary>
 internal sealed class TemporaryObjects
 {
+    // A text that has one of these names may list all objects.
+    private static readonly string[] Catalogs =
+        ["sqlite_temp_master", "sqlite_temp_schema", "sqlite_master", "sqlite_schema", "table_list", "pragma_table_list"];
+
     private readonly List<Item> _items;
 
-    private TemporaryObjects(List<Item> items) => _items = items;
+    // Tables come first, so that no trigger fires for their rows.
+    private TemporaryObjects(IEnumerable<Item> items) => _items = [.. items.OrderBy(static item => item.Definition.Type != "table")];
 
     public static TemporaryObjects None { get; } = new([]);
 
@@ -22,32 +27,71 @@ internal sealed class TemporaryObjects
     /// <summary>Copies those that a draft has now.</summary>
     public static TemporaryObjects Of(Database db)
     {
-        // Tables come first, so that no trigger fires for their rows.
         const string Objects = """
             SELECT o.type, o.name, o.sql, t.wr IS 0 FROM sqlite_temp_schema o
-            LEFT JOIN pragma_table_list t ON t.schema = 'temp' AND t.name = o.name WHERE o.sql NOT NULL ORDER BY o.type <> 'table', o.rowid
+            LEFT JOIN pragma_table_list t ON t.schema = 'temp' AND t.name = o.name WHERE o.sql NOT NULL ORDER BY o.rowid
             """;
-        return new(db.Query(Objects).ConvertAll(row =>
+        return new(db.Query(Objects).Select(row =>
         {
             string name = (string)row[1];
             return Item.Of(new((string)row[0], name, name, (string)row[2], HasRowid: row[3] is 1L), db);
         }));
     }
 
-    /// <summary>False if the text certainly works without them.</summary>
-    public bool MayBeUsedBy(string sql) =>
-        !IsEmpty && (sql.Contains("temp", StringComparison.OrdinalIgnoreCase) || _items.Exists(item => item.MayBeUsedBy(sql)));
+    public TemporaryObjects With(TemporaryObjects others) => others.IsEmpty ? this : new(_items.Concat(others._items));
+
+    public TemporaryObjects Without(TemporaryObjects others) => others.IsEmpty ? this : new(_items.Except(others._items));
+
+    /// <summary>Those that a text names, all triggers, and all that are connected with one of these through a definition.</summary>
+    public TemporaryObjects NeededBy(string sql)
+    {
+        if (IsEmpty || Array.Exists(Catalogs, catalog => HasName(sql, catalog)))
+        {
+            return this;
+        }
+
+        List<Item> needed = _items.FindAll(item => item.Definition.Type == "trigger" || HasName(sql, item.Definition.Name));
+        for (int i = 0; i < needed.Count; i++)
+        {
+            needed.AddRange([.. _items.Except(needed).Where(needed[i].IsConnectedWith)]);
+        }
+
+        return new(_items.Intersect(needed));
+    }
 
     /// <summary>The draft must not enforce foreign keys meanwhile.</summary>
     public void CreateIn(Draft draft) => _items.ForEach(item => item.CreateIn(draft));
 
-    /// <summary>Removes them from a draft that has them, so that no member keeps them after its commit.</summary>
+    /// <summary>Removes them from a draft, so that no member keeps them after its commit.</summary>
     public void DropIn(Draft draft)
     {
         foreach (Item item in Enumerable.Reverse(_items))
         {
             Run(draft, $"DROP {item.Definition.Type} IF EXISTS temp.{item.Definition.Quoted}", []);
         }
+    }
+
+    /// <summary>False only if the text certainly lacks the name. A string or a column that equals it costs only time.</summary>
+    private static bool HasName(string sql, string name)
+    {
+        // A quote within a name is doubled in the text.
+        if (name == "" || name.AsSpan().ContainsAny("\"'`"))
+        {
+            return true;
+        }
+
+        for (int at = -1; (at = sql.IndexOf(name, at + 1, StringComparison.OrdinalIgnoreCase)) >= 0;)
+        {
+            if (!IsOfWord(at - 1) && !IsOfWord(at + name.Length))
+            {
+                return true;
+            }
+        }
+
+        return false;
+
+        bool IsOfWord(int position) =>
+            position >= 0 && position < sql.Length && (char.IsAsciiLetterOrDigit(sql[position]) || sql[position] == '_');
     }
 
     private static void Run(Draft draft, string sql, object[] values)
@@ -81,9 +125,8 @@ internal sealed class TemporaryObjects
                 db.Query($"SELECT {list} FROM temp.{definition.Quoted}"));
         }
 
-        // A trigger fires without being named. A quote within a name is doubled in the text.
-        public bool MayBeUsedBy(string sql) => Definition.Type == "trigger"
-            || sql.Contains(Definition.Name.Split('"', '\'', '`')[0], StringComparison.OrdinalIgnoreCase);
+        public bool IsConnectedWith(Item other) =>
+            HasName(Definition.Sql, other.Definition.Name) || HasName(other.Definition.Sql, Definition.Name);
 
         public void CreateIn(Draft draft)
         {

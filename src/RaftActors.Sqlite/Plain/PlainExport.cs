@@ -1,7 +1,6 @@
 using System.Globalization;
 using Microsoft.Data.Sqlite;
 using RaftActors.Disk;
-using RaftActors.Features.Tables;
 using RaftActors.Sqlite.Ado;
 using RaftActors.Sqlite.Digests;
 using RaftActors.Sqlite.Files;
@@ -68,7 +67,7 @@ internal sealed class PlainExport : IDisposable
                 FileWork work = new(onProgress, cancellation);
                 using Database source = work.Open(Path.Combine(Folder, DatabaseFile.Name), Database.ReadWrite);
                 RemoveDeletedRows(source, work);
-                return Write(source, HasOwnHeader(source) ? null : version, work);
+                return Write(source, HeaderField.AreUsedIn(source) ? null : version, work);
             }
             catch (SqliteException e)
             {
@@ -94,11 +93,6 @@ internal sealed class PlainExport : IDisposable
     public void Delete(string name) => HeldFiles.Delete(Path.Combine(Folder, name));
 
     public void Dispose() => HeldFiles.DeleteFolder(Folder);
-
-    // Only a RaftDatabase has a write queue. Another state machine may have these fields from an import, but cannot use them.
-    private static bool HasOwnHeader(Database store) =>
-        store.Query($"SELECT 1 FROM {TableSum.Records} WHERE key = x'{RecordKeys.WriteQueue:X2}'") is not []
-        && HeaderField.All.Any(header => store.Number(header.ReadSql) != 0);
 
     private static void RemoveDeletedRows(Database store, FileWork work)
     {

@@ -42,7 +42,7 @@ internal static class PlainImport
                 throw problems.Refusal();
             }
 
-            CopyHeader(source, target, digest);
+            CopyHeader(source, target, digest, followsSqlite);
             copy.Commit();
             work.Show("computing the digest");
             digest.OnSchemaChanged();
@@ -87,13 +87,18 @@ internal static class PlainImport
         return all;
     }
 
-    private static void CopyHeader(Database source, Database target, ContentDigest digest)
+    private static void CopyHeader(Database source, Database target, ContentDigest digest, bool followsSqlite)
     {
         // The numbers of an export are those of RaftActors. The digest has to see the records.
         digest.IsPaused = false;
         foreach (HeaderField header in PlainExport.VersionOf(source) is null ? HeaderField.All : [])
         {
             header.CopyToStore(source, target);
+        }
+
+        if (followsSqlite)
+        {
+            HeaderField.UseIn(target);
         }
 
         digest.IsPaused = true;

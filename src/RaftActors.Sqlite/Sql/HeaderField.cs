@@ -12,6 +12,8 @@ namespace RaftActors.Sqlite.Sql;
 /// <param name="Number">The second byte of its record's key.</param>
 internal sealed record HeaderField(string Name, byte Number)
 {
+    private static readonly string QueueKey = $"x'{RecordKeys.WriteQueue:X2}'";
+
     public static IReadOnlyList<HeaderField> All { get; } = [new("user_version", 0), new("application_id", 1)];
 
     /// <summary>A query of a store that answers like the pragma.</summary>
@@ -22,6 +24,16 @@ internal sealed record HeaderField(string Name, byte Number)
     /// <summary>Null for any other pragma.</summary>
     public static HeaderField? Named(string? pragma) =>
         All.FirstOrDefault(field => field.Name.Equals(pragma, StringComparison.OrdinalIgnoreCase));
+
+    /// <summary>
+    /// Whether the store is that of a <c>RaftDatabase</c> whose application has set a field. Only that has the record of a write queue.
+    /// Another state machine may have fields from an import, but cannot use them.
+    /// </summary>
+    public static bool AreUsedIn(Database store) => store.Query($"SELECT 1 FROM {TableSum.Records} WHERE key = {QueueKey}") is not []
+        && All.Any(header => store.Number(header.ReadSql) != 0);
+
+    /// <summary>Gives a new store the record of an empty write queue, so that it counts as that of a <c>RaftDatabase</c>.</summary>
+    public static void UseIn(Database store) => store.Execute($"INSERT INTO {TableSum.Records} VALUES ({QueueKey}, x'0000')");
 
     /// <summary>A statement that sets it in a store.</summary>
     public string WriteSql(int value) => FormattableString.Invariant($"REPLACE INTO main.{TableSum.Records} VALUES ({Key}, {value})");

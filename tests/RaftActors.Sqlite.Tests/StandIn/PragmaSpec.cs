@@ -36,7 +36,7 @@ public sealed class PragmaSpec(DatabaseNode node) : IClassFixture<DatabaseNode>
     [InlineData("""
         PRAGMA locking_mode=EXCLUSIVE; -- as an interceptor does
         CREATE TABLE t (a); /* c */ PRAGMA synchronous = OFF; INSERT INTO t VALUES (1); pragma Temp_Store(memory); SELECT * FROM t; VACUUM
-        PRAGMA synchronous; PRAGMA temp_store; PRAGMA busy_timeout = 0x10; PRAGMA cache_size = - 4000; PRAGMA cache_size; PRAGMA nothing = 1
+        PRAGMA synchronous; PRAGMA temp_store; PRAGMA busy_timeout = 0x10; PRAGMA cache_size = - 4000; PRAGMA cache_size; PRAGMA key = 1
         /* first */ VACUUM main; PRAGMA auto_vacuum = FULL; PRAGMA page_size = 4096; PRAGMA encoding = 'UTF-8'; PRAGMA encoding
         PRAGMA integrity_check; PRAGMA quick_check(t); PRAGMA table_list(t); SELECT page_size FROM pragma_page_size, pragma_page_count
         SELECT sqlite_version(), sqlite_source_id(), sqlite_compileoption_used('THREADSAFE'), sqlite_compileoption_get(0)

@@ -68,7 +68,12 @@ public sealed class ScriptSpec(DatabaseNode node) : IClassFixture<DatabaseNode>
         DELETE FROM p WHERE id = 30
         SELECT * FROM seen
         CREATE TEMP TABLE c (other); INSERT INTO c VALUES ('hides'); ALTER TABLE main.c ADD more DEFAULT 1
-        SELECT * FROM c; DROP TABLE c
+        SELECT * FROM c; DROP TABLE c; DROP TRIGGER sees
+        CREATE TEMP TABLE owner (id PRIMARY KEY); CREATE TEMP TABLE pet (of REFERENCES owner ON DELETE CASCADE)
+        INSERT INTO owner VALUES (1), (2); INSERT INTO pet VALUES (1), (2)
+        DELETE FROM "Owner" WHERE id = 1
+        BEGIN; SAVEPOINT s; DELETE FROM pet; ROLLBACK TO s; DELETE FROM seen; INSERT INTO p VALUES (40); COMMIT
+        SELECT * FROM pet; SELECT * FROM seen; SELECT * FROM joined
         """)]
     public void A_script_must_have_the_result_that_it_has_on_a_plain_file(string lines)
     {
