@@ -109,6 +109,7 @@ internal sealed record WriteRequest(Step[] Steps) : Request
         if (!hasFailed && session.Database.HasDeferredViolations)
         {
             results[^1] = new(0, []) { Error = (ResultCodes.ForeignKey, ResultCodes.ForeignKeyViolation().Message) };
+            session.Counters = session.Counters with { Changes = 0 };
             hasFailed = true;
         }
 

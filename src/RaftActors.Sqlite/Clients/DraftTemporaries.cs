@@ -7,6 +7,7 @@ internal sealed class DraftTemporaries(Draft draft, TemporaryObjects ofClient)
 {
     // Those that the draft has created, each time with the length of its log afterwards.
     private readonly Stack<(TemporaryObjects Objects, long LogLength)> _created = [];
+    private readonly TemporaryObjects _all = ofClient;
     private TemporaryObjects _absent = ofClient;
     private bool _mayHaveChanged;
 
@@ -35,7 +36,7 @@ internal sealed class DraftTemporaries(Draft draft, TemporaryObjects ofClient)
     /// <param name="isReplicated">Members will repeat the draft's log, which therefore has to end by dropping them.</param>
     public TemporaryObjects Finish(bool isReplicated)
     {
-        TemporaryObjects present = _mayHaveChanged ? TemporaryObjects.Of(draft.Database) : ofClient.Without(_absent);
+        TemporaryObjects present = _mayHaveChanged ? TemporaryObjects.Of(draft.Database) : _all.Without(_absent);
         if (isReplicated && !present.IsEmpty)
         {
             draft.WriteUnnoticed(present.DropIn);

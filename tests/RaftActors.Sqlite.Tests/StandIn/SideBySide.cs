@@ -112,9 +112,18 @@ internal sealed class SideBySide(DatabaseNode node, int seed) : IDisposable
         {
             // It also says that a value which cannot be stored fails first, so that error comes before one in the SQL.
             string plain = await AnswerAsync(_plain, ExecuteOnAsync);
+            if (whole is not null && !IsError(plain))
+            {
+                // A deferred key fails only now.
+                plain = await AnswerAsync(_plain, async _ =>
+                {
+                    await whole.CommitAsync();
+                    return plain;
+                });
+            }
+
             bool hasNaN = Array.Exists(sql.Parameters, parameter => parameter.Value is double.NaN);
             Check(hasNaN && IsError(plain) ? $"error {nameof(InvalidOperationException)}" : plain, ours);
-            await (whole is null || IsError(ours) ? Task.CompletedTask : whole.CommitAsync());
         }
 
         Successes += IsError(ours) ? 0 : 1;
