@@ -4,6 +4,7 @@ namespace RaftActors.EntityFrameworkCore;
 /// A write to a <see cref="RaftDatabase"/> was sent, and has no result. It is applied whole and once, now or later, or not at all. This is
 /// no <see cref="DbUpdateException"/>, which means that nothing was saved.
 /// </summary>
+/// <remarks>A text with several transactions also fails with it if the cluster fails after the first.</remarks>
 public sealed class DbOutcomeUnknownException : RaftActorsException
 {
     internal DbOutcomeUnknownException(Exception cause)

@@ -123,8 +123,8 @@ internal sealed class TransactionControl(ReplicatedConnection connection)
         : throw ResultCodes.ExceptionOf(ResultCodes.Error, $"no such savepoint: {savepoint}");
 
     /// <summary>
-    /// Carries out <c>PRAGMA foreign_keys</c>. A plain file ignores it within a transaction. Here it then lasts until the end of that,
-    /// whose commit fails if it has left orphans.
+    /// Carries out <c>PRAGMA foreign_keys</c>. A plain file ignores it within a transaction. Here a transaction that began with
+    /// foreign keys can turn them off until its end, and its commit fails if that has left orphans.
     /// </summary>
     public void EnforceForeignKeys(bool isOn)
     {
@@ -132,7 +132,12 @@ internal sealed class TransactionControl(ReplicatedConnection connection)
         {
             _ignoresKeysAfterCommit = !isOn;
         }
-        else if (!isOn && !_ignoresKeysAfterCommit)
+        else if (_ignoresKeysAfterCommit)
+        {
+            // They were off when the transaction began. Turned on now, they would cascade where those of a plain file do not.
+            return;
+        }
+        else if (!isOn)
         {
             Current!.RefuseNewOrphans();
         }

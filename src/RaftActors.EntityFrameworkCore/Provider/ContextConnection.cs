@@ -8,6 +8,7 @@ namespace RaftActors.EntityFrameworkCore.Provider;
 internal sealed class ContextConnection : RelationalConnection
 {
     private readonly ReplicatedExtension _extension;
+    private ReplicatedConnection? _own;
 
     // The check is not in the extension's Validate, which EF Core calls only for the first context that uses a set of services.
     public ContextConnection(RelationalConnectionDependencies dependencies)
@@ -37,5 +38,18 @@ internal sealed class ContextConnection : RelationalConnection
         }
     }
 
-    protected override DbConnection CreateDbConnection() => _extension.Connect(this, Dependencies.ContextOptions);
+    protected override DbConnection CreateDbConnection() => _own = _extension.Connect(this, Dependencies.ContextOptions);
+
+    // A pooled context serves another request next, which must not find its foreign keys turned off.
+    protected override void ResetState(bool disposeDbConnection)
+    {
+        base.ResetState(disposeDbConnection);
+        _own?.Client.EndScript();
+    }
+
+    protected override async ValueTask ResetStateAsync(bool disposeDbConnection)
+    {
+        await base.ResetStateAsync(disposeDbConnection).ConfigureAwait(false);
+        _own?.Client.EndScript();
+    }
 }

@@ -1,3 +1,4 @@
+using Microsoft.Data.Sqlite;
 using RaftActors.EntityFrameworkCore.Ado;
 using RaftActors.EntityFrameworkCore.Client;
 using RaftActors.EntityFrameworkCore.Writes;
@@ -9,9 +10,21 @@ namespace RaftActors.EntityFrameworkCore.Texts;
 /// <summary>Carries out the pragmas that concern a connection. None of them needs the cluster, except for <c>data_version</c>.</summary>
 internal sealed class ConnectionPragmas(ReplicatedConnection connection)
 {
+    private static readonly Dictionary<string, (bool IsOn, string Why)> Fixed = new(StringComparer.Ordinal)
+    {
+        ["writable_schema"] = (false, "a mistake would damage every replica. Rebuild the table instead"),
+        ["ignore_check_constraints"] = (false, "members take a violated check for damage"),
+        ["count_changes"] = (false, "SQLite has deprecated it"),
+        ["full_column_names"] = (false, "SQLite has deprecated it"),
+        ["short_column_names"] = (true, "SQLite has deprecated it"),
+    };
+
     private readonly Dictionary<string, object> _tuning = new(StringComparer.Ordinal);
 
     private ClientState State => connection.Client;
+
+    /// <summary>It needs the cluster, or some of its values are refused.</summary>
+    public static bool MayFail(Pragma pragma) => pragma.Name is "data_version" or "schema_version" || Fixed.ContainsKey(pragma.Name);
 
     public async ValueTask<StepResult> RunAsync(Pragma pragma, Call call)
     {
@@ -47,7 +60,7 @@ internal sealed class ConnectionPragmas(ReplicatedConnection connection)
         }
     });
 
-    private static Exception Refusal(Pragma pragma, string why) =>
+    private static SqliteException Refusal(Pragma pragma, string why) =>
         Rejections.Refusal($"PRAGMA {pragma.Name} cannot be changed on a replicated database: {why}.");
 
     private StepResult Run(Pragma pragma) => pragma.Name switch
@@ -59,10 +72,7 @@ internal sealed class ConnectionPragmas(ReplicatedConnection connection)
         "query_only" => Switch(pragma, State.IsQueryOnly, isOn => State.IsQueryOnly = isOn),
         "case_sensitive_like" => SetCaseSensitiveLike(pragma),
 
-        "writable_schema" => KeepDefault(pragma, isOn: false, "a mistake would damage every replica. Rebuild the table instead"),
-        "ignore_check_constraints" => KeepDefault(pragma, isOn: false, "members take a violated check for damage"),
-        "count_changes" or "full_column_names" => KeepDefault(pragma, isOn: false, "SQLite has deprecated it"),
-        "short_column_names" => KeepDefault(pragma, isOn: true, "SQLite has deprecated it"),
+        var name when Fixed.TryGetValue(name, out (bool IsOn, string Why) rule) => KeepDefault(pragma, rule.IsOn, rule.Why),
         "schema_version" => throw Refusal(pragma, "each member counts for itself. Use user_version"),
 
         // The path of the replica is not shown, because what is written to it directly is not replicated.

@@ -25,7 +25,8 @@ internal sealed class TextRunner(ReplicatedConnection connection)
 
     private async ValueTask<ReplicatedReader> RunWholeAsync(List<TextPart> parts, StateParameters parameters, Call call)
     {
-        bool isAtomic = Transactions.Current is null && !parts.Exists(static part => part is TransactionStatement or Vacuum { Target: { } });
+        bool isAtomic = Transactions.Current is null
+            && !parts.Exists(static part => part is TransactionStatement or Vacuum { Target: { } });
         StepResult result = isAtomic
             ? await RunAtomicallyAsync(parts, parameters, call).ConfigureAwait(false)
             : await RunEachAsync(parts, parameters, call).ConfigureAwait(false);
@@ -36,7 +37,11 @@ internal sealed class TextRunner(ReplicatedConnection connection)
     private async ValueTask<StepResult> RunAtomicallyAsync(List<TextPart> parts, StateParameters parameters, Call call)
     {
         SqlOptions options = connection.Client.Options;
-        bool needsTransaction = parts.OfType<SqlText>().Skip(1).Any() && parts.Exists(static part => part is SqlText { IsQuery: false });
+
+        // A write is atomic by itself only if nothing that could fail follows it. Queries before it have to see the same state.
+        int write = parts.FindIndex(static part => part is SqlText { IsQuery: false });
+        bool needsTransaction = write >= 0
+            && (parts.OfType<SqlText>().Skip(1).Any() || parts.Skip(write).OfType<Pragma>().Any(ConnectionPragmas.MayFail));
         try
         {
             if (!needsTransaction)
@@ -60,13 +65,21 @@ internal sealed class TextRunner(ReplicatedConnection connection)
     private async ValueTask<StepResult> RunEachAsync(List<TextPart> parts, StateParameters parameters, Call call)
     {
         List<StepResult> results = [];
+        long writtenBefore = connection.AppliedWrites;
         foreach (TextPart part in parts)
         {
-            long written = connection.AppliedWrites;
-            results.Add(await RunAsync(part, parameters, call.Restart(call.Limit)).ConfigureAwait(false));
-
-            // A call that is cancelled has written nothing.
-            call = connection.AppliedWrites == written ? call : call with { Token = default };
+            // Callers take a cancellation, and most errors of the cluster, to mean that nothing was written.
+            bool hasWritten = connection.AppliedWrites != writtenBefore;
+            Call next = call.Restart(call.Limit) with { Token = hasWritten ? default : call.Token };
+            try
+            {
+                results.Add(await RunAsync(part, parameters, next).ConfigureAwait(false));
+            }
+            catch (RaftActorsException e) when (hasWritten && e is not DbOutcomeUnknownException)
+            {
+                throw new DbOutcomeUnknownException(
+                    new InvalidOperationException($"Only the first transactions of the text were applied. {e.Message}", e));
+            }
         }
 
         return StepResult.Concat(results);

@@ -92,6 +92,8 @@ internal sealed record WriteRequest(Step[] Steps) : Request
         session.Counters = Counters;
         if (Draft is not null)
         {
+            // The draft has counted the steps, and has left out those for the size of the values.
+            session.IsUnlimited |= FollowsSqlite;
             Draft.Reproduce(uploaded ?? Steps, session);
             return new(Verdict.Done);
         }

@@ -23,6 +23,13 @@ internal sealed class ClientState
 
     public void SetOption(SqlOptions option, bool isOn) => Options = isOn ? Options | option : Options & ~option;
 
+    /// <summary>Undoes what a script may have left behind. The settings that an application makes for good stay.</summary>
+    public void EndScript()
+    {
+        SetOption(SqlOptions.IgnoresForeignKeys | SqlOptions.DefersForeignKeys, isOn: false);
+        Temporary = TemporaryObjects.None;
+    }
+
     public bool NeedsTemporary(string sql) => !Temporary.NeededBy(sql).IsEmpty;
 
     /// <summary>True if a write with this text may have another result here than on a member's connection.</summary>

@@ -128,6 +128,7 @@ internal sealed class Draft : WriteSession
     public void WriteUnnoticed(Action<Draft> write)
     {
         (long, long) counters = Counters;
+        BufferReaders();
         SetOptions(_options | SqlOptions.IgnoresForeignKeys);
         _isUnnoticed = true;
         try
@@ -159,6 +160,7 @@ internal sealed class Draft : WriteSession
 
     public override int Write(Statement statement, out Queue<object[]>? rows)
     {
+        _functions.RefuseInWrite(statement.Text);
         if (!_isUnnoticed)
         {
             Admit(statement);
@@ -236,7 +238,6 @@ internal sealed class Draft : WriteSession
             throw Rejections.Refusal($"The pragmas defer_foreign_keys and recursive_triggers {StatementRules.UpgradeFirst}");
         }
 
-        _functions.RefuseInWrite(statement.Text);
         ForeignKeys.OnWrite(statement, _options);
         _temporaries?.OnWrite(statement);
         IsUnlimited |= !statement.IsTemporary
@@ -245,12 +246,23 @@ internal sealed class Draft : WriteSession
 
     private void SetOptions(SqlOptions options)
     {
-        if (options != _options)
+        if (options == _options)
         {
-            Options.Set(options);
-            _options = options;
+            return;
         }
+
+        if (_options.HasFlag(SqlOptions.DefersForeignKeys) && !options.HasFlag(SqlOptions.DefersForeignKeys))
+        {
+            ForeignKeys.OnViolationsForgotten();
+        }
+
+        BufferReaders();
+        Options.Set(options);
+        _options = options;
     }
+
+    // A change of an option or of the schema would abort the statements that are running.
+    private void BufferReaders() => Readers.ForEach(static reader => reader.Buffer());
 
     private List<object[]> ReadSequences() => Digest.HasSequences ? Database.Query("SELECT rowid, name, seq FROM sqlite_sequence") : [];
 

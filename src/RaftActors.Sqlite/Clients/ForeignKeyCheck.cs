@@ -25,10 +25,12 @@ internal sealed class ForeignKeyCheck(Draft draft, Database before)
     /// </summary>
     public bool RefusesNewOrphans { get; set; }
 
+    /// <summary>SQLite forgets all deferred violations when <c>defer_foreign_keys</c> is turned off.</summary>
+    public void OnViolationsForgotten() => _hasUncheckedWrites = true;
+
     public void OnWrite(Statement statement, SqlOptions options)
     {
-        // SQLite forgets the violations that it has deferred when the pragma is turned off again.
-        _hasUncheckedWrites |= !statement.IsTemporary && (options & (SqlOptions.IgnoresForeignKeys | SqlOptions.DefersForeignKeys)) != 0;
+        _hasUncheckedWrites |= !statement.IsTemporary && options.HasFlag(SqlOptions.IgnoresForeignKeys);
         _hasChangedSchema |= !statement.IsTemporary && statement.ChangesSchema;
     }
 

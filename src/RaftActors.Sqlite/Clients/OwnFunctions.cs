@@ -71,7 +71,9 @@ internal sealed class OwnFunctions
     /// <exception cref="SqliteException">The schema names one of them.</exception>
     public void RefuseInSchemaOf(Database db)
     {
-        foreach (object[] row in IsEmpty ? [] : db.Query("SELECT type, name, sql FROM sqlite_schema WHERE sql NOT NULL"))
+        const string Definitions =
+            "SELECT type, name, sql FROM (SELECT * FROM sqlite_schema UNION ALL SELECT * FROM sqlite_temp_schema) WHERE sql NOT NULL";
+        foreach (object[] row in IsEmpty ? [] : db.Query(Definitions))
         {
             if (FindIn((string)row[2]) is { } own)
             {

@@ -4,7 +4,7 @@ using RaftActors.Sqlite.Plain;
 
 namespace RaftActors.Sqlite.Clients;
 
-/// <summary>Writes the state of a view as a plain database, without the runtime's records. The file appears complete or not at all.</summary>
+/// <summary>Writes the state of a view as a plain database, without the runtime's records. The file appears only when complete.</summary>
 internal static class VacuumInto
 {
     /// <summary>It blocks, and fails with the errors of SQLite's own statement.</summary>

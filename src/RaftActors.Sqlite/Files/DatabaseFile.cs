@@ -50,9 +50,10 @@ internal static class DatabaseFile
             db.Execute("PRAGMA synchronous = NORMAL");
             if (db.Number("PRAGMA application_id") != ApplicationId)
             {
+                // Some applications parse every definition themselves, and take an underscore only in a quoted name.
                 db.Execute($"""
                     BEGIN IMMEDIATE;
-                    CREATE TABLE IF NOT EXISTS {TableSum.Records} (key BLOB PRIMARY KEY, value BLOB NOT NULL) WITHOUT ROWID;
+                    CREATE TABLE IF NOT EXISTS "{TableSum.Records}" (key BLOB PRIMARY KEY, value BLOB NOT NULL) WITHOUT ROWID;
                     PRAGMA application_id = {ApplicationId};
                     PRAGMA user_version = {Format};
                     COMMIT

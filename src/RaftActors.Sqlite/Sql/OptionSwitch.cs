@@ -48,6 +48,12 @@ internal sealed class OptionSwitch(Database db)
         Current = isOn ? Current & ~SqlOptions.IgnoresForeignKeys : Current | SqlOptions.IgnoresForeignKeys;
     }
 
+    /// <summary>
+    /// Sets SQLite's count of deferred violations to 0. Writes with changing options can leave it below that, which no call shows. It would
+    /// then hide the violation of a later command, or fail the commit of the batch.
+    /// </summary>
+    public void ForgetDeferredViolations() => db.Execute("PRAGMA defer_foreign_keys = ON; PRAGMA defer_foreign_keys = OFF");
+
     private bool IsOn(string pragma) => db.Number($"PRAGMA {pragma}") != 0;
 
     private void Set(string pragma, bool isOn) => db.Execute($"PRAGMA {pragma} = {(isOn ? "ON" : "OFF")}");

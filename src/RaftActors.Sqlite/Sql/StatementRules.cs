@@ -42,6 +42,7 @@ internal sealed unsafe class StatementRules
     private bool _hasNestedChanges;
     private bool _writesTemporary;
     private bool _writesMain;
+    private bool _createsTemporaryTrigger;
     private string? _whyRefused;
     private string? _whyLocal;
 
@@ -57,6 +58,7 @@ internal sealed unsafe class StatementRules
     {
         CreateTemporaryIndex = 3,
         CreateTemporaryTable = 4,
+        CreateTemporaryTrigger = 5,
         CreateTemporaryView = 6,
         Delete = 9,
         Insert = 18,
@@ -113,7 +115,7 @@ internal sealed unsafe class StatementRules
 
         nint handle;
         (_verb, _writesSequence, _whyRefused, _whyLocal) = (verb, false, null, null);
-        _hasNestedChanges = _writesTemporary = _writesMain = false;
+        _hasNestedChanges = _writesTemporary = _writesMain = _createsTemporaryTrigger = false;
         fixed (byte* text = sql)
         {
             byte* tail;
@@ -131,7 +133,7 @@ internal sealed unsafe class StatementRules
             NeedsVersionRaise = _writesSequence,
             HasNestedChanges = _hasNestedChanges,
             WritesTemporary = _writesTemporary,
-            IsTemporary = _writesTemporary && !_writesMain,
+            IsTemporary = _createsTemporaryTrigger || (_writesTemporary && !_writesMain),
         };
         if (WhyRefused(tokens, statement) is { } whyNot)
         {
@@ -278,6 +280,8 @@ internal sealed unsafe class StatementRules
     // It also sees what views and triggers do.
     private void Note(Access access, string table, string detail, string? schema)
     {
+        // For such a trigger, SQLite also reports a write to the schema of its table.
+        _createsTemporaryTrigger |= access == Access.CreateTemporaryTrigger;
         if (access is Access.Insert or Access.Update or Access.Delete)
         {
             _writesTemporary |= schema == "temp";

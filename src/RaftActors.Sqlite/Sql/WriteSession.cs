@@ -89,6 +89,11 @@ internal class WriteSession(
             fatal ??= ResultCodes.ForeignKeyViolation();
         }
 
+        if (isRaise)
+        {
+            Options.ForgetDeferredViolations();
+        }
+
         if (!keepChanges || fatal is not null || orphans is not null)
         {
             Undo();
@@ -449,6 +454,7 @@ internal class WriteSession(
         }
 
         Options.Set(SqlOptions.None);
+        Options.ForgetDeferredViolations();
         digest.IsPaused = false;
     }
 

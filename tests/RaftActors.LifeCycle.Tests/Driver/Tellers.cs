@@ -67,7 +67,7 @@ internal sealed class Tellers(Cluster cluster, Func<long> nextNumber)
         model.Read(await bank.Transfers.CountAsync(token), least);
     }
 
-    /// <summary>As a migration tool would: it replaces the row, so its postings lack it meanwhile, and leaves its temporary table.</summary>
+    /// <summary>It replaces the row, which its postings lack meanwhile, and leaves its temporary table.</summary>
     private static Task<int> SetBalanceByScriptAsync(Bank bank, int id, long balance, CancellationToken token) =>
         bank.Database.ExecuteSqlAsync(
             $"""

@@ -1,6 +1,5 @@
 using System.Data.Common;
 using Dapper;
-using Microsoft.Data.Sqlite;
 using RaftActors.EntityFrameworkCore;
 
 namespace RaftActors.Sqlite.Tests.StandIn;
@@ -74,11 +73,12 @@ public sealed class OwnFunctionSpec(DatabaseNode node) : IClassFixture<DatabaseN
         first.Execute(Names);
         first.CreateFunction("tenant", () => "first");
         second.CreateFunction("tenant", () => "second");
-        Assert.Equal(["first", "second", "first"], new[] { first, second, first }.Select(db => db.ExecuteScalar<string>("SELECT tenant()")));
+        DbConnection[] callers = [first, second, first];
+        Assert.Equal(["first", "second", "first"], callers.Select(db => db.ExecuteScalar<string>("SELECT tenant()")));
 
         first.CreateCollation("broken", (_, _) => throw new InvalidDataException("cannot compare"));
 
-        Assert.Contains("cannot compare", Assert.Throws<SqliteException>(() => first.Query("SELECT * FROM t ORDER BY name COLLATE broken")).Message);
+        Assert.Contains("cannot compare", Twins.AnswerOf(first, "SELECT * FROM t ORDER BY name COLLATE broken"));
         Assert.Equal(3, first.ExecuteScalar<int>("SELECT count(*) FROM t"));
     }
 

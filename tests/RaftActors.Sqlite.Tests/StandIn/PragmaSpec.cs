@@ -99,6 +99,7 @@ public sealed class PragmaSpec(DatabaseNode node) : IClassFixture<DatabaseNode>
         Assert.Throws<SqliteException>(() => db.Execute("""
             INSERT INTO t VALUES (1); PRAGMA user_version = 2; PRAGMA foreign_keys = OFF; INSERT INTO t VALUES (1); PRAGMA foreign_keys = ON
             """));
+        Assert.Throws<SqliteException>(() => db.Execute("INSERT INTO t VALUES (2); PRAGMA writable_schema = ON"));
 
         Assert.Empty(db.Query("SELECT * FROM t"));
         Assert.Equal((0L, 1L), (db.ExecuteScalar<long>("PRAGMA user_version"), db.ExecuteScalar<long>("PRAGMA foreign_keys")));

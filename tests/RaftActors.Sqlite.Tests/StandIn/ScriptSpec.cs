@@ -1,6 +1,9 @@
 using System.Data.Common;
 using Dapper;
 using Microsoft.Data.Sqlite;
+using Microsoft.EntityFrameworkCore;
+using Microsoft.EntityFrameworkCore.Infrastructure;
+using RaftActors.EntityFrameworkCore;
 
 namespace RaftActors.Sqlite.Tests.StandIn;
 
@@ -37,6 +40,8 @@ public sealed class ScriptSpec(DatabaseNode node) : IClassFixture<DatabaseNode>
         DELETE FROM p WHERE id = 1
         PRAGMA foreign_key_check; PRAGMA foreign_keys = 1
         !INSERT INTO c VALUES (9)
+        INSERT INTO p VALUES (3, 0); INSERT INTO c VALUES (3); PRAGMA foreign_keys = 0
+        BEGIN; PRAGMA foreign_keys = 1; DELETE FROM p WHERE id = 3; COMMIT; PRAGMA foreign_keys; PRAGMA foreign_keys = 1
         DELETE FROM p
         """)]
     [InlineData($"""
@@ -103,6 +108,61 @@ public sealed class ScriptSpec(DatabaseNode node) : IClassFixture<DatabaseNode>
     }
 
     [Fact]
+    public void Mending_rows_that_were_never_counted_must_not_hide_a_later_violation()
+    {
+        using DbConnection db = node.OpenEmpty();
+        db.Execute($"{Family.Replace('\n', ';')}; {Deferred}");
+
+        db.Execute("""
+            BEGIN; PRAGMA foreign_keys = OFF; INSERT INTO d VALUES (7), (7); PRAGMA foreign_keys = ON;
+            INSERT INTO d VALUES (7); INSERT INTO p VALUES (7); COMMIT
+            """);
+
+        Assert.Throws<SqliteException>(() => db.Execute("INSERT INTO d VALUES (8)"));
+        Assert.Equal([7, 7, 7], db.Query<int>("SELECT * FROM d"));
+    }
+
+    [Fact]
+    public void The_first_use_of_a_temporary_table_must_not_end_an_open_reader()
+    {
+        using DbConnection db = node.OpenEmpty();
+        db.Execute($"{Family.Replace('\n', ';')}; CREATE TEMP TABLE u (id); BEGIN");
+
+        foreach (int id in db.Query<int>("SELECT id FROM p UNION ALL SELECT p FROM c", buffered: false))
+        {
+            db.Execute("INSERT INTO u VALUES (@id)", new { id });
+        }
+
+        Assert.Equal([1, 2, 1, 2], db.Query<int>("COMMIT; SELECT * FROM u"));
+    }
+
+    [Fact]
+    public void A_query_beside_a_temporary_trigger_must_not_need_the_lock()
+    {
+        using DbConnection db = node.OpenEmpty(), writer = node.Open();
+        db.Execute("CREATE TABLE t (a); CREATE TEMP TRIGGER r AFTER INSERT ON t BEGIN SELECT 1; END");
+        using DbTransaction held = writer.BeginTransaction();
+
+        Assert.Equal(0, db.ExecuteScalar<int>("SELECT count(*) FROM t", commandTimeout: 5));
+    }
+
+    [Fact]
+    public void A_pooled_context_must_not_pass_on_what_a_script_has_left()
+    {
+        PooledDbContextFactory<Pooled> pool =
+            new(new DbContextOptionsBuilder<Pooled>().UseApplicationServiceProvider(node.Services).UseRaft(DatabaseNode.Name).Options);
+        using (Pooled first = pool.CreateDbContext())
+        {
+            first.Database.ExecuteSqlRaw("PRAGMA foreign_keys = OFF; CREATE TEMP TABLE left_behind (a)");
+        }
+
+        using Pooled next = pool.CreateDbContext();
+
+        Assert.Equal([1], next.Database.SqlQueryRaw<int>("PRAGMA foreign_keys").ToList());
+        Assert.Empty(next.Database.SqlQueryRaw<string>("SELECT name FROM sqlite_temp_schema").ToList());
+    }
+
+    [Fact]
     public void Closing_a_connection_must_roll_back_what_SQL_has_begun()
     {
         using DbConnection db = node.OpenEmpty(), other = node.Open();
@@ -133,6 +193,8 @@ public sealed class ScriptSpec(DatabaseNode node) : IClassFixture<DatabaseNode>
         using DbConnection db = node.OpenEmpty();
         db.Execute($"{Family.Replace('\n', ';')}; {Deferred}; PRAGMA foreign_keys = OFF");
 
-        Assert.Contains("a table with a deferred key", Assert.Throws<SqliteException>(() => db.Execute("INSERT INTO d VALUES (9)")).Message);
+        Assert.Contains("a table with a deferred key", Twins.AnswerOf(db, "INSERT INTO d VALUES (9)"));
     }
+
+    private sealed class Pooled(DbContextOptions<Pooled> options) : DbContext(options);
 }

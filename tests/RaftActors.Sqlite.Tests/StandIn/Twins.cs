@@ -37,7 +37,7 @@ internal sealed class Twins(DatabaseNode node) : IDisposable
         }
     }
 
-    /// <summary>Runs each line as a text of its own. It must fail on both if it begins with an exclamation mark, and else on neither.</summary>
+    /// <summary>Runs each line as a text of its own. It must fail if it begins with an exclamation mark, and only then.</summary>
     public void Run(string lines)
     {
         foreach (string line in lines.Split('\n', StringSplitOptions.TrimEntries))
