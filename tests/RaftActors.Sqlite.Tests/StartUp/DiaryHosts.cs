@@ -13,7 +13,7 @@ internal sealed class DiaryHosts(int nodes = 1) : IAsyncDisposable
     private readonly TemporaryFolder _folder = new();
     private readonly List<IHost> _hosts = [];
 
-    public int[] Ports { get; init; } = [.. Enumerable.Range(0, nodes).Select(_ => FreePort.Next())];
+    public int[] Ports { get; init; } = [.. Enumerable.Range(1, nodes).Select(new InProcessCluster(nodes).Port)];
 
     public static HostApplicationBuilder NewBuilder() => Host.CreateEmptyApplicationBuilder(new());
 
