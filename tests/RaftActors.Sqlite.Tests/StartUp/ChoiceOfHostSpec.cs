@@ -17,7 +17,7 @@ namespace RaftActors.Sqlite.Tests.StartUp;
 public sealed class ChoiceOfHostSpec
 {
     /// <summary>A program in which no code of RaftActors runs before <c>Build</c>, except for the file that the package adds.</summary>
-    public static async Task RunProgramAsync()
+    internal static async Task RunProgramAsync()
     {
         await using DiaryHosts hosts = new();
         HostApplicationBuilder builder = NewBuilder();
