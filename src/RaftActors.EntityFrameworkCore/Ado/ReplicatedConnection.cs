@@ -50,6 +50,8 @@ internal sealed class ReplicatedConnection(string name, string owner, Func<strin
 
     public ClientState Client { get; private set; } = new();
 
+    public FunctionGuard Guard { get; } = new();
+
     public long AppliedWrites { get; private set; }
 
     [AllowNull]
@@ -273,6 +275,7 @@ internal sealed class ReplicatedConnection(string name, string owner, Func<strin
 
     private void CheckOpen()
     {
+        Guard.Check();
         if (_state != ConnectionState.Open)
         {
             throw new InvalidOperationException("The connection is not open.");

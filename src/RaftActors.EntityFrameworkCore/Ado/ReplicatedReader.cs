@@ -1,5 +1,4 @@
 using System.Data;
-using System.Data.Common;
 using RaftActors.Sqlite.Ado;
 
 namespace RaftActors.EntityFrameworkCore.Ado;
@@ -18,7 +17,7 @@ internal sealed class ReplicatedReader(RowReader rows, IReaderSource? source = n
     private Type?[]? _knownTypes;
 
     /// <summary>Set before the application gets the reader.</summary>
-    public DbConnection? Connection { get; set; }
+    public ReplicatedConnection? Connection { get; set; }
 
     /// <summary>Called once, when it is closed.</summary>
     public Action<ReplicatedReader>? OnClosed { get; set; }
@@ -91,6 +90,7 @@ internal sealed class ReplicatedReader(RowReader rows, IReaderSource? source = n
 
     public override void Discard()
     {
+        Connection?.Guard.Check();
         if (!_isClosed)
         {
             (_isClosed, _row) = (true, null);
@@ -140,6 +140,7 @@ internal sealed class ReplicatedReader(RowReader rows, IReaderSource? source = n
 
     private bool Advance(Func<RowReader, bool> step)
     {
+        Connection?.Guard.Check();
         if (_isClosed)
         {
             throw new InvalidOperationException("The reader is closed.");

@@ -189,6 +189,7 @@ internal sealed class ReplicatedTransaction : IReaderSource, IDisposable
 
     private T Use<T>(Func<T> work)
     {
+        _connection.Guard.Check();
         if (HasEnded)
         {
             throw new InvalidOperationException("The transaction has ended.");

@@ -89,6 +89,7 @@ internal sealed class TransactionControl(ReplicatedConnection connection)
     /// <summary>It ends the transaction, unless the call is cancelled beforehand, or a foreign key is violated.</summary>
     public async ValueTask CommitAsync(Call call)
     {
+        connection.Guard.Check();
         ReplicatedTransaction transaction = Current ?? throw NotActive("commit");
         bool isCommitted = false;
         try
@@ -108,6 +109,7 @@ internal sealed class TransactionControl(ReplicatedConnection connection)
     /// <summary>Does nothing if there is no transaction.</summary>
     public void Rollback()
     {
+        connection.Guard.Check();
         if (Current is { } transaction)
         {
             transaction.Dispose();

@@ -1,3 +1,4 @@
+using System.Text.Unicode;
 using Microsoft.Data.Sqlite;
 using RaftActors.Sqlite.Ado;
 using RaftActors.Sqlite.Native;
@@ -17,8 +18,8 @@ internal sealed class TemporaryObjects
 
     private readonly List<Item> _items;
 
-    // Tables come first, so that no trigger fires for their rows.
-    private TemporaryObjects(IEnumerable<Item> items) => _items = [.. items.OrderBy(static item => item.Definition.Type != "table")];
+    // They are created again in their first order. So a table gets its rows before its triggers, and each name means what it did.
+    private TemporaryObjects(IEnumerable<Item> items) => _items = [.. items];
 
     public static TemporaryObjects None { get; } = new([]);
 
@@ -105,25 +106,11 @@ internal sealed class TemporaryObjects
         new StateReader(draft, sql, parameters).Close();
     }
 
-    /// <summary>One object. A table also has its rows, and the statement that inserts one.</summary>
-    private sealed record Item(SchemaObject Definition, string Insert, List<object[]> Rows)
+    /// <summary>One object. A table also has the statements that insert its rows.</summary>
+    private sealed record Item(SchemaObject Definition, List<(string Sql, object[] Values)> Rows)
     {
-        public static Item Of(SchemaObject definition, Database db)
-        {
-            if (definition.Type != "table")
-            {
-                return new(definition, "", []);
-            }
-
-            // SQLite looks for a name among the temporary tables first.
-            string[] columns = definition.StoredColumnsIn(db);
-            string list = string.Join(", ", columns);
-            string parameters = string.Join(", ", columns.Select(static _ => '?'));
-            return new(
-                definition,
-                $"INSERT INTO temp.{definition.Quoted} ({list}) VALUES ({parameters})",
-                db.Query($"SELECT {list} FROM temp.{definition.Quoted}"));
-        }
+        public static Item Of(SchemaObject definition, Database db) =>
+            new(definition, definition.Type == "table" ? RowsOf(definition, db) : []);
 
         public bool IsConnectedWith(Item other) =>
             HasName(Definition.Sql, other.Definition.Name) || HasName(other.Definition.Sql, Definition.Name);
@@ -141,7 +128,42 @@ internal sealed class TemporaryObjects
                 // Another connection has dropped the trigger's table.
             }
 
-            Rows.ForEach(row => Run(draft, Insert, row));
+            Rows.ForEach(row => Run(draft, row.Sql, row.Values));
         }
+
+        private static List<(string Sql, object[] Values)> RowsOf(SchemaObject table, Database db)
+        {
+            // SQLite looks for a name among the temporary tables first.
+            string[] columns = table.StoredColumnsIn(db);
+            string list = string.Join(", ", columns);
+            string usual = InsertOf(columns.Select(static _ => "?"));
+            List<(string, object[])> rows = [];
+            nint select = db.Prepare($"SELECT {list} FROM temp.{table.Quoted}");
+            try
+            {
+                while (db.Step(select))
+                {
+                    // A text that no string can hold is passed as its bytes.
+                    nint[] values = [.. columns.Select((_, i) => Sqlite3.sqlite3_column_value(select, i))];
+                    string sql = Array.Exists(values, IsInvalidText)
+                        ? InsertOf(values.Select(static value => IsInvalidText(value) ? "CAST(? AS TEXT)" : "?"))
+                        : usual;
+                    rows.Add((sql, Array.ConvertAll(values, Copy)));
+                }
+
+                return rows;
+            }
+            finally
+            {
+                _ = Sqlite3.sqlite3_finalize(select);
+            }
+
+            string InsertOf(IEnumerable<string> values) => $"INSERT INTO temp.{table.Quoted} ({list}) VALUES ({string.Join(", ", values)})";
+
+            static object Copy(nint value) => IsInvalidText(value) ? Sqlite3.BytesOf(value).ToArray() : Database.ObjectOf(value);
+        }
+
+        private static bool IsInvalidText(nint value) =>
+            Sqlite3.sqlite3_value_type(value) == Sqlite3.Text && !Utf8.IsValid(Sqlite3.BytesOf(value));
     }
 }

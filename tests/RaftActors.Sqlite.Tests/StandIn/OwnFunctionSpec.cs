@@ -82,6 +82,30 @@ public sealed class OwnFunctionSpec(DatabaseNode node) : IClassFixture<DatabaseN
         Assert.Equal(3, first.ExecuteScalar<int>("SELECT count(*) FROM t"));
     }
 
+    [Fact]
+    public void A_function_must_not_end_the_transaction_or_the_reader_that_calls_it()
+    {
+        using DbConnection db = node.OpenEmpty();
+        db.Execute(Names);
+        using DbTransaction transaction = db.BeginTransaction();
+        DbDataReader? reader = null;
+        Action[] misuses =
+            [() => db.Execute("COMMIT"), transaction.Commit, transaction.Rollback, db.Close, () => reader!.Dispose(), () => reader!.Read()];
+
+        foreach (Action misuse in misuses)
+        {
+            db.CreateFunction("misuse", (int id) => id == 1 ? null : Record.Exception(misuse)?.Message);
+            using DbCommand command = db.CreateCommand();
+            command.CommandText = "SELECT misuse(id) FROM t";
+            reader = command.ExecuteReader();
+
+            Assert.True(reader.Read() && reader.Read());
+            Assert.Contains("cannot use the connection that is calling it", reader.GetString(0));
+        }
+
+        transaction.Commit();
+    }
+
     private static void AddFunctions(DbConnection db)
     {
         db.CreateFunction("lower", (string? text) => text?.ToLowerInvariant(), isDeterministic: true);

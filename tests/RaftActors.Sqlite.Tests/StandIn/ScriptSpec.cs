@@ -79,6 +79,9 @@ public sealed class ScriptSpec(DatabaseNode node) : IClassFixture<DatabaseNode>
         DELETE FROM "Owner" WHERE id = 1
         BEGIN; SAVEPOINT s; DELETE FROM pet; ROLLBACK TO s; DELETE FROM seen; INSERT INTO p VALUES (40); COMMIT
         SELECT * FROM pet; SELECT * FROM seen; SELECT * FROM joined
+        CREATE TEMP TABLE raw (a TEXT UNIQUE); INSERT INTO raw VALUES (CAST(x'ff' AS TEXT)), (CAST(x'fe' AS TEXT))
+        CREATE TEMP TRIGGER stays AFTER INSERT ON c BEGIN INSERT INTO seen VALUES (0); END; CREATE TEMP TABLE c (hides)
+        INSERT INTO c VALUES (1); SELECT typeof(a), hex(a) FROM raw; SELECT * FROM seen
         """)]
     public void A_script_must_have_the_result_that_it_has_on_a_plain_file(string lines)
     {
