@@ -84,9 +84,13 @@ internal sealed class OwnFunctions
         }
     }
 
-    // A name before a parenthesis may also be that of a table with its columns. These four operators call the function of their name.
-    private static bool IsCall(List<string> tokens, int i) => tokens[i] is "LIKE" or "GLOB" or "REGEXP" or "MATCH"
-        || (tokens.ElementAtOrDefault(i + 1) == "(" && tokens[i - 1] is not ("INTO" or "TABLE" or "REFERENCES"));
+    // These four operators call the function of their name.
+    private static bool IsCall(List<string> tokens, int i) =>
+        tokens[i] is "LIKE" or "GLOB" or "REGEXP" or "MATCH" || (tokens.ElementAtOrDefault(i + 1) == "(" && !IsTable(tokens, i));
+
+    // A name before a parenthesis may also be that of a table with its columns.
+    private static bool IsTable(List<string> tokens, int i) => tokens[i - 1] is "INTO" or "TABLE" or "REFERENCES" or "EXISTS" or "."
+        || (tokens is ["CREATE", "INDEX" or "UNIQUE", ..] && tokens[i - 1] == "ON");
 
     private bool HasFunction(string name) =>
         (IsLikeCaseSensitive && name == "LIKE") || All.Any(own => own is OwnFunction.Callable && own.HasName(name));

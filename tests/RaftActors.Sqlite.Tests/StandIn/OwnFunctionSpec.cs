@@ -1,5 +1,6 @@
 using System.Data.Common;
 using Dapper;
+using Microsoft.EntityFrameworkCore;
 using RaftActors.EntityFrameworkCore;
 
 namespace RaftActors.Sqlite.Tests.StandIn;
@@ -32,6 +33,20 @@ public sealed class OwnFunctionSpec(DatabaseNode node) : IClassFixture<DatabaseN
         using DbConnection other = node.Open();
         Assert.Equal("Émil", other.ExecuteScalar("SELECT lower('ÉMIL')"));
         Assert.Contains("no such function", Twins.AnswerOf(other, "SELECT half(1)"));
+    }
+
+    [Fact]
+    public void A_context_must_use_them_beside_a_table_of_the_same_name()
+    {
+        node.OpenEmpty().Dispose();
+        using DbContext db = new(node.Options().UseRaft(DatabaseNode.Name).Options);
+
+        DbConnection connection = db.Database.GetDbConnection();
+        connection.CreateFunction("fold", (string? text) => text?.ToUpperInvariant(), isDeterministic: true);
+        connection.CreateCollation("byLength", (left, right) => left.Length - right.Length);
+
+        db.Database.ExecuteSqlRaw("CREATE TABLE main.fold (a); CREATE INDEX i ON fold (a); INSERT INTO fold (a) VALUES ('abc'), ('é')");
+        Assert.Equal(["É", "ABC"], db.Database.SqlQueryRaw<string>("SELECT fold(a) FROM fold ORDER BY a COLLATE byLength").ToList());
     }
 
     [Theory]
