@@ -43,7 +43,7 @@ public sealed class DatabaseUpgradeSpec(ITestOutputHelper output) : IDisposable
 
         await UntilVersionAsync(1);
         WebReply? tooLarge = await _nodes.TrySendAsync(1, HttpMethod.Post, "/large");
-        Assert.Contains("until the upgrade from release 0.6.0 is finalized", tooLarge?.Body, StringComparison.Ordinal);
+        Assert.Contains("urn:raftactors:too-large", tooLarge?.Body, StringComparison.Ordinal);
         await WriteDuringAsync(ToolAsync("", "finalize"), All);
         await UntilVersionAsync(2);
         await WriteDuringAsync(Task.CompletedTask, All);
