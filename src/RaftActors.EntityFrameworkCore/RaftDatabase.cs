@@ -92,6 +92,7 @@ public class RaftDatabase : SqliteStateMachine, IStateMachine<byte[], object?>
             return new(isDuplicate ? Verdict.Done : Verdict.OutOfOrder);
         }
 
+        CallbackWatch.OnLargeWrite(part.Bytes.Length);
         Queue.Parts.Put(stored.Parts, part.Bytes);
         Queue.Current = queue.Renew(part.Ticket) with { Upload = stored with { Parts = stored.Parts + 1 } };
         return new(Verdict.Done);
@@ -140,8 +141,6 @@ public class RaftDatabase : SqliteStateMachine, IStateMachine<byte[], object?>
             throw new CommandRejectedException("Nothing was written, because parts of this large write are missing. Repeat it.");
         }
 
-        // Its values alone may exceed the limit on steps, and it has come to an end on its draft.
-        session.IsUnlimited = true;
         return write.RunOn(session, PartFormat.Join(Queue.Parts.Read(upload.Parts)));
     }
 }

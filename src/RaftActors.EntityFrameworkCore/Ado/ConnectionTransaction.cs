@@ -17,7 +17,14 @@ internal sealed class ConnectionTransaction(ReplicatedConnection connection) : D
 
     private bool IsOpen => connection.Transactions.Handle == this;
 
-    private TransactionControl Control => IsOpen ? connection.Transactions : throw Ended();
+    private TransactionControl Control
+    {
+        get
+        {
+            connection.Transactions.CheckNotRolledBack();
+            return IsOpen ? connection.Transactions : throw Ended();
+        }
+    }
 
     public override void Save(string savepointName)
     {

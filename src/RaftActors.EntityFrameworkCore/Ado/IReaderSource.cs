@@ -9,5 +9,8 @@ internal interface IReaderSource
     /// <summary>A reader with this token is about to run its SQL further.</summary>
     void BeforeStep(CancellationToken token);
 
+    /// <summary>SQLite has failed a statement of a reader. The caller holds no gate.</summary>
+    void OnStatementFailed();
+
     void OnReaderClosed();
 }

@@ -276,6 +276,7 @@ internal sealed class ReplicatedConnection(string name, string owner, Func<strin
     private void CheckOpen()
     {
         Guard.Check();
+        Transactions.CheckNotRolledBack();
         if (_state != ConnectionState.Open)
         {
             throw new InvalidOperationException("The connection is not open.");

@@ -1,4 +1,5 @@
 using System.Data;
+using Microsoft.Data.Sqlite;
 using RaftActors.Sqlite.Ado;
 
 namespace RaftActors.EntityFrameworkCore.Ado;
@@ -161,6 +162,11 @@ internal sealed class ReplicatedReader(RowReader rows, IReaderSource? source = n
         catch (Exception e) when (source?.Explain(e) is { } explained)
         {
             throw explained;
+        }
+        catch (SqliteException)
+        {
+            source?.OnStatementFailed();
+            throw;
         }
     }
 }

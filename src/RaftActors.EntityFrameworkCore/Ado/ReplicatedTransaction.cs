@@ -150,6 +150,15 @@ internal sealed class ReplicatedTransaction : IReaderSource, IDisposable
         _view.Watch(token);
     }
 
+    /// <summary>As on a plain file, a conflict with the resolution ROLLBACK ends the connection's transaction.</summary>
+    public void OnStatementFailed()
+    {
+        if (_draft.HasRolledBack && _connection.Transactions.Current == this)
+        {
+            _connection.Transactions.OnConflictRolledBack();
+        }
+    }
+
     public void OnReaderClosed()
     {
     }
@@ -207,6 +216,11 @@ internal sealed class ReplicatedTransaction : IReaderSource, IDisposable
         catch (Exception e) when (Explain(e) is { } explained)
         {
             throw explained;
+        }
+        catch (SqliteException)
+        {
+            OnStatementFailed();
+            throw;
         }
         finally
         {

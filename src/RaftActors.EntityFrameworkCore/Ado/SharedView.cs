@@ -58,6 +58,10 @@ internal sealed class SharedView(ClientView view) : IReaderSource
 
     public void BeforeStep(CancellationToken token) => view.Watch(token);
 
+    public void OnStatementFailed()
+    {
+    }
+
     public void OnReaderClosed()
     {
         if (--_readers == 0)

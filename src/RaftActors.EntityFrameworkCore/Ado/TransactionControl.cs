@@ -16,6 +16,7 @@ internal sealed class TransactionControl(ReplicatedConnection connection)
     private const string Nested = "\0";
 
     private Origin _origin;
+    private ConnectionTransaction? _rolledBack;
     private bool _ignoredKeysAtBegin;
     private bool _ignoresKeysAfterCommit;
 
@@ -117,6 +118,23 @@ internal sealed class TransactionControl(ReplicatedConnection connection)
         }
 
         Handle = null;
+    }
+
+    /// <summary>A conflict with the resolution ROLLBACK has ended the transaction. Its <see cref="Handle"/> stays.</summary>
+    public void OnConflictRolledBack()
+    {
+        ConnectionTransaction? handle = Handle;
+        Rollback();
+        Handle = _rolledBack = handle;
+    }
+
+    /// <summary>Code that has caught such a conflict must not go on as if it were still in its transaction.</summary>
+    public void CheckNotRolledBack()
+    {
+        if (Handle is not null && Handle == _rolledBack)
+        {
+            throw new InvalidOperationException("A conflict has rolled the transaction back. Dispose it before you use the connection.");
+        }
     }
 
     /// <summary>The transaction that has this savepoint.</summary>

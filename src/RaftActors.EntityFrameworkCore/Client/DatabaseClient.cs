@@ -84,6 +84,12 @@ internal sealed class DatabaseClient(RaftStream stream, ActorSystem system)
     /// <exception cref="ProposalFailedException">It exceeds <see cref="MaxWriteBytes"/>.</exception>
     public bool NeedsParts(WriteRequest write)
     {
+        int maxEntryBytes = Link.Settings.MaxEntrySize - WriteRequest.EnvelopeBytes;
+        if (WriteFormat.MostBytesOf(write) <= maxEntryBytes)
+        {
+            return false;
+        }
+
         long bytes = write.CountBytes();
         int limit = MaxWriteBytes;
         if (bytes > limit)
@@ -91,7 +97,7 @@ internal sealed class DatabaseClient(RaftStream stream, ActorSystem system)
             throw Failures.TooLarge(bytes, limit);
         }
 
-        return HasCurrentVersion && bytes > Link.Settings.MaxEntrySize - WriteRequest.EnvelopeBytes;
+        return HasCurrentVersion && bytes > maxEntryBytes;
     }
 
     /// <summary>Sends a write outside of a transaction, again after each transaction that has blocked it.</summary>

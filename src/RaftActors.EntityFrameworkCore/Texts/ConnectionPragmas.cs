@@ -26,6 +26,11 @@ internal sealed class ConnectionPragmas(ReplicatedConnection connection)
     /// <summary>It needs the cluster, or some of its values are refused.</summary>
     public static bool MayFail(Pragma pragma) => pragma.Name is "data_version" or "schema_version" || Fixed.ContainsKey(pragma.Name);
 
+    /// <summary>Without a value, it returns one row.</summary>
+    public static bool Answers(string name) => Fixed.ContainsKey(name) || TuningPragma.All.ContainsKey(name) || name
+        is "foreign_keys" or "defer_foreign_keys" or "legacy_alter_table" or "recursive_triggers" or "query_only" or "database_list"
+        or "data_version";
+
     public async ValueTask<StepResult> RunAsync(Pragma pragma, Call call)
     {
         if (pragma.Name != "data_version")

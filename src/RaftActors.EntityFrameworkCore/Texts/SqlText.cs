@@ -7,11 +7,11 @@ namespace RaftActors.EntityFrameworkCore.Texts;
 /// <param name="Verb">Its first keyword.</param>
 internal sealed partial record SqlText(string Sql, string Verb) : TextPart
 {
-    private const RegexOptions Options =
+    public const RegexOptions Options =
         RegexOptions.IgnoreCase | RegexOptions.ExplicitCapture | RegexOptions.CultureInvariant | RegexOptions.IgnorePatternWhitespace;
 
     // A pattern ends with this alternative to pass over strings, quoted names and comments.
-    private const string OrQuoted = """| '[^']*' | "[^"]*" | `[^`]*` | \[[^\]]*\] | --.* | /\*[\s\S]*?(\*/|\z)""";
+    public const string OrQuoted = """| '[^']*' | "[^"]*" | `[^`]*` | \[[^\]]*\] | --.* | /\*[\s\S]*?(\*/|\z)""";
 
     /// <summary>It certainly writes. Other texts may too.</summary>
     public bool IsWrite => Verb is "INSERT" or "UPDATE" or "DELETE" or "REPLACE";
@@ -19,11 +19,19 @@ internal sealed partial record SqlText(string Sql, string Verb) : TextPart
     /// <summary>It certainly does not write.</summary>
     public bool IsQuery { get; init; }
 
+    /// <summary>The pragmas whose answers have to be put into it first; see <see cref="Texts.PragmaTables"/>.</summary>
+    public string[] PragmaTables { get; init; } = [];
+
     /// <param name="statement">One statement.</param>
     /// <param name="start">Its first tokens.</param>
     public static SqlText Of(string statement, List<string> start)
     {
         SqlText text = new(statement, start[0]) { IsQuery = start[0] is "SELECT" or "VALUES" or "EXPLAIN" };
+        if (text.Verb == "SELECT" && Texts.PragmaTables.NamedIn(statement) is [_, ..] pragmas)
+        {
+            return text with { PragmaTables = pragmas };
+        }
+
         if (start is ["CREATE", "TEMP" or "TEMPORARY", "TABLE", ..] or ["CREATE", "TABLE", "TEMP" or "\"TEMP", ".", ..]
             or ["CREATE", "TABLE", "IF", _, _, "TEMP" or "\"TEMP", ".", ..])
         {

@@ -29,7 +29,7 @@ internal static class TextParser
             rest = rest[statement.Length..];
             switch (PartOf(statement))
             {
-                case SqlText text:
+                case SqlText { PragmaTables: [] } text:
                     run.Add(text);
                     break;
                 case { } other:

@@ -20,7 +20,9 @@ internal sealed class TextRunner(ReplicatedConnection connection)
     public ValueTask<ReplicatedReader> RunAsync(string sql, StateParameters parameters, Call call)
     {
         List<TextPart> parts = TextParser.Parse(sql);
-        return parts is [SqlText only] ? connection.RunAsync(only, parameters, call) : RunWholeAsync(parts, parameters, call);
+        return parts is [SqlText { PragmaTables: [] } only]
+            ? connection.RunAsync(only, parameters, call)
+            : RunWholeAsync(parts, parameters, call);
     }
 
     private async ValueTask<ReplicatedReader> RunWholeAsync(List<TextPart> parts, StateParameters parameters, Call call)
@@ -89,8 +91,10 @@ internal sealed class TextRunner(ReplicatedConnection connection)
     {
         switch (part)
         {
-            case SqlText text:
+            case SqlText { PragmaTables: [] } text:
                 return StepResult.Of(await connection.RunAsync(text, parameters, call).ConfigureAwait(false));
+            case SqlText query:
+                return await RunWithPragmaTablesAsync(query, parameters, call).ConfigureAwait(false);
             case Pragma pragma:
                 return await Pragmas.RunAsync(pragma, call).ConfigureAwait(false);
             case TransactionStatement statement:
@@ -102,6 +106,17 @@ internal sealed class TextRunner(ReplicatedConnection connection)
         }
 
         return StepResult.Unchanged;
+    }
+
+    private async ValueTask<StepResult> RunWithPragmaTablesAsync(SqlText query, StateParameters parameters, Call call)
+    {
+        List<StepResult> answers = [];
+        foreach (string pragma in query.PragmaTables)
+        {
+            answers.Add(await RunAsync(TextParser.Parse($"PRAGMA {pragma}")[0], parameters, call).ConfigureAwait(false));
+        }
+
+        return await RunAsync(PragmaTables.Define(query, answers), parameters, call).ConfigureAwait(false);
     }
 
     private async ValueTask VacuumIntoAsync(string target, StateParameters parameters, Call call)

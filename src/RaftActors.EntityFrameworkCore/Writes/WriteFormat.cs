@@ -17,6 +17,10 @@ internal static class WriteFormat
     // The flags of a step have its SqlOptions from this bit on.
     private const int OptionsShift = 2;
 
+    // What a request, a step or a value has at most in flags, numbers and lengths.
+    private const int MostFixedBytes = 96;
+    private const int MostBytesPerCharacter = 3;
+
     public static WriteRequest Read(BinaryReader from)
     {
         (byte flags, long ticket, (long, long) counters) = (from.ReadByte(), from.Read7BitEncodedInt64(), from.ReadCounters());
@@ -49,6 +53,27 @@ internal static class WriteFormat
         {
             WriteDraft(to, draft);
         }
+    }
+
+    /// <summary>An upper bound of its length, which is far cheaper than encoding it.</summary>
+    public static long MostBytesOf(WriteRequest write) => MostFixedBytes + MostBytesOf(write.Steps) + MostBytesOf(write.Draft?.Rows ?? []);
+
+    private static long MostBytesOf(Step[] steps)
+    {
+        long characters = 0;
+        long bytes = 0;
+        foreach (Step step in steps)
+        {
+            characters += step.Sql.Length;
+            bytes += MostFixedBytes;
+            for (int i = 0; i < step.Names.Length; i++)
+            {
+                characters += step.Names[i].Length + ((step.Values[i] as string)?.Length ?? 0);
+                bytes += MostFixedBytes + ((step.Values[i] as byte[])?.Length ?? 0);
+            }
+        }
+
+        return bytes + (characters * MostBytesPerCharacter);
     }
 
     private static DraftResult ReadDraft(BinaryReader from)

@@ -13,7 +13,7 @@ internal sealed class LeaderReview(RaftState state, Succession succession, Leade
     private TimeSpan _preferredSince;
     private NodeId _lastAsked;
     private TimeSpan _nextAttempt;
-    private (LogIndex Index, TimeSpan Since)? _outrun;
+    private ApplyComparison _applying = new(state, succession);
 
     /// <summary>With each heartbeat.</summary>
     public void OnHeartbeat(Leadership leadership)
@@ -31,7 +31,7 @@ internal sealed class LeaderReview(RaftState state, Succession succession, Leade
 
         if (_reviewed != leadership)
         {
-            (_reviewed, _preferred, _outrun) = (leadership, NodeId.None, null);
+            (_reviewed, _preferred, _applying) = (leadership, NodeId.None, new(state, succession));
         }
 
         if (IsStarvingFollowers(leadership))
@@ -116,10 +116,7 @@ internal sealed class LeaderReview(RaftState state, Succession succession, Leade
         _ => Yield(leadership, state.IsImpaired ? Unreadable : "its disk is full", peer => succession.IsFit(leadership, peer)),
     };
 
-    /// <summary>
-    /// A leader whose state machine hangs or is far behind makes every client wait. It transfers when it has still not applied what
-    /// another voter had applied two election timeouts ago.
-    /// </summary>
+    /// <summary>A leader whose state machine hangs or is far behind makes every client wait.</summary>
     private bool YieldIfOutrun(Leadership leadership)
     {
 #if RAFT_MUTANTS
@@ -129,19 +126,7 @@ internal sealed class LeaderReview(RaftState state, Succession succession, Leade
         }
 
 #endif
-        if (_outrun is not { } outrun || state.AppliedIndex >= outrun.Index)
-        {
-            LogIndex highestApplied = LogIndex.Zero;
-            foreach (PeerProgress peer in leadership.Peers)
-            {
-                highestApplied = succession.MayLead(peer) ? LogIndex.Max(highestApplied, peer.Flow.LastApplied) : highestApplied;
-            }
-
-            _outrun = (highestApplied, state.Now);
-            return false;
-        }
-
-        return state.Now - outrun.Since >= 2 * state.Options.ElectionTimeoutMax
+        return _applying.IsLeaderFarBehind(leadership)
             && Yield(leadership, "its state machine is far behind", peer =>
                 succession.CanServe(leadership, peer) && peer.Flow.LastApplied > state.AppliedIndex);
     }

@@ -261,9 +261,6 @@ internal sealed class Draft : WriteSession
         _options = options;
     }
 
-    // A change of an option or of the schema would abort the statements that are running.
-    private void BufferReaders() => Readers.ForEach(static reader => reader.Buffer());
-
     private List<object[]> ReadSequences() => Digest.HasSequences ? Database.Query("SELECT rowid, name, seq FROM sqlite_sequence") : [];
 
     // The hook does not see these counters, and they also rise for a row that is ignored as a duplicate.

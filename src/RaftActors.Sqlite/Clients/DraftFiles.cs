@@ -13,9 +13,6 @@ namespace RaftActors.Sqlite.Clients;
 /// </summary>
 internal sealed unsafe class DraftFiles(PinnedPages pages, string path) : IDisposable
 {
-    private const int MainFlag = 0x100;
-    private const int WalFlag = 0x80000;
-
     private static readonly Vfs* Original = Vfs.Find(null);
     private static readonly VfsMethods* OfMain = NewMethods(&ReadMain, &Refuse, &SizeOfMain);
     private static readonly VfsMethods* OfWal = NewMethods(&ReadWal, &WriteWal, null);
@@ -59,15 +56,11 @@ internal sealed unsafe class DraftFiles(PinnedPages pages, string path) : IDispo
         }
     }
 
-    private static string Register()
+    private static string Register() => Vfs.Derive(null, "raftactors-draft", static vfs =>
     {
-        const string Name = "raftactors-draft";
-        Vfs* vfs = Vfs.CopyOf(null, Name);
         vfs->Open = &Open;
         vfs->Access = &EmptyFile.Access;
-        _ = Sqlite3.sqlite3_vfs_register(vfs, 0);
-        return Name;
-    }
+    });
 
     private static VfsMethods* NewMethods(
         delegate* unmanaged[Cdecl]<VfsFile*, byte*, int, long, int> read,
@@ -91,12 +84,12 @@ internal sealed unsafe class DraftFiles(PinnedPages pages, string path) : IDispo
     [UnmanagedCallersOnly(CallConvs = [typeof(CallConvCdecl)])]
     private static int Open(Vfs* vfs, byte* name, VfsFile* file, int flags, int* granted)
     {
-        if ((flags & (MainFlag | WalFlag)) == 0)
+        if ((flags & (Vfs.MainFlag | Vfs.WalFlag)) == 0)
         {
             return Original->Open(Original, name, file, flags, granted);
         }
 
-        *file = new VfsFile { Methods = (flags & MainFlag) != 0 ? OfMain : OfWal, State = _opening };
+        *file = new VfsFile { Methods = (flags & Vfs.MainFlag) != 0 ? OfMain : OfWal, State = _opening };
         if (granted is not null)
         {
             *granted = flags;

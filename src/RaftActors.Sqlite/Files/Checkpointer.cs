@@ -44,7 +44,7 @@ internal sealed class Checkpointer : IDisposable
         (_writer, _folder, _options, _failure) = (writer, Path.GetDirectoryName(file)!, options, failure);
 
         // Open from the start, because only descriptors that exist when a write fails are sure to report that at their next fsync.
-        _db = new Database(file, Database.ReadWrite, options.Vfs);
+        _db = new Database(file, Database.ReadWrite, PacedVfs.Over(options.Vfs));
         try
         {
             _db.Execute("PRAGMA synchronous = NORMAL; PRAGMA checkpoint_fullfsync = ON; PRAGMA cache_size = 8; PRAGMA schema_version");
@@ -99,7 +99,7 @@ internal sealed class Checkpointer : IDisposable
 
     /// <summary>Called by the writer after each batch.</summary>
     /// <param name="releasedPages">By how many pages the batch has made the database smaller.</param>
-    public void OnCommitted(int releasedPages)
+    public unsafe void OnCommitted(int releasedPages)
     {
         int frames = _frames;
         if (frames < _framesBefore)
@@ -107,6 +107,12 @@ internal sealed class Checkpointer : IDisposable
             // The WAL has restarted.
             AdaptToSize();
             (_copied, _waitAt) = (0, _threshold + _options.FramesDuringCheckpoint);
+        }
+
+        // The next round syncs this batch in the background. While rounds lag or are held up, too much would pile up for that.
+        if (frames - _copied <= _threshold)
+        {
+            PacedVfs.EndRun(_writer.WalFile);
         }
 
         // Only a checkpoint truncates the file, and releasing pages may write few frames.

@@ -24,7 +24,7 @@ internal static class DatabaseFile
     public static Database Open(string file, StoreOptions options)
     {
         using WriteAccess access = new(file);
-        Database db = new(file, Database.ReadWrite | Database.Create, ClockVfs.Over(options.Vfs));
+        Database db = new(file, Database.ReadWrite | Database.Create, PacedVfs.Over(ClockVfs.Over(options.Vfs)));
         try
         {
             OwnerOnly.RestrictSqlite(file);

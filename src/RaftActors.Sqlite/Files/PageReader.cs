@@ -58,16 +58,12 @@ internal sealed unsafe class PageReader : IDisposable
         _sink.Dispose();
     }
 
-    private static string Register()
+    private static string Register() => Vfs.Derive(null, "raftactors-export", static vfs =>
     {
-        const string Name = "raftactors-export";
-        Vfs* vfs = Vfs.CopyOf(null, Name);
         vfs->FileBytes = sizeof(VfsFile);
         vfs->Open = &Open;
         vfs->Access = &EmptyFile.Access;
-        _ = sqlite3_vfs_register(vfs, 0);
-        return Name;
-    }
+    });
 
     private static VfsMethods* NewMethods()
     {

@@ -8,8 +8,6 @@ internal static unsafe class ClockVfs
 {
     private const long UnixEpochInJulianMilliseconds = 210_866_760_000_000;
 
-    private static readonly HashSet<string> Registered = [];
-
     /// <summary>The time of the statement that this thread runs; null for the machine's clock.</summary>
     [field: ThreadStatic]
     public static DateTimeOffset? Now { get; set; }
@@ -20,22 +18,8 @@ internal static unsafe class ClockVfs
 
     /// <summary>Returns the name to open databases with.</summary>
     /// <param name="original">The file system that does everything else; null for the operating system's.</param>
-    public static string Over(string? original)
-    {
-        string name = $"raftactors-clock-{original}";
-        lock (Registered)
-        {
-            if (!Registered.Contains(name))
-            {
-                Vfs* vfs = Vfs.CopyOf(original, name);
-                vfs->CurrentTime = &CurrentTime;
-                _ = Sqlite3.sqlite3_vfs_register(vfs, 0);
-                Registered.Add(name);
-            }
-        }
-
-        return name;
-    }
+    public static string Over(string? original) =>
+        Vfs.Derive(original, $"raftactors-clock-{original}", static vfs => vfs->CurrentTime = &CurrentTime);
 
     [UnmanagedCallersOnly(CallConvs = [typeof(CallConvCdecl)])]
     private static int CurrentTime(Vfs* vfs, long* time)

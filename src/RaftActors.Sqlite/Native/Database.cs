@@ -93,9 +93,11 @@ internal sealed unsafe class Database : IDisposable
 
     public VfsFile* MainFile => FileOf(MainFileControl);
 
+    public VfsFile* WalFile => FileOf(WalFileControl);
+
     public long MainBytes => SizeOf(MainFile);
 
-    public long WalBytes => SizeOf(FileOf(WalFileControl));
+    public long WalBytes => SizeOf(WalFile);
 
     /// <summary>The target of a pointer from <see cref="StateFor"/>.</summary>
     public static T Target<T>(nint state) => (T)GCHandle.FromIntPtr(state).Target!;
@@ -145,7 +147,7 @@ internal sealed unsafe class Database : IDisposable
     /// <summary>Only for frames that were never committed. SQLite leaves those in the file.</summary>
     public void TruncateWal(long bytes)
     {
-        VfsFile* wal = FileOf(WalFileControl);
+        VfsFile* wal = WalFile;
         CheckFile(SizeOf(wal) > bytes ? wal->Methods->Truncate(wal, bytes) : ResultCodes.Ok);
     }
 
@@ -296,7 +298,7 @@ internal sealed unsafe class Database : IDisposable
 
     public void SyncMainFile() => Sync(MainFile);
 
-    public void SyncWal() => Sync(FileOf(WalFileControl));
+    public void SyncWal() => Sync(WalFile);
 
     /// <summary>Looks at the main file itself, whereas SQLite may take its first page from the WAL.</summary>
     public bool MainFileStartsWith(ReadOnlySpan<byte> expected)
@@ -326,7 +328,7 @@ internal sealed unsafe class Database : IDisposable
         Span<byte> number = stackalloc byte[sizeof(uint)];
         for (long frame = 0; frame < frames; frame++)
         {
-            Read(FileOf(WalFileControl), number, WalHeaderBytes + (frame * (FrameHeaderBytes + pageBytes)));
+            Read(WalFile, number, WalHeaderBytes + (frame * (FrameHeaderBytes + pageBytes)));
             pages.Add(BinaryPrimitives.ReadUInt32BigEndian(number));
         }
 
@@ -335,7 +337,7 @@ internal sealed unsafe class Database : IDisposable
 
     /// <summary>Frames count from 1.</summary>
     public void ReadWalFrame(Span<byte> bytes, long frame, int pageBytes, int offset) =>
-        Read(FileOf(WalFileControl), bytes, WalHeaderBytes + ((frame - 1) * (FrameHeaderBytes + pageBytes)) + FrameHeaderBytes + offset);
+        Read(WalFile, bytes, WalHeaderBytes + ((frame - 1) * (FrameHeaderBytes + pageBytes)) + FrameHeaderBytes + offset);
 
     /// <summary>A block of the WAL's index in shared memory, which exists once the connection has read.</summary>
     public ReadOnlySpan<uint> WalIndex(int block)

@@ -6,6 +6,12 @@ namespace RaftActors.Sqlite.Native;
 [StructLayout(LayoutKind.Sequential)]
 internal unsafe struct Vfs
 {
+    // Flags with which SQLite opens a file.
+    public const int MainFlag = 0x100;
+    public const int WalFlag = 0x80000;
+
+    private static readonly HashSet<string> Registered = [];
+
     public int Version;
     public int FileBytes;
     public int MaxPath;
@@ -19,15 +25,31 @@ internal unsafe struct Vfs
     public delegate* unmanaged[Cdecl]<Vfs*, long*, int> CurrentTime;
     public nint SetSystemCall, GetSystemCall, NextSystemCall;
 
-    /// <summary>A copy under another name, to be changed and registered. It is never freed.</summary>
+    /// <summary>Not part of SQLite's structure: only a file system from <see cref="Derive"/> has it.</summary>
+    public Vfs* Original;
+
+    public delegate void Change(Vfs* copy);
+
+    /// <summary>Registers a changed copy of a file system, once for each name. It is never freed.</summary>
     /// <param name="original">Null for the operating system's.</param>
-    /// <param name="name">The name of the copy.</param>
-    public static Vfs* CopyOf(string? original, string name)
+    /// <param name="name">The name of the copy, which is also returned.</param>
+    /// <param name="change">Replaces its methods.</param>
+    public static string Derive(string? original, string name, Change change)
     {
-        Vfs* copy = (Vfs*)NativeMemory.Alloc((nuint)sizeof(Vfs));
-        *copy = *Find(original);
-        copy->Name = Marshal.StringToCoTaskMemUTF8(name);
-        return copy;
+        lock (Registered)
+        {
+            if (Registered.Add(name))
+            {
+                Vfs* copy = (Vfs*)NativeMemory.Alloc((nuint)sizeof(Vfs));
+                NativeMemory.Copy(Find(original), copy, (nuint)(sizeof(Vfs) - sizeof(Vfs*)));
+                copy->Name = Marshal.StringToCoTaskMemUTF8(name);
+                copy->Original = Find(original);
+                change(copy);
+                _ = Sqlite3.sqlite3_vfs_register(copy, 0);
+            }
+        }
+
+        return name;
     }
 
     /// <summary>Tries it, as SQLite does for a large savepoint.</summary>

@@ -10,7 +10,9 @@ internal static class ScratchFile
     public static SafeFileHandle Create(string path)
     {
         FileOptions options = OperatingSystem.IsWindows() ? FileOptions.DeleteOnClose : FileOptions.None;
-        SafeFileHandle file = File.OpenHandle(path, FileMode.Create, FileAccess.ReadWrite, FileShare.None, options);
+
+        // FileMode.Create truncates, after which ext4 writes the whole file to the disk when it is closed, even if it has no name.
+        SafeFileHandle file = File.OpenHandle(path, FileMode.OpenOrCreate, FileAccess.ReadWrite, FileShare.None, options);
         if (!OperatingSystem.IsWindows())
         {
             File.Delete(path);

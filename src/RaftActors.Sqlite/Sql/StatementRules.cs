@@ -26,6 +26,7 @@ internal sealed unsafe class StatementRules
 
     private const string Reserved = $"The table {TableSum.Records} belongs to RaftActors.";
     private const string Temporary = "Temporary tables, views and triggers are not replicated. Use WITH, or an ordinary table.";
+    private const string Rollback = "ROLLBACK as a conflict resolution would undo other commands too. Use ABORT.";
     private const string DeferredKey = "A deferred foreign key would be checked after several commands at once. Use an immediate one.";
 
     private const string AnalyzeTooEarly =
@@ -207,8 +208,8 @@ internal sealed unsafe class StatementRules
         {
             switch (rest)
             {
-                case ["OR" or "CONFLICT", "ROLLBACK", ..] or ["RAISE", "(", "ROLLBACK", ..]:
-                    return "ROLLBACK as a conflict resolution would undo other commands too. Use ABORT.";
+                case ["OR" or "CONFLICT", "ROLLBACK", ..] or ["RAISE", "(", "ROLLBACK", ..] when !FollowsSqlite:
+                    return UnlessFollowingSqlite("ROLLBACK as a conflict resolution", Rollback);
                 case ["INITIALLY", "DEFERRED", ..] when UnlessFollowingSqlite("A deferred foreign key", DeferredKey) is { } why:
                     return why;
                 case [string name, ..] when statement.ChangesPlans && IsReserved(SqlTokens.NameOf(name)):
@@ -332,7 +333,9 @@ internal sealed unsafe class StatementRules
         }
         else if (!PragmaRules.DescribesSchema(pragma))
         {
-            _whyRefused = $"{table} cannot be used on a replicated database.{(IsOfClient ? " Use the PRAGMA statement." : "")}";
+            _whyRefused = IsOfClient
+                ? $"{table} can be read only by a statement that begins with SELECT. Use that, or the PRAGMA statement."
+                : $"{table} cannot be used on a replicated database.";
         }
     }
 

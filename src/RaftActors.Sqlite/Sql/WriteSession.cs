@@ -38,6 +38,9 @@ internal class WriteSession(
     /// <summary>Whether its writes may take any number of steps. Each command begins with false.</summary>
     public bool IsUnlimited { get; set; }
 
+    /// <summary>A conflict with the resolution ROLLBACK has ended SQLite's transaction. The command can only be undone.</summary>
+    public bool HasRolledBack { get; private set; }
+
     public ContentDigest Digest => digest;
 
     protected OptionSwitch Options { get; } = new(db);
@@ -57,6 +60,7 @@ internal class WriteSession(
         Functions.BeginCommand(id, now);
         _firstSeed = Functions.Seed;
         IsUnlimited = false;
+        HasRolledBack = false;
         Meter.Reset();
     }
 
@@ -78,7 +82,7 @@ internal class WriteSession(
         Exception? unfinished = keepChanges ? FindUnfinished() : null;
         _openNested.Clear();
         EndUnitOfWork();
-        Exception? fatal = FatalError ?? unfinished;
+        Exception? fatal = HasRolledBack && !keepChanges ? null : FatalError ?? unfinished;
         HasUsedRandomness = Functions.Seed != _firstSeed;
         FollowsSqlite = false;
         (Phase, Now, NowOfThread, Interruption) = (Phase.Reading, null, null, null);
@@ -241,7 +245,7 @@ internal class WriteSession(
         if (statement.Verb == "ANALYZE" || (statement.ChangesSchema && digest.HasStatistics))
         {
             // No statement may be running when the schema is reloaded.
-            Readers.ForEach(static reader => reader.Buffer());
+            BufferReaders();
             _hasChangedPlans = true;
         }
 
@@ -284,8 +288,13 @@ internal class WriteSession(
         }
         catch (SqliteException e) when (Failure.First is null && savepoint is not null)
         {
-            SqliteException? refusal = FollowsSqlite ? FindPartialFailure(statement, e, totalBefore) : null;
-            RollBack(savepoint, mark);
+            SqliteException? refusal = null;
+            if (!HasRolledBack)
+            {
+                refusal = FollowsSqlite ? FindPartialFailure(statement, e, totalBefore) : null;
+                RollBack(savepoint, mark);
+            }
+
             if (!FollowsSqlite || !statement.ChangesPlans)
             {
                 Functions.OnChanged(0);
@@ -321,6 +330,11 @@ internal class WriteSession(
             case SqliteException { SqliteErrorCode: ResultCodes.Full } when IsRaiseCancelled is not null && !digest.HasLargestRowid:
                 // All members run this attempt at once, and it can still be undone. As the store's failure it would stop them all.
                 throw Interruption ??= new CommandAbortedException("The disk is full.", error);
+            case SqliteException { SqliteErrorCode: ResultCodes.Constraint } conflict when !Database.IsInTransaction:
+                // Every member meets it alike. Undoing the command restores the earlier ones of its batch.
+                Interruption ??= Rejections.Marked(conflict);
+                HasRolledBack = true;
+                break;
             case var _ when Phase != Phase.Reading && !Database.IsInTransaction:
                 Failure.Record(error);
                 break;
@@ -356,6 +370,9 @@ internal class WriteSession(
         : Phase == Phase.VersionRaise && IsRaiseCancelled?.Invoke() == true ? new CommandAbortedException("The migration was called off.")
         : base.WhyStop();
 
+    /// <summary>Runs the open readers to their end, because a rollback or a change of the schema or of an option aborts them.</summary>
+    protected void BufferReaders() => Readers.ForEach(static reader => reader.Buffer());
+
     private Exception? FindUnfinished() => _openNested.Count > 0
         ? new InvalidOperationException("The handler has left a transaction open. Commit it, or dispose it to roll it back.")
         : UnitOfWork?.FindUnfinished();
@@ -390,7 +407,7 @@ internal class WriteSession(
     private void RollBack(Savepoint savepoint, ContentDigest.Mark mark)
     {
         // If the batch has changed the schema, a rollback aborts all readers, and batches differ between members.
-        Readers.ForEach(static reader => reader.Buffer());
+        BufferReaders();
         Failure.ThrowIfSet();
         Run(savepoint.RollBack);
         digest.RollBack(mark);

@@ -190,7 +190,7 @@ internal sealed class StreamActor : UntypedActor, IWithTimers
     {
         _startedAt = Now;
         (_isNodeStarting, _lacksFiles) = (true, false);
-        _machine = new MachineMailbox(_link.Calls = new CallbackWatch(_link, _environment.Clock))
+        _machine = new MachineMailbox(_link.Calls = new CallbackWatch(_link, _environment.Clock, _link.Resources.Speed))
         {
             Crashes = _environment.Crashes is { } crashes ? new CrashGuard(crashes, _link) : null,
         };

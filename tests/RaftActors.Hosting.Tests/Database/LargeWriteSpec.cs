@@ -54,6 +54,30 @@ public sealed class LargeWriteSpec
     }
 
     [Fact]
+    public async Task A_leaders_disk_must_not_count_as_slow_while_it_may_be_busy_with_a_large_write()
+    {
+        await using Blogs blogs = await new Blogs().StartAsync();
+        int leader = await blogs.LeaderAsync();
+        await blogs.UseAsync(leader, db => db.Database.ExecuteSqlAsync($"CREATE TABLE files (content)"));
+        await blogs.UseAsync(leader, db => db.Database.ExecuteSqlAsync($"INSERT INTO files VALUES ({new byte[30 << 20]})"));
+        blogs.Hosts.MachineOf(leader).DiskDelay = TimeSpan.FromMilliseconds(200);
+
+        await SaveAsync(times: 40);
+        Assert.Equal(leader, await blogs.LeaderAsync());
+
+        await SaveAsync(times: 100);
+        Assert.NotEqual(leader, await blogs.LeaderAsync());
+
+        async Task SaveAsync(int times)
+        {
+            for (int i = 0; i < times; i++)
+            {
+                await blogs.AddAsync(leader, "small");
+            }
+        }
+    }
+
+    [Fact]
     public async Task An_import_must_get_the_keys_and_defaults_that_all_nodes_store()
     {
         await using Blogs blogs = await WithSmallEntries().StartAsync();

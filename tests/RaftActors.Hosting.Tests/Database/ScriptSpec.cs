@@ -36,6 +36,30 @@ public sealed class ScriptSpec
     }
 
     [Fact]
+    public async Task A_trigger_that_rolls_back_must_end_only_its_own_save_or_transaction_and_free_the_lock()
+    {
+        await using Blogs blogs = await new Blogs().StartAsync();
+        await using BlogContext db = blogs.On(2);
+        await db.Database.ExecuteSqlRawAsync(
+            "CREATE TRIGGER guard BEFORE INSERT ON Blogs WHEN new.Name = 'bad' BEGIN SELECT RAISE(ROLLBACK, 'no'); END");
+        await blogs.AddAsync(1, "good");
+
+        Task[] saves = [.. Enumerable.Range(0, 12).Select(i => blogs.AddAsync(1, i % 3 == 1 ? "bad" : "good"))];
+        await Assert.ThrowsAsync<DbUpdateException>(() => Task.WhenAll(saves));
+        Assert.Equal([1, 4, 7, 10], Enumerable.Range(0, saves.Length).Where(i => saves[i].IsFaulted));
+
+        await db.Database.BeginTransactionAsync();
+        await db.Blogs.ExecuteDeleteAsync();
+        db.Add(new Blog { Name = "bad" });
+        await Assert.ThrowsAsync<DbUpdateException>(() => db.SaveChangesAsync());
+        Assert.InRange(await Blogs.TimeAsync(() => blogs.AddAsync(3, "good")), TimeSpan.Zero, TimeSpan.FromSeconds(5));
+        await Assert.ThrowsAsync<InvalidOperationException>(() => db.Database.CommitTransactionAsync());
+
+        Assert.Equal(string.Join(' ', Enumerable.Repeat("good", 10)), await blogs.NamesAsync(3));
+        await blogs.AssertEqualStatesAsync();
+    }
+
+    [Fact]
     public async Task A_deferred_key_must_fail_only_the_save_or_the_operators_change_that_violates_it()
     {
         await using Blogs blogs = await new Blogs().StartAsync();

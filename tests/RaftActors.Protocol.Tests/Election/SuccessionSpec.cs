@@ -134,6 +134,52 @@ public sealed class SuccessionSpec
         Assert.Equal((Role.Leader, isReplaceable), (leader.Core.Role, leader.Core.IsReplaceable));
     }
 
+    [Theory]
+    [InlineData(0, 2)]
+    [InlineData(5, 15)]
+    [InlineData(100, 30)]
+    public void A_leader_that_is_behind_gets_more_time_after_an_entry_that_took_every_member_long(int took, int patience)
+    {
+        CoreDriver leader = LeadingWithReplayingPeer(Three);
+        leader.ProposeDurably("long");
+        Assert.Null(TimeoutsUntilTransfer(leader, applied: 1, limit: took));
+
+        Assert.InRange(TimeoutsUntilTransfer(leader, applied: 2, limit: 40)!.Value, patience - 1, patience + 0.5);
+    }
+
+    [Theory]
+    [InlineData(1, 29)]
+    [InlineData(40, 2)]
+    public void The_time_after_a_long_entry_also_covers_the_next_ones_until_it_is_over(int pause, int patience)
+    {
+        CoreDriver leader = LeadingWithReplayingPeer(Three);
+        leader.ProposeDurably("long");
+        Assert.Null(TimeoutsUntilTransfer(leader, applied: 1, limit: 10));
+        leader.Step(new RaftInput.Applied(new LogIndex(2)));
+        Assert.Null(TimeoutsUntilTransfer(leader, applied: 2, limit: pause));
+
+        leader.ProposeDurably("short");
+
+        Assert.InRange(TimeoutsUntilTransfer(leader, applied: 3, limit: 40)!.Value, patience - 1, patience + 0.5);
+    }
+
+    /// <summary>Both followers store the log and have applied so much. Null if the leader stays for that many election timeouts.</summary>
+    private static double? TimeoutsUntilTransfer(CoreDriver leader, long applied, int limit)
+    {
+        for (TimeSpan start = leader.Now; leader.Now < start + (limit * Three.ElectionTimeoutMax);)
+        {
+            Reply(leader, 2, applied);
+            Reply(leader, 3, applied);
+            leader.Elapse(RaftTimer.Heartbeat);
+            if (leader.Sent<TimeoutNow>().Count > 0)
+            {
+                return (leader.Now - start) / Three.ElectionTimeoutMax;
+            }
+        }
+
+        return null;
+    }
+
     /// <summary>Members 1 and 3 have applied the log. Member 2 has it on disk, and has applied nothing.</summary>
     private static CoreDriver LeadingWithReplayingPeer(RaftOptions options)
     {

@@ -1,6 +1,7 @@
 using System.IO.Pipelines;
 using Dapper;
 using RaftActors.Sqlite.Files;
+using RaftActors.Sqlite.Native;
 using RaftActors.Tests.Shared;
 
 namespace RaftActors.Sqlite.Tests.Engine;
@@ -10,6 +11,8 @@ namespace RaftActors.Sqlite.Tests.Engine;
 public sealed class DurabilitySpec
 {
     private const string Table = "CREATE TABLE t (id INTEGER PRIMARY KEY, v)";
+    private const string LargeWrite = "INSERT INTO t (v) VALUES (zeroblob(40000000))";
+    private const int LargeBytes = 40_000_000;
 
     private static readonly StoreOptions Eager = TestStore.Options with { CheckpointFrames = 8, FramesDuringCheckpoint = 8 };
 
@@ -124,6 +127,57 @@ public sealed class DurabilitySpec
         Assert.InRange(longest / 4096, 1, 2 * (32 + 64));
     }
 
+    [Fact]
+    public async Task A_large_batch_and_its_checkpoint_must_never_leave_much_to_one_sync()
+    {
+        using TestStore store = new(Table, isRecorded: true);
+
+        // The second change of the first row makes SQLite rewrite the checksums of all frames.
+        store.Apply($"INSERT INTO t VALUES (1, 1); {LargeWrite}; UPDATE t SET v = 2 WHERE id = 1; {LargeWrite}");
+        await Poll.UntilAsync(() => new FileInfo(store.File).Length > 2 * LargeBytes);
+
+        Assert.All(["state.db", "state.db-wal"], file => Assert.InRange(MostUnsynced(store, file), 1, PacedVfs.BytesBetweenSyncs + (1 << 20)));
+    }
+
+    [Fact]
+    public async Task Batches_must_sync_themselves_while_a_reader_holds_up_the_checkpoints()
+    {
+        using TestStore store = new(Table, isRecorded: true);
+        using CancellationTokenSource cancellation = new();
+        store.Apply("INSERT INTO t VALUES (0, zeroblob(200000))");
+        Task export = store.Engine.ExportAsync(new Pipe().Writer.AsStream(), cancellation.Token);
+
+        Assert.All(Enumerable.Range(0, 60), _ => store.Apply("INSERT INTO t (v) VALUES (zeroblob(1000000))"));
+
+        Assert.InRange(MostUnsynced(store, "state.db-wal"), 1, PacedVfs.BytesBetweenSyncs + (5 << 20));
+        await cancellation.CancelAsync();
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => export);
+    }
+
+    [Fact]
+    public void Many_small_batches_must_not_wait_for_a_sync()
+    {
+        using TestStore store = new(Table, TestStore.Options with { CheckpointFrames = 100_000 });
+        store.Disk.Before = step => step.Call == DiskCall.Sync ? ResultCodes.IoError : 0;
+
+        Assert.All(Enumerable.Range(0, 40), _ => Assert.Null(store.Apply("INSERT INTO t (v) VALUES (zeroblob(1000000))")));
+
+        store.Disk.Before = null;
+    }
+
+    [Fact]
+    public void A_sync_that_fails_within_a_large_batch_must_be_final()
+    {
+        using TestStore store = new(Table);
+        int syncs = 0;
+        store.Disk.Before = step => step.Call == DiskCall.Sync && syncs++ == 0 ? ResultCodes.IoError : 0;
+
+        Assert.ThrowsAny<Exception>(() => store.Apply(LargeWrite));
+
+        Assert.NotNull(store.Engine.Failure);
+        Assert.ThrowsAny<Exception>(() => store.Apply("INSERT INTO t (v) VALUES (1)"));
+    }
+
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
@@ -162,10 +216,31 @@ public sealed class DurabilitySpec
         long Frames() => new FileInfo($"{store.File}-wal").Length / 4096;
     }
 
+    /// <summary>The most bytes that were left to one sync, in whole pages of the operating system.</summary>
+    private static long MostUnsynced(TestStore store, string file)
+    {
+        HashSet<long> dirty = [];
+        int most = 0;
+        foreach (DiskStep step in store.Disk.Steps.Where(step => step.File == file))
+        {
+            if (step is { Call: DiskCall.Write, Bytes: { } bytes })
+            {
+                dirty.UnionWith([step.Offset / 4096, (step.Offset + bytes.Length - 1) / 4096]);
+                most = Math.Max(most, dirty.Count);
+            }
+            else if (step.Call == DiskCall.Sync)
+            {
+                dirty.Clear();
+            }
+        }
+
+        return most * 4096L;
+    }
+
     // An import bypasses SQLite. The file is read through SQLite's descriptor, because closing another one would drop its locks.
     private static unsafe void RecordImport(TestStore store)
     {
-        using Native.Database db = new(store.File, Native.Database.ReadOnly, null);
+        using Database db = new(store.File, Database.ReadOnly, null);
         byte[] bytes = new byte[db.MainBytes];
         fixed (byte* start = bytes)
         {

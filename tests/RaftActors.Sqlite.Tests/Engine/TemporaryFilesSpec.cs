@@ -18,10 +18,8 @@ public sealed unsafe class TemporaryFilesSpec
             CREATE TABLE t (id INTEGER PRIMARY KEY, v);
             WITH RECURSIVE n (i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 200) INSERT INTO t SELECT i, zeroblob(4000) FROM n
             """;
-        Vfs* vfs = Vfs.CopyOf(null, "read-only-root");
-        vfs->Open = &Open;
-        _ = Sqlite3.sqlite3_vfs_register(vfs, 0);
-        using TestStore store = new(Rows, TestStore.Options with { Vfs = "read-only-root" });
+        string name = Vfs.Derive(null, "read-only-root", static vfs => vfs->Open = &Open);
+        using TestStore store = new(Rows, TestStore.Options with { Vfs = name });
 
         Assert.Null(store.Apply("UPDATE t SET v = randomblob(3999)"));
         Assert.NotNull(store.Apply("UPDATE t SET v = zeroblob(4000); INSERT INTO t VALUES (1, 0)"));

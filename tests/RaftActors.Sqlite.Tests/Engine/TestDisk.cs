@@ -92,14 +92,11 @@ internal sealed unsafe class TestDisk : IDisposable
 
     public void Dispose() => Disks.TryRemove(_name, out _);
 
-    private static string Register()
+    private static string Register() => Native.Vfs.Derive(null, "test-disk", static vfs =>
     {
-        Vfs* vfs = Native.Vfs.CopyOf(null, "test-disk");
         vfs->Open = &Open;
         vfs->Delete = &Delete;
-        _ = Sqlite3.sqlite3_vfs_register(vfs, 0);
-        return "test-disk";
-    }
+    });
 
     private static int Note(string path, DiskStep step)
     {

@@ -18,9 +18,7 @@ internal static unsafe class WalResetRace
     /// <summary>Returns the values of a row that was set from 0 to 1, after a plain checkpoint and after one of ours.</summary>
     public static string Run(string folder)
     {
-        Vfs* vfs = Vfs.CopyOf(null, Name);
-        vfs->Open = &Open;
-        _ = Sqlite3.sqlite3_vfs_register(vfs, 0);
+        Vfs.Derive(null, Name, static vfs => vfs->Open = &Open);
         return $"plain {Race(Path.Combine(folder, "plain.db"), isPlain: true)}, ours {Race(Path.Combine(folder, "ours.db"), false)}";
     }
 

@@ -34,6 +34,27 @@ public sealed class MeaningSpec : IDisposable
         Assert.Equal(expected, _store.Text(Stock));
     });
 
+    [Theory]
+    [InlineData("INSERT OR ROLLBACK INTO stock VALUES ('c', 1), ('d', 0)")]
+    [InlineData("INSERT INTO stock VALUES ('c', 1); UPDATE OR ROLLBACK stock SET n = 0")]
+    public void A_conflict_that_rolls_back_must_undo_only_its_own_command(string sql)
+    {
+        _store.Batch(() =>
+        {
+            Assert.Null(Run(Sales, followsSqlite: true));
+            Assert.Contains("CHECK constraint failed", Run(sql, followsSqlite: true));
+            Assert.Null(Run("INSERT INTO sales VALUES ('e')", followsSqlite: true));
+            Assert.Contains("CHECK constraint failed", Run(sql, followsSqlite: true));
+            Assert.Contains("would undo other commands", Run(sql, followsSqlite: false));
+        });
+
+        using TestStore without = new(Schema);
+        without.Apply("INSERT INTO sales VALUES ('a'), ('a'), ('b'), ('e'); DELETE FROM stock");
+        without.Apply("INSERT INTO stock VALUES ('a', 2), ('b', 1), ('e', 1)");
+        _store.Reopen();
+        Assert.Equal(("a:2,b:1,e:1", without.Engine.Digest), (_store.Text(Stock), _store.Engine.Digest));
+    }
+
     [Fact]
     public void The_count_before_a_trigger_must_not_depend_on_other_commands() => _store.Batch(() =>
     {

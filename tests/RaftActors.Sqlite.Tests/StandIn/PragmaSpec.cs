@@ -62,6 +62,16 @@ public sealed class PragmaSpec(DatabaseNode node) : IClassFixture<DatabaseNode>
         BEGIN; SELECT 'a' LIKE 'A'; PRAGMA case_sensitive_like = OFF; SELECT 'a' LIKE 'A'; COMMIT
         SELECT 'a' LIKE 'A', count(*) FROM t
         """)]
+    [InlineData("""
+        PRAGMA user_version = 7; PRAGMA busy_timeout = 50; CREATE TABLE t (pragma_x, a); INSERT INTO t VALUES (1, 'pragma_threads()')
+        SELECT * FROM pragma_user_version
+        /* c */ select v.user_version + 1 AS n, timeout FROM Pragma_User_Version ( ) v JOIN "pragma_busy_timeout", t WHERE pragma_x;
+        SELECT name, 'pragma_threads()' FROM pragma_database_list WHERE seq = (SELECT application_id FROM pragma_application_id)
+        PRAGMA foreign_keys = OFF; SELECT * FROM pragma_foreign_keys, pragma_locking_mode, pragma_page_size(); PRAGMA foreign_keys = ON
+        BEGIN; PRAGMA user_version = 8; SELECT pragma_user_version.user_version FROM pragma_user_version; ROLLBACK
+        SELECT 1;; SELECT * FROM pragma_user_version UNION ALL SELECT * FROM pragma_foreign_keys; SELECT * FROM t
+        !SELECT * FROM pragma_user_version, missing
+        """)]
     public void Pragmas_must_work_anywhere_in_a_text(string lines)
     {
         using Twins twins = new(node);

@@ -83,6 +83,22 @@ public sealed class ScriptSpec(DatabaseNode node) : IClassFixture<DatabaseNode>
         CREATE TEMP TRIGGER stays AFTER INSERT ON c BEGIN INSERT INTO seen VALUES (0); END; CREATE TEMP TABLE c (hides)
         INSERT INTO c VALUES (1); SELECT typeof(a), hex(a) FROM raw; SELECT * FROM seen
         """)]
+    [InlineData("""
+        CREATE TABLE t (a UNIQUE ON CONFLICT ROLLBACK, b); INSERT INTO t VALUES (1, 1); CREATE TEMP TABLE notes (n)
+        CREATE TRIGGER guard BEFORE DELETE ON t BEGIN SELECT RAISE(ROLLBACK, 'rows stay'); END
+        !INSERT INTO t VALUES (2, 2), (1, 1)
+        !DELETE FROM t
+        BEGIN; INSERT INTO t VALUES (3, 3); INSERT INTO notes VALUES (1); SAVEPOINT s
+        !INSERT INTO t VALUES (1, 1)
+        !RELEASE s
+        !COMMIT
+        INSERT INTO t VALUES (4, 4); SELECT changes(); SELECT * FROM t; SELECT * FROM notes
+        !BEGIN; CREATE TABLE u (a); SELECT 1; UPDATE OR ROLLBACK t SET a = 1; INSERT INTO t VALUES (5, 5)
+        !SELECT * FROM u
+        BEGIN; INSERT INTO t VALUES (6, 6)
+        !INSERT OR ABORT INTO t VALUES (1, 1)
+        COMMIT; SELECT * FROM t
+        """)]
     public void A_script_must_have_the_result_that_it_has_on_a_plain_file(string lines)
     {
         using Twins twins = new(node);

@@ -1,6 +1,7 @@
 using System.Data;
 using System.Data.Common;
 using Dapper;
+using Microsoft.Data.Sqlite;
 
 namespace RaftActors.Sqlite.Tests.StandIn;
 
@@ -127,6 +128,13 @@ internal sealed class SideBySide(DatabaseNode node, int seed) : IDisposable
         }
 
         Successes += IsError(ours) ? 0 : 1;
+        if (IsInTransaction && _plain.HasRolledBack)
+        {
+            await CallAsync("go on after the rollback", side => side.Connection.Execute("DELETE FROM log"));
+            await EndTransactionAsync(commits: true);
+            await EndTransactionAsync(commits: false);
+        }
+
         if (HasAny(sql, "words", "boxes", "DROP TABLE") || (sql.IsScript && IsError(ours)))
         {
             await AlignCountersAsync();
@@ -198,5 +206,8 @@ internal sealed class SideBySide(DatabaseNode node, int seed) : IDisposable
 
         /// <summary>The latest one, which may have ended.</summary>
         public DbTransaction? Transaction { get; set; }
+
+        /// <summary>Only for the plain side: SQLite itself is in no transaction.</summary>
+        public bool HasRolledBack => SQLitePCL.raw.sqlite3_get_autocommit(((SqliteConnection)connection).Handle) != 0;
     }
 }

@@ -1,5 +1,6 @@
 using RaftActors.Features.Machines;
 using RaftActors.Internal.Configuration;
+using RaftActors.Internal.Diagnostics.Resources;
 using RaftActors.Internal.Scheduling;
 
 namespace RaftActors.Internal.Client.Requests;
@@ -9,7 +10,7 @@ namespace RaftActors.Internal.Client.Requests;
 /// It also recognizes a callback that waits for a request to its own stream. Making such a request is fine, so it cannot be refused up
 /// front. The mistake shows when the request times out while the callback is still running.
 /// </remarks>
-internal sealed class CallbackWatch(StreamContext member, RaftClock clock) : IRunningCommand
+internal sealed class CallbackWatch(StreamContext member, RaftClock clock, DiskSpeed disk) : IRunningCommand
 {
     public const string Mistake =
         "a state machine callback blocked on a proposal or query. The stream cannot answer until the callback returns, so do not use "
@@ -81,6 +82,9 @@ internal sealed class CallbackWatch(StreamContext member, RaftClock clock) : IRu
 
         return request!;
     }
+
+    /// <summary>The command on this thread stores a part of a large write.</summary>
+    public static void OnLargeWrite(int bytes) => _current?.NoteLargeWrite(bytes);
 
     public void Enter(MachineCallKind kind)
     {
@@ -164,6 +168,8 @@ internal sealed class CallbackWatch(StreamContext member, RaftClock clock) : IRu
             return command;
         }
     }
+
+    private void NoteLargeWrite(int bytes) => disk.OnLargeWrite(clock.Now, bytes);
 
     internal readonly struct Scope(CallbackWatch watch) : IDisposable
     {

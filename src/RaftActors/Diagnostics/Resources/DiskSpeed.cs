@@ -12,6 +12,9 @@ internal sealed class DiskSpeed
     /// <summary>A verdict lasts for at least so many windows.</summary>
     private const int HoldWindows = 5;
 
+    /// <summary>A large write is stored several times, also long after its last part. This rate allows for that on a slow disk.</summary>
+    private const double LargeWriteBytesPerSecond = 2 << 20;
+
     /// <summary>A verdict is forgotten after so long without a write. A relapse within this time doubles the hold.</summary>
     private static readonly TimeSpan Memory = TimeSpan.FromMinutes(5);
 
@@ -26,6 +29,7 @@ internal sealed class DiskSpeed
     private TimeSpan _slowWriteAt;
     private TimeSpan _writtenAt;
     private TimeSpan? _recoveredAt;
+    private TimeSpan _busyUntil = TimeSpan.MinValue;
 
     /// <summary>Cheap, and false while the disk is fast.</summary>
     public bool MayBeSlow => _isSlow;
@@ -57,6 +61,19 @@ internal sealed class DiskSpeed
         }
     }
 
+    /// <summary>
+    /// A member stores a part of a large write. That keeps the disks of all members busy, but at different moments, so for a while only a
+    /// write that stalls counts against this one.
+    /// </summary>
+    public void OnLargeWrite(TimeSpan now, int bytes)
+    {
+        lock (_guard)
+        {
+            TimeSpan until = (_busyUntil > now ? _busyUntil : now) + TimeSpan.FromSeconds(bytes / LargeWriteBytesPerSecond);
+            _busyUntil = until < now + Memory ? until : now + Memory;
+        }
+    }
+
     /// <summary>Takes a leader's sample.</summary>
     /// <param name="now">The time.</param>
     /// <param name="write">The sample.</param>
@@ -67,7 +84,7 @@ internal sealed class DiskSpeed
         bool isSlower = write.IsStalled || write.Took >= write.Limit;
         lock (_guard)
         {
-            if (_isSlow || (_window is null && !isSlower))
+            if (_isSlow || (_window is null && !isSlower) || (now < _busyUntil && !write.IsStalled))
             {
                 return false;
             }

@@ -132,7 +132,7 @@ internal sealed class MemberHealth(INode node, Applying applying, DiskWatch disk
     public void Review()
     {
         bool mayApply = applying.Failure is null && !disk.IsSilent && _receiving <= node.Core.AppliedIndex
-            && !applying.ServesBesideMigration && LongWork() is null;
+            && !applying.ServesBesideMigration && node.Link.CurrentCall?.LongWork is null;
         progress.Review(!mayApply || node.Core.Leader.IsNone || IsFarBehind || !_hasCaughtUp || WhyItLacksEntries is not null, mayApply);
         NoteLeadership();
         if (node.Core.Leader.IsNone && node.Now - _changingSince >= node.Link.Settings.ElectionTimeoutMax)
