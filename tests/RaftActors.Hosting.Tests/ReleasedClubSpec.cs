@@ -49,6 +49,8 @@ public sealed class ReleasedClubSpec(ITestOutputHelper output) : ReleasedApplica
 
     private async Task CheckAsync(int[] nodes, string state)
     {
+        // Two waits, because the leases of the earlier processes begin to expire only once the nodes have started.
+        await Task.WhenAll(nodes.Select(node => Nodes.GetAsync(node, "/health/live")));
         foreach (int node in nodes)
         {
             await Nodes.GetAsync(node, "/health/ready");

@@ -45,15 +45,23 @@ internal class WebProcesses(ITestOutputHelper? output) : ProcessGroup(output)
     {
         isExpected ??= reply => reply.IsSuccess;
         int attempts = 0;
-        return (await Poll.UntilAsync(
-            async () =>
-            {
-                // A process that is still compiling its code needs the processors.
-                await Task.Delay(attempts++ == 0 ? 0 : 50);
-                return await TrySendAsync(node, method, path);
-            },
-            reply => reply is not null && isExpected(reply),
-            what: $"node {node} answers {method} {path} as expected"))!;
+        try
+        {
+            return (await Poll.UntilAsync(
+                async () =>
+                {
+                    // A process that is still compiling its code needs the processors.
+                    await Task.Delay(attempts++ == 0 ? 0 : 50);
+                    return await TrySendAsync(node, method, path);
+                },
+                reply => reply is not null && isExpected(reply),
+                what: $"node {node} answers {method} {path} as expected"))!;
+        }
+        catch (TimeoutException e)
+        {
+            // The summary of a run shows only the message, and a health check gives its reason only in the log.
+            throw new TimeoutException($"{e.Message}\nIts last lines:\n{string.Join('\n', LinesOf(node).TakeLast(6))}", e);
+        }
     }
 
     /// <summary>Waits for a successful answer that contains the text.</summary>
