@@ -72,7 +72,7 @@ public sealed class LargeWriteSpec
         {
             for (int i = 0; i < times; i++)
             {
-                await blogs.AddAsync(leader, "small");
+                await blogs.AddAsync(leader, $"{i} of {times}");
             }
         }
     }

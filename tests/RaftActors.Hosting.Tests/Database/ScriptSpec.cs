@@ -41,21 +41,26 @@ public sealed class ScriptSpec
         await using Blogs blogs = await new Blogs().StartAsync();
         await using BlogContext db = blogs.On(2);
         await db.Database.ExecuteSqlRawAsync(
-            "CREATE TRIGGER guard BEFORE INSERT ON Blogs WHEN new.Name = 'bad' BEGIN SELECT RAISE(ROLLBACK, 'no'); END");
-        await blogs.AddAsync(1, "good");
+            "CREATE TRIGGER guard BEFORE INSERT ON Blogs WHEN new.Name = 'bad' BEGIN SELECT RAISE(ROLLBACK, 'a bad name'); END");
+        await blogs.AddAsync(1, "first");
 
-        Task[] saves = [.. Enumerable.Range(0, 12).Select(i => blogs.AddAsync(1, i % 3 == 1 ? "bad" : "good"))];
+        Task[] saves = [.. Enumerable.Range(0, 12).Select(i => blogs.AddAsync(1, i % 3 == 1 ? "bad" : $"{i}"))];
         await Assert.ThrowsAsync<DbUpdateException>(() => Task.WhenAll(saves));
         Assert.Equal([1, 4, 7, 10], Enumerable.Range(0, saves.Length).Where(i => saves[i].IsFaulted));
+
+        (int code, string output) = await blogs.Hosts.RunToolAsync(
+            "sql", "--stream", Blogs.Name, "INSERT INTO Blogs (Name, Stamp, Visits) VALUES ('bad', '', 0)",
+            "--node", blogs.Hosts.Address(1), "--system", blogs.Hosts.Name);
+        Assert.True(code != 0 && output.Contains("a bad name", StringComparison.Ordinal), output);
 
         await db.Database.BeginTransactionAsync();
         await db.Blogs.ExecuteDeleteAsync();
         db.Add(new Blog { Name = "bad" });
         await Assert.ThrowsAsync<DbUpdateException>(() => db.SaveChangesAsync());
-        Assert.InRange(await Blogs.TimeAsync(() => blogs.AddAsync(3, "good")), TimeSpan.Zero, TimeSpan.FromSeconds(5));
+        Assert.InRange(await Blogs.TimeAsync(() => blogs.AddAsync(3, "last")), TimeSpan.Zero, TimeSpan.FromSeconds(5));
         await Assert.ThrowsAsync<InvalidOperationException>(() => db.Database.CommitTransactionAsync());
 
-        Assert.Equal(string.Join(' ', Enumerable.Repeat("good", 10)), await blogs.NamesAsync(3));
+        Assert.Equal("0 11 2 3 5 6 8 9 first last".Split(' '), (await blogs.NamesAsync(3)).Split(' ').Order(StringComparer.Ordinal));
         await blogs.AssertEqualStatesAsync();
     }
 
