@@ -50,7 +50,7 @@ internal sealed class AutocommitWrite(ReplicatedConnection connection, DatabaseC
     private ValueTask<Outcome> RunAsync(WriteClassifier.Result plan) => plan.Kind switch
     {
         WriteKind.Portable => SendAsync(plan.Schema),
-        WriteKind.LibraryDependent => RunUnderLockAsync(trial: null),
+        WriteKind.NeedsDraft => RunUnderLockAsync(trial: null),
         _ => RunWithTrialAsync(),
     };
 

@@ -13,30 +13,29 @@ namespace RaftActors.EntityFrameworkCore.Texts;
 /// </summary>
 internal static partial class PragmaTables
 {
-    private const string Prefix = "pragma_";
+    public const string Prefix = "pragma_";
 
     /// <summary>The pragmas of those tables that one statement names, in lower case.</summary>
-    public static string[] NamedIn(string statement) => !statement.Contains(Prefix, StringComparison.OrdinalIgnoreCase) ? [] :
-    [
-        .. SqlTokens.Of(Encoding.UTF8.GetBytes(statement))
-            .Select(static token => token.TrimStart('"').ToLowerInvariant())
-            .Where(static name => name.StartsWith(Prefix, StringComparison.Ordinal))
-            .Select(static name => name[Prefix.Length..])
-            .Where(IsUnknownToReplica)
-            .Distinct(StringComparer.Ordinal),
-    ];
+    public static string[] NamedIn(string statement) => statement.Contains(Prefix, StringComparison.OrdinalIgnoreCase)
+        ? [.. Table().Matches(statement).Select(PragmaOf).Where(IsUnknownToReplica).Distinct(StringComparer.Ordinal)]
+        : [];
+
+    /// <summary>A query that has a row if the application has a table or view with the name of that pragma's table.</summary>
+    public static SqlText FindNamesake(string pragma) =>
+        new($"SELECT 1 FROM sqlite_schema WHERE name = '{Prefix}{pragma}' COLLATE NOCASE", "SELECT") { IsQuery = true };
 
     /// <param name="query">One <c>SELECT</c>.</param>
-    /// <param name="answers">One for each of its <see cref="SqlText.PragmaTables"/>.</param>
-    public static SqlText Define(SqlText query, IEnumerable<StepResult> answers)
+    /// <param name="answers">Those of the pragmas whose tables it needs.</param>
+    public static SqlText Define(SqlText query, Dictionary<string, StepResult> answers)
     {
-        string sql = EmptyArguments().Replace(query.Sql, match =>
-            match.Groups["pragma"] is { Success: true } pragma && IsUnknownToReplica(pragma.Value.ToLowerInvariant())
-                ? Prefix + pragma.Value
-                : match.Value);
-        string tables = string.Join(", ", query.PragmaTables.Zip(answers, static (pragma, answer) => TableOf(pragma, answer.Sets[0])));
-        return query with { Sql = $"WITH {tables} {sql.TrimStart().TrimStart(';')}", PragmaTables = [] };
+        string sql = Table().Replace(query.Sql, match => answers.ContainsKey(PragmaOf(match)) ? match.Groups["name"].Value : match.Value);
+        string tables = string.Join(", ", answers.Select(static answer => TableOf(answer.Key, answer.Value.Sets[0])));
+        string rest = Encoding.UTF8.GetString(SqlTokens.After(Encoding.UTF8.GetBytes(sql), "SELECT"u8));
+        return query with { Sql = answers.Count == 0 ? sql : $"WITH {tables} SELECT{rest}", PragmaTables = [] };
     }
+
+    /// <summary>Empty for a string or a comment.</summary>
+    private static string PragmaOf(Match table) => table.Groups["pragma"].Value.ToLowerInvariant();
 
     private static bool IsUnknownToReplica(string pragma) => HeaderField.Named(pragma) is not null || ConnectionPragmas.Answers(pragma);
 
@@ -47,6 +46,14 @@ internal static partial class PragmaTables
         ? $"'{text.Replace("'", "''", StringComparison.Ordinal)}'"
         : ((long)value).ToString(CultureInfo.InvariantCulture);
 
-    [GeneratedRegex(@"\b pragma_ (?<pragma> \w+ ) \s* \( \s* \)" + SqlText.OrQuoted, SqlText.Options, Timeout.Infinite)]
-    private static partial Regex EmptyArguments();
+    // The schema and the arguments mean nothing here, and a common table expression takes neither.
+    [GeneratedRegex(
+        """
+        ( \b (main|temp) \s*\.\s* )?
+        (?<name> \b pragma_(?<pragma>\w+) | "pragma_(?<pragma>\w+)" | `pragma_(?<pragma>\w+)` | \[pragma_(?<pragma>\w+)\] )
+        ( \s*\( \s* ('main')? \s*\) )?
+        """ + SqlText.OrQuoted,
+        SqlText.Options,
+        Timeout.Infinite)]
+    private static partial Regex Table();
 }

@@ -110,10 +110,14 @@ internal sealed class TextRunner(ReplicatedConnection connection)
 
     private async ValueTask<StepResult> RunWithPragmaTablesAsync(SqlText query, StateParameters parameters, Call call)
     {
-        List<StepResult> answers = [];
+        Dictionary<string, StepResult> answers = new(StringComparer.Ordinal);
         foreach (string pragma in query.PragmaTables)
         {
-            answers.Add(await RunAsync(TextParser.Parse($"PRAGMA {pragma}")[0], parameters, call).ConfigureAwait(false));
+            StepResult namesake = await RunAsync(PragmaTables.FindNamesake(pragma), parameters, call).ConfigureAwait(false);
+            if (namesake.Sets[0].Rows is [] && !connection.Client.NeedsTemporary(PragmaTables.Prefix + pragma))
+            {
+                answers[pragma] = await RunAsync(TextParser.Parse($"PRAGMA {pragma}")[0], parameters, call).ConfigureAwait(false);
+            }
         }
 
         return await RunAsync(PragmaTables.Define(query, answers), parameters, call).ConfigureAwait(false);

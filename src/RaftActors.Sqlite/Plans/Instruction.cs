@@ -5,12 +5,18 @@ internal sealed record Instruction(int Address, string Opcode, int P1, int P2, i
 {
     private const string TriggerPrefix = "-- TRIGGER ";
 
+    // SQLite's number for that conflict resolution.
+    private const int Rollback = 1;
+
     /// <summary>For the first instruction of a trigger's program, the name of that trigger; otherwise null.</summary>
     public string? Trigger =>
         Opcode == "Init" && P4.StartsWith(TriggerPrefix, StringComparison.Ordinal) ? P4[TriggerPrefix.Length..] : null;
 
     /// <summary>The name of the SQL function that it calls; null if it calls none.</summary>
     public string? Function => Opcode is "Function" or "PureFunc" or "AggStep" ? P4.Split('(')[0] : null;
+
+    /// <summary>It may end the whole transaction for a conflict.</summary>
+    public bool MayRollBack => this is { Opcode: "Halt" or "HaltIfNull", P2: Rollback } or { Opcode: "VUpdate", P5: Rollback };
 
     public static Instruction Of(object[] row)
     {

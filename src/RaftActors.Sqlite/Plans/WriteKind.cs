@@ -6,8 +6,11 @@ internal enum WriteKind
     /// <summary>It finds its rows by key, and every version of SQLite gives it the same result.</summary>
     Portable,
 
-    /// <summary>It finds its rows by key, but its result may depend on the version of SQLite.</summary>
-    LibraryDependent,
+    /// <summary>
+    /// It finds its rows by key, but has to run on a draft first. Its result may depend on the version of SQLite, or a conflict may roll
+    /// back the transaction, after which each member would have to redo its batch.
+    /// </summary>
+    NeedsDraft,
 
     /// <summary>It may take any time, or never end.</summary>
     UnknownCost,

@@ -24,7 +24,7 @@ internal sealed class WritePlan(Database db)
     /// <param name="text">The statements of one text, on that connection, with their values bound.</param>
     public WriteKind KindOf(IEnumerable<Statement> text)
     {
-        bool convertsReal = false;
+        bool needsDraft = false;
         int searches = 0;
         foreach (Statement statement in text)
         {
@@ -41,10 +41,11 @@ internal sealed class WritePlan(Database db)
                 return WriteKind.UnknownCost;
             }
 
-            convertsReal |= programs.Exists(program => new RealToText(program, statement.Values, _types).MayOccur());
+            needsDraft |= programs.Exists(program =>
+                program.Exists(static at => at.MayRollBack) || new RealToText(program, statement.Values, _types).MayOccur());
         }
 
-        return convertsReal ? WriteKind.LibraryDependent : WriteKind.Portable;
+        return needsDraft ? WriteKind.NeedsDraft : WriteKind.Portable;
     }
 
     /// <summary>The statement's own program, and one for each trigger and each action of a foreign key.</summary>

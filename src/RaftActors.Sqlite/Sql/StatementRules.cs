@@ -313,7 +313,7 @@ internal sealed unsafe class StatementRules
                 // SQLite itself checks the existing rows against a new column this way.
                 break;
             case Access.Read when table.ToUpperInvariant() is ['P', 'R', 'A', 'G', 'M', 'A', '_', .. string name]:
-                NotePragmaTable(table, name);
+                NotePragmaTable(table, name, readsColumn: detail != "");
                 break;
             case Access.Read when table == "sqlite_master" && detail == "rootpage"
                 && _verb is not ("CREATE" or "DROP" or "ALTER" or "ANALYZE"):
@@ -325,16 +325,18 @@ internal sealed unsafe class StatementRules
         }
     }
 
-    private void NotePragmaTable(string table, string pragma)
+    private void NotePragmaTable(string table, string pragma, bool readsColumn)
     {
-        if (IsOfClient && (PragmaRules.InspectsReplica(pragma) || PragmaRules.IsFileFormat(pragma)))
+        // SQLite also reports a table whose rows are only counted, even if it is the one that the client's connection has defined.
+        bool onlyCounts = !readsColumn && pragma != "OPTIMIZE" && !PragmaRules.DescribesSchema(pragma);
+        if (IsOfClient && (onlyCounts || PragmaRules.InspectsReplica(pragma) || PragmaRules.IsFileFormat(pragma)))
         {
             _whyLocal = $"{table} may differ between members, so only queries may read it.";
         }
         else if (!PragmaRules.DescribesSchema(pragma))
         {
             _whyRefused = IsOfClient
-                ? $"{table} can be read only by a statement that begins with SELECT. Use that, or the PRAGMA statement."
+                ? $"{table} can be read only as SQLite's own table, by a statement that begins with SELECT. Or use the PRAGMA statement."
                 : $"{table} cannot be used on a replicated database.";
         }
     }

@@ -6,7 +6,8 @@ compare  Each system keeps three copies, and answers when two have synced the wr
          the default one, or one that prepares statements. These four take turns. A row shows the medians of its rounds, and the median
          of the ratios within each round.
 limits   Our side alone: the size of SQLite's WAL beside readers, and the blocking API.
-large    Our side alone: large saves from a follower, each on new processes, with the peak memory of the nodes and the elections.
+large    Our side alone: large saves, each on new processes, with the peak memory of the nodes. Small saves follow for --watch
+         seconds, so that the count of elections includes the stores' work afterwards.
 profile  Where the processor time of our side goes, by thread, module and method. It needs perf.
 
 At the end, every process must find exactly the rows whose saves were counted.
@@ -50,7 +51,7 @@ def options() -> argparse.Namespace:
     a.add_argument("--rounds", type=int, default=5)
     a.add_argument("--seconds", type=float, default=2, help="for each load")
     a.add_argument("--warm-up", type=float, default=30, help="seconds for each process that gets clients")
-    a.add_argument("--watch", type=float, default=20, metavar="SECONDS", help="for limits: the length of each load beside the WAL")
+    a.add_argument("--watch", type=float, default=20, metavar="SECONDS", help="for limits and large: the length of a load")
     a.add_argument("--postgresql", metavar="FOLDER", help="the folder of initdb and postgres, if it is not found")
     a.add_argument("--port", type=int, default=21100, help="the first of four ports; those 1,000 above them are used too")
     a.add_argument("--data", help="a folder on the disk to measure; the default is the temporary folder")
@@ -187,9 +188,9 @@ def limits(o: argparse.Namespace, data: str) -> None:
 
 
 def large(o: argparse.Namespace, data: str) -> None:
-    def measure(rows: int, characters: int) -> list[str]:
+    def measure(place: str, rows: int, characters: int) -> list[str]:
         with replicated(o, data) as shop:
-            cluster, sender = shop.cluster, shop.follower()
+            cluster, sender = shop.cluster, shop.leader() if place == "leader" else shop.follower()
             others = [node for node in cluster.nodes if node != sender]
 
             def peak(nodes: list[int]) -> str:
@@ -204,11 +205,13 @@ def large(o: argparse.Namespace, data: str) -> None:
 
             # Its queries wait until each node has applied the save.
             shop.verify()
-            return [f"{rows:,} of {characters:,} bytes", f"{run['secs']:.1f} s", before, peak(others), peak([sender]), f"{term() - first}"]
+            memory = [before, peak(others), peak([sender])]
+            shop.run(sender, "save", 2, o.watch)
+            return [f"{rows:,} of {characters:,} bytes", place, f"{run['secs']:.1f} s", *memory, f"{term() - first}"]
 
     table(
-        ["Rows", "The save", "Peak memory of another node before", "Afterwards", "Of the sender", "New terms"],
-        [measure(*shape) for shape in SAVES])
+        ["Rows", "Sender", "The save", "Peak memory of another node before", "Afterwards", "Of the sender", "New terms"],
+        [measure(place, *shape) for shape in SAVES for place in ("follower", "leader")])
 
 
 def profile(o: argparse.Namespace, data: str) -> None:

@@ -1,3 +1,4 @@
+using Dapper;
 using Microsoft.Data.Sqlite;
 using RaftActors.Sqlite.Ado;
 using RaftActors.Sqlite.Clients;
@@ -55,6 +56,14 @@ public sealed class WritePlanSpec
     public void A_write_by_key_must_be_portable(string sql, string more = "") => Assert.Equal(WriteKind.Portable, KindOf(sql, more));
 
     [Theory]
+    [InlineData("INSERT OR ROLLBACK INTO blogs (name) VALUES (@text)")]
+    [InlineData("INSERT OR ROLLBACK INTO search (rowid, text) VALUES (1, @text)")]
+    [InlineData("INSERT INTO u VALUES (@text)", "CREATE TABLE u (a NOT NULL ON CONFLICT ROLLBACK)")]
+    [InlineData("UPDATE posts SET text = '' WHERE id = 'a'", AfterUpdate + "SELECT RAISE(ROLLBACK, 'no') WHERE new.blog = 1; END")]
+    public void A_write_that_may_roll_back_must_not_go_straight_to_the_log(string sql, string more = "") =>
+        Assert.Equal(WriteKind.NeedsDraft, KindOf(sql, more));
+
+    [Theory]
     [InlineData("UPDATE blogs SET json = json_set(json, '$.a', @real) WHERE id = 1")]
     [InlineData("UPDATE blogs SET json = json_object('score', score) WHERE id = 1")]
     [InlineData("UPDATE blogs SET name = 'at ' || score WHERE id = 1")]
@@ -78,7 +87,7 @@ public sealed class WritePlanSpec
     [InlineData("UPDATE blogs SET json = score % 7 WHERE id = 1")]
     [InlineData("UPDATE blogs SET score = 1e-300 WHERE id = 1")]
     public void The_text_of_a_REAL_must_depend_on_the_library(string sql, string more = "") =>
-        Assert.Equal(WriteKind.LibraryDependent, KindOf(sql, more));
+        Assert.Equal(WriteKind.NeedsDraft, KindOf(sql, more));
 
     [Theory]
     [InlineData("UPDATE posts SET text = ''")]
@@ -124,9 +133,15 @@ public sealed class WritePlanSpec
 
     private static WriteKind KindOf(string sql, string moreSchema)
     {
-        using TestStore store = new(Schema + moreSchema);
+        using TestStore store = new();
+        store.Batch(() => Assert.Null(store.Raise(() =>
+        {
+            ((StateConnection)store.Sql).Session!.FollowsSqlite = true;
+            store.Sql.Execute(Schema + moreSchema);
+        })));
         StateParameters values = [new SqliteParameter("@text", "a"), new SqliteParameter("@real", 0.3), new SqliteParameter("@int", 1L)];
         ClientView view = store.Engine.Clients!.TryRent()!;
+        view.Session.FollowsSqlite = true;
         WriteKind kind = view.Classify(sql, values).Kind;
         view.Return();
         return kind;

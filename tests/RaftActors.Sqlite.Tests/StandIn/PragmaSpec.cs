@@ -70,12 +70,25 @@ public sealed class PragmaSpec(DatabaseNode node) : IClassFixture<DatabaseNode>
         PRAGMA foreign_keys = OFF; SELECT * FROM pragma_foreign_keys, pragma_locking_mode, pragma_page_size(); PRAGMA foreign_keys = ON
         BEGIN; PRAGMA user_version = 8; SELECT pragma_user_version.user_version FROM pragma_user_version; ROLLBACK
         SELECT 1;; SELECT * FROM pragma_user_version UNION ALL SELECT * FROM pragma_foreign_keys; SELECT * FROM t
+        /* c */ ; ; SELECT * FROM main.pragma_user_version, [pragma_foreign_keys](), pragma_cache_size('main') -- pragma_threads
+        SELECT count(*) FROM pragma_user_version
         !SELECT * FROM pragma_user_version, missing
         """)]
     public void Pragmas_must_work_anywhere_in_a_text(string lines)
     {
         using Twins twins = new(node);
         twins.Run(lines);
+    }
+
+    [Theory]
+    [InlineData("CREATE TABLE pragma_threads (a)")]
+    [InlineData("CREATE TEMP TABLE Pragma_Threads (a)")]
+    public void A_pragma_must_not_answer_for_a_table_of_the_same_name(string definition)
+    {
+        using DbConnection db = node.OpenEmpty();
+        db.Execute(definition);
+
+        Assert.Contains("SQLite's own table", Twins.AnswerOf(db, "SELECT * FROM pragma_threads"), StringComparison.Ordinal);
     }
 
     [Fact]
