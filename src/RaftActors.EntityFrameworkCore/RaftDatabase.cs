@@ -141,6 +141,8 @@ public class RaftDatabase : SqliteStateMachine, IStateMachine<byte[], object?>
             throw new CommandRejectedException("Nothing was written, because parts of this large write are missing. Repeat it.");
         }
 
+        // Its values alone may exceed the limit on steps, and it has come to an end on its draft.
+        session.IsUnlimited = true;
         return write.RunOn(session, PartFormat.Join(Queue.Parts.Read(upload.Parts)));
     }
 }

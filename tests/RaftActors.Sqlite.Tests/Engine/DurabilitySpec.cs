@@ -136,7 +136,8 @@ public sealed class DurabilitySpec
         store.Apply($"INSERT INTO t VALUES (1, 1); {LargeWrite}; UPDATE t SET v = 2 WHERE id = 1; {LargeWrite}");
         await Poll.UntilAsync(() => new FileInfo(store.File).Length > 2 * LargeBytes);
 
-        Assert.All(["state.db", "state.db-wal"], file => Assert.InRange(MostUnsynced(store, file), 1, PacedVfs.BytesBetweenSyncs + (1 << 20)));
+        Assert.InRange(MostUnsynced(store, "state.db-wal"), 1, PacedVfs.BytesBetweenSyncs + (1 << 20));
+        Assert.InRange(MostUnsynced(store, "state.db"), 1, PacedVfs.BytesBetweenSyncs + (1 << 20));
     }
 
     [Fact]
