@@ -28,10 +28,15 @@ internal static partial class PragmaTables
     /// <param name="answers">Those of the pragmas whose tables it needs.</param>
     public static SqlText Define(SqlText query, Dictionary<string, StepResult> answers)
     {
+        if (answers.Count == 0)
+        {
+            return query with { PragmaTables = [] };
+        }
+
         string sql = Table().Replace(query.Sql, match => answers.ContainsKey(PragmaOf(match)) ? match.Groups["name"].Value : match.Value);
         string tables = string.Join(", ", answers.Select(static answer => TableOf(answer.Key, answer.Value.Sets[0])));
         string rest = Encoding.UTF8.GetString(SqlTokens.After(Encoding.UTF8.GetBytes(sql), "SELECT"u8));
-        return query with { Sql = answers.Count == 0 ? sql : $"WITH {tables} SELECT{rest}", PragmaTables = [] };
+        return query with { Sql = $"WITH {tables} SELECT{rest}", PragmaTables = [] };
     }
 
     /// <summary>Empty for a string or a comment.</summary>
@@ -42,9 +47,8 @@ internal static partial class PragmaTables
     private static string TableOf(string pragma, StepResult.Set answer) =>
         $"{Prefix}{pragma} ({string.Join(", ", answer.Columns)}) AS (VALUES ({string.Join(", ", answer.Rows[0].Select(LiteralOf))}))";
 
-    private static string LiteralOf(object value) => value is string text
-        ? $"'{text.Replace("'", "''", StringComparison.Ordinal)}'"
-        : ((long)value).ToString(CultureInfo.InvariantCulture);
+    private static string LiteralOf(object value) =>
+        value is string text ? Database.Literal(text) : ((long)value).ToString(CultureInfo.InvariantCulture);
 
     // The schema and the arguments mean nothing here, and a common table expression takes neither.
     [GeneratedRegex(

@@ -64,7 +64,8 @@ internal sealed record WriteRequest(Step[] Steps) : Request
             ChangesSchema = draft.Log.Entries.Any(static entry => entry.ChangesSchema),
             Draft = new(SqliteLibrary.Version, draft.ComputeDigestChange()) { Rows = rows, IsSlow = draft.IsSlow },
         };
-        if (rows is not null && commit.CountBytes() <= maxBytes - EnvelopeBytes)
+        int room = maxBytes - EnvelopeBytes;
+        if (rows is not null && (WriteFormat.MostBytesOf(commit) <= room || commit.CountBytes() <= room))
         {
             return commit;
         }

@@ -1,6 +1,5 @@
 using Microsoft.Data.Sqlite;
 using RaftActors.Sqlite.Native;
-using RaftActors.Sqlite.Plain;
 using RaftActors.Sqlite.Sql;
 
 namespace RaftActors.Sqlite.Clients;
@@ -60,5 +59,5 @@ internal sealed class ForeignKeyCheck(Draft draft, Database before)
         ResultCodes.ExceptionOf(ResultCodes.ForeignKey, $"FOREIGN KEY constraint failed: {what}");
 
     private bool HasOrphans(string table) =>
-        draft.Database.Query($"SELECT 1 FROM pragma_foreign_key_check({SchemaObject.Literal(table)}, 'main') LIMIT 1") is not [];
+        draft.Database.Query($"SELECT 1 FROM pragma_foreign_key_check({Database.Literal(table)}, 'main') LIMIT 1") is not [];
 }

@@ -129,6 +129,9 @@ internal sealed unsafe class Database : IDisposable
     /// <summary>A name as SQL text.</summary>
     public static string Quote(string name) => $"\"{name.Replace("\"", "\"\"", StringComparison.Ordinal)}\"";
 
+    /// <summary>A string as SQL text.</summary>
+    public static string Literal(string text) => $"'{text.Replace("'", "''", StringComparison.Ordinal)}'";
+
     /// <summary>A pointer by which a callback finds an object, valid as long as the connection.</summary>
     public nint StateFor(object target)
     {

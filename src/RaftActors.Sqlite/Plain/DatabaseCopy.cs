@@ -37,8 +37,8 @@ internal sealed class DatabaseCopy(Database source, Database target, FileWork wo
         if (item.Type == "virtual")
         {
             // Only declared: the tables behind it are copied like any other, which also works if it stores no content.
-            string name = SchemaObject.Literal(item.Name);
-            target.Execute($"INSERT INTO sqlite_schema VALUES ('table', {name}, {name}, 0, {SchemaObject.Literal(item.Sql)})");
+            string name = Database.Literal(item.Name);
+            target.Execute($"INSERT INTO sqlite_schema VALUES ('table', {name}, {name}, 0, {Database.Literal(item.Sql)})");
             return;
         }
 

@@ -64,7 +64,7 @@ internal sealed class RowCheck(Database db, ImportProblems problems, bool allows
             return true;
         }
 
-        string name = SchemaObject.Literal(table.Name);
+        string name = Database.Literal(table.Name);
         foreach (object[] row in db.Query($"SELECT parent, count(*) FROM pragma_foreign_key_check({name}) GROUP BY parent"))
         {
             string rows = row[1] is 1L ? "1 row refers" : string.Create(CultureInfo.InvariantCulture, $"{row[1]:N0} rows refer");

@@ -23,8 +23,6 @@ internal sealed record SchemaObject(string Type, string Name, string Table, stri
 
     public string Quoted => Database.Quote(Name);
 
-    public static string Literal(string text) => $"'{text.Replace("'", "''", StringComparison.Ordinal)}'";
-
     public static int CountTables(List<SchemaObject> all) =>
         all.Count(static item => item is { Type: "table" or "virtual", IsOfSqlite: false });
 

@@ -19,15 +19,13 @@ internal sealed class ColumnTypes(Database db)
     private readonly Dictionary<string, string> _byQuery = new(StringComparer.Ordinal);
 
     /// <summary>A whole row of a table.</summary>
-    public string OfTable(string name) => Find($"type = 'table' AND name = {Literal(name)}", isStored: false);
+    public string OfTable(string name) => Find($"type = 'table' AND name = {Database.Literal(name)}", isStored: false);
 
     /// <summary>A whole row of a trigger's table.</summary>
-    public string OfTrigger(string name) => Find($"type = 'trigger' AND name = {Literal(name)}", isStored: false);
+    public string OfTrigger(string name) => Find($"type = 'trigger' AND name = {Database.Literal(name)}", isStored: false);
 
     /// <summary>An entry of the table or index with this root page.</summary>
     public string OfTree(int rootPage) => Find(FormattableString.Invariant($"rootpage = {rootPage}"), isStored: true);
-
-    private static string Literal(string text) => $"'{text.Replace("'", "''", StringComparison.Ordinal)}'";
 
     /// <summary>As https://sqlite.org/datatype3.html has it, but every type that is meant to hold REALs is numeric, as is none.</summary>
     private static char AffinityOf(object[] column)
