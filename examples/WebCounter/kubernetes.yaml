@@ -117,9 +117,10 @@ spec:
             - { name: Raft__ListenOn, value: "0.0.0.0" }
             - { name: Raft__DataPath, value: "/data" }
             - { name: Raft__BackupPath, value: "/backups" }
-            - { name: Raft__Tls__Certificate, value: "/tls/tls.crt" }
-            - { name: Raft__Tls__Key, value: "/tls/tls.key" }
-            - { name: Raft__Tls__Authority, value: "/tls/ca.crt" }
+            # Mutual TLS between the members. The README creates the secret.
+            - name: Raft__Secret
+              valueFrom:
+                secretKeyRef: { name: counter-raft, key: secret }
           ports:
             - { name: http, containerPort: 8080 }
             - { name: raft, containerPort: 4001 }
@@ -144,13 +145,9 @@ spec:
           volumeMounts:
             - { name: data, mountPath: /data }
             - { name: backups, mountPath: /backups }
-            # Without subPath, so that renewals arrive.
-            - { name: tls, mountPath: /tls, readOnly: true }
       volumes:
         - name: backups
           persistentVolumeClaim: { claimName: counter-backups }
-        - name: tls
-          secret: { secretName: counter-tls, defaultMode: 0440 }
   volumeClaimTemplates:
     - metadata:
         name: data

@@ -47,7 +47,7 @@ public static class RaftLeaseExtensions
             }
         }
 
-        builder.WithRaftRemoting(options.Tls).WithActors((system, _) => RaftLocks.Get(system).CheckVoters());
+        builder.WithRaftRemoting(options.Tls, options.Secret).WithActors((system, _) => RaftLocks.Get(system).CheckVoters());
         return options.Voters.Count == 0 || TestNode.Current is not null
             ? builder.WithRaftStream<LockStateMachine>(LockStateMachine.StreamName, stream => stream.StopsLast = true)
             : builder;

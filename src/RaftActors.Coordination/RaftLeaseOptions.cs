@@ -33,6 +33,9 @@ public sealed class RaftLeaseOptions
     /// <inheritdoc cref="RaftClientOptions.Tls"/>
     public RaftTlsOptions? Tls { get; set; }
 
+    /// <inheritdoc cref="RaftClientOptions.Secret"/>
+    public string? Secret { get; set; }
+
     internal Config ToConfig() => ConfigurationFactory.ParseString($$"""
         {{CoordinationSettings.Path}} {
           lease-class = "{{typeof(RaftLease).FullName}}, RaftActors.Coordination"

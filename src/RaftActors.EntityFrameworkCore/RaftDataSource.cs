@@ -14,7 +14,7 @@ public sealed class RaftDataSource : DbDataSource
     private readonly IServiceProvider? _services;
 
     /// <summary>Creates a data source. The database is first needed by a command or a transaction.</summary>
-    /// <param name="name">The name given to <c>WithRaftStream&lt;RaftDatabase&gt;</c>.</param>
+    /// <param name="name">The name given to <c>AddRaftDatabase</c> or <c>WithRaftStream&lt;RaftDatabase&gt;</c>.</param>
     /// <param name="services">The application's services; null for the one host in this process that has the database.</param>
     public RaftDataSource(string name, IServiceProvider? services = null)
     {

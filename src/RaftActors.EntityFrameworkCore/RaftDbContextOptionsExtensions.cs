@@ -18,7 +18,7 @@ public static class RaftDbContextOptionsExtensions
     /// The context's options. Without the application's services, as in <c>OnConfiguring</c> of a context that is created with
     /// <c>new</c>, the database is that of the one host in this process which has it.
     /// </param>
-    /// <param name="name">The name given to <c>WithRaftStream&lt;RaftDatabase&gt;</c>.</param>
+    /// <param name="name">The name given to <c>AddRaftDatabase</c> or <c>WithRaftStream&lt;RaftDatabase&gt;</c>.</param>
     /// <param name="sqlite">Sets further options, as for <c>UseSqlite</c>; null for none.</param>
     public static DbContextOptionsBuilder UseRaft(
         this DbContextOptionsBuilder options, string name, Action<SqliteDbContextOptionsBuilder>? sqlite = null)

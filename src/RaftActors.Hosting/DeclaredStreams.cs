@@ -23,6 +23,7 @@ internal sealed class DeclaredStreams : Setup
 
     private readonly ConditionalWeakTable<ActorSystem, ConcurrentDictionary<string, TaskCompletionSource<RaftStream>>> _starts = [];
     private readonly ConcurrentDictionary<string, Func<ActorSystem, Task<RaftStream>>> _steps = new(StringComparer.Ordinal);
+    private readonly ConcurrentDictionary<string, Type> _classes = new(StringComparer.Ordinal);
     private readonly AbsentStreams _absent = new();
 
     private DeclaredStreams(AkkaConfigurationBuilder builder) => Builder = builder;
@@ -36,6 +37,9 @@ internal sealed class DeclaredStreams : Setup
 
     /// <summary>Throws if the node's configuration is wrong. It precedes the start of a stream.</summary>
     public Action<ActorSystem>? CheckNode { get; set; }
+
+    /// <inheritdoc cref="RaftNodeOptions.IsDevelopmentNode"/>
+    public bool IsDevelopmentNode { get; set; }
 
     public static DeclaredStreams Of(AkkaConfigurationBuilder builder)
     {
@@ -55,7 +59,7 @@ internal sealed class DeclaredStreams : Setup
         ByBuilder.TryGetValue(builder, out DeclaredStreams? declared) ? declared : null;
 
     /// <summary>Returns the step that starts the stream. It finds that done if a client has needed the stream earlier.</summary>
-    public Func<ActorSystem, Task<RaftStream>> Declare(string name, Func<ActorSystem, Task<RaftStream>> start)
+    public Func<ActorSystem, Task<RaftStream>> Declare(string name, Type stateMachine, Func<ActorSystem, Task<RaftStream>> start)
     {
         if (Application is not null && _steps.TryGetValue(name, out Func<ActorSystem, Task<RaftStream>>? ofFirstContainer))
         {
@@ -63,6 +67,7 @@ internal sealed class DeclaredStreams : Setup
         }
 
         _absent.Add(name);
+        _classes[name] = stateMachine;
         ConditionalWeakTable<ActorSystem, Lazy<Task<RaftStream>>> once = [];
         return _steps[name] = system => once.GetValue(system, _ => new(() => StartAsync(system))).Value;
 
@@ -103,6 +108,7 @@ internal sealed class DeclaredStreams : Setup
         return new(StartAsync(), host.Started, host.Stopping)
         {
             FirstKeyIn = new FirstKey(services).TakeFor,
+            Declared = _classes,
             Successor = () => Application?.SuccessorOf(system),
         };
 

@@ -35,6 +35,11 @@ internal static class NodeConfiguration
             }
         }
 
+        if (section.GetSection(nameof(RaftNodeOptions.Secret)) is var secret && secret.GetChildren().Any())
+        {
+            throw new RaftConfigurationException(secret.Path, null, "must be one text. Separate an old and a new secret with a comma");
+        }
+
         try
         {
             (options is RaftNodeOptions ? WithPlainRetention(section) : section)
@@ -47,12 +52,12 @@ internal static class NodeConfiguration
         }
     }
 
-    /// <summary>What <see cref="RaftNodeOptions.Hocon"/> and <see cref="RaftNodeOptions.Tls"/> say.</summary>
+    /// <summary>What <see cref="RaftNodeOptions.Hocon"/> and the options that protect the port say.</summary>
     public static Config Overrides(RaftNodeOptions options)
     {
         Config hocon = Parse(options.Hocon, nameof(options.Hocon)) ?? Config.Empty;
         RemotingCheck.Check(hocon);
-        return options.Tls is { } tls ? hocon.WithFallback(tls.ToConfig(options.Nodes.Keys)) : hocon;
+        return hocon.WithFallback(PortProtection.ToConfig(options.Secret, options.Tls, options.Nodes.Keys));
     }
 
     /// <summary>Null for an option that is not set.</summary>

@@ -25,19 +25,30 @@ internal static class NodeSetup
 
         if (TestNode.Current is null)
         {
+            NodeDefaults.AdoptRemoting(options, builder.Configuration.GetOrElse(Config.Empty));
             CopyNode.Detect(builder, options);
             Require(options, string.IsNullOrEmpty(options.Address), "is only for a node of WithRaftCluster that has no NodeId");
             EphemeralPort.Bind(builder, options);
         }
 
         builder.AddHocon(TestNode.Current?.Replace(builder, options) ?? options.ToConfig(), HoconAddMode.Append).WithRaftHealthChecks();
-        Action<ActorSystem> check = DeclaredStreams.Of(builder).CheckNode = static system =>
+        DeclaredStreams declared = DeclaredStreams.Of(builder);
+        declared.IsDevelopmentNode = options.IsDevelopmentNode;
+        Action<ActorSystem> check = declared.CheckNode = system =>
         {
+            NodeDefaults.HideFromGit(options);
             NodeConfiguration.CheckAddress((ExtendedActorSystem)system);
             NodeConfiguration.CheckPlugins(system.Settings.Config);
         };
         builder.WithActors((system, _) => AkkaStart.RunStepAsync(() => check(system)));
-        return FilterLog(builder).WithActors((system, _) => WatchedDataFolder.Report(system));
+        return FilterLog(builder).WithActors((system, _) =>
+        {
+            NodeDefaults.Report(system, options);
+            if (!options.IsDevelopmentNode)
+            {
+                WatchedDataFolder.Report(system);
+            }
+        });
     }
 
     /// <summary>Only the remoting of a node at <see cref="RaftNodeOptions.Address"/>.</summary>

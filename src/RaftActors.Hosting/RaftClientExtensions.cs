@@ -28,7 +28,7 @@ public static class RaftClientExtensions
         RaftClientOptions options = new();
         configure?.Invoke(options);
         return builder
-            .WithRaftRemoting(options.Tls)
+            .WithRaftRemoting(options.Tls, options.Secret)
             .WithActors((system, registry) => registry.Register<TCommand>(system.ActorOf(
                 StreamClient.Props<TCommand>(system, new StreamClientOptions
                 {

@@ -14,6 +14,9 @@ public sealed class RaftClientOptions
     /// <summary>Mutual TLS for all remoting of this actor system; null to leave it as it is, as on a node of <c>WithRaft</c>.</summary>
     public RaftTlsOptions? Tls { get; set; }
 
+    /// <summary>The nodes' <see cref="RaftNodeOptions.Secret"/>, in place of <c>Tls</c>. It too applies to all remoting.</summary>
+    public string? Secret { get; set; }
+
     /// <inheritdoc cref="StreamClientOptions.Timeout"/>
     public TimeSpan Timeout { get; set; } = TimeSpan.FromSeconds(10);
 

@@ -80,14 +80,22 @@ public static class RaftHostingExtensions
             (options.Members, options.Join, options.Import) = (null, false, null);
         }
 
-        Func<ActorSystem, Task<RaftStream>> start = DeclaredStreams.Of(builder).Declare(name, system =>
+        Func<ActorSystem, Task<RaftStream>> start = DeclaredStreams.Of(builder).Declare(name, typeof(TStateMachine), async system =>
         {
             IServiceProvider services = ((ServiceProviderDependencyResolver)DependencyResolver.For(system).Resolver).ServiceProvider;
             Func<IStateMachine> machine = TypedStreams.StateMachineOf(system, () => ActivatorUtilities.CreateInstance<TStateMachine>(services));
-            IEnumerable<string> readers =
-                services.GetServices<LeaderServiceKey>().Where(key => key.Name == name).Select(key => key.Reader).OfType<string>();
-            return HostShutdown.Of(system).Start
-                .StartAsync(streams => options.Define(name, streams.Settings, machine) with { Readers = [.. readers] });
+            LeaderServiceKey[] leaderServices = [.. services.GetServices<LeaderServiceKey>().Where(key => key.Name == name)];
+            IEnumerable<string> readers = leaderServices.Select(key => key.Reader).OfType<string>();
+            HostShutdown host = HostShutdown.Of(system);
+            RaftStream stream = await host.Start
+                .StartAsync(streams => options.Define(name, streams.Settings, machine) with { Readers = [.. readers] })
+                .ConfigureAwait(false);
+            if (leaderServices.Length > 0)
+            {
+                _ = UnstartedLeader.WatchAsync(stream, system, host.Started);
+            }
+
+            return stream;
         });
         return HostShutdown.AddTo(builder).AddStartup((system, _) => AkkaStart.RunStepAsync(() => start(system)));
     }

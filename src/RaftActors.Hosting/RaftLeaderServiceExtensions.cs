@@ -26,6 +26,32 @@ public static class RaftLeaderServiceExtensions
     }
 
     /// <summary>
+    /// In place of <c>AddHostedService</c>: runs a <see cref="BackgroundService"/> or another hosted service only on the node that leads a
+    /// database or stream. It is stopped when that node no longer leads, and started on the next leader. After an exception it is
+    /// started again, with backoff. It does not run in a restored copy.
+    /// </summary>
+    /// <typeparam name="TService">The service. Each run gets a new instance, unless the class is registered as a singleton too.</typeparam>
+    /// <param name="services">The application's services.</param>
+    /// <param name="name">The name of the database or stream.</param>
+    public static IServiceCollection AddRaftHostedService<TService>(this IServiceCollection services, string name)
+        where TService : class, IHostedService
+    {
+        ArgumentNullException.ThrowIfNull(services);
+        ArgumentException.ThrowIfNullOrWhiteSpace(name);
+
+        // A library's own method may have registered it.
+        if (services.FirstOrDefault(s => s.ServiceType == typeof(IHostedService) && s.ImplementationType == typeof(TService)) is { } plain)
+        {
+            services.Remove(plain);
+        }
+
+        LeaderServiceKey key = new(typeof(TService), name);
+        return services.Any(s => key.Equals(s.ServiceKey))
+            ? services
+            : services.AddKeyedSingleton<ILeaderService, HostedServiceRunner<TService>>(key).AddHost(key);
+    }
+
+    /// <summary>
     /// Gives a handler every command that takes effect, with its events: on the leader, in order, and at least once. The stream stores the
     /// reader's position and keeps its log for it. A new reader starts with the oldest command that all members still have.
     /// </summary>

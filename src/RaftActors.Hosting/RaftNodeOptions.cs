@@ -2,6 +2,8 @@ extern alias Journal;
 
 using System.Globalization;
 using Akka.Configuration;
+using Microsoft.Extensions.Configuration;
+using Microsoft.Extensions.Hosting;
 using RaftActors.Configuration;
 using Journal::RaftActors.Journal;
 using RaftActors.Transport;
@@ -70,15 +72,49 @@ public sealed class RaftNodeOptions
     /// <summary>The address to listen on, when it is not the host of this node in <see cref="Nodes"/>, for instance <c>0.0.0.0</c> in a container.</summary>
     public string? ListenOn { get; set; }
 
-    /// <summary>Mutual TLS and rights; null for plaintext, unless the application configures TLS in another way.</summary>
+    /// <summary>
+    /// A secret of at least 32 characters, the same for all nodes, clients and tools. It gives mutual TLS without certificates, and all
+    /// rights to whoever has it. <c>raftactors secret</c> generates one. To replace it, list two with a comma between them: the node
+    /// shows the first, and accepts both.
+    /// </summary>
+    public string? Secret { get; set; }
+
+    /// <summary>Mutual TLS with certificates and roles, in place of a <see cref="Secret"/>.</summary>
     public RaftTlsOptions? Tls { get; set; }
 
     /// <summary>
-    /// More settings as HOCON, read strictly. They take precedence over all other options, but cannot weaken <see cref="Tls"/>.
+    /// If false, a node without TLS refuses to listen on any address but loopback. It is true by default, and false after
+    /// <see cref="Bind"/>.
+    /// </summary>
+    public bool AllowPlaintext { get; set; } = true;
+
+    /// <summary>
+    /// More settings as HOCON, read strictly. They take precedence over all other options, but cannot switch TLS off.
     /// </summary>
     public string? Hocon { get; set; }
 
+    /// <summary>It is the node that <see cref="Bind"/> sets up for a developer who has listed none.</summary>
+    internal bool IsDevelopmentNode { get; set; }
+
+    /// <summary>Set by <see cref="Bind"/> for a single node of production that writes no backups.</summary>
+    internal bool HasOnlyCopy { get; set; }
+
     private string Id => NodeId.ToString(CultureInfo.InvariantCulture);
+
+    /// <summary>
+    /// Reads the options with the defaults of <c>AddRaftDatabase</c>. In development, a section without <see cref="Nodes"/> means one node
+    /// on loopback, with its data in the folder <c>.raft</c> of the content root. Otherwise <see cref="Nodes"/>, <see cref="NodeId"/> and
+    /// <see cref="DataPath"/> are required. <see cref="WaitForAllFounders"/> is on, and <see cref="AllowPlaintext"/> is off.
+    /// </summary>
+    /// <param name="section">Usually the section <c>Raft</c> of the application's configuration.</param>
+    /// <param name="environment">The host's environment.</param>
+    /// <exception cref="RaftConfigurationException">An option is unknown, missing or invalid.</exception>
+    public void Bind(IConfiguration section, IHostEnvironment environment)
+    {
+        ArgumentNullException.ThrowIfNull(section);
+        ArgumentNullException.ThrowIfNull(environment);
+        NodeDefaults.Bind(this, section, environment);
+    }
 
     internal Config ToConfig()
     {
@@ -96,13 +132,14 @@ public sealed class RaftNodeOptions
         return WithRemoting(placement.WithFallback(own)).WithFallback(RaftJournal.DefaultConfig());
     }
 
-    /// <summary>Adds <see cref="Hocon"/>, <see cref="Tls"/>, and the settings of Akka.Remote that every node has.</summary>
+    /// <summary>Adds <see cref="Hocon"/>, TLS, and the settings of Akka.Remote that every node has.</summary>
     internal Config WithRemoting(Config own)
     {
         Config remoting = ConfigurationFactory.ParseString(
             $$"""
             akka.actor.provider = remote
             {{FilteringLoggerMailbox.Setting}}
+            {{(AllowPlaintext ? "" : "akka.remote.dot-netty.tcp.ssl.allow-plaintext = off")}}
             akka.remote {
               retry-gate-closed-for = 200 ms
               transport-failure-detector.heartbeat-interval = 1 s

@@ -26,15 +26,23 @@ public static class RaftPluginExtensions
     /// <param name="builder">The actor system's builder.</param>
     /// <param name="tls">Mutual TLS for all remoting of this actor system; null to leave it as it is.</param>
     [EditorBrowsable(EditorBrowsableState.Never)]
-    public static AkkaConfigurationBuilder WithRaftRemoting(this AkkaConfigurationBuilder builder, RaftTlsOptions? tls)
+    public static AkkaConfigurationBuilder WithRaftRemoting(this AkkaConfigurationBuilder builder, RaftTlsOptions? tls) =>
+        builder.WithRaftRemoting(tls, secret: null);
+
+    /// <summary>The same with either certificates or a secret.</summary>
+    /// <param name="builder">The actor system's builder.</param>
+    /// <param name="tls">Mutual TLS with certificates, or null.</param>
+    /// <param name="secret">The nodes' <see cref="RaftNodeOptions.Secret"/>, or null.</param>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public static AkkaConfigurationBuilder WithRaftRemoting(this AkkaConfigurationBuilder builder, RaftTlsOptions? tls, string? secret)
     {
         ArgumentNullException.ThrowIfNull(builder);
         builder.AddHocon(RaftTransport.Config.WithFallback(Adapter), HoconAddMode.Append)
             .WithHealthCheck("raft-clients", RaftHealth.AreClientsServedAsync, tags: ["raft", "ready"]);
-        if (tls is not null && TestNode.Current is null)
+        if ((tls is not null || secret is not null) && TestNode.Current is null)
         {
             // The transport adapter among these settings enforces the options.
-            builder.AddHocon(tls.ToConfig([]).WithFallback(RaftSettings.Serializers()), HoconAddMode.Append);
+            builder.AddHocon(PortProtection.ToConfig(secret, tls, []).WithFallback(RaftSettings.Serializers()), HoconAddMode.Append);
         }
 
         return HostShutdown.AddTo(builder).WithActors((system, _) => RemotingCheck.Check(system.Settings.Config));

@@ -15,6 +15,7 @@ internal static class Program
             new HelpOption(),
             new VersionOption(),
             NodeCommand.Create(),
+            SecretCommand.Create(),
             BootstrapCommand.Create(),
             StatusCommand.Create(),
             DashboardCommand.Create(),

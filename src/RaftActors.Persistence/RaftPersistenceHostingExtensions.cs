@@ -57,7 +57,7 @@ public static class RaftPersistenceHostingExtensions
         return builder
             .AddSetup(new HostedStart())
             .AddHocon(options.ToConfig().WithFallback(RaftPersistence.DefaultConfig()), HoconAddMode.Append)
-            .WithRaftRemoting(options.Tls)
+            .WithRaftRemoting(options.Tls, options.Secret)
             .WithActors((system, _) => options.CheckInForce(system))
             .WithActors((system, _) => RaftPersistence.Get(system))
             .AddStartup((system, _) => HostedStart.Release(system))

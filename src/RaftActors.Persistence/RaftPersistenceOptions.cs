@@ -33,6 +33,9 @@ public sealed class RaftPersistenceOptions
     /// <inheritdoc cref="RaftClientOptions.Tls"/>
     public RaftTlsOptions? Tls { get; set; }
 
+    /// <inheritdoc cref="RaftClientOptions.Secret"/>
+    public string? Secret { get; set; }
+
     internal Config ToConfig() => ConfigurationFactory.ParseString(string.Create(CultureInfo.InvariantCulture, $$"""
         {{PersistenceSettings.Path}} {
           voters = {{JsonSerializer.Serialize(Voters)}}

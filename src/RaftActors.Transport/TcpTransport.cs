@@ -51,7 +51,7 @@ public sealed class TcpTransport : Akka.Remote.Transport.Transport
             DotNettySslSetup? setup = system.Settings.Setup.Get<DotNettySslSetup>() is { HasValue: true } given ? given.Value : null;
             TlsCredentials credentials = new(tls, section, setup?.Certificate, _log);
             _tls = new TlsHandshake(tls, setup, credentials, log);
-            _expiry = new ExpiryWatch(system, credentials, _log);
+            _expiry = credentials.Secrets is null ? new ExpiryWatch(system, credentials, _log) : null;
         }
 
         _dialer = new Dialer(_settings);

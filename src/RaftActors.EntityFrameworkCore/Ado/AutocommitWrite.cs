@@ -49,8 +49,9 @@ internal sealed class AutocommitWrite(ReplicatedConnection connection, DatabaseC
 
     private ValueTask<Outcome> RunAsync(WriteClassifier.Result plan) => plan.Kind switch
     {
-        WriteKind.Portable => SendAsync(plan.Schema),
-        WriteKind.NeedsDraft => RunUnderLockAsync(trial: null),
+        // Start-up code writes under the lock, so that the next node's can wait for a commit that is still on its way.
+        WriteKind.Portable when client.Startup is null => SendAsync(plan.Schema),
+        WriteKind.Portable or WriteKind.NeedsDraft => RunUnderLockAsync(trial: null),
         _ => RunWithTrialAsync(),
     };
 

@@ -147,6 +147,7 @@ internal sealed class ReplicatedConnection(string name, string owner, Func<strin
     {
         CheckOpen();
         call.Token.ThrowIfCancellationRequested();
+        using IDisposable? running = _client?.Startup?.BeginCall();
         (Func<ValueTask<StepResult>>? sent, NextResult) = (NextResult, null);
         ReplicatedReader reader = sent is not null
             ? ReaderOf(await sent().ConfigureAwait(false))
@@ -172,7 +173,7 @@ internal sealed class ReplicatedConnection(string name, string owner, Func<strin
 
     /// <summary>The call gets its time anew after the first connection, which may have waited for the start of the node.</summary>
     /// <remarks>A node that start-up code has started stops when that of the host replaces it.</remarks>
-    public async ValueTask<(DatabaseClient Client, Call Call)> ConnectAsync(Call call) => _client is { HasStopped: false }
+    public async ValueTask<(DatabaseClient Client, Call Call)> ConnectAsync(Call call) => _client is { HasStopped: false, Startup: null }
         ? (_client, call)
         : (_client = await Source.ConnectAsync(call, isMigration: false).ConfigureAwait(false), call.Restart(call.Limit));
 
@@ -180,6 +181,7 @@ internal sealed class ReplicatedConnection(string name, string owner, Func<strin
     public async ValueTask<Outcome> WriteAsync(Step[] steps, Call call)
     {
         (DatabaseClient client, call) = await ConnectAsync(call).ConfigureAwait(false);
+        using IDisposable? running = client.Startup?.BeginCall();
 
         // Later reads must see it, even if its outcome is unknown.
         _view = null;

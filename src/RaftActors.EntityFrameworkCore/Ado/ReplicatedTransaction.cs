@@ -130,6 +130,9 @@ internal sealed class ReplicatedTransaction : IReaderSource, IDisposable
     public async ValueTask SendAsync(WriteRequest commit, Call call, TimeSpan timeOfTrial)
     {
         EndReads();
+        StartupLock? startup = _client.Startup;
+        using IDisposable? running = startup?.BeginCall();
+        await (startup?.ConfirmWriteAsync(call) ?? default).ConfigureAwait(false);
 
         // Every member takes about as long as the draft has.
         TimeSpan limit = call.Limit + (3 * (timeOfTrial + Stopwatch.GetElapsedTime(_start)));

@@ -26,6 +26,9 @@ internal sealed class DatabaseClient(RaftStream stream, ActorSystem system)
 
     public WriteClassifier Classifier { get; } = new();
 
+    /// <summary>Null unless this node's host is starting, and its start-up code takes turns with that of other nodes.</summary>
+    public StartupLock? Startup { get => field is { IsActive: true } ? field : null; set; }
+
     /// <summary>A read has shown that the stream is a database.</summary>
     public bool HasAnswered { get; private set; }
 

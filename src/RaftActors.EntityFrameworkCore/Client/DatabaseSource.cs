@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Runtime.CompilerServices;
 using Akka.Actor;
+using Akka.Event;
 using RaftActors.Internal.Client.Requests;
 using RaftActors.Internal.Diagnostics.LogLines;
 using RaftActors.Internal.Members;
@@ -14,13 +15,17 @@ internal sealed class DatabaseSource(ActorSystem system, string name, HostedStre
 {
     private static readonly ConditionalWeakTable<ActorSystem, ConcurrentDictionary<string, DatabaseSource>> ByName = [];
     private static readonly ConditionalWeakTable<StreamLink, DatabaseClient> Clients = [];
+    private static readonly ConditionalWeakTable<ActorSystem, StartupLock> StartupLocks = [];
     private static readonly AsyncLocal<DatabaseSource?> Chosen = new();
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(50);
     private static readonly TimeSpan Attempt = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan ReportEvery = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan DeploymentDoubt = TimeSpan.FromSeconds(3);
 
     [ThreadStatic]
     private static bool _isCreatingSystem;
+
+    public ILoggingAdapter Log => Logging.GetLogger(system, typeof(DatabaseClient));
 
     private string Name => name;
 
@@ -34,12 +39,12 @@ internal sealed class DatabaseSource(ActorSystem system, string name, HostedStre
     /// <exception cref="InvalidOperationException">No host has that stream, or it is unclear which one is meant.</exception>
     public static DatabaseSource Find(IServiceProvider? services, string name)
     {
-        if (EF.IsDesignTime)
+        if (EF.IsDesignTime && HostedStreams.IsDevelopmentNode?.Invoke(services, name) != true)
         {
             throw new InvalidOperationException(
-                "EF Core's tools do not connect to a replicated database. Call Database.MigrateAsync() when the application starts, and "
-                + "run 'migrations remove' with --force, or 'migrations list' with --no-connect. They also run the code before Build, "
-                + "which must then leave the database alone: check EF.IsDesignTime there.");
+                "EF Core's tools connect only to the development node of AddRaftDatabase. Call Database.MigrateAsync() when the "
+                + "application starts, and run 'migrations remove' with --force, or 'migrations list' with --no-connect. They also run the "
+                + "code before Build, which must then leave the database alone: check EF.IsDesignTime there.");
         }
 
         if (services is null && Chosen.Value is { } chosen && chosen.Name == name)
@@ -53,40 +58,53 @@ internal sealed class DatabaseSource(ActorSystem system, string name, HostedStre
     /// <summary>For the rest of the calling asynchronous method, code that knows only the name means this database.</summary>
     public void Choose() => Chosen.Value = this;
 
+    /// <summary>Before the host has started, this also waits for the <see cref="StartupLock"/>, if the application has one.</summary>
     /// <param name="call">The call that needs the database.</param>
     /// <param name="isMigration">It waits without a limit, as does a host that has not started: its peers may start later.</param>
     public async ValueTask<DatabaseClient> ConnectAsync(Call call, bool isMigration)
     {
         call = isMigration || IsHostStarting ? call.Restart(Call.Unlimited) : call;
-        RaftStream stream = await call.WaitAsync(hosted.Stream, call.Left).ConfigureAwait(false)
-            ? await hosted.Stream.ConfigureAwait(false)
-            : throw Failures.ReadEnded("the stream has not started yet");
-        DatabaseClient client = Clients.GetOrAdd(stream.Link, static (_, of) => new(of.stream, of.system), (stream, system));
+        StartupLock? startup = PrepareStartup();
+        using IDisposable? waiting = startup?.BeginCall();
+        DatabaseClient client = await ClientAsync(call).ConfigureAwait(false);
         if (client.HasStopped && hosted.Successor?.Invoke() is { } successor)
         {
             return await In(successor, name).ConnectAsync(call, isMigration).ConfigureAwait(false);
         }
 
-        for (TimeSpan reportAt = Attempt; !client.HasAnswered || isMigration;)
+        if (!client.HasAnswered || isMigration)
         {
-            try
-            {
-                (await client.OpenViewAsync(call.Limit == Call.Unlimited ? call.Restart(Attempt) : call).ConfigureAwait(false)).Return();
-                break;
-            }
-            catch (QueryFailedException e) when (MayPass(e.Answer, client) && call.Limit == Call.Unlimited && !IsStopping())
-            {
-                if (call.Elapsed >= reportAt)
-                {
-                    StoreQueryLogLines.AwaitsDatabase(client.Log, client.Name, e.Answer.Reason);
-                    reportAt = call.Elapsed + ReportEvery;
-                }
+            await AwaitAnswerAsync(client, call, givesUp: static () => false).ConfigureAwait(false);
+        }
 
-                await call.PauseAsync(Pause).ConfigureAwait(false);
-            }
+        if (startup is { IsActive: true } && !OwnDatabases.Contains(name))
+        {
+            client.Startup = startup;
+            await startup.EnterAsync(client, call).ConfigureAwait(false);
         }
 
         return client;
+    }
+
+    /// <summary>
+    /// For one of the <see cref="OwnDatabases"/>: waits without a limit for a majority. Null if a rolling deployment is adding the database
+    /// to a cluster that serves. It is founded only with the last node, so the earlier ones must start without it.
+    /// </summary>
+    public async ValueTask<DatabaseClient?> ConnectUnlessDeployingAsync(Call call)
+    {
+        call = call.Restart(Call.Unlimited);
+        StartAllDatabases();
+        DatabaseClient client = await ClientAsync(call).ConfigureAwait(false);
+        TimeSpan? deployingSince = null;
+        return await AwaitAnswerAsync(client, call, IsDeploying).ConfigureAwait(false) ? client : null;
+
+        // In a new cluster, one stream may get its first leader a little later than the others.
+        bool IsDeploying()
+        {
+            bool othersServe = RaftStreams.Get(system).All.Any(static other => other.Link.Status.Leader is { Leader.IsNone: false });
+            deployingSince = client.Link.Status.AwaitsRollout && othersServe ? deployingSince ?? call.Elapsed : null;
+            return call.Elapsed - deployingSince >= DeploymentDoubt;
+        }
     }
 
     /// <inheritdoc cref="HostedStreams.Started.FirstKeyIn"/>
@@ -120,13 +138,72 @@ internal sealed class DatabaseSource(ActorSystem system, string name, HostedStre
     }
 
     private static InvalidOperationException NotDeclared(string name) => new(
-        $"The database \"{name}\" is not declared. Add it in AddAkka: akka.WithRaft(...).WithRaftStream<RaftDatabase>(\"{name}\").");
+        $"The database \"{name}\" is not declared. Call Services.AddRaftDatabase(\"{name}\"), or add it in AddAkka: "
+        + $"akka.WithRaft(...).WithRaftStream<RaftDatabase>(\"{name}\").");
 
     private static InvalidOperationException NotFound(string name) => new(
-        $"No node in this process has the database \"{name}\": it is not declared with WithRaftStream<RaftDatabase>(\"{name}\") in "
-        + "AddAkka, or its host has stopped, or is not built yet. Before Build, the first use needs the application's services: get the "
+        $"No node in this process has the database \"{name}\": it is not declared with AddRaftDatabase or with "
+        + $"WithRaftStream<RaftDatabase>(\"{name}\") in AddAkka, or its host has stopped, or is not built yet. Before Build, and without "
+        + "AddRaftDatabase, the first use needs the application's services: get the "
         + "context from Services.BuildServiceProvider(), or move this code after Build. In a program that is not built from C# with the "
         + "package RaftActors.Hosting, call app.Services.GetRequiredService<ActorSystem>() first.");
+
+    /// <summary>Null if the host has started, or has no start-up lock. EF Core's tools never start the host, and run no start-up code.</summary>
+    private StartupLock? PrepareStartup()
+    {
+        if (!IsHostStarting || !hosted.Declared.ContainsKey(OwnDatabases.Startup) || EF.IsDesignTime)
+        {
+            return null;
+        }
+
+        StartAllDatabases();
+        return StartupLocks.GetValue(system, _ => new(In(system, OwnDatabases.Startup), hosted, Log));
+    }
+
+    /// <summary>The node with the start-up lock may need any database, whose founding or majority needs the nodes that wait.</summary>
+    private void StartAllDatabases()
+    {
+        foreach ((string declared, Type stateMachine) in hosted.Declared)
+        {
+            if (stateMachine.IsAssignableTo(typeof(RaftDatabase)))
+            {
+                _ = In(system, declared);
+            }
+        }
+    }
+
+    private async ValueTask<DatabaseClient> ClientAsync(Call call)
+    {
+        RaftStream stream = await call.WaitAsync(hosted.Stream, call.Left).ConfigureAwait(false)
+            ? await hosted.Stream.ConfigureAwait(false)
+            : throw Failures.ReadEnded("the stream has not started yet");
+        return Clients.GetOrAdd(stream.Link, static (_, of) => new(of.stream, of.system), (stream, system));
+    }
+
+    /// <summary>Reads once. A call without a limit repeats that until it succeeds, or the result is false because it gives up.</summary>
+    private async ValueTask<bool> AwaitAnswerAsync(DatabaseClient client, Call call, Func<bool> givesUp)
+    {
+        for (TimeSpan reportAt = Attempt; !givesUp();)
+        {
+            try
+            {
+                (await client.OpenViewAsync(call.Limit == Call.Unlimited ? call.Restart(Attempt) : call).ConfigureAwait(false)).Return();
+                return true;
+            }
+            catch (QueryFailedException e) when (MayPass(e.Answer, client) && call.Limit == Call.Unlimited && !IsStopping())
+            {
+                if (call.Elapsed >= reportAt)
+                {
+                    StoreQueryLogLines.AwaitsDatabase(client.Log, client.Name, e.Answer.Reason);
+                    reportAt = call.Elapsed + ReportEvery;
+                }
+
+                await call.PauseAsync(Pause).ConfigureAwait(false);
+            }
+        }
+
+        return false;
+    }
 
     private bool IsStopping() => hosted.HostStopping.IsCancellationRequested || system.WhenTerminated.IsCompleted;
 }

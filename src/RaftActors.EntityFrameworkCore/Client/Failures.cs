@@ -16,6 +16,10 @@ internal static class Failures
 
     public static SqliteException LockLost(string? why) => Busy($"the transaction was rolled back: {why ?? Evicted}");
 
+    public static InvalidOperationException StartupOutdated() => new(
+        "Nothing was written. This node's start-up code was silent or slow for so long that another node has run its own, and has changed "
+        + "a database. So what this code has read before may be outdated. Start the application again.");
+
     public static QueryFailedException ReadEnded(string why) =>
         new(new ReadFailed($"the read was ended, because {why}", NodeId.None, CanRetry: true));
 

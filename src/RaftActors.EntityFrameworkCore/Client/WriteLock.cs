@@ -28,6 +28,9 @@ internal sealed class WriteLock : IDisposable
     private int _hasLeft;
     private PartSender? _parts;
 
+    // Set only for the start-up lock, whose holder decides by itself when it hangs.
+    private Func<TimeSpan, string?>? _whyHung;
+
     private WriteLock(DatabaseClient client, FifoGate.Pass pass, string owner) => (_client, _pass, _owner) = (client, pass, owner);
 
     /// <summary>The transactions and writes within a migration take turns here, as they would on one file.</summary>
@@ -38,6 +41,9 @@ internal sealed class WriteLock : IDisposable
 
     /// <summary>Why it was not granted, and its transaction can only read; null if it was.</summary>
     public ProposalFailedException? Refusal { get; private init; }
+
+    /// <summary>False once it is released, or this node has learned that it was lost.</summary>
+    public bool IsHeld => Volatile.Read(ref _hasLeft) == 0;
 
     public static TimeSpan RenewalInterval(StreamSettings settings) => settings.ElectionTimeoutMax / 8;
 
@@ -57,9 +63,21 @@ internal sealed class WriteLock : IDisposable
             return await work().ConfigureAwait(false);
         }
 
+        using IDisposable? migration = client.Startup?.BeginMigration();
         using WriteLock held = await AcquireAsync(client, owner, call.Restart(Call.Unlimited)).ConfigureAwait(false);
         (held._isMigration, Migrating.Value) = (true, held);
         return await work().ConfigureAwait(false);
+    }
+
+    /// <summary>Takes the lock of <see cref="OwnDatabases.Startup"/>.</summary>
+    /// <param name="client">That database.</param>
+    /// <param name="whyHung">Asked while others wait, with the time that they have waited. Any answer but null ends the hold.</param>
+    /// <param name="call">The call that waits.</param>
+    public static async ValueTask<WriteLock> ForStartupAsync(DatabaseClient client, Func<TimeSpan, string?> whyHung, Call call)
+    {
+        WriteLock held = await AcquireAsync(client, nameof(StartupLock), call).ConfigureAwait(false);
+        held._whyHung = whyHung;
+        return held;
     }
 
     /// <summary>
@@ -126,6 +144,7 @@ internal sealed class WriteLock : IDisposable
 
     private static async ValueTask<WriteLock> AcquireAsync(DatabaseClient client, string owner, Call call)
     {
+        using IDisposable? waiting = client.Startup?.BeginCall();
         WriteLock held = new(client, await client.Transactions.EnterAsync(call).ConfigureAwait(false), owner);
         try
         {
@@ -173,9 +192,10 @@ internal sealed class WriteLock : IDisposable
         while (!_pass.Ended.Wait(RenewalInterval(_client.Link.Settings)))
         {
             WriteQueue queue = _client.Queue.Published.Queue;
-            aloneUntil = queue.Turns.Length > 1 || _pass.HasFollowers ? aloneUntil : Stopwatch.GetElapsedTime(start);
-            TimeSpan waited = Stopwatch.GetElapsedTime(start) - aloneUntil;
-            bool isIdle = !_isMigration && Stopwatch.GetElapsedTime(Volatile.Read(ref _usedAt)) > MaxIdle;
+            TimeSpan heldFor = Stopwatch.GetElapsedTime(start);
+            aloneUntil = queue.Turns.Length > 1 || _pass.HasFollowers ? aloneUntil : heldFor;
+            TimeSpan waited = heldFor - aloneUntil;
+            bool isIdle = IsIdle();
             if (_client.HasStopped)
             {
                 Lose("this node's member has stopped");
@@ -188,6 +208,10 @@ internal sealed class WriteLock : IDisposable
             {
                 Lose($"it has held up other writers for {MaxIdle.TotalSeconds} s without finishing a statement. Keep transactions short");
             }
+            else if (waited > TimeSpan.Zero && _whyHung?.Invoke(waited) is { } why)
+            {
+                Lose(why);
+            }
             else if (!isIdle || waited > TimeSpan.Zero)
             {
                 _client.Post(LockAction.Renew, new(_ticket));
@@ -195,8 +219,7 @@ internal sealed class WriteLock : IDisposable
 
             if (warning is null && waited > WarnAfter)
             {
-                string what = _isMigration ? "migration" : "transaction";
-                _client.Link.ClientWarning = warning = $"a {what} of {_owner} on this node has held up all other writers for over 10 s";
+                _client.Link.ClientWarning = warning = DescribeDelay();
             }
         }
 
@@ -204,6 +227,27 @@ internal sealed class WriteLock : IDisposable
         {
             _client.Link.ClientWarning = null;
         }
+    }
+
+    private bool IsIdle()
+    {
+        if (_isMigration)
+        {
+            // Without the start-up lock, nothing tells a seeding that hangs from a long statement.
+            return _client.Startup?.IsStalled(MaxIdle) == true;
+        }
+
+        return _whyHung is null && Stopwatch.GetElapsedTime(Volatile.Read(ref _usedAt)) > MaxIdle;
+    }
+
+    private string DescribeDelay()
+    {
+        if (_whyHung is not null)
+        {
+            return "the start-up code of this node has held up that of other nodes for over 10 s";
+        }
+
+        return $"a {(_isMigration ? "migration" : "transaction")} of {_owner} on this node has held up all other writers for over 10 s";
     }
 
     private void Lose(string why)

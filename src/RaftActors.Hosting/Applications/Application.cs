@@ -26,6 +26,9 @@ internal sealed class Application
     private volatile ApplicationNode? _node;
     private volatile BuiltHost? _host;
 
+    // Set from AddRaftDatabase until Build. Code that has no container can start an early node with these services.
+    private volatile IServiceCollection? _unbuilt;
+
     private Application(bool hasHostBuilder) => _hasHostBuilder = hasHostBuilder;
 
     public static IEnumerable<Application> All => Known.Select(static known => known.Value);
@@ -40,7 +43,10 @@ internal sealed class Application
     /// <summary>Its node runs, or can be started.</summary>
     public bool IsAlive => _host is { } host
         ? host.IsAlive
-        : _node is { } node && (node.IsRunning || (_hasHostBuilder && !node.IsHosted));
+        : _unbuilt is not null || (_node is { } node && (node.IsRunning || (_hasHostBuilder && !node.IsHosted)));
+
+    /// <summary>It has a host or a node, and not only a host builder, which may have been abandoned.</summary>
+    public bool HasBegun => _host is not null || _node is not null;
 
     public bool HasStarted => _host?.Lifetime.ApplicationStarted.IsCancellationRequested == true;
 
@@ -59,6 +65,8 @@ internal sealed class Application
     /// <summary>Lets the host replace an early node, if there has been one. Call it when all services are registered.</summary>
     public void PrepareHost(IServiceCollection services)
     {
+        _unbuilt = null;
+        AkkaAdditions.Attach(services);
         if (_node is not { } early || services.LastOrDefault(IsFor<ActorSystem>)?.ImplementationFactory is not { } createSystem)
         {
             return;
@@ -77,7 +85,30 @@ internal sealed class Application
         });
     }
 
-    public void OnHostBuilt(IServiceProvider services) => _host = new BuiltHost(services);
+    /// <summary>Until <c>Build</c>, the calling code can then use a database without a container, as a context from <c>new</c> does.</summary>
+    public void AllowEarlyNode(IServiceCollection services)
+    {
+        _unbuilt = services;
+        CurrentApplication.OnConfiguring(this);
+    }
+
+    public void OnHostBuilt(IServiceProvider services)
+    {
+        _host = new BuiltHost(services);
+        _unbuilt = null;
+    }
+
+    /// <inheritdoc cref="HostedStreams.IsDevelopmentNode"/>
+    public bool HasDevelopmentNode(IServiceProvider? caller)
+    {
+        AkkaConfigurationBuilder? builder = _node?.Builder;
+        if (builder is null && (_host?.Services ?? caller) is { } services)
+        {
+            builder = NodeLocator.BuilderOf(services);
+        }
+
+        return builder is not null && DeclaredStreams.In(builder)?.IsDevelopmentNode == true;
+    }
 
     /// <summary>Whether the container with this lifetime is the host's.</summary>
     public bool IsHost(IHostApplicationLifetime? lifetime) => _host is { } host && host.Lifetime == lifetime;
@@ -110,7 +141,7 @@ internal sealed class Application
         {
             return _node switch
             {
-                null => caller is null ? null : HostedStreams.SystemOf(caller),
+                null => (caller ?? _unbuilt?.BuildServiceProvider()) is { } services ? HostedStreams.SystemOf(services) : null,
                 { IsRunning: false, IsHosted: false } ended when _hasHostBuilder => Restart(ended, caller),
                 { } node => node.System,
             };

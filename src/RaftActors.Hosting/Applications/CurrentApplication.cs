@@ -9,6 +9,12 @@ internal static class CurrentApplication
 {
     private static readonly AsyncLocal<WeakReference<Application>?> Serving = new();
     private static readonly AsyncLocal<WeakReference<Application>[]?> Built = new();
+    private static readonly AsyncLocal<WeakReference<Application>?> Configuring = new();
+
+    /// <summary>The application whose services the calling code has been adding, unless that has a host or a node by now.</summary>
+    public static Application? Unbuilt => TargetOf(Configuring.Value) is { HasBegun: false } application ? application : null;
+
+    public static void OnConfiguring(Application application) => Configuring.Value = new(application);
 
     /// <summary>The rest of the calling asynchronous method, and all that it starts, belongs to this application.</summary>
     public static void Enter(Application application) => Serving.Value = new(application);

@@ -17,6 +17,7 @@ internal sealed class HostObserver : IObserver<DiagnosticListener>, IObserver<Ke
     public static void Start()
     {
         HostedStreams.Locator = NodeLocator.Find;
+        HostedStreams.IsDevelopmentNode = NodeLocator.IsDevelopmentNode;
         DiagnosticListener.AllListeners.Subscribe(new HostObserver());
     }
 

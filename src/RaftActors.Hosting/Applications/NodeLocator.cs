@@ -26,6 +26,21 @@ internal static class NodeLocator
         return RunningSystemOf(services) ?? HostedStreams.SystemOf(services) ?? FindByName(name);
     }
 
+    /// <inheritdoc cref="HostedStreams.IsDevelopmentNode"/>
+    public static bool IsDevelopmentNode(IServiceProvider? services, string name)
+    {
+        try
+        {
+            Application? application = (services is null ? null : Application.Of(services)) ?? ApplicationWith(name);
+            return application?.HasDevelopmentNode(services) == true;
+        }
+        catch (RaftConfigurationException)
+        {
+            // These are the incomplete settings of another kind of node.
+            return false;
+        }
+    }
+
     /// <summary>Runs the callback of <c>AddAkka</c> if the container has not done so yet. Null if there is none.</summary>
     public static AkkaConfigurationBuilder? BuilderOf(IServiceProvider services)
     {
@@ -41,15 +56,18 @@ internal static class NodeLocator
 
     private static ActorSystem? FindByName(string name)
     {
-        Application? application = CurrentApplication.Find() ?? OnlyOneWith(name);
+        Application? application = ApplicationWith(name);
         return application is { IsAlive: true } && application.GetSystem(null) is { } system && DeclaredStreams.Has(system, name)
             ? system
             : null;
     }
 
+    private static Application? ApplicationWith(string name) =>
+        CurrentApplication.Find() ?? OnlyOneWith(name) ?? CurrentApplication.Unbuilt;
+
     private static Application? OnlyOneWith(string name)
     {
-        List<Application> candidates = [.. Application.All.Where(static application => application.IsAlive)];
+        List<Application> candidates = [.. Application.All.Where(static application => application is { HasBegun: true, IsAlive: true })];
         if (candidates.Count > 1)
         {
             candidates.RemoveAll(application => !application.MayHave(name));

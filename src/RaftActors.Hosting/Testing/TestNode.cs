@@ -154,7 +154,7 @@ internal sealed class TestNode : IDisposable
             raft-actors.finalize = automatic
             raft-actors.backup.directory = ""
             akka.remote.enabled-transports = ["{{Tcp}}"]
-            {{Tcp}} { public-port = 0, enable-ssl = off, ssl.required = off }
+            {{Tcp}} { public-port = 0, enable-ssl = off, ssl { required = off, secret = "" } }
             akka.cluster { seed-nodes = [], min-nr-of-members = 1 }
             {{string.Join('\n', peers.Concat(roles))}}
             """);

@@ -29,6 +29,7 @@ internal sealed class TestNodeService(TestNode node, ActorSystem system) : IHost
         }
 
         services.AddSingleton(new TestNode()).AddSingleton<TestNodeOwner>();
+        AkkaAdditions.Attach(services);
         AddNode(services);
         TestHostScope.AddTo(services);
     }

@@ -1,6 +1,8 @@
 using Akka.Actor;
 using Akka.Configuration;
+using Microsoft.Extensions.Configuration;
 using RaftActors.Configuration;
+using RaftActors.Hosting;
 using RaftActors.Internal.Operations.Nodes;
 using RaftActors.Internal.Operations.State;
 using RaftActors.Transport;
@@ -12,12 +14,15 @@ internal static class AskingSystem
 {
     private const string Adapters = "akka.remote.dot-netty.tcp.applied-adapters";
 
-    /// <summary>The configuration file, or nothing where none is named; null when it cannot be used, which is told: exit code 3.</summary>
+    /// <summary>
+    /// The configuration file, or without one the secret in the variable <c>Raft__Secret</c>. Null if that cannot be used: the reason has
+    /// been printed then, and the exit code is 3.
+    /// </summary>
     public static async Task<Config?> LoadAsync(string? path, CancellationToken cancellationToken)
     {
         try
         {
-            Config config = path is null ? ConfigurationFactory.Empty
+            Config config = path is null ? SecretOfEnvironment()
                 : await AppSettingsFile.TryReadAsync(path, cancellationToken).ConfigureAwait(false) is { } options
                     ? AppSettingsFile.ForAsking(options)
                 : await NodeSettings.LoadAsync(path, cancellationToken).ConfigureAwait(false);
@@ -83,6 +88,13 @@ internal static class AskingSystem
     /// <summary>Says why there is no answer. Exit code 7 when a node is silent, 1 when it refused.</summary>
     public static Task<int> TellAsync(NodeUnreachableException e) =>
         ExitCode.FailAsync(e.Message, e.HasAnswered ? ExitCode.Failure : ExitCode.Unreachable);
+
+    private static Config SecretOfEnvironment()
+    {
+        using ConfigurationManager variables = new();
+        variables.AddEnvironmentVariables();
+        return PortProtection.ToConfig(variables["Raft:Secret"], tls: null, nodes: []);
+    }
 
     /// <summary>Raises the defaults of Akka.Remote that would end the wait for a silent node sooner.</summary>
     private static Config TransportTimeouts(TimeSpan minWait)

@@ -61,6 +61,7 @@ internal sealed class CopyOption
             : uint.TryParse(options.Nodes.Keys.FirstOrDefault(), CultureInfo.InvariantCulture, out uint first) && first > 0 ? first
             : 1;
         options.Tls = null;
+        options.Secret = null;
         CopyMarker marker = new(new NodeId(options.NodeId), address);
         Config config = RestoreCommand.Offline.WithFallback(CopyNode.Adopt(options, marker)).WithFallback(options.ToConfig());
         return new(

@@ -14,8 +14,9 @@ internal sealed class NodesCommand(TargetNode node, uint old)
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(500);
     private static readonly TimeSpan SurveyInterval = TimeSpan.FromSeconds(2);
 
-    public static Command Create() => new("nodes", "Take a node, running or dead, out of all streams and catalogs.")
+    public static Command Create() => new("nodes", "Add nodes to all streams and catalogs, or take one out, running or dead.")
     {
+        NodesAddCommand.Create(),
         Create("drain", "Move a node's replicas to the other nodes, then remove it from all streams.", replaces: false),
         Create("replace", "Add a new node, which was started with Join, then drain the old one.", replaces: true),
         CreateRecover(),

@@ -66,7 +66,8 @@ internal static class OptionRules
     public static TimeSpan GivenTimeout(ParseResult parsed, Option<double> timeout) =>
         parsed.GetResult(timeout) is { Implicit: false } ? TimeSpan.FromSeconds(parsed.GetValue(timeout)) : TimeSpan.Zero;
 
-    public static Option<string?> TlsConfig() => new("--config") { Description = "Take TLS from this HOCON file or appsettings.json." };
+    public static Option<string?> TlsConfig() =>
+        new("--config") { Description = "Take TLS from this HOCON file or appsettings.json. Without it, Raft__Secret is read." };
 
     public static Option<string> SystemName() =>
         new("--system") { Description = "Refuse nodes whose ActorSystem has another name.", DefaultValueFactory = _ => AnySystem };

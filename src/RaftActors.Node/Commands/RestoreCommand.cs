@@ -136,6 +136,7 @@ internal static class RestoreCommand
         string configured = options.DataPath ?? Path.Combine("data", new NodeId(options.NodeId).ToString());
         options.DataPath = Path.GetFullPath(dataPath ?? Path.Combine(Path.GetDirectoryName(Path.GetFullPath(path))!, configured));
         options.Tls = null;
+        options.Secret = null;
         return options.ToConfig();
     }
 

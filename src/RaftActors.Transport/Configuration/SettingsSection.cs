@@ -14,6 +14,9 @@ internal sealed class SettingsSection(Config config, string path)
 
     public string Text(string key) => _config.GetString(key, "")?.Trim() ?? "";
 
+    /// <inheritdoc cref="SecretSetting.Read"/>
+    public string[] Secrets() => SecretSetting.Read(config, path);
+
     public bool Switch(string key) => Text(key).ToLowerInvariant() switch
     {
         "on" or "true" or "yes" => true,

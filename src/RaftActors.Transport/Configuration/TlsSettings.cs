@@ -30,7 +30,36 @@ internal sealed record TlsSettings
 
     public bool SuppressValidation { get; init; }
 
-    public static TlsSettings From(SettingsSection section)
+    /// <summary>Empty when certificates are used.</summary>
+    public IReadOnlyList<string> Secrets { get; init; } = [];
+
+    /// <summary>Null without TLS.</summary>
+    public static TlsSettings? From(SettingsSection section)
+    {
+        if (section.Secrets() is [_, ..] secrets)
+        {
+            return WithSecrets(section, secrets);
+        }
+
+        return section.Switch("enable-ssl") ? WithCertificates(section) : null;
+    }
+
+    private static TlsSettings WithSecrets(SettingsSection section, string[] secrets)
+    {
+        foreach (string key in (string[])["ssl.certificate.path", "ssl.certificate.thumbprint", "ssl.trusted-authorities"])
+        {
+            if (section.Text(key).Length > 0)
+            {
+                throw section.Wrong(key, "only an empty value, because a secret is set, which replaces certificates");
+            }
+        }
+
+        return section.Switch("ssl.validate-certificate-hostname")
+            ? throw section.Wrong("ssl.validate-certificate-hostname", "only off, because the certificate of a secret names no host")
+            : new TlsSettings { Secrets = secrets, Required = true };
+    }
+
+    private static TlsSettings WithCertificates(SettingsSection section)
     {
         bool fromStore = section.Switch("ssl.certificate.use-thumbprint-over-file");
         string thumbprint = fromStore ? section.Text("ssl.certificate.thumbprint") : "";

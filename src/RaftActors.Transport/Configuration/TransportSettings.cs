@@ -76,7 +76,7 @@ internal sealed record TransportSettings
             NoDelay = section.Switch("tcp-nodelay"),
             KeepAlive = section.Switch("tcp-keepalive"),
             BigEndian = section.OneOf("byte-order", "little-endian", "big-endian") == "big-endian",
-            Tls = section.Switch("enable-ssl") ? TlsSettings.From(section) : null,
+            Tls = TlsSettings.From(section),
         };
     }
 }

@@ -36,10 +36,12 @@ internal static class CertificateFile
         string keyText = key is null ? "" : Pem(key) ?? DerAsPem(key, password);
         all.ImportFromPem(keyText);
         using X509Certificate2 read = WithKey(all, $"{text}\n{keyText}", password);
-
-        // Windows cannot use a key for TLS that exists in memory only.
-        return Context(X509CertificateLoader.LoadPkcs12(read.Export(X509ContentType.Pkcs12), null), all);
+        return Context(ForTls(read), all);
     }
+
+    /// <summary>A copy with the same private key. Windows cannot use a key for TLS that exists in memory only.</summary>
+    public static X509Certificate2 ForTls(X509Certificate2 certificate) =>
+        X509CertificateLoader.LoadPkcs12(certificate.Export(X509ContentType.Pkcs12), null);
 
     public static SslStreamCertificateContext Context(X509Certificate2 certificate, X509Certificate2Collection? others = null) =>
         SslStreamCertificateContext.Create(certificate, others, offline: true);

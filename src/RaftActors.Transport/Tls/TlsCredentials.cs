@@ -19,7 +19,14 @@ internal sealed class TlsCredentials
     /// <exception cref="ConfigurationException">A file cannot be used.</exception>
     public TlsCredentials(TlsSettings settings, string section, X509Certificate2? certificate, LogLines log)
     {
-        if ((certificate ?? (settings.Thumbprint.Length > 0 ? FromStore(settings, section) : null)) is { } given)
+        if (settings.Secrets.Count > 0)
+        {
+            Secrets = certificate is null
+                ? new SharedSecrets(settings.Secrets)
+                : throw new ConfigurationException($"{section}.ssl.secret is set, and so is a DotNettySslSetup. Use only one of them.");
+            _given = CertificateFile.Context(Secrets.IssueCertificate());
+        }
+        else if ((certificate ?? (settings.Thumbprint.Length > 0 ? FromStore(settings, section) : null)) is { } given)
         {
             _given = CertificateFile.Context(given);
         }
@@ -48,13 +55,16 @@ internal sealed class TlsCredentials
         }
     }
 
+    /// <summary>Null when certificates are used.</summary>
+    public SharedSecrets? Secrets { get; }
+
     /// <summary>A phrase for each file that was unusable when it was last read.</summary>
     public IEnumerable<string> Problems => new[] { _own?.Problem, _authorities?.Problem }.OfType<string>();
 
     public SslStreamCertificateContext Own() => _given ?? _own!.Current();
 
     /// <summary>Null for those of the operating system.</summary>
-    public X509Certificate2Collection? Authorities() => _authorities?.Current();
+    public X509Certificate2Collection? Authorities() => Secrets?.Authorities ?? _authorities?.Current();
 
     private static X509Certificate2 FromStore(TlsSettings settings, string section)
     {

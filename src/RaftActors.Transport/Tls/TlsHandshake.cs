@@ -52,7 +52,8 @@ internal sealed class TlsHandshake
         int peeked = mayBlock ? Peek(socket, first) : await socket.ReceiveAsync(first.AsMemory(), SocketFlags.Peek).ConfigureAwait(false);
         if (peeked > 0 && first[0] != HandshakeRecord)
         {
-            throw new AuthenticationException("it does not use TLS, which this node requires");
+            string remedy = _credentials.Secrets is null ? "" : ". Give it this node's Raft:Secret";
+            throw new AuthenticationException($"it does not use TLS, which this node requires{remedy}");
         }
 
         PeerCheck check = new(this, socket.RemoteEndPoint?.ToString() ?? "", checkHostname: false);
@@ -156,6 +157,11 @@ internal sealed class TlsHandshake
                 return "it shows no certificate";
             }
 
+            if (owner._credentials.Secrets?.WhyMismatched(certificate) is { } mismatch)
+            {
+                return mismatch;
+            }
+
             string[] flaws = errors.HasFlag(SslPolicyErrors.RemoteCertificateChainErrors) ? Trust.FlawsOf(chain) : [];
             if (flaws.Length == 0)
             {
@@ -177,7 +183,9 @@ internal sealed class TlsHandshake
 
             if (flaws.Length > 0 && !owner._settings.SuppressValidation)
             {
-                return $"its certificate [{certificate.Subject}] is not valid: {string.Join("; ", flaws)}";
+                return owner._credentials.Secrets is null && SharedSecrets.FingerprintOf(certificate) is not null
+                    ? "it has a secret, and this side has certificates. Give both the same kind"
+                    : $"its certificate [{certificate.Subject}] is not valid: {string.Join("; ", flaws)}";
             }
 
             return checkHostname && errors.HasFlag(SslPolicyErrors.RemoteCertificateNameMismatch)

@@ -14,7 +14,8 @@ internal static class NearMisses
         "ssl.validate-certificate-hostname", "ssl.certificate.path", "ssl.certificate.key-path", "ssl.certificate.password",
         "ssl.certificate.flags", "ssl.certificate.use-thumbprint-over-file", "ssl.certificate.use-thumprint-over-file",
         "ssl.certificate.thumbprint", "ssl.certificate.store-name", "ssl.certificate.store-location", "ssl.certificate.common-name",
-        "ssl.rights.members", "ssl.rights.operators", "ssl.rights.clients", "ssl.rights.applications",
+        "ssl.rights.members", "ssl.rights.operators", "ssl.rights.clients", "ssl.rights.applications", "ssl.secret",
+        "ssl.allow-plaintext",
     ];
 
     private static readonly string[] OtherKeys =
@@ -28,7 +29,7 @@ internal static class NearMisses
     /// <param name="section">The section of the transport in use.</param>
     public static IEnumerable<(string Key, string Meant, bool IsTls)> Find(Config config, string section)
     {
-        bool isTlsOn = TlsCheck.IsOn(config, $"{section}.enable-ssl");
+        bool isTlsOn = TlsCheck.IsEnabled(config, section);
         foreach ((string root, HoconValue tree) in config.IsEmpty ? [] : config.Root.GetObject()?.Items ?? [])
         {
             if (root != RaftSettings.Root && IsNear(root, RaftSettings.Root))
@@ -48,6 +49,10 @@ internal static class NearMisses
                 else if (!isTlsOn && IsMisplacedSwitch(config, path, value))
                 {
                     yield return (path, $"{section}.enable-ssl", true);
+                }
+                else if (!isTlsOn && IsMisplacedSecret(path))
+                {
+                    yield return (path, $"{section}.ssl.secret", true);
                 }
             }
         }
@@ -85,6 +90,9 @@ internal static class NearMisses
             && (IsTlsSwitch(parts[^1]) || IsTlsSwitch(string.Concat(parts.TakeLast(2))))
             && !config.GetStringList("akka.remote.enabled-transports", []).Contains(string.Join('.', parts[..^1]), StringComparer.Ordinal);
     }
+
+    private static bool IsMisplacedSecret(string path) =>
+        path is "akka.remote.secret" or "akka.remote.ssl.secret" or "akka.remote.dot-netty.ssl.secret" or "raft-actors.secret";
 
     private static bool IsTlsSwitch(string key) =>
         Normalize(key) is "ssl" or "usessl" or "sslenable" or "sslenabled" or "sslenablessl"

@@ -17,6 +17,9 @@ internal static class TlsCheck
 
     public static bool IsOn(Config config, string key) => ScalarText.TryReadSwitch(Text(config, key), out bool isOn) && isOn;
 
+    /// <summary>Whether the transport with this section uses TLS.</summary>
+    public static bool IsEnabled(Config config, string section) => IsOn(config, $"{section}.enable-ssl") || HasSecret(config, section);
+
     /// <summary>Also works on a part of a configuration.</summary>
     /// <exception cref="RaftConfigurationException">A TLS key is misspelt or misplaced.</exception>
     public static void CheckKeys(Config config)
@@ -29,7 +32,9 @@ internal static class TlsCheck
     }
 
     /// <summary>Checks the complete configuration of an actor system.</summary>
-    /// <exception cref="RaftConfigurationException">A TLS key is wrong, or another setting defeats <c>ssl.required</c>.</exception>
+    /// <exception cref="RaftConfigurationException">
+    /// A TLS key is wrong, another setting defeats <c>ssl.required</c> or a secret, or plaintext is not allowed.
+    /// </exception>
     public static void Check(Config config)
     {
         CheckKeys(config);
@@ -37,11 +42,19 @@ internal static class TlsCheck
         string section = AsksForTls(config, inUse) ? inUse : DefaultSection;
         if (!AsksForTls(config, section))
         {
+            CheckPlaintext(config);
             return;
         }
 
         Require(section == inUse && config.GetStringList(Transports, []).Count == 1, Transports, $"list only {section}");
         Require(UsesOwnTransport(config, section), $"{section}.transport-class", $"be \"{OwnTransport}, RaftActors.Transport\"");
+        if (HasSecret(config, section))
+        {
+            // The transport then checks every peer, whatever the other settings say.
+            Require(!config.HasPath($"{section}.ssl.rights"), $"{section}.ssl.rights", "be used with certificates instead of a secret");
+            return;
+        }
+
         foreach (string key in (string[])["enable-ssl", "ssl.required", "ssl.require-mutual-authentication"])
         {
             Require(IsOn(config, $"{section}.{key}"), $"{section}.{key}", "be on");
@@ -56,9 +69,9 @@ internal static class TlsCheck
     {
         string section = SectionOf(config);
         string ssl = $"{section}.ssl";
-        if (!IsOn(config, $"{section}.enable-ssl"))
+        if (!IsEnabled(config, section))
         {
-            string host = Text(config, $"{section}.hostname") is { Length: > 0 } named ? named : "0.0.0.0";
+            string host = HostOf(config, section);
             bool hasCertificate = setup is not null || Text(config, $"{ssl}.certificate.path").Length > 0
                 || Text(config, $"{ssl}.certificate.thumbprint").Length > 0;
             return hasCertificate ? $"a certificate is set, but {section}.enable-ssl is off, so connections are plaintext, without TLS"
@@ -66,7 +79,7 @@ internal static class TlsCheck
                 : $"this node listens on {host} in plaintext, without TLS, so anyone who reaches the port controls the process";
         }
 
-        if (IsOn(config, $"{ssl}.required"))
+        if (IsOn(config, $"{ssl}.required") || HasSecret(config, section))
         {
             return null;
         }
@@ -82,8 +95,30 @@ internal static class TlsCheck
             : $"only {OwnTransport} reads {ssl}.trusted-authorities, so a certificate from any public authority has all rights";
     }
 
+    private static void CheckPlaintext(Config config)
+    {
+        string[] sections = [.. config.GetStringList(Transports, [])];
+        bool isAllowed = sections.Append(DefaultSection).Select(section => $"{section}.ssl.allow-plaintext")
+            .All(key => !config.HasPath(key) || IsOn(config, key));
+        if (!isAllowed && Array.Find(sections, section => !IsEnabled(config, section) && !IsLoopback(HostOf(config, section))) is { } open)
+        {
+            throw new RaftConfigurationException(
+                "Raft:Secret",
+                null,
+                $"is missing. This node would listen on {HostOf(config, open)} in plaintext, and anyone who reaches the port would "
+                + "control the process. Generate a secret with 'raftactors secret', and give it to all nodes, for instance in the variable "
+                + "Raft__Secret. If something else protects the port, set Raft:AllowPlaintext to true (in HOCON: ssl.allow-plaintext)");
+        }
+    }
+
     private static bool AsksForTls(Config config, string section) =>
-        IsOn(config, $"{section}.ssl.required") || config.HasPath($"{section}.ssl.rights");
+        IsOn(config, $"{section}.ssl.required") || config.HasPath($"{section}.ssl.rights") || HasSecret(config, section);
+
+    private static bool HasSecret(Config config, string section) =>
+        config.GetValue($"{section}.ssl.secret") is { } secret && (secret.IsArray() || secret.GetString() is { Length: > 0 });
+
+    private static string HostOf(Config config, string section) =>
+        Text(config, $"{section}.hostname") is { Length: > 0 } named ? named : "0.0.0.0";
 
     private static bool UsesOwnTransport(Config config, string section) =>
         Text(config, $"{section}.transport-class").StartsWith(OwnTransport, StringComparison.Ordinal);
@@ -98,7 +133,7 @@ internal static class TlsCheck
     {
         if (!holds)
         {
-            throw new RaftConfigurationException(key, null, $"must {what}, because Raft:Tls, ssl.required or ssl.rights is set");
+            throw new RaftConfigurationException(key, null, $"must {what}, because a secret, Raft:Tls, ssl.required or ssl.rights is set");
         }
     }
 }

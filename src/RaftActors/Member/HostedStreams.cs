@@ -1,3 +1,4 @@
+using System.Collections.ObjectModel;
 using Akka.Actor;
 using Akka.Actor.Setup;
 
@@ -15,6 +16,12 @@ internal sealed class HostedStreams(Func<ActorSystem, string, HostedStreams.Star
 
     /// <summary>Implements <see cref="FindSystem"/>. It is null until RaftActors.Hosting has been loaded.</summary>
     public static Func<IServiceProvider?, string, ActorSystem?>? Locator { get; set; }
+
+    /// <summary>
+    /// Whether the node that a caller means is the single node of a developer, which EF Core's tools may start. It takes the arguments of
+    /// <see cref="FindSystem"/>, and creates no actor system. It is null until RaftActors.Hosting has been loaded.
+    /// </summary>
+    public static Func<IServiceProvider?, string, bool>? IsDevelopmentNode { get; set; }
 
     /// <summary>The actor system of the node that a caller means, which is created now if need be; null if there is none.</summary>
     /// <param name="services">The caller's services, if it has any.</param>
@@ -55,6 +62,9 @@ internal sealed class HostedStreams(Func<ActorSystem, string, HostedStreams.Star
     {
         /// <summary>For the type of context in which the host stores its data protection keys, and only once; otherwise null.</summary>
         public Func<Type, IFirstKey?>? FirstKeyIn { get; init; }
+
+        /// <summary>The name and the state machine's class of each stream that the host declares.</summary>
+        public IReadOnlyDictionary<string, Type> Declared { get; init; } = ReadOnlyDictionary<string, Type>.Empty;
 
         /// <summary>If start-up code has started this node and it has ended, the actor system that replaces it; else null.</summary>
         public Func<ActorSystem?>? Successor { get; init; }

@@ -32,6 +32,18 @@ public sealed partial class KubernetesSpec(ITestOutputHelper output)
     public void Empty_volumes_must_be_healed() => Assert.Equal("true", _manifest.Settings["Raft:HealEmptyDisks"]);
 
     [Fact]
+    public void Members_must_get_the_secret_that_the_README_creates()
+    {
+        YamlNode variable = ((YamlSequenceNode)_manifest.OfContainer("env")).Single(e => $"{e["name"]}" == "Raft__Secret");
+        YamlNode source = variable["valueFrom"]["secretKeyRef"];
+
+        Assert.Contains(
+            $"kubectl create secret generic {source["name"]} --from-file={source["key"]}=<(raftactors secret)",
+            File.ReadAllText(Path.Combine(Example, "README.md")),
+            StringComparison.Ordinal);
+    }
+
+    [Fact]
     public void Backups_must_go_to_a_shared_claim_that_is_not_part_of_the_set()
     {
         YamlNode mount = ((YamlSequenceNode)_manifest.OfContainer("volumeMounts"))
@@ -69,15 +81,13 @@ public sealed partial class KubernetesSpec(ITestOutputHelper output)
     [Trait("Tier", "Extended")]
     public async Task Member_that_lost_its_volume_must_come_back_by_itself_and_with_the_commands_of_the_README()
     {
-        await using Network.Site issuer = new();
-        RaftTlsOptions secret = issuer.Tls("counter");
-        Dictionary<string, string> mounted =
-            new() { ["/tls/tls.crt"] = secret.Certificate!, ["/tls/tls.key"] = secret.Key!, ["/tls/ca.crt"] = secret.Authority! };
-        mounted["/backups"] = issuer.Folder.File("backups");
-        Assert.All(mounted.Keys, file => Assert.Contains(file, _manifest.Settings.Values));
-        Dictionary<string, string> settings = _manifest.Settings.Where(s => !s.Key.StartsWith("Raft:Nodes:", StringComparison.Ordinal))
-            .ToDictionary(s => s.Key, s => mounted.GetValueOrDefault(s.Value, s.Value));
         using WebProcesses servers = new(output) { Host = "localhost" };
+        Dictionary<string, string> settings = _manifest.Settings.Where(s => !s.Key.StartsWith("Raft:Nodes:", StringComparison.Ordinal))
+            .ToDictionary();
+        settings["Raft:BackupPath"] = servers.Folder.File("backups");
+
+        // With its line break, as kubectl stores it.
+        settings["Raft:Secret"] = (await Tool.RunAsync("secret")).MustBe(0).Output;
         int[] pods = [1, 2, 3];
         Array.ForEach(pods, Start);
         await Task.WhenAll(pods.Select(pod => ProbeAsync(pod, "readinessProbe")));

@@ -12,6 +12,7 @@ internal sealed class Site : HostCluster
 {
     public new const string SystemName = "shop";
     public const string Stream = "stock";
+    public const string Secret = "5f0c1e9a7b3d48a2c6e1f7094b8d2a35";
 
     public static readonly TimeSpan Long = Poll.Limit;
 

@@ -85,7 +85,9 @@ public sealed partial class LocalNodesSpec(PackagesFixture made, ITestOutputHelp
     }
 
     private TestProcess Start(int node, string folder, string command) => _servers.Start(
-        node, new TestProgram(WithFreePorts(command).Split(' ', StringSplitOptions.RemoveEmptyEntries)).In(folder).AsBuild());
+        node,
+        new TestProgram(WithFreePorts(command).Split(' ', StringSplitOptions.RemoveEmptyEntries)).In(folder).AsBuild()
+            .With("Raft__Secret", Nodes.Contains(node) ? Network.Site.Secret : null));
 
     private async Task RunDevelopmentNodeAsync(int expected)
     {

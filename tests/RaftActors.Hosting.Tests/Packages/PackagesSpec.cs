@@ -120,6 +120,7 @@ public sealed class PackagesSpec(PackagesFixture made, ITestOutputHelper log) : 
         // Without the launch profile, as when it is deployed.
         TestProgram deployed = TestProgram.Dotnet(runtime.Replace(".runtimeconfig.json", ".dll", StringComparison.Ordinal)).In(project);
         (await deployed.RunAsync()).MustBe(1, "Say which node this process is");
+        (await deployed.With("Raft__NodeId", "1").RunAsync()).MustBe(1, "Raft__Secret");
 
         // The project references RaftActors only through RaftActors.Hosting.
         foreach (string way in (string[])["PublishTrimmed", "PublishAot"])
@@ -162,6 +163,7 @@ public sealed class PackagesSpec(PackagesFixture made, ITestOutputHelper log) : 
     [InlineData("raft-app", "Stock.my-api")]
     [InlineData("raft-app", "data")]
     [InlineData("raft-cluster", "Wallets")]
+    [InlineData("raft-database", "Shipping.my-api")]
     public async Task Template_must_take_a_name_that_it_also_uses_itself(string template, string name)
     {
         string folder = Directory.CreateDirectory(Path.Combine(made.Folder, $"named-{name}")).FullName;

@@ -10,6 +10,7 @@ public sealed class BannedApisSpec
     [InlineData("RaftActors.Clustering")]
     [InlineData("RaftActors.Coordination")]
     [InlineData("RaftActors.EntityFrameworkCore")]
+    [InlineData("RaftActors.EntityFrameworkCore.Hosting")]
     [InlineData("RaftActors.Features")]
     [InlineData("RaftActors.Hosting", "EphemeralPort", "TestNode", "StartExit")]
     [InlineData("RaftActors.Journal")]

@@ -53,6 +53,7 @@ public sealed partial class TutorialSpec
     }
 
     [Theory]
+    [InlineData("DatabaseTutorial/Storefront.Tests", "Storefront.Tests.dll")]
     [InlineData("PersistenceTutorial/Wallets.Tests", "Wallets.Tests.dll")]
     [InlineData("Tutorial/Version1/Tickets.Tests", "Tickets1.Tests.dll")]
     [InlineData("Tutorial/Version2/Tickets.Tests", "Tickets2.Tests.dll")]

@@ -25,6 +25,12 @@ internal class HostCluster(int founders, Action<IHostApplicationBuilder>? servic
     /// <summary>Makes every host a web application with these endpoints.</summary>
     public Action<WebApplication>? Endpoints { get; init; }
 
+    /// <summary>False if the application's services add the node, as <c>AddRaftDatabase</c> does. It applies to later starts.</summary>
+    public bool CallsWithRaft { get; set; } = true;
+
+    /// <summary>A node's code between <c>Build</c> and <c>Run</c>.</summary>
+    public Func<int, IServiceProvider, Task>? BeforeRun { get; set; }
+
     public IServiceProvider this[int node] => _hosts[node].Host.Services;
 
     /// <summary>A client of the node's <see cref="Endpoints"/>.</summary>
@@ -48,8 +54,11 @@ internal class HostCluster(int founders, Action<IHostApplicationBuilder>? servic
         },
         (akka, configuration) =>
         {
-            akka.WithRaft(configuration.GetSection("Raft"));
-            streams?.Invoke(akka);
+            if (CallsWithRaft)
+            {
+                akka.WithRaft(configuration.GetSection("Raft"));
+                streams?.Invoke(akka);
+            }
         });
 
     /// <summary>Starts a host that the caller configures, such as a client. Only its log and its timeouts are given.</summary>
@@ -69,6 +78,7 @@ internal class HostCluster(int founders, Action<IHostApplicationBuilder>? servic
         });
         try
         {
+            await (BeforeRun?.Invoke(node, host.Services) ?? Task.CompletedTask);
             await host.StartAsync();
         }
         catch

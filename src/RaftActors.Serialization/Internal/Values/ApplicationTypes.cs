@@ -112,7 +112,7 @@ internal static class ApplicationTypes
 
     private static bool IsApplication(AssemblyName name) => !IsFramework(name) && !IsRuntime(name) && name.Name is not ("RaftActors.Dcf"
         or "RaftActors.Clustering" or "RaftActors.Coordination" or "RaftActors.Hosting" or "RaftActors.Journal" or "RaftActors.Sqlite"
-        or "RaftActors.TestKit" or "RaftActors.Transport" or "RaftActors.EntityFrameworkCore");
+        or "RaftActors.TestKit" or "RaftActors.Transport" or "RaftActors.EntityFrameworkCore" or "RaftActors.EntityFrameworkCore.Hosting");
 
     private static Assembly[] Closure(Assembly root)
     {

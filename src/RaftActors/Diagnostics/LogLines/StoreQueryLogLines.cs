@@ -16,4 +16,10 @@ internal static class StoreQueryLogLines
     public static void TransactionEnded(ILoggingAdapter log, string database, string context, string reason) =>
         log.Event(952).Warning(
             "A transaction of {Context} on the database {Database} was rolled back: {Reason}", context, database, reason);
+
+    public static void AwaitsStartup(ILoggingAdapter log) =>
+        log.Event(953).Warning("The application is waiting for the start-up code of another node, which runs on one node at a time.");
+
+    public static void StartupLockUnused(ILoggingAdapter log, string reason) =>
+        log.Event(954).Warning("This node's start-up code may run at the same time as that of others: {Reason}.", reason);
 }

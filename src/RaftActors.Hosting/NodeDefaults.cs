@@ -1,0 +1,123 @@
+using Akka.Actor;
+using Akka.Configuration;
+using Akka.Event;
+using Microsoft.Extensions.Configuration;
+using Microsoft.Extensions.Hosting;
+using RaftActors.Disk;
+using RaftActors.Hosting.Testing;
+
+namespace RaftActors.Hosting;
+
+/// <summary>The defaults of <see cref="RaftNodeOptions.Bind"/>: a developer needs no setting, and production gets none by accident.</summary>
+internal static class NodeDefaults
+{
+    // MSBuild and dotnet watch leave out folders whose name begins with a dot.
+    private const string DevelopmentFolder = ".raft";
+    private const string Tcp = "akka.remote.dot-netty.tcp";
+
+    /// <exception cref="RaftConfigurationException">An option is unknown, missing or invalid.</exception>
+    public static void Bind(RaftNodeOptions options, IConfiguration section, IHostEnvironment environment)
+    {
+        options.WaitForAllFounders = true;
+        options.AllowPlaintext = false;
+        NodeConfiguration.Bind(section, options);
+        if (TestNode.Current is not null)
+        {
+            return;
+        }
+
+        if (options.Nodes.Count == 0 && environment.IsDevelopment())
+        {
+            UseDevelopmentNode(options, environment);
+            return;
+        }
+
+        RequirePlacement(options, (section as IConfigurationSection)?.Path ?? "Raft", environment);
+        options.HasOnlyCopy = options is { Nodes.Count: 1, Join: false } && string.IsNullOrWhiteSpace(options.BackupPath)
+            && !environment.IsDevelopment();
+    }
+
+    /// <summary>An actor system has one address, so a development node takes that of the application's own remoting.</summary>
+    public static void AdoptRemoting(RaftNodeOptions options, Config application)
+    {
+        if (options.IsDevelopmentNode && application.GetInt($"{Tcp}.port", 0) is > 0 and int port)
+        {
+            string host = ((string[])["public-hostname", "hostname"]).Select(key => application.GetString($"{Tcp}.{key}", ""))
+                .FirstOrDefault(name => !string.IsNullOrEmpty(name)) ?? "127.0.0.1";
+            options.Nodes[options.Nodes.Keys.Single()] = FormattableString.Invariant($"{host}:{port}");
+        }
+    }
+
+    /// <summary>Logs what a user may not expect of this node.</summary>
+    public static void Report(ActorSystem system, RaftNodeOptions options)
+    {
+        ILoggingAdapter log = Logging.GetLogger(system, typeof(NodeDefaults));
+        if (options.IsDevelopmentNode)
+        {
+            HostLogLines.DevelopmentNode(log, options.Nodes.Values.Single(), Path.GetFullPath(options.DataFolder()));
+        }
+        else if (options.HasOnlyCopy && RaftStreams.Get(system) is { IsCopy: false }
+            && string.IsNullOrEmpty(system.Settings.Config.GetString("raft-actors.backup.directory", "")))
+        {
+            HostLogLines.NoBackups(log);
+        }
+    }
+
+    private static void UseDevelopmentNode(RaftNodeOptions options, IHostEnvironment environment)
+    {
+        options.IsDevelopmentNode = true;
+        options.NodeId = Math.Max(options.NodeId, 1);
+        options.Nodes[FormattableString.Invariant($"{options.NodeId}")] = "127.0.0.1:0";
+        if (string.IsNullOrWhiteSpace(options.DataPath))
+        {
+            options.DataPath = Path.Combine(environment.ContentRootPath, DevelopmentFolder);
+        }
+    }
+
+    /// <summary>Keeps the data of a development node out of the developer's repository.</summary>
+    public static void HideFromGit(RaftNodeOptions options)
+    {
+        if (!options.IsDevelopmentNode || Path.GetFileName(options.DataPath) != DevelopmentFolder)
+        {
+            return;
+        }
+
+        try
+        {
+            string file = Path.Combine(options.DataPath!, ".gitignore");
+            if (!File.Exists(file))
+            {
+                DiskSync.CreateFolder(options.DataPath!);
+                File.WriteAllText(file, "*\n");
+            }
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            // The node works without the file.
+        }
+    }
+
+    private static void RequirePlacement(RaftNodeOptions options, string section, IHostEnvironment environment)
+    {
+        if (options.Nodes.Count == 0)
+        {
+            throw new RaftConfigurationException(
+                $"{section}:{nameof(options.Nodes)}",
+                null,
+                $"is missing. The environment is {environment.EnvironmentName}, and only Development runs without settings, because each "
+                + $"instance would have a database of its own. For one node, set for instance \"{section}\": {{ \"NodeId\": 1, \"Nodes\": "
+                + "{ \"1\": \"host1:4001\" }, \"DataPath\": \"/var/lib/myapp\" }. If an appsettings file has that, check that it is in "
+                + environment.ContentRootPath);
+        }
+
+        // A member of WithRaftCluster that is no voter has no data.
+        bool hasData = options.NodeId != 0 || string.IsNullOrEmpty(options.Address);
+        if (hasData && string.IsNullOrWhiteSpace(options.DataPath))
+        {
+            throw new RaftConfigurationException(
+                $"{section}:{nameof(options.DataPath)}",
+                null,
+                "is missing. Name a folder on a disk that survives restarts and deployments, such as /var/lib/myapp");
+        }
+    }
+}

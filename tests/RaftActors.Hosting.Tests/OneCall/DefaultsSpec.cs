@@ -1,0 +1,161 @@
+using Akka.Actor;
+using Akka.Hosting;
+using Microsoft.EntityFrameworkCore;
+using Microsoft.Extensions.Configuration;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+using RaftActors.EntityFrameworkCore;
+using RaftActors.Hosting.Tests.Database;
+using RaftActors.Hosting.Tests.Network;
+using RaftActors.Tests.Shared;
+
+namespace RaftActors.Hosting.Tests.OneCall;
+
+/// <summary>One host of <c>AddRaftDatabase</c>, with as few settings as a user has.</summary>
+public sealed class DefaultsSpec : IDisposable
+{
+    // Other tests in this process have a database "blogs", and a context from new finds its host by the name.
+    private readonly string _name = $"db{Guid.NewGuid():N}";
+    private readonly TemporaryFolder _root = new();
+
+    public void Dispose() => _root.Dispose();
+
+    [Fact]
+    public async Task Development_must_need_no_setting_and_keep_its_data()
+    {
+        Assert.Equal(1, await RunAsync(NewBuilder(Environments.Development)));
+        Assert.Equal(2, await RunAsync(NewBuilder(Environments.Development), system => Assert.Equal("127.0.0.1", AddressOf(system).Host)));
+
+        Assert.Equal("*\n", await File.ReadAllTextAsync(_root.File(".raft/.gitignore")));
+    }
+
+    [Theory]
+    [InlineData("Raft:Nodes", "only Development runs without settings")]
+    [InlineData("Raft:DataPath", "is missing", "NodeId=1", "Nodes:1=localhost:1")]
+    [InlineData("NodeId", "Say which node", "DataPath=data", "Nodes:1=localhost:1")]
+    [InlineData("Raft:Secret", "AllowPlaintext", "NodeId=1", "DataPath=data", "Nodes:1=localhost:1", "ListenOn=0.0.0.0")]
+    [InlineData("Raft:Secret", "at least 32", "NodeId=1", "DataPath=data", "Nodes:1=localhost:1", "Secret=Tr0ub4dor&3")]
+    [InlineData("Secret", "is empty", "NodeId=1", "DataPath=data", "Nodes:1=localhost:1", "Secret=")]
+    public async Task Elsewhere_a_missing_or_unsafe_setting_must_be_refused(string key, string reason, params string[] settings)
+    {
+        string message = $"{await Assert.ThrowsAnyAsync<Exception>(() => RunAsync(NewBuilder(Environments.Staging, settings)))}";
+
+        Assert.Contains(key, message);
+        Assert.Contains(reason, message);
+        Assert.DoesNotContain("Tr0ub4dor", message);
+    }
+
+    [Theory]
+    [InlineData("AllowPlaintext=true", "akka.tcp")]
+    [InlineData($"Secret={Site.Secret}", "akka.ssl.tcp")]
+    public async Task Node_must_listen_beyond_loopback_with_a_secret_or_a_permission(string setting, string protocol) => await RunAsync(
+        NewBuilder(Environments.Production, [.. OneNode(), "ListenOn=0.0.0.0", setting]),
+        system => Assert.Equal(protocol, AddressOf(system).Protocol));
+
+    [Fact]
+    public void Old_calls_must_keep_their_defaults_and_get_the_new_ones_from_Bind()
+    {
+        HostApplicationBuilder builder = NewBuilder(Environments.Development);
+        RaftNodeOptions options = new();
+        Assert.Equal((false, true), (options.WaitForAllFounders, options.AllowPlaintext));
+
+        options.Bind(builder.Configuration.GetSection("Raft"), builder.Environment);
+
+        Assert.Equal((true, false, _root.File(".raft")), (options.WaitForAllFounders, options.AllowPlaintext, options.DataPath));
+    }
+
+    [Theory]
+    [InlineData(true, false)]
+    [InlineData(false, false)]
+    [InlineData(true, true)]
+    [InlineData(false, true)]
+    public async Task Call_must_join_the_application_s_actor_system_and_node(bool isAkkaFirst, bool hasNode)
+    {
+        int starts = 0;
+        HostApplicationBuilder builder = NewBuilder(Environments.Production, OneNode());
+        _ = isAkkaFirst ? builder.Services : builder.Services.AddRaftDatabase(_name);
+        builder.Services.AddAkka("mine", akka =>
+            (hasNode ? akka.WithRaft(builder.Configuration.GetSection("Raft")) : akka).WithActors((_, _) => starts++));
+        _ = isAkkaFirst ? builder.Services.AddRaftDatabase(_name) : builder.Services;
+
+        await StartAndAddAsync(builder, system => Assert.Equal("mine", system.Name));
+
+        Assert.Equal(1, starts);
+    }
+
+    [Fact]
+    public async Task Context_from_new_must_work_before_Build()
+    {
+        HostApplicationBuilder builder = NewBuilder(Environments.Development);
+        builder.Services.AddRaftDatabase(_name);
+        await using (BlogContext db = new(new DbContextOptionsBuilder<BlogContext>().UseRaft(_name).Options))
+        {
+            await AddAsync(db);
+        }
+
+        Assert.Equal(2, await StartAndAddAsync(builder));
+    }
+
+    [Fact]
+    public async Task Existing_file_must_be_imported_once_and_be_required_outside_of_development()
+    {
+        string source = $"Data Source={_root.File("blogs.db")};Pooling=False";
+        HostApplicationBuilder Importing(string environment, params string[] settings)
+        {
+            HostApplicationBuilder builder = NewBuilder(environment, settings);
+            builder.Services.AddRaftDatabase(_name, importFrom: source);
+            return builder;
+        }
+
+        string[] node = OneNode();
+        Assert.Equal(1, await StartAndAddAsync(Importing(Environments.Development)));
+        Assert.Contains("blogs.db", $"{await Assert.ThrowsAnyAsync<Exception>(() => StartAndAddAsync(Importing("Production", node)))}");
+        await using (BlogContext plain = new(new DbContextOptionsBuilder<BlogContext>().UseSqlite(source).Options))
+        {
+            await AddAsync(plain);
+        }
+
+        Assert.Equal(2, await StartAndAddAsync(Importing(Environments.Production, node)));
+        Assert.Equal(3, await StartAndAddAsync(Importing(Environments.Production, node)));
+    }
+
+    private static Address AddressOf(ActorSystem system) => ((ExtendedActorSystem)system).Provider.DefaultAddress;
+
+    private static async Task<int> AddAsync(BlogContext db)
+    {
+        await db.Database.EnsureCreatedAsync();
+        db.Add(new Blog { Name = $"{Guid.NewGuid()}" });
+        await db.SaveChangesAsync();
+        return await db.Blogs.CountAsync();
+    }
+
+    private string[] OneNode() => ["NodeId=1", $"Nodes:1=127.0.0.1:{FreePort.Next()}", $"DataPath={_root.File("data")}"];
+
+    private HostApplicationBuilder NewBuilder(string environment, params string[] settings)
+    {
+        HostApplicationBuilder builder =
+            Host.CreateEmptyApplicationBuilder(new() { EnvironmentName = environment, ContentRootPath = _root.Path });
+        builder.Configuration.AddCommandLine([.. settings.Select(setting => $"--Raft:{setting}"), "--Raft:Hocon=akka.loglevel = OFF"]);
+        return builder;
+    }
+
+    private Task<int> RunAsync(HostApplicationBuilder builder, Action<ActorSystem>? check = null)
+    {
+        builder.Services.AddRaftDatabase(_name);
+        return StartAndAddAsync(builder, check);
+    }
+
+    /// <summary>Adds a blog before the host starts, and returns the number of blogs.</summary>
+    private async Task<int> StartAndAddAsync(HostApplicationBuilder builder, Action<ActorSystem>? check = null)
+    {
+        builder.Services.AddDbContextFactory<BlogContext>(options => options.UseRaft(_name));
+        using IHost host = builder.Build();
+        await using BlogContext db = await host.Services.GetRequiredService<IDbContextFactory<BlogContext>>().CreateDbContextAsync();
+        await AddAsync(db);
+        await host.StartAsync();
+        int count = await db.Blogs.CountAsync();
+        check?.Invoke(host.Services.GetRequiredService<ActorSystem>());
+        await host.StopAsync();
+        return count;
+    }
+}
