@@ -57,7 +57,8 @@ internal static class NodeConfiguration
     {
         Config hocon = Parse(options.Hocon, nameof(options.Hocon)) ?? Config.Empty;
         RemotingCheck.Check(hocon);
-        return hocon.WithFallback(PortProtection.ToConfig(options.Secret, options.Tls, options.Nodes.Keys));
+        Config protection = PortProtection.ToConfig(options.Secret, options.Tls, options.Nodes.Keys);
+        return protection.IsEmpty ? hocon : hocon.WithFallback(protection);
     }
 
     /// <summary>Null for an option that is not set.</summary>

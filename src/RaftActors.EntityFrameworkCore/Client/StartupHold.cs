@@ -121,7 +121,8 @@ internal sealed class StartupHold : IDisposable
     private async ValueTask RunAsync(string sql, Call call)
     {
         long sentAt = Stopwatch.GetTimestamp();
-        WriteRequest write = new([new Step(sql, [], [])]) { KeepsLock = true };
+        WriteRequest write =
+            new([new Step(sql, [], [])]) { KeepsLock = true, ChangesSchema = sql.StartsWith(CreateCount, StringComparison.Ordinal) };
         Outcome outcome = await _lock.WriteAsync(write, Call.Begin(call.IsAsync, seconds: null, call.Token)).ConfigureAwait(false);
         Volatile.Write(ref _writers, (long)outcome.Results[0].Checked().Sets[^1].Rows[0][0]);
         Volatile.Write(ref _confirmedAt, sentAt);

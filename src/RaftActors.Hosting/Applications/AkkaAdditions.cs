@@ -2,7 +2,9 @@ using Akka.Hosting;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
+using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Options;
 using RaftActors.Hosting.Starting;
 using RaftActors.Internal.Members;
 
@@ -57,10 +59,7 @@ internal sealed class AkkaAdditions
         services.AddSingleton(additions).AddHealthChecks();
         if (!services.Any(IsFor<AkkaConfigurationBuilder>))
         {
-            services.AddAkka(SystemName, static _ => { });
-
-            // A later AddAkka brings a hosted service of its own, and only one of them may start the actor system.
-            services.Remove(services.Single(StartsAkka));
+            AddAkkaUnlessCalledLater(services);
         }
 
         // For a container that is built after a later AddAkka, and without a host whose Build could attach the additions again.
@@ -83,6 +82,25 @@ internal sealed class AkkaAdditions
         }));
         Application.Of(services)?.AllowEarlyNode(services);
         return additions;
+    }
+
+    /// <summary>A later <c>AddAkka</c> would start the actor system a second time, and register its health checks twice.</summary>
+    private static void AddAkkaUnlessCalledLater(IServiceCollection services)
+    {
+        int count = services.Count;
+        services.AddAkka(SystemName, static _ => { });
+        services.Remove(services.Single(StartsAkka));
+        for (int i = count; i < services.Count; i++)
+        {
+            if (IsFor<IPostConfigureOptions<HealthCheckServiceOptions>>(services[i]) && services[i].ImplementationFactory is { } addChecks)
+            {
+                services[i] = ServiceDescriptor.Transient(
+                    services[i].ServiceType,
+                    provider => services.Any(StartsAkka)
+                        ? new PostConfigureOptions<HealthCheckServiceOptions>(name: null, action: null)
+                        : addChecks(provider));
+            }
+        }
     }
 
     /// <summary>It may run several times on one builder.</summary>

@@ -41,7 +41,7 @@ internal sealed class SeededBlogs : IAsyncDisposable
     /// <summary>Also of a node whose host has not started yet.</summary>
     public Machine MachineOf(int node) => _machines[node];
 
-    public Task StartAsync(int node) => Task.Run(() => Hosts.StartAsync(node));
+    public Task StartAsync(int node) => Task.Run(() => Hosts.StartAsync(node)).WaitAsync(TimeSpan.FromMinutes(12));
 
     public BlogContext On(int node, string database = Main) => ContextIn(Hosts[node], database);
 

@@ -102,7 +102,7 @@ public sealed class StartupLockSpec
         await blogs.Hosts.StopAsync(3);
         blogs.OnSeeded = StallFirst;
         Task started = blogs.StartAsync(3);
-        await _first.Task;
+        await _first.Task.WaitAsync(Poll.Limit);
 
         Assert.InRange((await Blogs.TimeAsync(() => blogs.AddAsync(1, "meanwhile"))).TotalSeconds, 0, 0.5);
         await using (BlogContext db = blogs.On(2))
@@ -169,7 +169,7 @@ public sealed class StartupLockSpec
     private async Task<(Task Stalled, int[] Others, Task OthersStarted)> StartAsync(SeededBlogs blogs)
     {
         Dictionary<int, Task> starts = Nodes.ToDictionary(node => node, blogs.StartAsync);
-        int first = await _first.Task;
+        int first = await _first.Task.WaitAsync(Poll.Limit);
         int[] others = [.. Nodes.Where(node => node != first)];
         return (starts[first], others, Task.WhenAll(others.Select(node => starts[node])));
     }

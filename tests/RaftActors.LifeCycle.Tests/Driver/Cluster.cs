@@ -3,6 +3,7 @@ using Akka.Coordination;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using RaftActors.Determinism.Substitutes;
+using RaftActors.EntityFrameworkCore;
 using RaftActors.LifeCycle.Tests.Application;
 using RaftActors.LifeCycle.Tests.Model;
 using RaftActors.Tests.Shared;
@@ -70,6 +71,9 @@ internal sealed class Cluster(Plan plan, Trace trace) : IAsyncDisposable
 
     /// <summary>The faults of the current step, or null if it has none. Any call may fail until the step is over.</summary>
     public Task? Turmoil { get; set; }
+
+    /// <summary>The <see cref="StartupCode"/> of the nodes that start from now on, or null.</summary>
+    public Func<ServiceNode, RaftDataSource, Task>? AtStart { get; set; }
 
     /// <summary>What has happened for which the guarantees ask for the operator.</summary>
     public Incidents Incidents { get; } = new();

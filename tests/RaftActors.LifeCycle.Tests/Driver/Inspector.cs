@@ -88,6 +88,7 @@ internal sealed class Inspector(Cluster cluster, Clients clients, Outbox outbox)
             StreamStatus[] streams = await node.StatusAsync();
             int expected = DeclaredStreams + (cluster.Plan.HasJournal ? 1 : 0) + (cluster.Plan.App.HasTape ? 1 : 0)
                 + (cluster.Plan.App.HasBank ? 1 : 0) + (cluster.Plan.App.HasTally ? 1 : 0) + (node.Build.HasReturns ? 1 : 0)
+                + (cluster.Plan.Setup.HasFlag(Setup.OneCall) ? StartupCode.Streams : 0)
                 + tenants.Count(t => t.Nodes.Contains(new NodeId(node.Id)));
             foreach (StreamStatus status in streams)
             {

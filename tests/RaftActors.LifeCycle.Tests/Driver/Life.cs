@@ -185,6 +185,7 @@ internal sealed class Life
             Procedure.Backup => _repairs.BackUpAsync(pick),
             Procedure.Restore => _repairs.RestoreAsync(pick),
             Procedure.RestoreMoment => _moments.RestoreAsync(pick),
+            Procedure.SeedAtStart => new Seedings(_cluster, _nodes).RestartAllAsync(pick),
             Procedure.Add => _nodes.GrowToAsync(_cluster.Nodes.Count + 1),
             Procedure.Drain => _nodes.DrainAsync(pick),
             Procedure.Replace => _nodes.ReplaceAsync(pick),

@@ -38,6 +38,7 @@ internal enum Procedure
     Misconfigure,
     MoveJournal,
     RestoreMoment,
+    SeedAtStart,
     Storm,
 
     // From here on, the mistakes of an application.

@@ -16,8 +16,10 @@ internal static class RandomPlans
     private const int BankDivisor = 33;
     private static readonly uint[] BankRemainders = [0, 2, 16, 18, 24, 30];
     private static readonly uint[] PartsRemainders = [2, 24];
+    private static readonly uint[] OneCallRemainders = [3, 30];
 
-    private static readonly Procedure[] Common = [.. Enum.GetValues<Procedure>().Except([Procedure.RestoreMoment])];
+    private static readonly Procedure[] Common =
+        [.. Enum.GetValues<Procedure>().Except([Procedure.RestoreMoment, Procedure.SeedAtStart])];
 
     // Storms and the operator's procedures come more often than the long scripts of mistakes and failures.
     private static readonly Procedure[] Procedures =
@@ -50,7 +52,10 @@ internal static class RandomPlans
         plan = PartsRemainders.Contains((uint)seed % BankDivisor) ? plan with { Setup = plan.Setup | Setup.Parts } : plan;
         bool isImmutable = seed % 2 == 0 && plan.Steps.Any(step => step.Has(Disturbance.BadCommands));
         plan = isImmutable ? plan with { Setup = plan.Setup | Setup.Immutable } : plan;
-        return BackupRemainders.Contains((uint)seed % BackupDivisor) ? WithBackups() : plan;
+        plan = BackupRemainders.Contains((uint)seed % BackupDivisor) ? WithBackups() : plan;
+        return OneCallRemainders.Contains((uint)seed % BankDivisor) && !plan.IsSharded
+            ? plan with { Setup = plan.Setup | Setup.OneCall, Steps = plan.Steps.Add(DrawStep(Procedure.SeedAtStart)) }
+            : plan;
 
         T OneOf<T>(params T[] choices) => choices[random.Next(choices.Length)];
 
@@ -109,6 +114,9 @@ internal static class RandomPlans
 
         // These check that innocent callers succeed, which a second fault would excuse. Storms have their mistakes and faults together.
         > Procedure.Storm => Disturbance.None,
+
+        // It has its own fault, which strikes the node whose turn it is.
+        Procedure.SeedAtStart => Disturbance.None,
         _ => ~Disturbance.None,
     };
 
@@ -116,6 +124,7 @@ internal static class RandomPlans
     {
         Procedure.LoseShards => plan.IsSharded,
         Procedure.RestoreMoment => plan.HasBackups,
+        Procedure.SeedAtStart => plan.Setup.HasFlag(Setup.OneCall) && !plan.IsSharded,
 
         // The other scripts expect a health that does not depend on Akka.Cluster.
         > Procedure.Storm when plan.IsSharded => false,

@@ -133,6 +133,11 @@ internal sealed class ServiceNode(Cluster cluster, uint id, string address, Buil
         HostApplicationBuilder builder = cluster.NewBuilder($"{this}", machine, cluster.WriteSettings(machine, this));
         builder.Configuration["Raft:Hocon"] += $"\n{hocon}";
         cluster.Folder?.Mount(this, machine, builder.Configuration);
+        if (cluster.Plan.Setup.HasFlag(Setup.OneCall))
+        {
+            StartupCode.AddTo(builder.Services, database => cluster.AtStart?.Invoke(this, database) ?? Task.CompletedTask);
+        }
+
         IHost host = AppHost.Create(builder, cluster.Plan.App, Build, Platform, OnLeading, Publish);
         Stalls stalls = host.Services.GetRequiredService<Stalls>();
         stalls.MayLosePower = cluster.Plan.Steps.Any(step => step.Has(Disturbance.PowerLoss | Disturbance.CrashTwice));

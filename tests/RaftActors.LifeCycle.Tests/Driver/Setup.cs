@@ -59,4 +59,7 @@ internal enum Setup
 
     /// <summary>With <see cref="EfCore"/>: the entries of the database are so small that most commits are sent in parts.</summary>
     Parts = 1 << 17,
+
+    /// <summary>The service also has a database of <c>AddRaftDatabase</c>, and with it the start-up lock.</summary>
+    OneCall = 1 << 18,
 }

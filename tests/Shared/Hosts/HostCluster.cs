@@ -65,20 +65,31 @@ internal class HostCluster(int founders, Action<IHostApplicationBuilder>? servic
     public virtual async Task<IServiceProvider> StartHostAsync(
         int node, Action<IHostApplicationBuilder>? prepare, Action<AkkaConfigurationBuilder, IConfiguration> configure)
     {
+        Func<int, IServiceProvider, Task>? beforeRun = BeforeRun;
         IHost host = Build(builder =>
         {
             builder.Logging.ClearProviders().AddProvider(new WarningLogger(line => Record(node, line)));
             prepare?.Invoke(builder);
             builder.Services.AddAkka(Name, akka =>
             {
-                akka.AddHocon(Logging, HoconAddMode.Prepend).WithActors((system, _) => Watch(node, system));
+                akka.AddHocon(Logging, HoconAddMode.Prepend);
+                if (beforeRun is null)
+                {
+                    akka.WithActors((system, _) => Watch(node, system));
+                }
+
                 configure(akka, builder.Configuration);
                 akka.AddHocon(Timeouts, HoconAddMode.Append);
             });
         });
         try
         {
-            await (BeforeRun?.Invoke(node, host.Services) ?? Task.CompletedTask);
+            if (beforeRun is not null)
+            {
+                Watch(node, host.Services.GetRequiredService<ActorSystem>());
+                await beforeRun(node, host.Services);
+            }
+
             await host.StartAsync();
         }
         catch

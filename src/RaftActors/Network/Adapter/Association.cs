@@ -458,8 +458,8 @@ internal sealed class Association : AssociationHandle, IHandleEventListener
             {
                 Table.RecordFailure(peer, _adapter.SchemeIdentifier.Contains("ssl", StringComparison.Ordinal)
                     ? "it closed the connection after the TLS handshake, so it probably refuses this side's certificate; its log says why"
-                    : "it closed the connection without a handshake, so it probably requires TLS, which this side is not configured for, "
-                        + "or the port is not the node's but, for instance, its web server's");
+                    : "it closed the connection without a handshake, so it probably requires TLS, which this side is not configured for "
+                        + "(with Raft__Secret or certificates), or the port is not the node's but, for instance, its web server's");
             }
             else if (lost is not null)
             {

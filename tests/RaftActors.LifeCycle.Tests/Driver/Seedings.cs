@@ -1,0 +1,87 @@
+using System.Data.Common;
+using Dapper;
+using RaftActors.EntityFrameworkCore;
+using RaftActors.LifeCycle.Tests.Application;
+using RaftActors.LifeCycle.Tests.Model;
+using RaftActors.Tests.Shared.Virtual;
+
+namespace RaftActors.LifeCycle.Tests.Driver;
+
+/// <summary>All nodes start together, with code that inserts a row unless it is there. The first to find none may fail just then.</summary>
+internal sealed class Seedings(Cluster cluster, NodeChanges changes)
+{
+    private const string Count = "SELECT count(*) FROM Seeds WHERE Round = @Round";
+
+    private readonly object _round = new { Round = $"{EventLoop.Current.Now}" };
+    private Fault _fault;
+
+    private enum Fault
+    {
+        None,
+        Hang,
+        Freeze,
+        Partition,
+        Kill,
+    }
+
+    public async Task RestartAllAsync(int pick)
+    {
+        await changes.GrowAndSettleAsync(3);
+        (_fault, cluster.AtStart) = ((Fault)(pick % 5), SeedAsync);
+        await Task.WhenAll(cluster.Nodes.Select(node => node.StopAsync(kill: pick >= 60)));
+        await (cluster.Turmoil = Task.WhenAll(cluster.Nodes.Select(StartAsync)));
+        cluster.AtStart = null;
+
+        await Cluster.RetryAsync("the seeds cannot be read", async () =>
+        {
+            await using DbConnection database = new RaftDataSource(StartupCode.Database, cluster.AnyNode().Get<IServiceProvider>())
+                .CreateConnection();
+            int rows = await database.ExecuteScalarAsync<int>(Count, _round);
+            ViolationException.ThrowUnless(rows == 1, "not seeded once", () => $"there are {rows} rows");
+        });
+    }
+
+    // A supervisor restarts a process whose start has failed.
+    private async Task StartAsync(ServiceNode node)
+    {
+        for (int attempt = 1; await node.TryStartAsync() is { } failure; attempt++)
+        {
+            ViolationException.ThrowUnless(attempt < 3, "node does not start", () => $"{node}: {failure}");
+        }
+
+        await (node.Machine!.IsKilled ? node.RestartAsync(kill: true) : Task.CompletedTask);
+    }
+
+    private async Task SeedAsync(ServiceNode node, RaftDataSource source)
+    {
+        await using DbConnection database = source.CreateConnection();
+        await database.ExecuteAsync("CREATE TABLE IF NOT EXISTS Seeds (Round TEXT)");
+        if (await database.ExecuteScalarAsync<int>(Count, _round) == 0)
+        {
+            await StrikeAsync(node, Interlocked.Exchange(ref _fault, Fault.None));
+            await database.ExecuteAsync("INSERT INTO Seeds VALUES (@Round)", _round);
+        }
+    }
+
+    private async Task StrikeAsync(ServiceNode node, Fault fault)
+    {
+        Machine machine = node.Machine!;
+        double seconds = fault switch
+        {
+            Fault.None => 1,
+            Fault.Hang => 50 + cluster.UpTo(40),
+            _ => 2 + cluster.UpTo(20),
+        };
+        cluster.Trace.Note($"  {node} has found no row, and takes {seconds:0.0} s: {fault}");
+        if (fault == Fault.Kill)
+        {
+            machine.Kill();
+            throw new IOException("The process has ended.");
+        }
+
+        cluster.Incidents.HasLostContact |= fault is Fault.Freeze or Fault.Partition;
+        (machine.IsFrozen, machine.IsPartitioned) = (fault == Fault.Freeze, fault == Fault.Partition);
+        await EventLoop.DelayAsync(seconds);
+        (machine.IsFrozen, machine.IsPartitioned) = (false, false);
+    }
+}
