@@ -55,8 +55,8 @@ public sealed class DatabaseTutorialSpec(PackagesFixture made, ITestOutputHelper
         Edit("Product.cs", "public int Stock", "public int Price { get; set; } public int Stock");
         await made.RunAsync(project, "dotnet", "restore");
         await EfAsync("migrations", "add", "Prices");
-        Assert.Contains("_Prices'", await EfAsync("database", "update"));
-        Assert.DoesNotContain("Pending", await EfAsync("migrations", "list", "--no-build"));
+        await EfAsync("database", "update");
+        Assert.Matches("(?m)_Prices$", await EfAsync("migrations", "list", "--no-build"));
 
         Edit("Properties/launchSettings.json", "http://localhost:5080", _page.UrlOf(0));
         await StartAsync(0, new TestProgram("dotnet", "watch", "--non-interactive").In(project).AsBuild().With("HOME", _page.FolderOf(0))

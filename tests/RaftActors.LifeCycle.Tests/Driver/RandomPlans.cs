@@ -16,7 +16,7 @@ internal static class RandomPlans
     private const int BankDivisor = 33;
     private static readonly uint[] BankRemainders = [0, 2, 16, 18, 24, 30];
     private static readonly uint[] PartsRemainders = [2, 24];
-    private static readonly uint[] OneCallRemainders = [3, 30];
+    private static readonly uint[] OneCallRemainders = [19, 30];
 
     private static readonly Procedure[] Common =
         [.. Enum.GetValues<Procedure>().Except([Procedure.RestoreMoment, Procedure.SeedAtStart])];
