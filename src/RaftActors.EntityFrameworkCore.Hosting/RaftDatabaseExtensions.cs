@@ -75,7 +75,8 @@ public static class RaftDatabaseExtensions
     {
         ArgumentNullException.ThrowIfNull(builder);
         AddKeyStore(builder.Services);
-        builder.Services.AddOptions<KeyManagementOptions>().Configure<ReplicatedKeyStore>((options, store) => options.XmlRepository = store);
+        builder.Services.AddOptions<KeyManagementOptions>()
+            .Configure<ReplicatedKeyStore>((options, store) => options.XmlRepository = store);
         return builder;
     }
 

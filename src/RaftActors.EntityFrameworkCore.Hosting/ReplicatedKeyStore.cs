@@ -13,7 +13,9 @@ using RaftActors.Hosting;
 
 namespace RaftActors.EntityFrameworkCore.Hosting;
 
-/// <summary>The keys of data protection, in the database <see cref="OwnDatabases.Keys"/>. Its methods block, as that interface demands.</summary>
+/// <summary>
+/// The keys of data protection, in the database <see cref="OwnDatabases.Keys"/>. Its methods block, as that interface demands.
+/// </summary>
 internal sealed class ReplicatedKeyStore(IServiceProvider services) : IXmlRepository
 {
     private const string Schema = """
@@ -118,7 +120,9 @@ internal sealed class ReplicatedKeyStore(IServiceProvider services) : IXmlReposi
         IsActiveKey(element) && _lastRead is { } read && Stopwatch.GetElapsedTime(read.At) < RecentRead
         && stored.Skip(read.Count).Any(IsActiveKey);
 
-    /// <summary>With the keys that the application has used so far, its users stay signed in, and its protected data stays readable.</summary>
+    /// <summary>
+    /// With the keys that the application has used so far, its users stay signed in, and its protected data stays readable.
+    /// </summary>
     private IEnumerable<XElement> KeysBeforeReplication() =>
         services.GetService<IHostEnvironment>()?.IsDevelopment() == true ? [] : LocalStore()?.GetAllElements() ?? [];
 

@@ -8,7 +8,9 @@ using RaftActors.Hosting.Testing;
 
 namespace RaftActors.Hosting;
 
-/// <summary>The defaults of <see cref="RaftNodeOptions.Bind"/>: a developer needs no setting, and production gets none by accident.</summary>
+/// <summary>
+/// The defaults of <see cref="RaftNodeOptions.Bind"/>: a developer needs no setting, and production gets none by accident.
+/// </summary>
 internal static class NodeDefaults
 {
     // MSBuild and dotnet watch leave out folders whose name begins with a dot.

@@ -35,7 +35,8 @@ internal static class PortProtection
         }
 
         // The secret is not parsed, so it may have any character, and no message of the parser can quote it.
-        Config config = ConfigurationFactory.ParseString("akka.remote.dot-netty.tcp { enable-ssl = on, ssl { required = on, secret = x } }");
+        Config config =
+            ConfigurationFactory.ParseString("akka.remote.dot-netty.tcp { enable-ssl = on, ssl { required = on, secret = x } }");
         config.GetValue(SecretKey).NewValue(new HoconLiteral { Value = secret });
         return config;
     }

@@ -148,7 +148,9 @@ internal sealed class DatabaseSource(ActorSystem system, string name, HostedStre
         + "context from Services.BuildServiceProvider(), or move this code after Build. In a program that is not built from C# with the "
         + "package RaftActors.Hosting, call app.Services.GetRequiredService<ActorSystem>() first.");
 
-    /// <summary>Null if the host has started, or has no start-up lock. EF Core's tools never start the host, and run no start-up code.</summary>
+    /// <summary>
+    /// Null if the host has started, or has no start-up lock. EF Core's tools never start the host, and run no start-up code.
+    /// </summary>
     private StartupLock? PrepareStartup()
     {
         if (!IsHostStarting || !hosted.Declared.ContainsKey(OwnDatabases.Startup) || EF.IsDesignTime)

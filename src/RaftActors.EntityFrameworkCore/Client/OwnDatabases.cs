@@ -1,6 +1,8 @@
 namespace RaftActors.EntityFrameworkCore.Client;
 
-/// <summary>The small databases that <c>AddRaftDatabase</c> adds to those of the application. Their names are part of the stored format.</summary>
+/// <summary>
+/// The small databases that <c>AddRaftDatabase</c> adds to those of the application. Their names are part of the stored format.
+/// </summary>
 internal static class OwnDatabases
 {
     /// <summary>Its write lock is the <see cref="StartupLock"/>. That lock is in use wherever this database is declared.</summary>

@@ -66,7 +66,9 @@ internal sealed class StartupHold : IDisposable
     public static bool IsTransient(Exception e) =>
         e is ProposalFailedException or DbOutcomeUnknownException or SqliteException { SqliteErrorCode: ResultCodes.Busy };
 
-    /// <summary>Whether the lock is certainly still held. A process that was paused would otherwise not know yet that it has lost it.</summary>
+    /// <summary>
+    /// Whether the lock is certainly still held. A process that was paused would otherwise not know yet that it has lost it.
+    /// </summary>
     /// <param name="isForWrite">The caller is about to commit. The first such call raises the count.</param>
     /// <param name="call">The call that waits.</param>
     public async ValueTask<bool> ConfirmAsync(bool isForWrite, Call call)

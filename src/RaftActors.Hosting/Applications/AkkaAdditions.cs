@@ -37,7 +37,8 @@ internal sealed class AkkaAdditions
     /// <summary>Wraps the builder's current factory, unless that is done or there are no additions.</summary>
     public static void Attach(IServiceCollection services)
     {
-        if (In(services) is { } additions && services.LastOrDefault(IsFor<AkkaConfigurationBuilder>) is { ImplementationFactory: { } build } last
+        if (In(services) is { } additions
+            && services.LastOrDefault(IsFor<AkkaConfigurationBuilder>) is { ImplementationFactory: { } build } last
             && last != additions._wrapped)
         {
             services[services.IndexOf(last)] = additions._wrapped = ServiceDescriptor.Singleton(

@@ -85,7 +85,9 @@ internal sealed class Application
         });
     }
 
-    /// <summary>Until <c>Build</c>, the calling code can then use a database without a container, as a context from <c>new</c> does.</summary>
+    /// <summary>
+    /// Until <c>Build</c>, the calling code can then use a database without a container, as a context from <c>new</c> does.
+    /// </summary>
     public void AllowEarlyNode(IServiceCollection services)
     {
         _unbuilt = services;

@@ -4,7 +4,9 @@ using Microsoft.Extensions.Options;
 
 namespace RaftActors.Hosting.Leaders;
 
-/// <summary>Runs an ordinary hosted service as a leader service: it starts when this node begins to lead, and stops when that ends.</summary>
+/// <summary>
+/// Runs an ordinary hosted service as a leader service: it starts when this node begins to lead, and stops when that ends.
+/// </summary>
 internal sealed class HostedServiceRunner<TService>(IServiceProvider root) : ILeaderService
     where TService : class, IHostedService
 {

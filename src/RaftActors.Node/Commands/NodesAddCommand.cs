@@ -116,7 +116,9 @@ internal sealed class NodesAddCommand(TargetNode node, Member[] added)
         }
     }
 
-    /// <summary>Null if the node at the member's address has its ID, and no data of another cluster. It waits for one that is starting.</summary>
+    /// <summary>
+    /// Null if the node at the member's address has its ID, and no data of another cluster. It waits for one that is starting.
+    /// </summary>
     private async Task<string?> WhyUnfitAsync(Member member, MemberReport[] streams, CancellationToken token)
     {
         long began = Stopwatch.GetTimestamp();
@@ -138,7 +140,8 @@ internal sealed class NodesAddCommand(TargetNode node, Member[] added)
 
         if (ClusterIdentities.IsForeign(ClusterIdentities.Of(streams), ClusterIdentities.Of(own)) is true)
         {
-            return $"{member.Address} has founded a cluster of its own. Stop it, empty its data folder, and list all nodes in its settings.";
+            return $"{member.Address} has founded a cluster of its own. "
+                + "Stop it, empty its data folder, and list all nodes in its settings.";
         }
 
         // Otherwise the node that has this ID would be reached at the new address, or count as having lost its disk.
@@ -147,5 +150,6 @@ internal sealed class NodesAddCommand(TargetNode node, Member[] added)
     }
 
     private async Task<MemberReport[]> ReportsOfAsync(Member member, CancellationToken token) => MemberReport.ReadAll(
-        await node.Admin.GetStatusAsync(member.Address, node.System, node.Admin.Channel.Extend(StatusTimeout), token).ConfigureAwait(false));
+        await node.Admin.GetStatusAsync(member.Address, node.System, node.Admin.Channel.Extend(StatusTimeout), token)
+            .ConfigureAwait(false));
 }

@@ -44,7 +44,9 @@ internal sealed class SharedSecrets
             ? fingerprint
             : null;
 
-    /// <summary>Explains a mismatch from the names in a peer's certificate. Null proves nothing: the chain decides who is trusted.</summary>
+    /// <summary>
+    /// Explains a mismatch from the names in a peer's certificate. Null proves nothing: the chain decides who is trusted.
+    /// </summary>
     public string? WhyMismatched(X509Certificate2 peer)
     {
         if (FingerprintOf(peer) is not { } theirs)

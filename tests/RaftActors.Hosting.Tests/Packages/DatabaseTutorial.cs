@@ -95,7 +95,7 @@ internal sealed partial class DatabaseTutorial : WebProcesses
         .Replace("/tmp/copy", DataOf(Copy))
         .Replace("/var/lib/shop", Folder.File("data{NodeId}"))
         .Replace("/mnt/backups/shop", Folder.File("backups"))
-        .Replace("dotnet run --project Shop", $"dotnet run --project Shop -- --urls {UrlOf(0)}")
+        .Replace("--project \"Shop\"", $"--project Shop -- --urls {UrlOf(0)}")
         .Replace("Templates.*.nupkg", $"Templates.{_made.Version}.nupkg")
         .Replace("install RaftActors.Node", $"install RaftActors.Node --version {_made.Version}")
         .Replace("package RaftActors.EntityFrameworkCore.Hosting", $"package RaftActors.EntityFrameworkCore.Hosting -v {_made.Version}");
