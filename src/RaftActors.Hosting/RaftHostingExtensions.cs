@@ -5,6 +5,7 @@ using Akka.Hosting;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
+using Microsoft.Extensions.Hosting;
 using RaftActors.Hosting.Health;
 using RaftActors.Hosting.Leaders;
 using RaftActors.Hosting.Starting;
@@ -80,22 +81,21 @@ public static class RaftHostingExtensions
             (options.Members, options.Join, options.Import) = (null, false, null);
         }
 
-        Func<ActorSystem, Task<RaftStream>> start = DeclaredStreams.Of(builder).Declare(name, typeof(TStateMachine), async system =>
+        Func<ActorSystem, Task<RaftStream>> start = DeclaredStreams.Of(builder).Declare(name, typeof(TStateMachine), system =>
         {
             IServiceProvider services = ((ServiceProviderDependencyResolver)DependencyResolver.For(system).Resolver).ServiceProvider;
             Func<IStateMachine> machine = TypedStreams.StateMachineOf(system, () => ActivatorUtilities.CreateInstance<TStateMachine>(services));
             LeaderServiceKey[] leaderServices = [.. services.GetServices<LeaderServiceKey>().Where(key => key.Name == name)];
             IEnumerable<string> readers = leaderServices.Select(key => key.Reader).OfType<string>();
             HostShutdown host = HostShutdown.Of(system);
-            RaftStream stream = await host.Start
-                .StartAsync(streams => options.Define(name, streams.Settings, machine) with { Readers = [.. readers] })
-                .ConfigureAwait(false);
-            if (leaderServices.Length > 0)
+            Task<RaftStream> started =
+                host.Start.StartAsync(streams => options.Define(name, streams.Settings, machine) with { Readers = [.. readers] });
+            if (Array.Exists(leaderServices, key => key.Service.IsAssignableTo(typeof(IHostedService))))
             {
-                _ = UnstartedLeader.WatchAsync(stream, system, host.Started);
+                _ = UnstartedLeader.WatchAsync(started, system, host.Started);
             }
 
-            return stream;
+            return started;
         });
         return HostShutdown.AddTo(builder).AddStartup((system, _) => AkkaStart.RunStepAsync(() => start(system)));
     }

@@ -3,18 +3,20 @@ using Akka.Actor;
 namespace RaftActors.Hosting.Leaders;
 
 /// <summary>
-/// Leader services run only on a host that has started. So a node whose start-up code hangs must not keep the leadership of their stream,
-/// or they would run nowhere.
+/// The services of <c>AddRaftHostedService</c> run only on a host that has started. So a node whose start-up code hangs must not keep the
+/// leadership of their stream, or they would run nowhere.
 /// </summary>
 internal static class UnstartedLeader
 {
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(30);
 
     /// <summary>Until the host has started, passes the leadership on whenever this node has it at the end of an interval.</summary>
-    public static async Task WatchAsync(RaftStream stream, ActorSystem system, CancellationToken hostStarted)
+    public static async Task WatchAsync(Task<RaftStream> started, ActorSystem system, CancellationToken hostStarted)
     {
         try
         {
+            RaftStream stream = await started.ConfigureAwait(false);
+
             // The voters take turns as the target, because the first may not have started either.
             for (int transfers = 0; hostStarted.CanBeCanceled;)
             {
@@ -32,7 +34,7 @@ internal static class UnstartedLeader
         }
         catch (Exception e) when (e is OperationCanceledException or RaftActorsException)
         {
-            // The host has started, or the stream has stopped.
+            // The host has started, or the stream has stopped or failed to start.
         }
     }
 
