@@ -73,9 +73,16 @@ internal sealed class DeclaredStreams : Setup
 
         async Task<RaftStream> StartAsync(ActorSystem system)
         {
-            RaftStream stream = await start(system).ConfigureAwait(false);
-            StartOf(system, name).TrySetResult(stream);
-            return stream;
+            try
+            {
+                RaftStream stream = await start(system).ConfigureAwait(false);
+                StartOf(system, name).TrySetResult(stream);
+                return stream;
+            }
+            catch (StreamStartException e) when (IsDevelopmentNode && NodeDefaults.ExplainFolderInUse(e) is { } explained)
+            {
+                throw explained;
+            }
         }
     }
 

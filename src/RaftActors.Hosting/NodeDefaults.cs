@@ -1,6 +1,9 @@
+extern alias Journal;
+
 using Akka.Actor;
 using Akka.Configuration;
 using Akka.Event;
+using Journal::RaftActors.Journal;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.Hosting;
 using RaftActors.Disk;
@@ -65,6 +68,23 @@ internal static class NodeDefaults
         }
     }
 
+    /// <summary>For the failed start of a development node. Null if it has another cause.</summary>
+    public static RaftConfigurationException? ExplainFolderInUse(StreamStartException failure)
+    {
+        Exception? cause = failure;
+        while (cause is not (null or JournalInUseException))
+        {
+            cause = cause.InnerException;
+        }
+
+        return cause is null ? null : new RaftConfigurationException(
+            "Raft:DataPath",
+            null,
+            "is in use, so the application is running already. Stop it before you start it again or use 'dotnet ef'. In a test, call "
+            + "services.AddRaftTestNode(), which gives each host a node and a folder of its own",
+            cause);
+    }
+
     private static void UseDevelopmentNode(RaftNodeOptions options, IHostEnvironment environment)
     {
         options.IsDevelopmentNode = true;
@@ -109,7 +129,7 @@ internal static class NodeDefaults
                 $"is missing. The environment is {environment.EnvironmentName}, and only Development runs without settings, because each "
                 + $"instance would have a database of its own. For one node, set for instance \"{section}\": {{ \"NodeId\": 1, \"Nodes\": "
                 + "{ \"1\": \"host1:4001\" }, \"DataPath\": \"/var/lib/myapp\" }. If an appsettings file has that, check that it is in "
-                + environment.ContentRootPath);
+                + $"{environment.ContentRootPath}. In a test, call services.AddRaftTestNode()");
         }
 
         // A member of WithRaftCluster that is no voter has no data.

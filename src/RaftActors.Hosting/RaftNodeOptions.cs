@@ -226,7 +226,7 @@ public sealed class RaftNodeOptions
                 nameof(NodeId),
                 Id,
                 $"must be one of {nameof(Nodes)} ({string.Join(", ", Nodes.Keys)}). Say which node this process is, for instance with "
-                + $"--Raft:NodeId {Nodes.Keys.First()}");
+                + $"--Raft:NodeId {Nodes.Keys.First()}{(NodeId == 0 ? "" : $". If it is a new node, add {Id} to {nameof(Nodes)}")}");
         }
 
         return Split($"{nameof(Nodes)}:{NodeId}", address);

@@ -44,6 +44,14 @@ internal static class Program
 
     private static async Task<int> RunAsync(string[] args)
     {
+        // The parser's messages would print its value.
+        if (Array.Exists(args, argument => argument.Split('=', ':')[0] == "--secret"))
+        {
+            return await ExitCode.FailAsync(
+                "There is no option --secret, because other users can see a command line. Set the variable Raft__Secret.",
+                ExitCode.Usage).ConfigureAwait(false);
+        }
+
         (ParseResult parsed, string[] errors) = ValueCheck.Parse(CreateRoot, args);
         if (errors.Length > 0)
         {

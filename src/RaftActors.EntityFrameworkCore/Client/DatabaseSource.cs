@@ -72,6 +72,7 @@ internal sealed class DatabaseSource(ActorSystem system, string name, HostedStre
             return await In(successor, name).ConnectAsync(call, isMigration).ConfigureAwait(false);
         }
 
+        startup?.Needed = client;
         if (!client.HasAnswered || isMigration)
         {
             await AwaitAnswerAsync(client, call, givesUp: static () => false).ConfigureAwait(false);

@@ -20,9 +20,10 @@ namespace RaftActors.EntityFrameworkCore.Client;
 [SuppressMessage("Design", "CA1001", Justification = "The token source has no timer, and lives as long as the host's tokens.")]
 internal sealed class StartupLock
 {
-    // Both limits apply only while another node waits.
+    // These limits apply only while another node waits.
     private static readonly TimeSpan MaxIdle = TimeSpan.FromMinutes(1);
     private static readonly TimeSpan MaxDuration = TimeSpan.FromMinutes(10);
+    private static readonly TimeSpan MaxRolloutWait = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan ReportEvery = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(100);
 
@@ -53,6 +54,9 @@ internal sealed class StartupLock
 
     /// <summary>False once the host has started, and if this node has to start without the lock.</summary>
     public bool IsActive => !_isUnused && !_hostStarted.IsCancellationRequested;
+
+    /// <summary>The database that the start-up code has asked for last.</summary>
+    public DatabaseClient? Needed { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
 
     /// <summary>Until the result is disposed, the start-up code is waiting for a database, and so does not count as idle.</summary>
     public IDisposable BeginCall()
@@ -184,6 +188,11 @@ internal sealed class StartupLock
         if (IsIdle(MaxIdle))
         {
             reason = $"it has not used a database for {MaxIdle.TotalSeconds} s, while they were waiting";
+        }
+        else if (waited > MaxRolloutWait && Needed is { Link.Status.AwaitsRollout: true } missing)
+        {
+            // The deployment cannot reach the other nodes while they wait.
+            reason = $"it needs the database {missing.Name}, which not all nodes have yet";
         }
         else if (waited > MaxDuration && Volatile.Read(ref _openMigrations) == 0)
         {

@@ -4,7 +4,9 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
+using RaftActors.Hosting.Logs;
 using RaftActors.Hosting.Starting;
 using RaftActors.Internal.Members;
 
@@ -61,6 +63,13 @@ internal sealed class AkkaAdditions
         if (!services.Any(IsFor<AkkaConfigurationBuilder>))
         {
             AddAkkaUnlessCalledLater(services);
+            services.AddOptions<LoggerFilterOptions>().PostConfigure<IServiceProvider>((filters, provider) =>
+            {
+                if (!services.Any(StartsAkka) && provider.GetService<IHostEnvironment>()?.IsDevelopment() == true)
+                {
+                    DevelopmentLog.Quiet(filters);
+                }
+            });
         }
 
         // For a container that is built after a later AddAkka, and without a host whose Build could attach the additions again.

@@ -86,7 +86,7 @@ internal sealed class FrameReader(int maximumFrameSize, bool bigEndian, Action<B
         // A ClientHello can look like a valid length. Akka.Remote's first frame is never that long.
         if (!_hasBegun && prefix is [TlsHandshake.HandshakeRecord, 3, 1 or 3, ..])
         {
-            throw new InvalidDataException("it uses TLS, and enable-ssl is off on this node");
+            throw new InvalidDataException("it uses TLS, and this side has neither Raft:Secret nor certificates (enable-ssl is off)");
         }
 
         _hasBegun = true;

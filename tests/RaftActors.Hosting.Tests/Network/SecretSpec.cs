@@ -57,6 +57,7 @@ public sealed class SecretSpec
         string[] status = ["status", "--nodes", site.AddressOf(1), "--timeout", "60"];
         (await ToolAsync(New, status)).MustBe(7, "it has another secret");
         (await ToolAsync(null, status)).MustBe(7, "Raft__Secret");
+        Assert.DoesNotContain(Old, (await ToolAsync(null, [.. status, $"--secret={Old}"])).MustBe(2, "Raft__Secret").Text);
         (await ToolAsync("Tr0ub4dor&3", status)).MustBe(3, "needs at least 32");
     }
 

@@ -4,6 +4,7 @@ using Microsoft.EntityFrameworkCore;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
 using RaftActors.EntityFrameworkCore;
 using RaftActors.Hosting.Tests.Database;
 using RaftActors.Hosting.Tests.Network;
@@ -27,6 +28,38 @@ public sealed class DefaultsSpec : IDisposable
         Assert.Equal(2, await RunAsync(NewBuilder(Environments.Development), system => Assert.Equal("127.0.0.1", AddressOf(system).Host)));
 
         Assert.Equal("*\n", await File.ReadAllTextAsync(_root.File(".raft/.gitignore")));
+    }
+
+    [Fact]
+    public async Task Second_development_host_must_be_told_to_stop_the_first_or_to_use_a_test_node()
+    {
+        HostApplicationBuilder builder = NewBuilder(Environments.Development);
+        builder.Services.AddRaftDatabase(_name);
+        using IHost first = builder.Build();
+        await first.StartAsync();
+
+        Exception refusal = await Assert.ThrowsAsync<RaftConfigurationException>(() => RunAsync(NewBuilder(Environments.Development)));
+
+        Assert.Matches("is running already.*dotnet ef.*AddRaftTestNode", refusal.Message);
+        await first.StopAsync();
+    }
+
+    [Theory]
+    [InlineData("Development", "Default", "Information", false)]
+    [InlineData("Development", "Default", "Debug", true)]
+    [InlineData("Development", "RaftActors", "Information", true)]
+    [InlineData("Production", "Default", "Information", true)]
+    public void Elections_must_be_logged_except_in_development(string environment, string category, string level, bool isLogged)
+    {
+        HostApplicationBuilder builder = NewBuilder(environment);
+        builder.Configuration[$"Logging:LogLevel:{category}"] = level;
+        builder.Logging.AddConsole().AddConfiguration(builder.Configuration.GetSection("Logging"));
+        builder.Services.AddRaftDatabase(_name);
+        using IHost host = builder.Build();
+        ILoggerFactory loggers = host.Services.GetRequiredService<ILoggerFactory>();
+
+        Assert.Equal(isLogged, loggers.CreateLogger("RaftActors.Node").IsEnabled(LogLevel.Information));
+        Assert.True(loggers.CreateLogger("RaftActors.Hosting").IsEnabled(LogLevel.Information));
     }
 
     [Theory]

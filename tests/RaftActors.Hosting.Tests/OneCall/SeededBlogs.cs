@@ -26,7 +26,7 @@ internal sealed class SeededBlogs : IAsyncDisposable
 
     public VirtualHosts Hosts { get; }
 
-    public string[] Databases { get; init; } = [Main];
+    public string[] Databases { get; set; } = [Main];
 
     public Action<IHostApplicationBuilder>? Services { get; set; }
 

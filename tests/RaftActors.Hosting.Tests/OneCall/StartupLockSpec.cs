@@ -141,6 +141,26 @@ public sealed class StartupLockSpec
     }
 
     [Fact]
+    public async Task Node_that_waits_for_a_new_database_must_let_those_of_the_old_build_start()
+    {
+        await using SeededBlogs blogs = new();
+        await blogs.Hosts.StartAllAsync();
+        await blogs.Hosts.StopAsync(3);
+        blogs.Databases = ["blogs", "second"];
+        Task third = blogs.StartAsync(3);
+        await Blogs.WaitAsync(5);
+
+        blogs.Databases = ["blogs"];
+        await blogs.Hosts.StopAsync(2);
+        Assert.InRange((await Blogs.TimeAsync(() => blogs.StartAsync(2))).TotalSeconds, 0, 20);
+
+        blogs.Databases = ["blogs", "second"];
+        await blogs.Hosts.StopAsync(1, 2);
+        await Task.WhenAll(blogs.StartAsync(1), blogs.StartAsync(2), third);
+        Assert.Single(await blogs.NamesAsync(1, "second"));
+    }
+
+    [Fact]
     public async Task Rolling_deployment_must_move_from_the_old_calls_to_the_new_one_and_back()
     {
         await using SeededBlogs blogs = new() { OnEmpty = _ => Task.CompletedTask };

@@ -16,7 +16,7 @@ internal static class ImportLogLines
     public static void NotImported(ILoggingAdapter log, StreamId stream, NodeId node, string source) =>
         log.Event(512).Warning(
             "Stream {Stream} node {Node} does not import {Source}, because the stream exists already. If it was founded with that data, "
-            + "remove the source or the call. Otherwise import into a stream of another name, or empty the data folders of all nodes",
+            + "move the source away. If not, and you need it, use another stream name, or empty the data folders of all nodes",
             stream, node, source);
 
     public static void LacksFile(ILoggingAdapter log, StreamId stream, NodeId node, string reason) =>

@@ -136,7 +136,7 @@ internal sealed class MemberIdentity(INode node, MemberChannels channels, VetoWa
         }
         else if (node.Link.Definition.Members.Length == 1)
         {
-            node.Fail($"{import.WhyMissing}. Provide the file, or remove ImportFrom to start empty", null);
+            node.Fail($"{import.WhyMissing}. Provide the file, or remove importFrom or ImportFrom to start empty", null);
         }
     }
 

@@ -70,6 +70,6 @@ internal static class MembershipText
         string member = definition.Members
             .FirstOrDefault(m => m.Id != link.Self && core.Founding?.Membership.Find(m.Id) is not null)?.Address ?? "MEMBER";
         return $"this member waits to be added to the stream{founded}. "
-            + $"Run: raftactors members add --node {member} --all-streams --id {link.Self} --address {own}";
+            + $"Run: raftactors nodes add --node {member} --new {link.Self}={own}";
     }
 }
