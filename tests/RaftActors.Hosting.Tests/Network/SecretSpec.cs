@@ -1,12 +1,15 @@
 using System.Text;
 using Akka.Actor;
+using RaftActors.Coordination;
+using RaftActors.Persistence;
 using RaftActors.Tests.Shared;
 using RaftActors.Tests.Shared.Processes;
+using Xunit.Abstractions;
 
 namespace RaftActors.Hosting.Tests.Network;
 
 /// <summary><c>Raft:Secret</c> for nodes, clients and the tool.</summary>
-public sealed class SecretSpec
+public sealed class SecretSpec(ITestOutputHelper output)
 {
     private const string Old = Site.Secret;
     private const string New = "with \"quotes\" ${and} # other characters of HOCON";
@@ -39,6 +42,47 @@ public sealed class SecretSpec
         Assert.All(printed, text => Assert.DoesNotContain(Old, text));
         Assert.All(Directory.GetFiles(site.Folder.Path, "*", SearchOption.AllDirectories), stored =>
             Assert.DoesNotContain(Old, File.ReadAllText(stored, Encoding.Latin1)));
+    }
+
+    [Fact]
+    public async Task Secret_must_admit_the_clients_of_locks_and_of_the_journal()
+    {
+        await using Site site = new();
+        await site.NodeAsync(1, node => node.Secret = Old, akka => akka.WithRaftLease().WithRaftPersistence());
+        string[] voters = [site.AddressOf(1)];
+
+        ActorSystem locks =
+            await site.OutsiderAsync(more: akka => akka.WithRaftLease(lease => (lease.Voters, lease.Secret) = (voters, Old)));
+        ActorSystem journal =
+            await site.OutsiderAsync(more: akka => akka.WithRaftPersistence(events => (events.Voters, events.Secret) = (voters, Old)));
+
+        await (await RaftLocks.Get(locks).AcquireAsync("report").WaitAsync(Site.Long)).DisposeAsync();
+        Assert.Equal("hello", await Site.EchoOf(journal, site.System(1)).Ask<string>("hello", Site.Long));
+    }
+
+    [Fact]
+    public async Task Node_of_the_tool_must_take_the_secret_from_the_manual_s_HOCON()
+    {
+        using ProcessGroup nodes = new(output);
+        string manual = await File.ReadAllTextAsync(Path.Combine(Repository.Root, "docs", "reference", "transport.md"));
+        string config = nodes.Folder.File("node.conf");
+        await File.WriteAllTextAsync(config, $$"""
+            include {{TestHocon.Quote(Path.Combine(Repository.Root, "config", "single-node.conf"))}}
+            {{manual.Split("a secret in HOCON:")[1].Split("```hocon")[1].Split("```")[0]}}
+            akka.log-config-on-start = on
+            akka.remote.dot-netty.tcp { hostname = "0.0.0.0", public-hostname = "127.0.0.1", port = {{nodes.PortOf(1)}} }
+            raft-actors.nodes.1 = "{{nodes.AddressOf(1)}}"
+            """);
+        TestProgram node = Tool.Program("node", "--config", config).In(nodes.FolderOf(1));
+        string[] status = ["status", "--nodes", nodes.AddressOf(1)];
+
+        (await node.With("Raft__Secret", null).RunAsync()).MustBe(3, "in plaintext");
+        nodes.Start(1, node.With("Raft__Secret", Old));
+
+        await Poll.UntilAsync(() => ToolAsync(Old, status), run => run.Is(0, "events"));
+        (await ToolAsync(Old, [.. status, "--config", config])).MustBe(0, "events");
+        Assert.Contains(nodes.Lines, line => line.Contains("(hidden)"));
+        Assert.DoesNotContain(nodes.Lines, line => line.Contains(Old));
     }
 
     [Fact]
