@@ -9,6 +9,7 @@ using RaftActors.EntityFrameworkCore;
 using RaftActors.Hosting.Tests.Database;
 using RaftActors.Hosting.Tests.Network;
 using RaftActors.Tests.Shared;
+using RaftActors.Tests.Shared.Processes;
 
 namespace RaftActors.Hosting.Tests.OneCall;
 
@@ -17,9 +18,11 @@ public sealed class DefaultsSpec : IDisposable
 {
     // Other tests in this process have a database "blogs", and a context from new finds its host by the name.
     private readonly string _name = $"db{Guid.NewGuid():N}";
-    private readonly TemporaryFolder _root = new();
+    private readonly ProcessGroup _node = new(output: null);
 
-    public void Dispose() => _root.Dispose();
+    private TemporaryFolder Root => _node.Folder;
+
+    public void Dispose() => _node.Dispose();
 
     [Fact]
     public async Task Development_must_need_no_setting_and_keep_its_data()
@@ -27,7 +30,7 @@ public sealed class DefaultsSpec : IDisposable
         Assert.Equal(1, await RunAsync(NewBuilder(Environments.Development)));
         Assert.Equal(2, await RunAsync(NewBuilder(Environments.Development), system => Assert.Equal("127.0.0.1", AddressOf(system).Host)));
 
-        Assert.Equal("*\n", await File.ReadAllTextAsync(_root.File(".raft/.gitignore")));
+        Assert.Equal("*\n", await File.ReadAllTextAsync(Root.File(".raft/.gitignore")));
     }
 
     [Fact]
@@ -94,7 +97,7 @@ public sealed class DefaultsSpec : IDisposable
 
         options.Bind(builder.Configuration.GetSection("Raft"), builder.Environment);
 
-        Assert.Equal((true, false, _root.File(".raft")), (options.WaitForAllFounders, options.AllowPlaintext, options.DataPath));
+        Assert.Equal((true, false, Root.File(".raft")), (options.WaitForAllFounders, options.AllowPlaintext, options.DataPath));
     }
 
     [Theory]
@@ -132,7 +135,7 @@ public sealed class DefaultsSpec : IDisposable
     [Fact]
     public async Task Existing_file_must_be_imported_once_and_be_required_outside_of_development()
     {
-        string source = $"Data Source={_root.File("blogs.db")};Pooling=False";
+        string source = $"Data Source={Root.File("blogs.db")};Pooling=False";
         HostApplicationBuilder Importing(string environment, params string[] settings)
         {
             HostApplicationBuilder builder = NewBuilder(environment, settings);
@@ -162,12 +165,12 @@ public sealed class DefaultsSpec : IDisposable
         return await db.Blogs.CountAsync();
     }
 
-    private string[] OneNode() => ["NodeId=1", $"Nodes:1=127.0.0.1:{FreePort.Next()}", $"DataPath={_root.File("data")}"];
+    private string[] OneNode() => ["NodeId=1", $"Nodes:1={_node.AddressOf(1)}", $"DataPath={Root.File("data")}"];
 
     private HostApplicationBuilder NewBuilder(string environment, params string[] settings)
     {
         HostApplicationBuilder builder =
-            Host.CreateEmptyApplicationBuilder(new() { EnvironmentName = environment, ContentRootPath = _root.Path });
+            Host.CreateEmptyApplicationBuilder(new() { EnvironmentName = environment, ContentRootPath = Root.Path });
         builder.Configuration.AddCommandLine([.. settings.Select(setting => $"--Raft:{setting}"), "--Raft:Hocon=akka.loglevel = OFF"]);
         return builder;
     }
