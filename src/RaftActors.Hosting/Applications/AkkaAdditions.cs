@@ -9,6 +9,7 @@ using Microsoft.Extensions.Options;
 using RaftActors.Hosting.Logs;
 using RaftActors.Hosting.Starting;
 using RaftActors.Internal.Members;
+using static RaftActors.Hosting.Applications.Application;
 
 namespace RaftActors.Hosting.Applications;
 
@@ -47,8 +48,6 @@ internal sealed class AkkaAdditions
                 provider => StartExit.Guard(provider, () => additions.Apply((AkkaConfigurationBuilder)build(provider), provider)));
         }
     }
-
-    private static bool IsFor<T>(ServiceDescriptor service) => service.ServiceType == typeof(T) && !service.IsKeyedService;
 
     private static AkkaAdditions? In(IServiceCollection services) =>
         services.FirstOrDefault(IsFor<AkkaAdditions>)?.ImplementationInstance as AkkaAdditions;

@@ -169,7 +169,7 @@ internal sealed class Application
     private static Application? Of(HostBuilderContext? context) =>
         context is null ? null : Known.GetValue(context, static _ => new(hasHostBuilder: true));
 
-    private static bool IsFor<T>(ServiceDescriptor service) => service.ServiceType == typeof(T) && !service.IsKeyedService;
+    internal static bool IsFor<T>(ServiceDescriptor service) => service.ServiceType == typeof(T) && !service.IsKeyedService;
 
     /// <summary>
     /// Starts another early node after the container of the last was disposed. The caller's container would run the callback of

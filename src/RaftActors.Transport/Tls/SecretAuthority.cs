@@ -16,6 +16,7 @@ internal sealed class SecretAuthority
     private const int Iterations = 100_000;
     private const int KeyBytes = 32;
     private const int FingerprintBytes = 4;
+    private const string NamePrefix = "CN=RaftActors secret ";
 
     // Certificates must have dates. These hold on a machine whose clock is not set, and never expire.
     private static readonly DateTimeOffset NotBefore = DateTimeOffset.UnixEpoch;
@@ -32,7 +33,7 @@ internal sealed class SecretAuthority
         _key = key.ExportParameters(includePrivateParameters: true);
         Fingerprint = Convert.ToHexStringLower(SHA256.HashData([.. _key.Q.X!, .. _key.Q.Y!]), 0, FingerprintBytes);
 
-        CertificateRequest request = new($"CN=RaftActors secret {Fingerprint}", key, HashAlgorithmName.SHA256);
+        CertificateRequest request = new(NamePrefix + Fingerprint, key, HashAlgorithmName.SHA256);
         request.CertificateExtensions.Add(X509BasicConstraintsExtension.CreateForCertificateAuthority(pathLengthConstraint: 0));
         request.CertificateExtensions.Add(new X509KeyUsageExtension(X509KeyUsageFlags.KeyCertSign, critical: true));
         Certificate = Sign(request, request.SubjectName);
@@ -43,6 +44,14 @@ internal sealed class SecretAuthority
 
     /// <summary>The authority's self-signed certificate, without its private key.</summary>
     public X509Certificate2 Certificate { get; }
+
+    /// <summary>The fingerprint of the secret that a certificate claims to come from; null for any other certificate.</summary>
+    public static string? FingerprintOf(X509Certificate2 certificate) =>
+        certificate.Issuer.StartsWith(NamePrefix, StringComparison.Ordinal)
+        && certificate.Issuer[NamePrefix.Length..] is { Length: 2 * FingerprintBytes } fingerprint
+        && fingerprint.All(char.IsAsciiHexDigit)
+            ? fingerprint
+            : null;
 
     /// <summary>Issues a certificate for servers and clients, with a new private key.</summary>
     public X509Certificate2 Issue(X500DistinguishedName subject)

@@ -9,7 +9,6 @@ namespace RaftActors.Transport.Tls;
 internal sealed class SharedSecrets
 {
     private const string OwnName = "RaftActors";
-    private const string IssuerPrefix = "CN=RaftActors secret ";
     private const string UnitOid = "2.5.4.11";
 
     private readonly SecretAuthority[] _authorities;
@@ -37,19 +36,12 @@ internal sealed class SharedSecrets
         return _authorities[0].Issue(subject.Build());
     }
 
-    /// <summary>The fingerprint of the secret that a certificate claims to come from; null for any other certificate.</summary>
-    public static string? FingerprintOf(X509Certificate2 certificate) =>
-        certificate.Issuer.StartsWith(IssuerPrefix, StringComparison.Ordinal)
-        && certificate.Issuer[IssuerPrefix.Length..] is { Length: 8 } fingerprint && fingerprint.All(char.IsAsciiHexDigit)
-            ? fingerprint
-            : null;
-
     /// <summary>
     /// Explains a mismatch from the names in a peer's certificate. Null proves nothing: the chain decides who is trusted.
     /// </summary>
     public string? WhyMismatched(X509Certificate2 peer)
     {
-        if (FingerprintOf(peer) is not { } theirs)
+        if (SecretAuthority.FingerprintOf(peer) is not { } theirs)
         {
             return $"it has a certificate [{peer.Subject}], and this side has a secret. Give both the same Raft:Secret";
         }

@@ -183,7 +183,7 @@ internal sealed class TlsHandshake
 
             if (flaws.Length > 0 && !owner._settings.SuppressValidation)
             {
-                return owner._credentials.Secrets is null && SharedSecrets.FingerprintOf(certificate) is not null
+                return owner._credentials.Secrets is null && SecretAuthority.FingerprintOf(certificate) is not null
                     ? "it has a secret, and this side has certificates. Give both the same kind"
                     : $"its certificate [{certificate.Subject}] is not valid: {string.Join("; ", flaws)}";
             }
