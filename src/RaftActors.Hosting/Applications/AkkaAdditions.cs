@@ -37,6 +37,8 @@ internal sealed class AkkaAdditions
         Attach(services);
     }
 
+    public static bool Has(IServiceCollection services, string name) => In(services)?._streams.Exists(s => s.Stream == name) == true;
+
     /// <summary>Wraps the builder's current factory, unless that is done or there are no additions.</summary>
     public static void Attach(IServiceCollection services)
     {

@@ -43,10 +43,13 @@ internal sealed class Application
     /// <summary>Its node runs, or can be started.</summary>
     public bool IsAlive => _host is { } host
         ? host.IsAlive
-        : _unbuilt is not null || (_node is { } node && (node.IsRunning || (_hasHostBuilder && !node.IsHosted)));
+        : IsUnbuilt || (_node is { } node && (node.IsRunning || (_hasHostBuilder && !node.IsHosted)));
 
     /// <summary>It has a host or a node, and not only a host builder, which may have been abandoned.</summary>
     public bool HasBegun => _host is not null || _node is not null;
+
+    /// <summary>It is between <see cref="AllowEarlyNode"/> and <c>Build</c>.</summary>
+    public bool IsUnbuilt => _unbuilt is not null;
 
     public bool HasStarted => _host?.Lifetime.ApplicationStarted.IsCancellationRequested == true;
 
@@ -114,6 +117,9 @@ internal sealed class Application
 
     /// <summary>Whether the container with this lifetime is the host's.</summary>
     public bool IsHost(IHostApplicationLifetime? lifetime) => _host is { } host && host.Lifetime == lifetime;
+
+    /// <summary>Whether it is not built yet, and a call such as <c>AddRaftDatabase</c> has named this stream.</summary>
+    public bool WillAdd(string name) => _unbuilt is { } services && AkkaAdditions.Has(services, name);
 
     /// <summary>False if it certainly has no such stream. To find out, this runs the callback of <c>AddAkka</c> of a built host.</summary>
     public bool MayHave(string name)

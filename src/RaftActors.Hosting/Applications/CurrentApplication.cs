@@ -11,8 +11,8 @@ internal static class CurrentApplication
     private static readonly AsyncLocal<WeakReference<Application>[]?> Built = new();
     private static readonly AsyncLocal<WeakReference<Application>?> Configuring = new();
 
-    /// <summary>The application whose services the calling code has been adding, unless that has a host or a node by now.</summary>
-    public static Application? Unbuilt => TargetOf(Configuring.Value) is { HasBegun: false } application ? application : null;
+    /// <summary>The application whose services the calling code has been adding, unless that is built by now.</summary>
+    public static Application? Unbuilt => TargetOf(Configuring.Value) is { IsUnbuilt: true } application ? application : null;
 
     public static void OnConfiguring(Application application) => Configuring.Value = new(application);
 
@@ -20,8 +20,15 @@ internal static class CurrentApplication
     public static void Enter(Application application) => Serving.Value = new(application);
 
     /// <summary>Called within <c>Build</c>, which is synchronous, so the code after it sees the change.</summary>
-    public static void OnBuilt(Application application)
+    /// <param name="application">The host's application.</param>
+    /// <param name="hasAdditions">It has <see cref="AkkaAdditions"/>, and so replaces a builder that was left unbuilt.</param>
+    public static void OnBuilt(Application application, bool hasAdditions)
     {
+        if (hasAdditions)
+        {
+            Configuring.Value = null;
+        }
+
         Serving.Value = null;
         Built.Value = [.. NotStarted().Append(application).Select(static built => new WeakReference<Application>(built))];
     }

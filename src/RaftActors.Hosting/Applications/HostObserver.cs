@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Diagnostics.CodeAnalysis;
 using System.Runtime.CompilerServices;
+using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using RaftActors.Internal.Members;
 
@@ -39,7 +40,7 @@ internal sealed class HostObserver : IObserver<DiagnosticListener>, IObserver<Ke
         else if (value is { Key: "HostBuilt", Value: IHost host } && Application.Of(host.Services) is { } application)
         {
             application.OnHostBuilt(host.Services);
-            CurrentApplication.OnBuilt(application);
+            CurrentApplication.OnBuilt(application, hasAdditions: host.Services.GetService<AkkaAdditions>() is not null);
         }
     }
 

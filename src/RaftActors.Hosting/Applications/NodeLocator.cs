@@ -62,13 +62,22 @@ internal static class NodeLocator
             : null;
     }
 
-    private static Application? ApplicationWith(string name) =>
-        CurrentApplication.Find() ?? OnlyOneWith(name) ?? CurrentApplication.Unbuilt;
+    private static Application? ApplicationWith(string name)
+    {
+        if (CurrentApplication.Find() is { } current)
+        {
+            return current;
+        }
 
-    private static Application? OnlyOneWith(string name)
+        // What a callback of AddAkka declares is unknown until it has run, so such an application comes last.
+        Application? unbuilt = CurrentApplication.Unbuilt;
+        return unbuilt?.WillAdd(name) == true ? unbuilt : OnlyOneWith(name, hasAlternative: unbuilt is not null) ?? unbuilt;
+    }
+
+    private static Application? OnlyOneWith(string name, bool hasAlternative)
     {
         List<Application> candidates = [.. Application.All.Where(static application => application is { HasBegun: true, IsAlive: true })];
-        if (candidates.Count > 1)
+        if (candidates.Count > 1 || hasAlternative)
         {
             candidates.RemoveAll(application => !application.MayHave(name));
         }

@@ -124,12 +124,53 @@ public sealed class DefaultsSpec : IDisposable
     {
         HostApplicationBuilder builder = NewBuilder(Environments.Development);
         builder.Services.AddRaftDatabase(_name);
-        await using (BlogContext db = new(new DbContextOptionsBuilder<BlogContext>().UseRaft(_name).Options))
-        {
-            await AddAsync(db);
-        }
 
+        Assert.Equal(1, await AddWithoutServicesAsync());
         Assert.Equal(2, await StartAndAddAsync(builder));
+    }
+
+    [Theory]
+    [InlineData(false, false)]
+    [InlineData(false, true)]
+    [InlineData(true, false)]
+    public async Task Context_from_new_must_not_reach_another_host_before_Build(bool isSameName, bool isDeclaredInAkka)
+    {
+        string otherName = isSameName ? _name : $"{_name}other";
+        HostApplicationBuilder otherBuilder = NewBuilder(Environments.Production, OneNode());
+        otherBuilder.Services.AddRaftDatabase(otherName).AddDbContextFactory<BlogContext>(options => options.UseRaft(otherName));
+        using IHost other = otherBuilder.Build();
+        await other.StartAsync();
+        HostApplicationBuilder builder = NewBuilder(Environments.Development);
+        _ = isDeclaredInAkka
+            ? builder.Services.AddRaftDatabase($"{_name}second").AddAkka("mine", akka => akka
+                .WithRaft(options => options.Bind(builder.Configuration.GetSection("Raft"), builder.Environment))
+                .WithRaftStream<RaftDatabase>(_name))
+            : builder.Services.AddRaftDatabase(_name);
+
+        Assert.Equal(1, await AddWithoutServicesAsync());
+        Assert.Equal(2, await AddWithoutServicesAsync());
+        Assert.Equal(3, await StartAndAddAsync(builder));
+
+        await using BlogContext its = await other.Services.GetRequiredService<IDbContextFactory<BlogContext>>().CreateDbContextAsync();
+        Assert.Equal(1, await AddAsync(its));
+        await other.StopAsync();
+    }
+
+    [Fact]
+    public async Task Context_from_new_must_prefer_a_host_to_a_builder_that_was_abandoned_before_its_Build()
+    {
+        HostApplicationBuilder builder = NewBuilder(Environments.Production, OneNode());
+        builder.Services.AddRaftDatabase(_name);
+        HostApplicationBuilder abandoned = NewBuilder(Environments.Development);
+        abandoned.Services.AddRaftDatabase(_name);
+        using IHost host = builder.Build();
+        await host.StartAsync();
+
+        Assert.Equal(1, await AddWithoutServicesAsync());
+
+        Assert.False(Directory.Exists(Root.File(".raft")));
+        GC.KeepAlive(abandoned);
+        await host.StopAsync();
     }
 
     [Fact]
@@ -163,6 +204,12 @@ public sealed class DefaultsSpec : IDisposable
         db.Add(new Blog { Name = $"{Guid.NewGuid()}" });
         await db.SaveChangesAsync();
         return await db.Blogs.CountAsync();
+    }
+
+    private async Task<int> AddWithoutServicesAsync()
+    {
+        await using BlogContext db = new(new DbContextOptionsBuilder<BlogContext>().UseRaft(_name).Options);
+        return await AddAsync(db);
     }
 
     private string[] OneNode() => ["NodeId=1", $"Nodes:1={_node.AddressOf(1)}", $"DataPath={Root.File("data")}"];
