@@ -94,26 +94,16 @@ internal sealed class NodesAddCommand(TargetNode node, Member[] added)
     /// <summary>Waits until the learner has applied all that was committed when the command began.</summary>
     private async Task<int> AwaitCatchUpAsync(Member learner, MemberReport[] streams, CancellationToken token)
     {
-        long began = Stopwatch.GetTimestamp();
-        while (true)
-        {
-            MemberReport[] own = await ReportsOfAsync(learner, token).ConfigureAwait(false);
-            MemberReport? behind = Array.Find(streams, s => !own.Any(o => o.StreamId == s.StreamId && o.Applied >= s.Commit));
-            if (behind is null)
-            {
-                return ExitCode.Ok;
-            }
+        MemberReport[] last = await PollAsync(learner, own => FirstBehind(own) is null, token).ConfigureAwait(false);
+        return FirstBehind(last) is not { } behind
+            ? ExitCode.Ok
+            : await ExitCode.FailAsync(
+                $"Node {learner.Id} has not caught up with stream {behind.Name}, and has no vote yet. 'raftactors status' says why. "
+                + "Repeat this command to continue.",
+                ExitCode.Failure).ConfigureAwait(false);
 
-            if (Stopwatch.GetElapsedTime(began) > node.Timeout)
-            {
-                return await ExitCode.FailAsync(
-                    $"Node {learner.Id} has not caught up with stream {behind.Name}, and has no vote yet. 'raftactors status' says why. "
-                    + "Repeat this command to continue.",
-                    ExitCode.Failure).ConfigureAwait(false);
-            }
-
-            await Task.Delay(PollInterval, token).ConfigureAwait(false);
-        }
+        MemberReport? FirstBehind(MemberReport[] own) =>
+            Array.Find(streams, s => !own.Any(o => o.StreamId == s.StreamId && o.Applied >= s.Commit));
     }
 
     /// <summary>
@@ -121,16 +111,10 @@ internal sealed class NodesAddCommand(TargetNode node, Member[] added)
     /// </summary>
     private async Task<string?> WhyUnfitAsync(Member member, MemberReport[] streams, CancellationToken token)
     {
-        long began = Stopwatch.GetTimestamp();
-        MemberReport[] own;
-        while ((own = await ReportsOfAsync(member, token).ConfigureAwait(false)).Length == 0)
+        MemberReport[] own = await PollAsync(member, static reports => reports.Length > 0, token).ConfigureAwait(false);
+        if (own.Length == 0)
         {
-            if (Stopwatch.GetElapsedTime(began) > node.Timeout)
-            {
-                return $"{member.Address} runs no stream.";
-            }
-
-            await Task.Delay(PollInterval, token).ConfigureAwait(false);
+            return $"{member.Address} runs no stream.";
         }
 
         if (own[0].NodeId != member.Id.Value)
@@ -149,7 +133,20 @@ internal sealed class NodesAddCommand(TargetNode node, Member[] added)
         return isTaken ? $"The cluster already has a node {member.Id}, and {member.Address} lacks its data. Choose a new ID." : null;
     }
 
-    private async Task<MemberReport[]> ReportsOfAsync(Member member, CancellationToken token) => MemberReport.ReadAll(
-        await node.Admin.GetStatusAsync(member.Address, node.System, node.Admin.Channel.Extend(StatusTimeout), token)
-            .ConfigureAwait(false));
+    /// <summary>The first reports of the member that meet the condition, or the last ones before the timeout.</summary>
+    private async Task<MemberReport[]> PollAsync(Member member, Func<MemberReport[], bool> condition, CancellationToken token)
+    {
+        long began = Stopwatch.GetTimestamp();
+        while (true)
+        {
+            MemberReport[] reports = MemberReport.ReadAll(await node.Admin
+                .GetStatusAsync(member.Address, node.System, node.Admin.Channel.Extend(StatusTimeout), token).ConfigureAwait(false));
+            if (condition(reports) || Stopwatch.GetElapsedTime(began) > node.Timeout)
+            {
+                return reports;
+            }
+
+            await Task.Delay(PollInterval, token).ConfigureAwait(false);
+        }
+    }
 }
