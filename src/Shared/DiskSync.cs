@@ -96,8 +96,28 @@ internal static class DiskSync
                 changed.Add(parent);
             }
 
-            _ = OperatingSystem.IsWindows() ? Directory.CreateDirectory(path) : Directory.CreateDirectory(path, OwnerFolder);
+            Create(path, existing: folder);
             changed.ForEach(syncFolder ?? SyncFolder);
+        }
+    }
+
+    /// <summary>The runtime's messages do not say that a folder was being created, or what stands in the way.</summary>
+    /// <remarks>Its exceptions are replaced instead of wrapped, because a failed recovery reports only the innermost one.</remarks>
+    private static void Create(string path, string existing)
+    {
+        try
+        {
+            _ = OperatingSystem.IsWindows() ? Directory.CreateDirectory(path) : Directory.CreateDirectory(path, OwnerFolder);
+        }
+        catch (UnauthorizedAccessException)
+        {
+            throw new UnauthorizedAccessException(
+                $"The folder {path} cannot be created: access is denied. Let this process write to {existing}, or choose another.");
+        }
+        catch (DirectoryNotFoundException)
+        {
+            throw new DirectoryNotFoundException(
+                $"The folder {path} cannot be created: a part of its path is a file, a broken link or a missing drive.");
         }
     }
 

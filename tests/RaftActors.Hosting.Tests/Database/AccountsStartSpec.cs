@@ -35,7 +35,7 @@ public sealed class AccountsStartSpec(ITestOutputHelper output) : IDisposable
         string file = _nodes.Folder.File("file");
         await File.WriteAllTextAsync(file, "");
 
-        await MustSayOnceAsync("Could not find a part of the path", _nodes.Program(1, $"--Raft:DataPath={file}/data"));
+        await MustSayOnceAsync("cannot be created: a part of its path is a file", _nodes.Program(1, $"--Raft:DataPath={file}/data"));
     }
 
     private async Task MustWaitAndEndAsync(int node, string signal, int code)
