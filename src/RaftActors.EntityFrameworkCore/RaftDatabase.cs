@@ -43,6 +43,8 @@ public class RaftDatabase : SqliteStateMachine, IStateMachine<byte[], object?>
         var write => Apply((WriteRequest)write),
     }).Encode();
 
+    internal override string? Describe(byte[] command) => RequestText.Of(command);
+
     internal override void Check(IStateStore store)
     {
         SqliteStore sqlite = (SqliteStore)store;

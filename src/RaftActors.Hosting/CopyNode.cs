@@ -10,7 +10,7 @@ internal static class CopyNode
 {
     // Without an Akka.Cluster, a shard region would wait the whole phase to deliver the messages that it has buffered.
     private const string Alone = """
-        raft-actors.backup.directory = ""
+        raft-actors.backup { directory = "", restore-until = "", restore-from = "" }
         akka.remote.dot-netty.tcp.public-port = 0
         akka.cluster.seed-nodes = []
         akka.persistence.raft.voters = []

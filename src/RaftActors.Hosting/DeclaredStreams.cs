@@ -8,6 +8,7 @@ using RaftActors.Hosting.Applications;
 using RaftActors.Hosting.Problems;
 using RaftActors.Hosting.Starting;
 using RaftActors.Internal.Members;
+using RaftActors.Internal.Operations.Restoring;
 
 namespace RaftActors.Hosting;
 
@@ -30,6 +31,8 @@ internal sealed class DeclaredStreams : Setup
 
     public AkkaConfigurationBuilder Builder { get; }
 
+    public DeclaredMembers Members { get; } = new();
+
     /// <summary>
     /// Set when the first actor system is created. If the callback of <c>AddAkka</c> runs after that, it does so for a second container.
     /// </summary>
@@ -47,7 +50,8 @@ internal sealed class DeclaredStreams : Setup
         {
             declared = new DeclaredStreams(builder);
             ByBuilder.Add(builder, declared);
-            builder.AddSetup(declared).AddSetup(declared._absent).AddSetup(new HostedStreams(declared.StartEarly));
+            builder.AddSetup(declared).AddSetup(declared._absent).AddSetup(declared.Members)
+                .AddSetup(new HostedStreams(declared.StartEarly));
             ApplicationNode.AddTo(builder);
         }
 

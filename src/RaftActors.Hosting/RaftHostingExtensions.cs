@@ -81,6 +81,11 @@ public static class RaftHostingExtensions
             (options.Members, options.Join, options.Import) = (null, false, null);
         }
 
+        if (options.Members is { } members)
+        {
+            DeclaredStreams.Of(builder).Members.Streams[options.IdFor(name)] = [.. members];
+        }
+
         Func<ActorSystem, Task<RaftStream>> start = DeclaredStreams.Of(builder).Declare(name, typeof(TStateMachine), system =>
         {
             IServiceProvider services = ((ServiceProviderDependencyResolver)DependencyResolver.For(system).Resolver).ServiceProvider;

@@ -69,6 +69,16 @@ public sealed class RaftNodeOptions
     /// </summary>
     public TimeSpan? BackupRetention { get; set; }
 
+    /// <summary>
+    /// Restores the cluster: a date with a time and a zone, such as <c>2027-01-02T14:02:59Z</c>, the same on all nodes. At its next start
+    /// the node moves its data aside and restores that moment, or the newest state if the backups end earlier. Each value is restored
+    /// only once, so it can stay.
+    /// </summary>
+    public string? RestoreUntil { get; set; }
+
+    /// <summary>The backup folder or file for <see cref="RestoreUntil"/>; null for <see cref="BackupPath"/>.</summary>
+    public string? RestoreFrom { get; set; }
+
     /// <summary>The address to listen on, when it is not the host of this node in <see cref="Nodes"/>, for instance <c>0.0.0.0</c> in a container.</summary>
     public string? ListenOn { get; set; }
 
@@ -126,6 +136,8 @@ public sealed class RaftNodeOptions
               stream-defaults.wait-for-all-founders = {{(WaitForAllFounders ? "on" : "off")}}
               {{(HealEmptyDisks ? "stream-defaults.heal-empty-disks = on" : "")}}
               {{(string.IsNullOrWhiteSpace(BackupPath) ? "" : $"backup.directory = {Quoted(WithNodeId(BackupPath))}")}}
+              {{(string.IsNullOrWhiteSpace(RestoreUntil) ? "" : $"backup.restore-until = {Quoted(RestoreUntil)}")}}
+              {{(string.IsNullOrWhiteSpace(RestoreFrom) ? "" : $"backup.restore-from = {Quoted(RestoreFrom)}")}}
               {{(BackupRetention is { } retention ? $"backup.retention = {RetentionText.ToHocon(retention)}" : "")}}
             }
             """);

@@ -53,9 +53,11 @@ public sealed class RaftStreamOptions
         Import = (Path.GetFullPath(path), version);
     }
 
+    internal StreamId IdFor(string name) => Id is { } id ? new StreamId(id) : IdOf(name);
+
     internal StreamDefinition Define(string name, RaftSettings node, Func<IStateMachine> stateMachine) => new()
     {
-        Id = Id is { } id ? new StreamId(id) : IdOf(name),
+        Id = IdFor(name),
         Name = name,
         NodeId = node.NodeId,
         Members = Members is null ? [.. node.Nodes.Select(n => new Member(n.Key, MemberKind.Voter, n.Value))] : [.. Members],

@@ -56,6 +56,9 @@ public abstract class SqliteStateMachine : IStateOnDisk, IImportsFiles, IStateIn
     bool IStateInSqlite.RunsOnlySql => RunsOnlySql;
 
     /// <inheritdoc/>
+    long IStateInSqlite.MaxCommandSteps => MaxCommandSteps;
+
+    /// <inheritdoc/>
     string IStateInSqlite.SqliteVersion => field ??= SqliteLibrary.NameOf(SqliteLibrary.Version);
 
     /// <inheritdoc/>
@@ -65,6 +68,12 @@ public abstract class SqliteStateMachine : IStateOnDisk, IImportsFiles, IStateIn
     /// <param name="previous">The version of the schema so far; 0 for an empty database.</param>
     /// <param name="current">The version that it must have afterwards.</param>
     public abstract void OnVersionRaised(int previous, int current);
+
+    /// <inheritdoc/>
+    string? IStateInSqlite.Describe(byte[] command) => Describe(command);
+
+    /// <inheritdoc cref="IStateInSqlite.Describe"/>
+    internal virtual string? Describe(byte[] command) => null;
 
     /// <summary>An operator's read in the state machine's own format. It runs in turn with the commands. No client can send one.</summary>
     internal virtual byte[] AnswerOperator(byte[] request) => throw NoJournal();

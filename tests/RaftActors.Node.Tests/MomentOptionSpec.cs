@@ -1,5 +1,5 @@
 using System.Globalization;
-using RaftActors.Node.Backups;
+using RaftActors.Internal.Operations.PointInTime;
 using Xunit;
 
 namespace RaftActors.Node.Tests;
@@ -36,7 +36,7 @@ public sealed class MomentOptionSpec
     [InlineData("2h ago", "01-02 13:00:00.000")]
     [InlineData("an hour ago", "01-02 14:00:00.000")]
     public void A_time_with_a_zone_must_be_read(string text, string utc) =>
-        Assert.Equal(DateTimeOffset.Parse($"2027-{utc}Z", CultureInfo.InvariantCulture), MomentOption.Parse(text, Now, out _));
+        Assert.Equal(DateTimeOffset.Parse($"2027-{utc}Z", CultureInfo.InvariantCulture), MomentText.Parse(text, Now, out _));
 
     [Theory]
     [InlineData("2027-01-02 14:03", "has no time zone")]
@@ -55,7 +55,7 @@ public sealed class MomentOptionSpec
     [InlineData("99999 days ago", "out of range")]
     public void Any_other_must_be_refused_with_an_example(string text, string reason)
     {
-        Assert.Null(MomentOption.Parse(text, Now, out string problem));
+        Assert.Null(MomentText.Parse(text, Now, out string problem));
         Assert.Contains(reason, problem, StringComparison.Ordinal);
         Assert.Contains("for example \"2027-01-02 14:02:59 UTC\"", problem, StringComparison.Ordinal);
     }

@@ -130,6 +130,13 @@ internal sealed class ReplicatedTransaction : IReaderSource, IDisposable
     public async ValueTask SendAsync(WriteRequest commit, Call call, TimeSpan timeOfTrial)
     {
         EndReads();
+        if (_client.Link.Definition.IsInCopy && commit.AltersTables)
+        {
+            throw new InvalidOperationException(
+                $"No table is dropped or altered, because {Internal.Configuration.CopyMarker.Reason}. Start it without this migration, "
+                + "or read its data with 'raftactors sqlite export --from'.");
+        }
+
         StartupLock? startup = _client.Startup;
         using IDisposable? running = startup?.BeginCall();
         await (startup?.ConfirmWriteAsync(call) ?? default).ConfigureAwait(false);

@@ -5,6 +5,7 @@ using Akka.Event;
 using RaftActors.Internal.Client.Requests;
 using RaftActors.Internal.Diagnostics.LogLines;
 using RaftActors.Internal.Members;
+using RaftActors.Internal.Operations.Restoring;
 
 namespace RaftActors.EntityFrameworkCore.Client;
 
@@ -26,6 +27,8 @@ internal sealed class DatabaseSource(ActorSystem system, string name, HostedStre
     private static bool _isCreatingSystem;
 
     public ILoggingAdapter Log => Logging.GetLogger(system, typeof(DatabaseClient));
+
+    public MigrationHolds Holds => MigrationHolds.Of(system);
 
     private string Name => name;
 
@@ -108,6 +111,26 @@ internal sealed class DatabaseSource(ActorSystem system, string name, HostedStre
         }
     }
 
+    /// <summary>Waits only until the stream has started.</summary>
+    public async ValueTask<DatabaseClient> ClientAsync(Call call)
+    {
+        RaftStream stream = await call.WaitAsync(hosted.Stream, call.Left).ConfigureAwait(false)
+            ? await hosted.Stream.ConfigureAwait(false)
+            : throw Failures.ReadEnded("the stream has not started yet");
+        return Clients.GetOrAdd(stream.Link, static (_, of) => new(of.stream, of.system), (stream, system));
+    }
+
+    /// <summary>Tells operators why the host has not started its other streams; null when this database is no longer the cause.</summary>
+    public void NoteWait(string? reason) => RaftStreams.Get(system).Environment.Absent.SetWait(name, IsHostStarting ? reason : null);
+
+    public void ThrowIfStopping()
+    {
+        if (IsStopping())
+        {
+            throw new OperationCanceledException(hosted.HostStopping);
+        }
+    }
+
     /// <inheritdoc cref="HostedStreams.Started.FirstKeyIn"/>
     public HostedStreams.IFirstKey? FirstKeyIn(Type context) =>
         system.WhenTerminated.IsCompleted ? null : hosted.FirstKeyIn?.Invoke(context);
@@ -175,22 +198,16 @@ internal sealed class DatabaseSource(ActorSystem system, string name, HostedStre
         }
     }
 
-    private async ValueTask<DatabaseClient> ClientAsync(Call call)
-    {
-        RaftStream stream = await call.WaitAsync(hosted.Stream, call.Left).ConfigureAwait(false)
-            ? await hosted.Stream.ConfigureAwait(false)
-            : throw Failures.ReadEnded("the stream has not started yet");
-        return Clients.GetOrAdd(stream.Link, static (_, of) => new(of.stream, of.system), (stream, system));
-    }
-
     /// <summary>Reads once. A call without a limit repeats that until it succeeds, or the result is false because it gives up.</summary>
     private async ValueTask<bool> AwaitAnswerAsync(DatabaseClient client, Call call, Func<bool> givesUp)
     {
-        for (TimeSpan reportAt = Attempt; !givesUp();)
+        TimeSpan reportAt = Attempt;
+        while (!givesUp())
         {
             try
             {
                 (await client.OpenViewAsync(call.Limit == Call.Unlimited ? call.Restart(Attempt) : call).ConfigureAwait(false)).Return();
+                EndWait();
                 return true;
             }
             catch (QueryFailedException e) when (MayPass(e.Answer, client) && call.Limit == Call.Unlimited && !IsStopping())
@@ -198,6 +215,7 @@ internal sealed class DatabaseSource(ActorSystem system, string name, HostedStre
                 if (call.Elapsed >= reportAt)
                 {
                     StoreQueryLogLines.AwaitsDatabase(client.Log, client.Name, e.Answer.Reason);
+                    NoteWait(e.Answer.Reason);
                     reportAt = call.Elapsed + ReportEvery;
                 }
 
@@ -205,7 +223,16 @@ internal sealed class DatabaseSource(ActorSystem system, string name, HostedStre
             }
         }
 
+        EndWait();
         return false;
+
+        void EndWait()
+        {
+            if (reportAt > Attempt)
+            {
+                NoteWait(null);
+            }
+        }
     }
 
     private bool IsStopping() => hosted.HostStopping.IsCancellationRequested || system.WhenTerminated.IsCompleted;

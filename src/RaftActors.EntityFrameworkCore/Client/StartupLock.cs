@@ -33,7 +33,7 @@ internal sealed class StartupLock
     private readonly CancellationTokenSource _ended;
     private readonly FifoGate _gate = new();
 
-    // The latest hold, which may have been lost. Only the caller within the gate replaces it.
+    // The latest hold, which may have been lost. Only the caller within the gate sets it.
     private volatile StartupHold? _hold;
     private volatile bool _isUnused;
     private int _openCalls;
@@ -100,6 +100,9 @@ internal sealed class StartupLock
             // The caller is a background service, and the host has started meanwhile.
         }
     }
+
+    /// <summary>Releases the lock while the start-up code waits for an operator. Its next statement takes it anew.</summary>
+    public void Yield() => Interlocked.Exchange(ref _hold, null)?.Dispose();
 
     /// <summary>Called before each commit, under the write lock of its database. So it does not wait for a lock that was lost.</summary>
     /// <exception cref="InvalidOperationException">Another node's start-up code has written since this one's first read.</exception>

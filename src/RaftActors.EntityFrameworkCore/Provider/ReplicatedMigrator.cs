@@ -21,10 +21,12 @@ internal sealed class ReplicatedMigrator(IMigrator migrator, DbContext context) 
 
     public bool HasPendingModelChanges() => migrator.HasPendingModelChanges();
 
-    private ValueTask<bool> MigrateAsync(string? target, bool isAsync, CancellationToken token)
+    private async ValueTask<bool> MigrateAsync(string? target, bool isAsync, CancellationToken token)
     {
         ReplicatedConnection connection = ReplicatedExtension.ConnectionOf(context.GetService<IRelationalConnection>());
-        return connection.PrepareAsync(context.GetType(), connection.BeginCall(isAsync, token), IsNeededAsync, RunAsync);
+        Call call = connection.BeginCall(isAsync, token);
+        return await new RestoreGuard(context, connection.Source, call).MayMigrateAsync(target).ConfigureAwait(false)
+            && await connection.PrepareAsync(context.GetType(), call, IsNeededAsync, RunAsync).ConfigureAwait(false);
 
         // EF Core decides what pending changes of the model mean.
         async ValueTask<bool> IsNeededAsync() => target is not null

@@ -104,6 +104,17 @@ internal static class WriteFormat
         return from.ReadMany(_ => ReadStep(from, texts, numbers));
     }
 
+    /// <summary>The same one by one, for bytes that may end within a step.</summary>
+    public static IEnumerable<Step> EnumerateSteps(BinaryReader from)
+    {
+        List<string> texts = [];
+        long[] numbers = new long[ContextNumbers];
+        for (int left = from.Read7BitEncodedInt(); left > 0; left--)
+        {
+            yield return ReadStep(from, texts, numbers);
+        }
+    }
+
     public static void WriteSteps(BinaryWriter to, Step[] steps)
     {
         Dictionary<string, int> texts = new(StringComparer.Ordinal);

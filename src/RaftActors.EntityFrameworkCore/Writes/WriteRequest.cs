@@ -1,3 +1,4 @@
+using System.Text.RegularExpressions;
 using RaftActors.Sqlite.Clients;
 using RaftActors.Sqlite.Digests;
 using RaftActors.Sqlite.Native;
@@ -6,7 +7,7 @@ using RaftActors.Sqlite.Sql;
 namespace RaftActors.EntityFrameworkCore.Writes;
 
 /// <summary>Steps that are applied together or not at all.</summary>
-internal sealed record WriteRequest(Step[] Steps) : Request
+internal sealed partial record WriteRequest(Step[] Steps) : Request
 {
     /// <summary>More than a ticket and the envelope of a command add to a request's own bytes.</summary>
     public const int EnvelopeBytes = 256;
@@ -45,6 +46,9 @@ internal sealed record WriteRequest(Step[] Steps) : Request
 
     /// <summary>It is a commit that would leave the database as it is.</summary>
     public bool ChangesNothing => Steps is [] || Draft is { Rows: [] };
+
+    /// <summary>It is a commit that drops or alters a table which exists, as migrations do.</summary>
+    public bool AltersTables => ChangesSchema && Draft is { DigestChange: not 0 } && Steps.Any(static s => TableChange().IsMatch(s.Sql));
 
     /// <summary>The request that repeats the writes of a finished draft. The caller holds its gate.</summary>
     /// <param name="draft">The draft.</param>
@@ -123,6 +127,9 @@ internal sealed record WriteRequest(Step[] Steps) : Request
             Counters = session.Counters,
         };
     }
+
+    [GeneratedRegex(@"\b(DROP|ALTER)\s+TABLE\b", RegexOptions.IgnoreCase | RegexOptions.ExplicitCapture, Timeout.Infinite)]
+    private static partial Regex TableChange();
 
     private static Step StepOf(DraftLog.Entry entry) =>
         new(entry.Sql, Array.ConvertAll(entry.Names, static name => name ?? ""), entry.Values) { Context = entry.Context };

@@ -109,7 +109,7 @@ internal sealed class DeploymentVerdict
 
         if (IsHeld && !isReleased && Doubter is { } doubter)
         {
-            named.Add($"on node {doubter.Id}, {doubter.Doubt}: roll back, or run 'raftactors finalize' if the requests are at fault");
+            named.Add($"on node {doubter.Id}, {doubter.Doubt}: roll back, or run 'raftactors finalize' if the build is right");
         }
 
         if (IsManual && !isReleased)

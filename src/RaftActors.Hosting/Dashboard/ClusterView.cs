@@ -1,5 +1,6 @@
 using System.Text.RegularExpressions;
 using RaftActors.Internal.Diagnostics;
+using RaftActors.Internal.Diagnostics.Advice;
 
 namespace RaftActors.Hosting.Dashboard;
 
@@ -9,8 +10,14 @@ internal sealed partial class ClusterView
     private const int MaxProblems = 8;
     private const int Examples = 3;
 
-    public ClusterView(IReadOnlyList<DashboardNode> nodes)
+    /// <param name="nodes">What each has said.</param>
+    /// <param name="options">What the commands of the diagnosis need to reach them.</param>
+    public ClusterView(IReadOnlyList<DashboardNode> nodes, string options = "")
     {
+        // A node that has not answered yet is not known to be down.
+        Diagnosis = nodes.Any(n => n.Answers is null) ? null : ClusterDiagnosis.Of(
+            [.. nodes.Select(n => (n.Address, n.Answers == true ? n.Reports : null))], options, DateTimeOffset.UtcNow);
+        BackupAgeSeconds = nodes.SelectMany(n => n.Reports).Max(r => r.BackupAgeSeconds);
         Dictionary<uint, DashboardNode> byId = nodes.Where(n => n.Id is not null).DistinctBy(n => n.Id).ToDictionary(n => n.Id!.Value);
         HashSet<MemberReport> here = new(nodes.Where(n => n.IsHere).SelectMany(n => n.Reports), ReferenceEqualityComparer.Instance);
         Streams =
@@ -48,6 +55,12 @@ internal sealed partial class ClusterView
             null => null,
         };
     }
+
+    /// <summary>Null if nothing is wrong.</summary>
+    public Diagnosis? Diagnosis { get; }
+
+    /// <summary>The greatest of any node; null if none writes backups.</summary>
+    public long? BackupAgeSeconds { get; }
 
     /// <summary>By name, with numbers in their order.</summary>
     public IReadOnlyList<DashboardStream> Streams { get; }

@@ -179,6 +179,8 @@ internal sealed class DashboardFeed
         return JsonSerializer.Serialize(
             new
             {
+                view.Diagnosis,
+                view.BackupAgeSeconds,
                 view.Nodes,
                 view.Troubles,
                 view.Problems,

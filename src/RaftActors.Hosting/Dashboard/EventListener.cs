@@ -29,7 +29,7 @@ internal sealed class EventListener : UntypedActor
         StreamRoleChanged e => $"{e.Role} in term {e.Term}, {(e.Leader == NodeId.None ? "no leader known" : $"leader is node {e.Leader}")}: {e.Reason}",
         StreamMembershipChanged e => $"The membership is changing to {Describe(e.Membership)}",
         StreamMembershipCommitted e => $"Members are {Describe(e.Membership)}",
-        StreamMemberLostJournal e => $"Node {e.Member} lost its journal: unless it is healed, remove it and add it again",
+        StreamMemberLostJournal e => $"Node {e.Member} lost its journal",
         StreamSnapshotInstalled e => $"The leader's snapshot is installed, up to entry {e.Index}",
         StreamRecoveryForced e => $"A recovery was forced on node {e.Origin}",
         StreamMemberFenced => "A forced recovery excluded this member",

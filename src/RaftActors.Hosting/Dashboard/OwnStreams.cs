@@ -19,11 +19,12 @@ internal static class OwnStreams
         _ = Task.Run(() => WatchAsync(feed, RaftStreams.Get(system), new OtherMembers(system), stopping), CancellationToken.None);
     }
 
-    private static IEnumerable<DashboardNode> Here(IReadOnlyList<StreamStatus> all) =>
+    private static IEnumerable<DashboardNode> Here(IReadOnlyList<StreamStatus> all, RaftStreams streams) =>
         from status in all
         group status by status.Node into node
         let address = node.Select(s => s.Membership.Find(s.Node)?.Address).FirstOrDefault(a => a is not null)
-        select new DashboardNode(node.Key.Value, address ?? "", [.. node.Select(MemberReport.Of)], Answers: true) { IsHere = true };
+        let reports = node.Select(status => MemberReport.Of(status, streams.Environment))
+        select new DashboardNode(node.Key.Value, address ?? "", [.. reports], Answers: true) { IsHere = true };
 
     private static async Task WatchAsync(DashboardFeed feed, RaftStreams streams, OtherMembers others, CancellationToken stopping)
     {
@@ -39,7 +40,7 @@ internal static class OwnStreams
                 }
 
                 IReadOnlyList<StreamStatus> all = await streams.ProbeAsync(stopping).ConfigureAwait(false);
-                ClusterView view = new([.. Here(all), .. await others.RefreshAsync(all, stopping).ConfigureAwait(false)]);
+                ClusterView view = new([.. Here(all, streams), .. await others.RefreshAsync(all, stopping).ConfigureAwait(false)]);
                 feed.Show(view);
                 await Task.Delay(Pause + (PauseForEach * view.Streams.Count), stopping).ConfigureAwait(false);
             }

@@ -152,7 +152,7 @@ internal sealed class TestNode : IDisposable
             $$"""
             {{Mark}} = on
             raft-actors.finalize = automatic
-            raft-actors.backup.directory = ""
+            raft-actors.backup { directory = "", restore-until = "", restore-from = "" }
             akka.remote.enabled-transports = ["{{Tcp}}"]
             {{Tcp}} { public-port = 0, enable-ssl = off, ssl { required = off, secret = "" } }
             akka.cluster { seed-nodes = [], min-nr-of-members = 1 }

@@ -1,4 +1,6 @@
 using System.CommandLine;
+using RaftActors.EntityFrameworkCore.Client;
+using RaftActors.EntityFrameworkCore.Writes;
 using RaftActors.Internal.Diagnostics;
 using RaftActors.Internal.Host;
 using RaftActors.Internal.Operations.PointInTime;
@@ -36,12 +38,14 @@ internal sealed class FolderListing
         await using ((await RetentionHold.TakeAsync(folders, DateTimeOffset.UtcNow).ConfigureAwait(false)).ConfigureAwait(false))
         {
             using BackupOutput output = new("verifying", "verifying");
-            index = await FolderIndex.ReadAsync(folders, output.ShowCopying, cancellation).ConfigureAwait(false);
+            index = await FolderIndex.ReadAsync(folders, usesSummaries: false, output.ShowCopying, cancellation).ConfigureAwait(false);
             problems = await FolderCheck.RunAsync(index, output.ShowCopying, cancellation).ConfigureAwait(false);
         }
 
-        await PrintPeriodsAsync(index.Histories, new RestoreTarget(), _format.IsJson(parsed)).ConfigureAwait(false);
-        foreach (string problem in problems.Take(MaxProblems).DefaultIfEmpty("All files are there and intact."))
+        await PrintPeriodsAsync(index.Histories, new RestoreTarget(), _format.IsJson(parsed), cancellation).ConfigureAwait(false);
+        bool hasGaps = index.Histories.Any(history => PeriodsAndGaps(history, new RestoreTarget()).Any(period => period.Lacking is not []));
+        string intact = $"All files are there and intact.{(hasGaps ? " But the list has gaps, for which no files were written." : "")}";
+        foreach (string problem in problems.Take(MaxProblems).DefaultIfEmpty(intact))
         {
             await Console.Error.WriteLineAsync(TerminalText.Clean(problem)).ConfigureAwait(false);
         }
@@ -59,7 +63,7 @@ internal sealed class FolderListing
         FolderIndex index;
         using (BackupOutput output = new("reading", "reading the folder"))
         {
-            index = await FolderIndex.ReadAsync(folders, output.ShowCopying, cancellation).ConfigureAwait(false);
+            index = await FolderIndex.ReadAsync(folders, usesSummaries: true, output.ShowCopying, cancellation).ConfigureAwait(false);
         }
 
         History[] histories = name is null && around is null ? index.Histories : [index.Choose(target)];
@@ -70,11 +74,12 @@ internal sealed class FolderListing
             throw new BackupException($"The folder has no stream '{stream}'. It has {names}.");
         }
 
-        // Every lease is renewed every few seconds.
-        IEnumerable<Timeline> shown = all.Where(timeline => stream is null ? timeline.Id != CopyStreams.Locks : target.Names(timeline));
+        // Every lease is renewed every few seconds, and the keys of data protection are secrets.
+        IEnumerable<Timeline> shown = all.Where(timeline =>
+            stream is null ? timeline.Id != CopyStreams.Locks && !OwnDatabases.Contains(timeline.Label) : target.Names(timeline));
         await (around is { } time
             ? PrintCommandsAsync(shown, time, parsed, cancellation)
-            : PrintPeriodsAsync(histories, target, _format.IsJson(parsed))).ConfigureAwait(false);
+            : PrintPeriodsAsync(histories, target, _format.IsJson(parsed), cancellation)).ConfigureAwait(false);
         return ExitCode.Ok;
     }
 
@@ -104,11 +109,12 @@ internal sealed class FolderListing
         }
     }
 
-    private static async Task PrintPeriodsAsync(History[] histories, RestoreTarget target, bool isJson)
+    private static async Task PrintPeriodsAsync(History[] histories, RestoreTarget target, bool isJson, CancellationToken cancellation)
     {
         using Listing table = new(["HISTORY", "FROM", "UNTIL", "STATE"], isJson: false);
         foreach (History history in histories)
         {
+            await new DeletedTenants(history, cancellation).FindAsync().ConfigureAwait(false);
             foreach ((long from, long until, string[] lacking) in PeriodsAndGaps(history, target))
             {
                 if (!isJson)
@@ -141,7 +147,7 @@ internal sealed class FolderListing
             {
                 count++;
                 (string at, string stream) = (Moments.Text(command.Time), command.Stream.Label);
-                string text = (command.IsSkipped ? "(skipped) " : "") + (JournalCommandText.Of(command.Command.Span) ?? command.Text);
+                string text = (command.IsSkipped ? "(skipped) " : "") + command.Render(b => JournalCommandText.Of(b) ?? RequestText.Of(b));
                 if (listing.Json is { } json)
                 {
                     string line = JsonLine.Compact.Of(("time", at), ("stream", stream), ("index", command.Index), ("command", text));

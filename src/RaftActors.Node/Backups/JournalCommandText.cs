@@ -5,22 +5,13 @@ namespace RaftActors.Node.Backups;
 /// <summary>Describes the commands of the replicated journal, which are bytes, as what the persistent actors have asked for.</summary>
 internal static class JournalCommandText
 {
-    /// <summary>What precedes a byte array in the log: the kind of format, the ID of Akka's serializer, and an empty manifest.</summary>
-    private static ReadOnlySpan<byte> Header => [4, 4, 0, 0, 0, 0, 0];
-
     /// <summary>Null for a command of any other stream. A journal may have any name, so its commands are known by their format.</summary>
-    public static string? Of(ReadOnlySpan<byte> command)
+    public static string? Of(byte[] command)
     {
-        if (!command.StartsWith(Header))
-        {
-            return null;
-        }
-
         try
         {
-            ReadOnlySpan<byte> bytes = command[Header.Length..];
-            return Operation.Decode(bytes.ToArray()) is [_, ..] operations
-                && bytes.SequenceEqual(Operation.Command([.. operations.Select(operation => operation.Encode())]))
+            return Operation.Decode(command) is [_, ..] operations
+                && command.AsSpan().SequenceEqual(Operation.Command([.. operations.Select(operation => operation.Encode())]))
                     ? string.Join("; ", operations.Select(Describe))
                     : null;
         }

@@ -6,23 +6,24 @@ using RaftActors.Node.Output;
 
 namespace RaftActors.Node.Backups;
 
-/// <summary>The options of <c>raftactors restore</c> that choose a state in a backup folder, and what it says about that state.</summary>
+/// <summary>The options that choose a state in a backup folder, and what the tool says about that state.</summary>
 internal sealed class RestoreMoment
 {
     private const int MaxNamed = 5;
 
     private readonly MomentOption _until =
-        new("--until", "Restore the state at this time, such as \"2027-01-02 14:02:59 UTC\". By default, the newest.");
-    private readonly Option<string> _stream =
-        StreamOption.Create(required: false, "Restore only this stream of a backup folder, by its name or id.");
+        new("--until", "The state at this time, such as \"2027-01-02 14:02:59 UTC\". By default, the newest.");
+    private readonly Option<string> _stream;
     private readonly Option<long?> _index = new("--until-index") { Description = "With --stream: the last entry to restore." };
     private readonly Option<string?> _history = FolderListing.HistoryOption();
 
     /// <param name="command">Gets the options.</param>
     /// <param name="from">Its option that names the backups.</param>
-    public RestoreMoment(Command command, Option<string[]> from)
+    /// <param name="stream">Its option that names the stream; null to give it an optional one.</param>
+    public RestoreMoment(Command command, Option from, Option<string>? stream = null)
     {
-        Option[] options = [_until.Option, _stream, _index, _history];
+        _stream = stream ?? StreamOption.Create(required: false, "Restore only this stream of a backup folder, by its name or id.");
+        Option[] options = stream is null ? [_until.Option, _stream, _index, _history] : [_until.Option, _index, _history];
         Array.ForEach(options, command.Add);
         OptionRules.MustBe(_index, "the index of an entry, from 1", index => index > 0);
         command.Validators.Add(result =>
@@ -31,6 +32,10 @@ internal sealed class RestoreMoment
             if (Has(_index) && (!Has(_stream) || Has(_until.Option)))
             {
                 result.AddError("--until-index needs --stream, and takes the place of --until.");
+            }
+            else if (Array.Find(options, Has) is { } orphan && !Has(from) && !from.Required)
+            {
+                result.AddError($"{orphan.Name} needs a backup folder: give it with --from.");
             }
             else if (Array.Find(options, Has) is { } given
                 && result.GetResult(from)?.Tokens.FirstOrDefault(t => File.Exists(t.Value)) is { } file)
@@ -43,7 +48,7 @@ internal sealed class RestoreMoment
     /// <summary>Says what will be restored, and returns the words that have to confirm it; null if it has no gaps.</summary>
     public static async Task<string?> AnnounceAsync(FolderRestore folder)
     {
-        foreach (string line in Describe(folder).Concat(DescribeSqlite(folder)))
+        foreach (string line in Describe(folder).Concat(DescribeSqlite(folder)).Concat(DescribeUndone(folder)))
         {
             await Console.Error.WriteLineAsync(TerminalText.Clean(line)).ConfigureAwait(false);
         }
@@ -61,6 +66,7 @@ internal sealed class RestoreMoment
             Stream = parsed.GetValue(_stream),
             Index = parsed.GetValue(_index),
             History = parsed.GetValue(_history),
+            IsForSeveralNodes = nodes > 1,
         };
         if (nodes > 1 && _until.IsRelative(parsed))
         {
@@ -81,6 +87,11 @@ internal sealed class RestoreMoment
         group stream.Label by stream.SqliteVersion into streams
         select $"The node will replay SQL that was applied with SQLite {streams.Key}, in {BackupException.Names([.. streams])}. "
             + "Another version may give other data; the node then says so in its log and its health.";
+
+    private static IEnumerable<string> DescribeUndone(FolderRestore folder) =>
+        folder.Undone.Select(undone => undone.Name ?? $"to version {undone.Version}").Distinct().ToArray() is [_, ..] names
+            ? [$"This undoes the migration {BackupException.Names(names)}. No node repeats it before 'raftactors finalize'."]
+            : [];
 
     private static IEnumerable<string> Describe(FolderRestore folder)
     {

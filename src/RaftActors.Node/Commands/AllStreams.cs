@@ -17,8 +17,10 @@ internal static class AllStreams
 
     private static readonly TimeSpan RetryAfter = TimeSpan.FromMilliseconds(200);
     private static readonly TimeSpan StatusTimeout = TimeSpan.FromSeconds(15);
+    private static readonly TimeSpan MaxStartWait = TimeSpan.FromSeconds(30);
 
     /// <summary>The streams of a node, except those whose members a catalog chooses. It waits for a node that is starting.</summary>
+    /// <remarks>It does not wait for start-up code that needs this very command. <see cref="RepeatAsync"/> makes up for that.</remarks>
     /// <exception cref="NodeUnreachableException">The node does not answer, or does not run all its streams in time.</exception>
     public static async Task<MemberReport[]> ReadAsync(TargetNode node, CancellationToken token)
     {
@@ -35,9 +37,11 @@ internal static class AllStreams
                 [.. MemberReport.ReadAll(status).DistinctBy(r => r.StreamId).Where(r => !catalogs.Any(c => c.Contains(new(r.StreamId))))];
 
             // A member knows the membership only when it has read its log.
-            absent.UnionWith(streams.Where(r => r.KnownHealth == StreamHealth.Starting).Select(r => r.Stream ?? $"{r.StreamId}"));
-            if (absent.Count == 0)
+            string[] starting = [.. streams.Where(r => r.KnownHealth == StreamHealth.Starting).Select(r => r.Name)];
+            absent.UnionWith(starting);
+            if (absent.Count == 0 || (starting is [] && streams.Any(r => r.StartWait is not null)))
             {
+                node.LeftOut = [.. absent.Order(StringComparer.Ordinal)];
                 return streams;
             }
 
@@ -49,6 +53,33 @@ internal static class AllStreams
 
             await Task.Delay(RetryAfter, token).ConfigureAwait(false);
         }
+    }
+
+    /// <summary>
+    /// Runs a command, and runs it again if it had to leave out streams. Start-up code that waits for a database starts those only when
+    /// that serves, which may be the command's doing.
+    /// </summary>
+    public static async Task<int> RepeatAsync(TargetNode node, Func<Task<int>> command, CancellationToken token)
+    {
+        int code;
+        while ((code = await command().ConfigureAwait(false)) == ExitCode.Ok && node.LeftOut is [_, ..] leftOut)
+        {
+            long began = Stopwatch.GetTimestamp();
+            await Console.Error.WriteLineAsync($"Waiting for {node} to start {string.Join(", ", leftOut)}.").ConfigureAwait(false);
+            while (!leftOut.Except(await node.ListAbsentStreamsAsync(token).ConfigureAwait(false)).Any())
+            {
+                if (Stopwatch.GetElapsedTime(began) >= (node.Timeout < MaxStartWait ? node.Timeout : MaxStartWait))
+                {
+                    string problem = $"Left out: {string.Join(", ", leftOut)}, because the start-up code of {node} still waits. Follow "
+                        + "'raftactors status', and then repeat this command.";
+                    return await ExitCode.FailAsync(problem, ExitCode.Failure).ConfigureAwait(false);
+                }
+
+                await Task.Delay(RetryAfter, token).ConfigureAwait(false);
+            }
+        }
+
+        return code;
     }
 
     /// <summary>Prints one stream's answer as a line. Exit code 0 when it was done.</summary>

@@ -60,11 +60,12 @@ internal sealed class AskedNodesOptions
         }
 
         string system = parsed.GetValue(_system)!;
+        string options = OptionRules.ToReach(system, parsed.GetValue(_config));
         TimeSpan timeout = TimeSpan.FromSeconds(parsed.GetValue(_timeout));
         return await AskingSystem.AskAsync(
             config,
             OptionRules.GivenTimeout(parsed, _timeout),
-            admin => ask(new AskedNodes(admin, addresses, system, timeout)),
+            admin => ask(new AskedNodes(admin, addresses, system, timeout) { Options = options }),
             cancellationToken).ConfigureAwait(false);
     }
 

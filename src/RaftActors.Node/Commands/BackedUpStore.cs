@@ -21,14 +21,25 @@ internal sealed class BackedUpStore(string name, PlainExport export, IProgress<B
 
     /// <exception cref="BackupException">The backup is damaged, or holds no such state.</exception>
     public Task<StreamBackup> ReadAsync(string backup, CancellationToken cancellation) =>
-        BackupFile.ReadAsync(backup, progress, reader => FindAsync(reader, backup, cancellation));
+        BackupFile.ReadAsync(backup, progress, reader => FindAsync(reader, backup, isCurrent: false, cancellation));
 
-    private async Task<StreamBackup> FindAsync(BackupReader reader, string backup, CancellationToken cancellation)
+    /// <summary>The same for a backup of which the caller knows that no command follows its snapshot.</summary>
+    public Task<StreamBackup> ReadAsync(Func<PipeWriter, CancellationToken, Task> produce, CancellationToken cancellation) =>
+        BackupPipe.ReadAsync(
+            produce, bytes => FindAsync(new(bytes, "The backup", progress), "The backup", isCurrent: true, cancellation), cancellation);
+
+    private async Task<StreamBackup> FindAsync(BackupReader reader, string backup, bool isCurrent, CancellationToken cancellation)
     {
         while (await reader.ReadAsync(cancellation).ConfigureAwait(false))
         {
             if (reader.Streams[^1] is var stream && IsWanted(stream))
             {
+                // A state on disk is always backed up as a copy that covers every acknowledged write.
+                if (stream.LastIndex > stream.SnapshotIndex && !isCurrent)
+                {
+                    throw new BackupException($"Stream {stream.Label} cannot be exported: it is not a copy of a state in SQLite.");
+                }
+
                 return await BackupPipe
                     .ReadAsync((to, token) => PassAsync(reader, to, token), bytes => UnpackAsync(stream, bytes, cancellation), cancellation)
                     .ConfigureAwait(false);
@@ -53,12 +64,6 @@ internal sealed class BackedUpStore(string name, PlainExport export, IProgress<B
 
     private async Task<StreamBackup> UnpackAsync(StreamBackup stream, Stream snapshot, CancellationToken cancellation)
     {
-        // A state on disk is always backed up as a copy that covers every acknowledged write. Only the application could apply entries.
-        if (stream.LastIndex > stream.SnapshotIndex)
-        {
-            throw new BackupException($"Stream {stream.Label} cannot be exported: it is not a copy of a state in SQLite.");
-        }
-
         try
         {
             await SnapshotContent.ReadPrefixAsync(snapshot).ConfigureAwait(false);

@@ -14,7 +14,9 @@ internal sealed class NodesRecovery(TargetNode node)
         await AllStreams.ReadAsync(node, token).ConfigureAwait(false);
         (Outage outage, IReadOnlyDictionary<uint, string> addresses) =
             await node.SurveyAsync(node.Admin.Channel.MinWait, token).ConfigureAwait(false);
-        if (gone.Except(outage.Down).ToArray() is [_, ..] wrong)
+
+        // The streams that have started after an earlier round are part of what was confirmed, and may no longer know those nodes.
+        if (!node.HasRecovered && gone.Except(outage.Down).ToArray() is [_, ..] wrong)
         {
             string problem = $"{Outage.Nodes(wrong)}: running, or not known to {node}. Nothing was changed.";
             return await ExitCode.FailAsync(problem, ExitCode.Failure).ConfigureAwait(false);
@@ -27,12 +29,16 @@ internal sealed class NodesRecovery(TargetNode node)
             .. streams.Select(s => $"{TerminalText.Short(s.Name)} continues on {Outage.Nodes(outage.SurvivorsOf(s))}"),
             .. remaining,
         ];
+        if (node.LeftOut is [_, ..] later && streams.Length > 0)
+        {
+            lines.Add($"The same follows for {string.Join(", ", later)}, which the start-up code of {node} has yet to start.");
+        }
 
         string words = $"lose data in {streams.Length} stream{(streams.Length == 1 ? string.Empty : "s")}";
         lines.Add(streams.Length == 0
             ? remaining.Length == 0 ? "There is nothing to recover." : "Nothing was changed."
             : $"Every acknowledged write that the survivors lack IS LOST. These streams fence {Outage.Nodes(gone)} permanently.");
-        bool isUnconfirmed = streams.Length > 0 && confirmation != words;
+        bool isUnconfirmed = streams.Length > 0 && confirmation != words && !node.HasRecovered;
         if (isUnconfirmed)
         {
             lines.Add($"Nothing was changed. To continue: --confirm \"{words}\"");
@@ -44,6 +50,7 @@ internal sealed class NodesRecovery(TargetNode node)
             return ExitCode.Usage;
         }
 
+        node.HasRecovered |= streams.Length > 0;
         int code = remaining.Length == 0 ? ExitCode.Ok : ExitCode.Failure;
         ParallelOptions options = new() { MaxDegreeOfParallelism = MaxParallel, CancellationToken = token };
         await Parallel.ForEachAsync(streams, options, async (stream, cancel) =>

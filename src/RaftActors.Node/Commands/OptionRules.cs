@@ -31,6 +31,10 @@ internal static class OptionRules
         }
     }
 
+    /// <summary>The options with which another command reaches the same nodes, each after a space.</summary>
+    public static string ToReach(string system, string? config) => (system == AnySystem ? "" : $" --system {system}")
+        + (config is null ? "" : config.Contains(' ', StringComparison.Ordinal) ? $" --config \"{config}\"" : $" --config {config}");
+
     /// <summary>True for host:port, and for akka.tcp://system@host:port.</summary>
     public static bool IsAddress(string text) =>
         Uri.TryCreate(text.Contains("://", StringComparison.Ordinal) ? text : $"akka.tcp://any@{text}", UriKind.Absolute, out Uri? address)

@@ -161,6 +161,7 @@ internal static class RestoreCommand
             Label = request.Label,
             AllowIncomplete = words is not null,
             StreamMembers = ReadMembers(request.Members, plan.Streams, settings),
+            Undone = folder?.Undone ?? [],
         };
         options = request.Copy?.Apply(options) ?? options;
         using BackupOutput output = new("restoring", "checking the storage");

@@ -3,6 +3,8 @@ using System.IO.Pipelines;
 using Akka.Actor;
 using RaftActors.Internal.Diagnostics;
 using RaftActors.Internal.Operations.Backup;
+using RaftActors.Internal.Operations.PointInTime;
+using RaftActors.Node.Backups;
 using RaftActors.Protocol;
 using RaftActors.Sqlite.Plain;
 
@@ -12,7 +14,7 @@ namespace RaftActors.Node.Commands;
 internal sealed class SqliteExportCommand
 {
     private readonly Option<string?> _node = new("--node") { Description = "Any node of a running cluster, host:port." };
-    private readonly Option<string?> _from = new("--from") { Description = "A backup, in place of --node." };
+    private readonly Option<string?> _from = new("--from") { Description = "A backup folder or file, in place of --node." };
     private readonly Option<string> _stream = StreamOption.Create(description: "The name or id of a stream, or catalog/tenant.");
     private readonly Option<string> _out = new("--out") { Description = "The database file to write. It must not exist.", Required = true };
     private readonly Option<string?> _config = OptionRules.TlsConfig();
@@ -28,6 +30,7 @@ internal sealed class SqliteExportCommand
         {
             _node, _from, _stream, _out, _config, _system, _timeout,
         };
+        RestoreMoment moment = new(command, _from, _stream);
         command.Validators.Add(result =>
         {
             bool Has(Option option) => result.GetResult(option) is { Tokens: [{ Value.Length: > 0 }] };
@@ -36,28 +39,28 @@ internal sealed class SqliteExportCommand
                 result.AddError("Give either --node for a running cluster, or --from for a backup.");
             }
         });
-        command.SetAction(RunAsync);
+        command.SetAction((parsed, token) => RunAsync(parsed, moment, token));
         return command;
     }
 
-    private async Task<int> RunAsync(ParseResult parsed, CancellationToken cancellationToken)
+    private async Task<int> RunAsync(ParseResult parsed, RestoreMoment moment, CancellationToken cancellationToken)
     {
         using Interruption interruption = new(cancellationToken);
         if (parsed.GetValue(_from) is { Length: > 0 })
         {
-            return await ExportAsync(parsed, null, interruption.Token).ConfigureAwait(false);
+            return await ExportAsync(parsed, moment, null, interruption.Token).ConfigureAwait(false);
         }
 
         return await AskingSystem.LoadAsync(parsed.GetValue(_config), cancellationToken).ConfigureAwait(false) is { } config
             ? await AskingSystem.AskAsync(
                 Interruption.OwnSignals.WithFallback(config),
                 OptionRules.GivenTimeout(parsed, _timeout),
-                admin => ExportAsync(parsed, admin, interruption.Token),
+                admin => ExportAsync(parsed, moment, admin, interruption.Token),
                 cancellationToken).ConfigureAwait(false)
             : ExitCode.Configuration;
     }
 
-    private async Task<int> ExportAsync(ParseResult parsed, RaftAdmin? admin, CancellationToken cancellation)
+    private async Task<int> ExportAsync(ParseResult parsed, RestoreMoment moment, RaftAdmin? admin, CancellationToken cancellation)
     {
         string path = Path.GetFullPath(parsed.GetValue(_out)!);
         try
@@ -65,9 +68,12 @@ internal sealed class SqliteExportCommand
             using BackupOutput output = new("reading", "waiting for the node to prepare the stream, or for the disk");
             using PlainExport export = new(path);
             BackedUpStore store = new(parsed.GetValue(_stream)!, export, output);
-            StreamBackup found = await (admin is null
-                ? store.ReadAsync(parsed.GetValue(_from)!, cancellation)
-                : store.DownloadAsync((to, token) => DownloadAsync(parsed, admin, output, to, token), cancellation)).ConfigureAwait(false);
+            string from = parsed.GetValue(_from) ?? "";
+            Task<StreamBackup> reading =
+                admin is not null ? store.DownloadAsync((to, token) => DownloadAsync(parsed, admin, output, to, token), cancellation)
+                : Directory.Exists(from) ? ReadFolderAsync(from)
+                : store.ReadAsync(from, cancellation);
+            StreamBackup found = await reading.ConfigureAwait(false);
             (int tables, long rows) =
                 await export.WriteAsync(found.EffectiveVersion, output.ShowCopying, cancellation).ConfigureAwait(false);
             await Console.Out.WriteLineAsync(OperatorJson.Write(new
@@ -83,6 +89,16 @@ internal sealed class SqliteExportCommand
                 found.SqliteVersion,
             })).ConfigureAwait(false);
             return ExitCode.Ok;
+
+            async Task<StreamBackup> ReadFolderAsync(string folder)
+            {
+                FolderRestore opened = await moment.OpenAsync(parsed, [folder], nodes: 1, cancellation).ConfigureAwait(false);
+                await using (opened.ConfigureAwait(false))
+                {
+                    return await new FolderExport(opened, store, Path.Combine(export.Folder, "node"), output).RunAsync(cancellation)
+                        .ConfigureAwait(false);
+                }
+            }
         }
         catch (OperationCanceledException)
         {

@@ -1,4 +1,5 @@
 using System.CommandLine;
+using RaftActors.Internal.Diagnostics;
 using RaftActors.Node.Watching;
 
 namespace RaftActors.Node.Commands;
@@ -39,14 +40,17 @@ internal static class StatusCommand
     private static async Task<int> PrintAsync(AskedNodes nodes, CancellationToken cancellationToken)
     {
         int code = ExitCode.Ok;
+        List<NodeAnswer> answers = [];
 
         // All at once, printed in the order given. Programs get the lines as the nodes sent them; a terminal would obey some characters.
         Task<IReadOnlyList<string>>[] asked = [.. nodes.Addresses.Select(a => nodes.ReadAsync(a, cancellationToken))];
-        foreach (Task<IReadOnlyList<string>> answer in asked)
+        foreach ((string address, Task<IReadOnlyList<string>> answer) in nodes.Addresses.Zip(asked))
         {
             try
             {
-                foreach (string line in await answer.ConfigureAwait(false))
+                IReadOnlyList<string> lines = await answer.ConfigureAwait(false);
+                answers.Add(new NodeAnswer(address, MemberReport.ReadAll(lines), null));
+                foreach (string line in lines)
                 {
                     await Console.Out.WriteLineAsync(Console.IsOutputRedirected ? line : TerminalText.Clean(line)).ConfigureAwait(false);
                 }
@@ -56,8 +60,12 @@ internal static class StatusCommand
                 // The others may answer all the same.
                 NodeUnreachableException told = Console.IsErrorRedirected ? e : new NodeUnreachableException(TerminalText.Clean(e.Message), e);
                 code = await AskingSystem.TellAsync(told).ConfigureAwait(false);
+                answers.Add(new NodeAnswer(address, [], e.Message) { IsSilent = true });
             }
         }
+
+        // Standard output is for programs.
+        Array.ForEach(nodes.Diagnose(answers), Console.Error.WriteLine);
 
         return code;
     }

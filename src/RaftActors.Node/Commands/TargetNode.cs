@@ -13,9 +13,13 @@ internal sealed record TargetNode(RaftAdmin Admin, string Address, string System
     private static readonly TimeSpan SurveyTimeout = TimeSpan.FromSeconds(5);
 
     /// <summary>For the commands that messages recommend.</summary>
-    public string Options => $"--node {Address}"
-        + (System == OptionRules.AnySystem ? string.Empty : $" --system {System}")
-        + (ConfigPath is null ? string.Empty : $" --config {ConfigPath}");
+    public string Options => $"--node {Address}{OptionRules.ToReach(System, ConfigPath)}";
+
+    /// <summary>The streams that the latest <see cref="AllStreams.ReadAsync"/> has left out.</summary>
+    public string[] LeftOut { get; set; } = [];
+
+    /// <summary>This run of the program has forced a recovery, so the operator has confirmed that.</summary>
+    public bool HasRecovered { get; set; }
 
     public override string ToString() => Address;
 

@@ -17,6 +17,23 @@ internal sealed record AskedNodes(RaftAdmin Admin, IReadOnlyList<string> Address
     /// <summary>The name or id of the only stream to report; null for all.</summary>
     public string? Stream { get; init; }
 
+    /// <summary>What the commands that it recommends need to reach these nodes.</summary>
+    public string Options { get; init; } = "";
+
+    /// <summary>The lines that end a status: the diagnosis, if anything is wrong.</summary>
+    public string[] Diagnose(IReadOnlyList<NodeAnswer> answers)
+    {
+        // One stream does not show enough, and neither does a node that has not answered yet, or whose answer cannot be read.
+        if (Stream is not null || answers.Any(answer => answer is { Trouble: not null, IsSilent: false }))
+        {
+            return [];
+        }
+
+        Diagnosis? found = ClusterDiagnosis.Of(
+            [.. answers.Select(answer => (answer.Address, answer.IsSilent ? null : answer.Reports))], Options, DateTimeOffset.UtcNow);
+        return [.. found?.Lines() ?? []];
+    }
+
     /// <summary>One node's status as it sends it, a line for each stream.</summary>
     /// <exception cref="NodeUnreachableException">It did not answer in time, or refused.</exception>
     public async Task<IReadOnlyList<string>> ReadAsync(string address, CancellationToken cancellationToken) =>

@@ -76,7 +76,7 @@ internal static class ClusterPage
                 feed.Add(new DashboardEvent(DateTimeOffset.UtcNow, where, what));
             }
 
-            feed.Show(new ClusterView([.. answers.Select(answer => Describe(answer, ids))]));
+            feed.Show(new ClusterView([.. answers.Select(answer => Describe(answer, ids))], nodes.Options));
             TimeSpan pause = Pause + (PauseForEach * answers.Max(a => a.Reports.Count));
             await Task.WhenAny(asking, Task.Delay(pause, CancellationToken.None)).ConfigureAwait(false);
         }

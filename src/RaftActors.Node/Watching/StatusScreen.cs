@@ -6,8 +6,8 @@ namespace RaftActors.Node.Watching;
 /// <summary>The table of <c>raftactors status</c> on a terminal: once, or kept up to date.</summary>
 internal static class StatusScreen
 {
-    // The table's head, its border and its caption, the lines about SQLite and rollback, and the line of the cursor.
-    private const int OtherLines = 9;
+    // The table's head, its border and its caption, the lines about SQLite, backups and rollback, and the line of the cursor.
+    private const int OtherLines = 10;
 
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(500);
 
@@ -16,6 +16,9 @@ internal static class StatusScreen
     {
         NodeAnswer[] answers = await Task.WhenAll(nodes.Addresses.Select(a => nodes.AskAsync(a, cancellationToken))).ConfigureAwait(false);
         AnsiConsole.Write(StatusTable.Make(answers, width: AnsiConsole.Profile.Width));
+
+        // Not through the table, whose line breaks would be pasted with the command.
+        Array.ForEach(nodes.Diagnose(answers), Console.Out.WriteLine);
         return CodeOf(answers);
     }
 
@@ -30,8 +33,10 @@ internal static class StatusScreen
         {
             while (!asking.IsCompleted)
             {
-                int rows = Math.Max(1, AnsiConsole.Profile.Height - OtherLines);
-                screen.UpdateTarget(StatusTable.Make(watch.Latest, rows, AnsiConsole.Profile.Width));
+                (IReadOnlyList<NodeAnswer> answers, int width) = (watch.Latest, AnsiConsole.Profile.Width);
+                string[] diagnosis = nodes.Diagnose(answers);
+                int rows = Math.Max(1, AnsiConsole.Profile.Height - OtherLines - diagnosis.Sum(line => 1 + (line.Length / width)));
+                screen.UpdateTarget(new Rows([StatusTable.Make(answers, rows, width), .. diagnosis.Select(line => new Text(line))]));
                 await Task.WhenAny(asking, Task.Delay(Pause, CancellationToken.None)).ConfigureAwait(false);
             }
         }).ConfigureAwait(false);

@@ -10,6 +10,7 @@ internal static class StatusTable
 {
     private const string Health = "Health";
     private const int WrappedWidth = 20;
+    private const int MaxBackupAgeSeconds = 10;
 
     private static readonly string[] Headings = ["Stream", "Node", "Address", "Role", "Term", "Commit", "Lag", Health, "Leader since"];
     private static readonly string[] LeastNeeded = ["Leader since", "Commit", "Term"];
@@ -55,7 +56,7 @@ internal static class StatusTable
         }
 
         MemberReport[] members = [.. answers.SelectMany(a => a.Reports)];
-        IRenderable?[] parts = [table, SqliteOf(members), RollbackOf(members)];
+        IRenderable?[] parts = [table, SqliteOf(members), BackupsOf(members), RollbackOf(members)];
         return new Rows(parts.OfType<IRenderable>());
 
         // Each column has a space and a separator before it, and the table ends with one more.
@@ -80,6 +81,11 @@ internal static class StatusTable
         Style style = versions.Length > 1 ? Middling : Style.Plain;
         return versions is [] ? null : Cell($"SQLite {string.Join("; ", versions)}", style);
     }
+
+    /// <summary>Null if no node writes any.</summary>
+    private static Text? BackupsOf(MemberReport[] members) => members.Max(m => m.BackupAgeSeconds) is { } age
+        ? Cell($"The backups are {age} s behind.", age > MaxBackupAgeSeconds ? Middling : Style.Plain)
+        : null;
 
     /// <summary>Null if no node is of a release that says.</summary>
     private static Text? RollbackOf(MemberReport[] members)

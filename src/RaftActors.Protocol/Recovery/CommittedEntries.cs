@@ -26,8 +26,7 @@ internal sealed class CommittedEntries(RaftState state, RoleTransitions roles)
         string reason = $"member {from}, which leads term {message.Term}, has another entry {index} than this member ({own}), "
             + $"and here entries up to {state.CommitIndex} are committed. This member keeps its log as it is and has stopped. "
             + "One of the two runs on an old copy of its disk, or on that of another cluster. "
-            + $"If it is member {from}: stop it, empty its data folder, and start this member again. "
-            + "If it is this one: remove it from the stream, empty its data folder, and add it again";
+            + "Keep the data of both, and follow 'raftactors status'";
         roles.BecomeFollower(state.Term, NodeId.None, NodeId.None, "a committed entry is disputed");
         state.Persist(state.TermState with { Committed = state.CommitIndex });
         state.StopTimers();

@@ -23,5 +23,6 @@ public sealed class MemberFencedException : InvalidOperationException
 
     /// <summary>The failure in words, with what to do about it.</summary>
     internal static string Describe(Generation generation, NodeId by) =>
-        $"this member is fenced: a forced recovery, generation {generation}, excluded it (reported by member {by}). Wipe its journal and add it again as a new member";
+        $"this member is fenced: a forced recovery, generation {generation}, excluded it (reported by member {by}). "
+        + "Keep its data, and follow 'raftactors status'";
 }

@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Text.Json;
 using System.Text.Json.Serialization;
+using RaftActors.Internal.Members;
 
 namespace RaftActors.Internal.Diagnostics;
 
@@ -98,11 +99,29 @@ internal sealed record MemberReport
 
     public long ManagedMemoryBytes { get; init; }
 
+    /// <summary>Those of the members. Like the keys below, it is only in the report of a declared stream, and since 0.7.0.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public Dictionary<uint, string>? Addresses { get; init; }
+
+    /// <summary>The declared streams that the node does not run now; absent if there are none.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string[]? AbsentStreams { get; init; }
+
+    /// <inheritdoc cref="Internal.Members.AbsentStreams.Wait"/>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? StartWait { get; init; }
+
+    /// <summary>For how long the node has had writes that its backup folder cannot restore; absent without such a folder.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public long? BackupAgeSeconds { get; init; }
+
     // What follows from the keys is internal, which keeps it out of the JSON.
     internal string Name => string.IsNullOrEmpty(Stream) ? $"{StreamId}" : Stream;
 
     /// <summary>Null for a word of a newer release.</summary>
     internal StreamHealth? KnownHealth => Healths.TryGetValue(Health, out StreamHealth known) ? known : null;
+
+    internal bool IsTenant => Addresses is null && Name.Contains('/', StringComparison.Ordinal);
 
     internal bool IsLeader => Role == "leader";
 
@@ -165,6 +184,20 @@ internal sealed record MemberReport
         TimerLagMs = Math.Round(s.TimerLag.TotalMilliseconds, 1),
     };
 
+    /// <summary>The same with what concerns the node as a whole.</summary>
+    public static MemberReport Of(StreamStatus status, NodeEnvironment node)
+    {
+        MemberReport report = Of(status);
+        return node.Catalogs.OwnerOf(status.Stream) is not null ? report : report with
+        {
+            Addresses = status.Membership.Members.Concat(status.Membership.Outgoing).DistinctBy(member => member.Id)
+                .ToDictionary(member => member.Id.Value, member => member.Address),
+            AbsentStreams = node.Absent.Names is [_, ..] absent ? absent : null,
+            StartWait = node.Absent.Wait,
+            BackupAgeSeconds = (long?)node.Resources.Backups?.Invoke().Age.TotalSeconds,
+        };
+    }
+
     /// <summary>"noleader" is older than the hyphens.</summary>
     public static string WordFor(StreamHealth health) =>
         health == StreamHealth.NoLeader ? "noleader" : JsonNamingPolicy.KebabCaseLower.ConvertName(health.ToString());
@@ -184,6 +217,9 @@ internal sealed record MemberReport
 
     /// <summary>Leaves out what is no status.</summary>
     public static MemberReport[] ReadAll(IEnumerable<string> lines) => [.. lines.Select(TryRead).OfType<MemberReport>()];
+
+    public MemberReport WithMemory() =>
+        this with { ProcessMemoryBytes = Environment.WorkingSet, ManagedMemoryBytes = GC.GetTotalMemory(forceFullCollection: false) };
 
     public bool SharesHistoryWith(MemberReport other) =>
         Generation == other.Generation && (Identity == other.Identity || !HasIdentity || !other.HasIdentity);

@@ -54,9 +54,12 @@ internal sealed class RolloutWatch(RaftStreams node, IHostOperations operations)
             return Finding.Other;
         }
 
-        // A node starts its streams one after the other.
+        // A node starts its streams one after the other, and its start-up code may wait between two of them.
         Answer[] lacking =
-            [.. peers.Where(peer => !peer.Members.Any(m => m.StreamId == own.Stream.Value || m.KnownHealth == StreamHealth.Starting))];
+        [
+            .. peers.Where(peer => !peer.Members.Any(m => m.StreamId == own.Stream.Value || m.KnownHealth == StreamHealth.Starting
+                || m.AbsentStreams?.Contains(own.Name) == true)),
+        ];
 
         // The last node that a new stream waits for may be down, while the cluster serves. One without members waits to be added instead.
         bool isNewInCluster = own.Term == Term.Zero && !own.Membership.Members.IsEmpty && local.Any(other => other.IsReady);

@@ -31,6 +31,25 @@ internal sealed class RunningRestores : IExtension
         }
     }
 
+    /// <summary>Begins a restore that no caller waits for. If it fails, no stream starts, not even later.</summary>
+    public void Require(Func<Task> restore)
+    {
+        _running[Task.Run(RunToEndAsync)] = true;
+
+        async Task<Exception?> RunToEndAsync()
+        {
+            try
+            {
+                await restore().ConfigureAwait(false);
+                return null;
+            }
+            catch (Exception e)
+            {
+                return e;
+            }
+        }
+    }
+
     /// <exception cref="StreamStartException">A restore has failed meanwhile, so the stream would start empty.</exception>
     public async Task WaitAsync(StreamDefinition starting, CancellationToken cancellation)
     {

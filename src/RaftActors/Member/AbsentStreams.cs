@@ -12,8 +12,27 @@ internal sealed class AbsentStreams : Setup
     public const string Cause = "the node is starting or stopping";
 
     private readonly ConcurrentDictionary<string, bool> _names = new(StringComparer.Ordinal);
+    private readonly ConcurrentDictionary<string, string> _waits = new(StringComparer.Ordinal);
 
     public string[] Names => [.. _names.Keys.Order(StringComparer.Ordinal)];
+
+    /// <summary>Why the application's start-up code keeps its host from starting; null if it is not known to.</summary>
+    public string? Wait => _waits.OrderBy(wait => wait.Key, StringComparer.Ordinal)
+        .Select(wait => $"its start-up code waits for the database {wait.Key}: {wait.Value}").FirstOrDefault();
+
+    /// <param name="database">The database that the start-up code needs.</param>
+    /// <param name="reason">Null when the wait has ended.</param>
+    public void SetWait(string database, string? reason)
+    {
+        if (reason is null)
+        {
+            _waits.TryRemove(database, out _);
+        }
+        else
+        {
+            _waits[database] = reason;
+        }
+    }
 
     public void Add(string name) => _names[name] = true;
 

@@ -1,5 +1,7 @@
 using System.IO.Pipelines;
 using Akka.Actor;
+using RaftActors.Configuration;
+using RaftActors.Internal.Configuration;
 using RaftActors.Internal.Host;
 using RaftActors.Internal.Operations.Backup;
 using RaftActors.Internal.Operations.PointInTime;
@@ -98,11 +100,17 @@ public static class RaftBackup
                     : throw new BackupException($"{nameof(options.Until)} needs a backup folder, and {files[0]} is none.");
             }
 
-            RestoreTarget target = new() { Until = options.Until?.ToUnixTimeMilliseconds(), History = options.History };
+            RestoreTarget target = new()
+            {
+                Until = options.Until?.ToUnixTimeMilliseconds(),
+                History = options.History,
+                IsForSeveralNodes = options.Members.IsDefault ? CountNodes(system) > 1 : options.Members.Length > 1,
+            };
             FolderRestore folder =
                 await FolderRestore.OpenAsync(files, target, system.Scheduler.Now, null, cancellationToken).ConfigureAwait(false);
             await using (folder.ConfigureAwait(false))
             {
+                options = options with { Undone = folder.Undone };
                 return folder.WhyGaps is { } gaps && !options.AllowIncomplete
                     ? throw new BackupException($"{gaps} Nothing was restored.") { Missing = folder.Point.Gaps }
                     : await RunAsync(() => Task.FromResult(folder.Plan)).ConfigureAwait(false);
@@ -111,6 +119,12 @@ public static class RaftBackup
 
         Task<IReadOnlyList<StreamBackup>> RunAsync(Func<Task<RestorePlan>> verify) =>
             NodeRestore.RunAsync((ExtendedActorSystem)system, verify, options, progress, cancellationToken);
+    }
+
+    private static int CountNodes(ActorSystem system)
+    {
+        SystemDefaults.AddTo((ExtendedActorSystem)system);
+        return new RaftSettings(system.Settings.Config).Nodes.Count;
     }
 
     private static string[] Files(IEnumerable<string> paths)

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using RaftActors.Internal.Configuration;
+using RaftActors.Internal.Operations.Restoring;
 
 namespace RaftActors;
 
@@ -41,4 +42,9 @@ public sealed record RestoreOptions
 
     /// <summary>The marker to write if the node is to be a copy.</summary>
     internal CopyMarker? Copy { get; init; }
+
+    internal UndoneMigration[] Undone { get; init; } = [];
+
+    /// <summary>An interrupted run of the same restore may have written everything.</summary>
+    internal bool MayBeComplete { get; init; }
 }

@@ -13,10 +13,6 @@ public static class StreamStatusJson
     public static string Write(StreamStatus status)
     {
         ArgumentNullException.ThrowIfNull(status);
-        return OperatorJson.Write(MemberReport.Of(status) with
-        {
-            ProcessMemoryBytes = Environment.WorkingSet,
-            ManagedMemoryBytes = GC.GetTotalMemory(forceFullCollection: false),
-        });
+        return OperatorJson.Write(MemberReport.Of(status).WithMemory());
     }
 }

@@ -1,6 +1,7 @@
 using Akka.Actor;
 using RaftActors.Internal.Client.Requests;
 using RaftActors.Internal.Members;
+using RaftActors.Internal.Operations.Restoring;
 
 namespace RaftActors;
 
@@ -15,7 +16,8 @@ public sealed partial class RaftStreams
 
     /// <summary>
     /// Finalizes the build that the nodes run, for the whole cluster, although <c>raft-actors.finalize</c> is <c>manual</c>. After that,
-    /// the previous build can no longer take over. It has no effect on later deployments, and is safe to repeat.
+    /// the previous build can no longer take over. It has no effect on later deployments, and is safe to repeat. If this node waits
+    /// because its build would repeat a migration that a restore has undone, it lets the node do so.
     /// </summary>
     /// <param name="timeout">How long to wait for nodes that are silent or catching up; null for 30 seconds.</param>
     /// <param name="cancellationToken">Stops waiting, not the attempt.</param>
@@ -27,6 +29,11 @@ public sealed partial class RaftStreams
     public async Task<RepairAnswer> FinalizeDeploymentAsync(TimeSpan? timeout = null, CancellationToken cancellationToken = default)
     {
         cancellationToken.ThrowIfCancellationRequested();
+        if (await MigrationHolds.Of(_system).ReleaseAwaitedAsync(Environment.StateDirectory).ConfigureAwait(false) is [_, ..] names)
+        {
+            return new RepairAnswer(RepairOutcome.Done, $"this node now repeats the migration {string.Join(", ", names)}");
+        }
+
         Task<RepairAnswer> answer = RequestFinalization(timeout ?? FinalizeTimeout);
         await EndedOr(answer, cancellationToken).ConfigureAwait(false);
         return await answer.ConfigureAwait(false);

@@ -21,6 +21,7 @@ using RaftActors.Internal.Operations.Backup;
 using RaftActors.Internal.Operations.Continuous;
 using RaftActors.Internal.Operations.Purge;
 using RaftActors.Internal.Operations.Requests;
+using RaftActors.Internal.Operations.Restoring;
 using RaftActors.Internal.Operations.State;
 using RaftActors.Internal.Scheduling;
 using RaftActors.Remoting;
@@ -92,6 +93,12 @@ public sealed partial class RaftStreams : IExtension
                 Absent = system.Settings.Setup.Get<AbsentStreams>().GetOrElse(new()),
                 Journal = new(() => JournalAccesses.Of(system, Settings, _databases.JournalPlugin)),
             };
+            MigrationHolds.Of(system).Load(Environment.StateDirectory);
+            if (Settings.Restore is { } restore && !IsCopy)
+            {
+                RunningRestores.Of(system).Require(new ConfiguredRestore(system, Environment, restore).RunAsync);
+            }
+
             new ResourceWatch(system, Environment, _log).Start();
             Environment.Crashes = ExtensionSetup.RecordCrashes(system, Environment.StateDirectory, _log);
             Builds = LocalBuilds.Of(system);

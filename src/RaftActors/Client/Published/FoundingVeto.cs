@@ -5,8 +5,12 @@ namespace RaftActors.Internal.Client.Published;
 /// <param name="Reason">The finding and its remedies, for the operator.</param>
 internal sealed record FoundingVeto(NodeId By, string Reason)
 {
+    public const string Remedies =
+        "Follow 'raftactors status', which knows whether another node still has the data. If none has, set Raft:RestoreUntil on all nodes. "
+        + "To start empty instead, move the content of every node's data folder and backup folder elsewhere";
+
     public static FoundingVeto OfBackups(NodeId self, string folder) =>
-        new(self, $"this node has no data, but {folder} holds backups, so no empty stream is founded. {Remedies(folder)}");
+        new(self, $"this node has no data, but {folder} holds backups, so no empty stream is founded. {Remedies}");
 
     public static FoundingVeto OfFailure(NodeId self, string folder, string failure) => new(
         self,
@@ -16,13 +20,5 @@ internal sealed record FoundingVeto(NodeId By, string Reason)
     public static FoundingVeto OfPeer(NodeId peer) => new(
         peer,
         $"node {peer} has no data, but its backup folder holds backups or cannot be read, so no empty stream is founded. "
-        + Remedies("FOLDER"));
-
-    /// <summary>The data folders are moved, because a restore refuses one whose node has met a member that still had its data.</summary>
-    public static string Remedies(string folder) =>
-        "If other nodes still have the data, start them, and follow 'raftactors status'. Only if all disks are lost, stop the nodes, "
-        + "and move the content of their data folders elsewhere. "
-        + $"Then run for each: raftactors restore --from {folder} --config FILE --node-id N. "
-        + "All need the same files, so if their backup folders differ, give each node a --from for every folder. "
-        + "To start empty instead, move the content of every node's backup folder elsewhere too, and start the nodes";
+        + Remedies);
 }

@@ -162,7 +162,7 @@ internal static class LogLines
     public static void MemberLostJournal(ILoggingAdapter log, StreamId stream, NodeId node, Effect.IncarnationRefused refused) =>
         log.Event(30).Error(
             "Stream {Stream} node {Node}: node {Member} has incarnation ID {Met:x16} instead of {Known:x16}: it lost its journal, and "
-            + "its messages are ignored. Unless it is healed, restart it on its original data, or remove it and add it again",
+            + "its messages are ignored. Unless it is healed, follow 'raftactors status'",
             stream, node, refused.Member, refused.Met, refused.Known);
 
     public static void AcknowledgementForgotten(
@@ -172,14 +172,14 @@ internal static class LogLines
         Effect.AcknowledgementForgotten forgotten) =>
         log.Event(31).Error(
             "Stream {Stream} node {Node}: node {Member} had acknowledged entries up to {Acknowledged}, but its log now ends at {Last}: "
-            + "it was restored from an old copy of its disk, or lost part of its data. It no longer counts towards the quorum. Remove it, "
-            + "empty its data folder, and add it again",
+            + "it was restored from an old copy of its disk, or lost part of its data. It no longer counts towards the quorum. "
+            + "Follow 'raftactors status'",
             stream, node, forgotten.Member, forgotten.Acknowledged, forgotten.Last);
 
     public static void JournalWasLost(ILoggingAdapter log, StreamId stream, NodeId node, NodeId by) =>
         log.Event(32).Error(
             "Stream {Stream} node {Node}: node {By} reports that this node lost its journal, so it cannot take part in the stream. "
-            + "Unless it is healed, restart it on its original data, or remove it and add it again",
+            + "Unless it is healed, follow 'raftactors status'",
             stream, node, by);
 
     public static void TakesNoPart(ILoggingAdapter log, StreamId stream, NodeId node, string why) =>

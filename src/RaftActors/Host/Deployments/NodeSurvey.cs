@@ -2,7 +2,9 @@ using System.Collections.Immutable;
 using RaftActors.Features.Deployments;
 using RaftActors.Features.Versions;
 using RaftActors.Internal.Client.Requests;
+using RaftActors.Internal.Diagnostics.Advice;
 using RaftActors.Internal.Members;
+using RaftActors.Internal.Operations.Restoring;
 
 namespace RaftActors.Internal.Host.Deployments;
 
@@ -49,7 +51,7 @@ internal sealed class NodeSurvey(RaftStreams streams, NodeEnvironment environmen
             streams.Builds.Latest,
             [.. declared.Select(Survey)])
         {
-            Doubt = FindDoubt() ?? "",
+            Doubt = FindDoubt() ?? FindUndoneMigration() ?? "",
             Migrations = FindMigrations(),
         };
     }
@@ -82,6 +84,15 @@ internal sealed class NodeSurvey(RaftStreams streams, NodeEnvironment environmen
         .GroupBy(link => link.Definition.Catalog is { } catalog ? $"catalog {catalog}" : $"stream {link.Definition.Label}")
         .Where(links => links.Any(HasThrownRecently) && !links.Any(link => link.Status.HasAppliedCommand))
         .Select(links => $"commands of {links.Key} throw, and none has succeeded with this build")
+        .Min(StringComparer.Ordinal);
+
+    private string? FindUndoneMigration() => (
+        from link in streams.Links
+        from undone in MigrationHolds.Of(streams.ActorSystem).In(link.Id)
+        let build = BuildOf(link)
+        where build is { Migration.IsDecided: false }
+        where (build.Finalized?.Build.Version ?? 0) < undone.Version && undone.Version <= build.Build.Version
+        select $"stream {link.Definition.Label} would repeat its migration to version {undone.Version}, {MemberFaults.Undone}")
         .Min(StringComparer.Ordinal);
 
     /// <summary>All that a decision waits for, and of the others a few that an operator has to hear of, the latest first.</summary>

@@ -13,6 +13,9 @@ internal static class MachineDescription
 {
     private const int MaxShown = 4096;
 
+    /// <summary>What precedes a byte array in the log: the kind of format, the ID of Akka's serializer, and an empty manifest.</summary>
+    private static ReadOnlySpan<byte> BytesHeader => [4, 4, 0, 0, 0, 0, 0];
+
     public static MachineTraits Of(IStateMachine machine)
     {
         ITypedMachine? typed = machine as ITypedMachine;
@@ -49,7 +52,7 @@ internal static class MachineDescription
             IsTimed = typed is { IsTimed: true },
             Schema = typed?.Finalized.Schema.Bytes ?? [],
             Class = typed?.MachineType ?? machine.GetType(),
-            Render = entry => Render(entry, typed is not null),
+            Render = entry => Render(entry, typed is not null, typed?.Store?.Machine is IStateInSqlite sqlite ? sqlite.Describe : null),
         };
     }
 
@@ -63,13 +66,27 @@ internal static class MachineDescription
         select pair.Second.DeclaringType!.Assembly != contract.Assembly).Contains(true);
 
     /// <summary>An entry for an operator to read: decoded, as text, or in hexadecimal.</summary>
-    public static string Render(ReadOnlyMemory<byte> entry, bool isTyped)
+    /// <param name="entry">Its bytes.</param>
+    /// <param name="isTyped">Whether it is one of a typed state machine.</param>
+    /// <param name="describe">Decodes a typed command that is a byte array, to a text of limited length, or returns null.</param>
+    public static string Render(ReadOnlyMemory<byte> entry, bool isTyped, Func<byte[], string?>? describe)
     {
+        if (isTyped && describe is not null && BytesIn(entry) is { } command && describe(command) is { } described)
+        {
+            return described;
+        }
+
         ReadOnlySpan<byte> start = entry.Span[..Math.Min(entry.Length, MaxShown * 4)];
         bool isText = Utf8.IsValid(entry.Span) && !start.ContainsAnyInRange((byte)0, (byte)8);
         string text = isTyped ? RenderTyped(entry) : isText ? Encoding.UTF8.GetString(start) : $"0x{Convert.ToHexString(start)}";
         return text.Length <= MaxShown ? text : $"{text[..MaxShown]}... ({entry.Length} bytes in all)";
     }
+
+    /// <summary>Null unless the command of this typed entry is a byte array.</summary>
+    public static byte[]? BytesIn(ReadOnlyMemory<byte> entry) =>
+        CommandVersion.Unwrap(CommandEnvelope.TryRead(entry)?.Command ?? entry).Span is var command && command.StartsWith(BytesHeader)
+            ? command[BytesHeader.Length..].ToArray()
+            : null;
 
     private static string RenderTyped(ReadOnlyMemory<byte> entry)
     {

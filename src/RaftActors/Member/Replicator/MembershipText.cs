@@ -1,5 +1,6 @@
 using RaftActors.Internal.Client.Published;
 using RaftActors.Internal.Client.Requests;
+using RaftActors.Internal.Diagnostics.Advice;
 
 namespace RaftActors.Internal.Members.Replicator;
 
@@ -20,8 +21,8 @@ internal static class MembershipText
         core is { HasLostJournal: true, Options.HealsEmptyDisks: true }
             ? "this member lost its journal, so the others ignore it. " + (core.LastEntry == EntryId.Zero
                 ? "A leader heals it once the other voters are healthy, unless it was removed. The leader's health says more"
-                : "This disk has been replaced: restart the node on its current disk, or on an empty one")
-        : core.HasLostJournal ? "this member lost its journal after it joined, so the others ignore it. Remove it and add it again"
+                : $"This disk has been replaced. {MemberFaults.SeeStatus}")
+        : core.HasLostJournal ? $"this member lost its journal after it joined, so the others ignore it. {MemberFaults.SeeStatus}"
         : core.IsRemoved ? "this member was removed from the stream. Stop the stream on this node, or add the member again"
         : null;
 
@@ -32,7 +33,7 @@ internal static class MembershipText
     public static string? WhyItMayNeedRestore(RaftCore core, StreamLink link) =>
         link is { Definition.IsDeclared: true, BackupFolder: { } folder }
         && core is { Leader.IsNone: true, Identity.IsGiven: true, Founding.Joins: false } && core.LastEntry == EntryId.Zero
-            ? $"no leader is known, and this node has no data; see whether {folder} holds backups. {FoundingVeto.Remedies(folder)}"
+            ? $"no leader is known, and this node has no data; see whether {folder} holds backups. {FoundingVeto.Remedies}"
             : null;
 
     /// <summary>Why a member knows no leader.</summary>

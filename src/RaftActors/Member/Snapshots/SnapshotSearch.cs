@@ -50,7 +50,7 @@ internal static class SnapshotSearch
     /// <summary>The refusal of a start, with what the operator can do.</summary>
     public static NoUsableSnapshot Unusable(LogCompacted compaction, string why) => new(
         $"the log starts after {compaction.Base}, and no snapshot that covers what is missing can be used: {why}. "
-        + "Remove this member and add it again with an empty data folder, or restore the whole cluster from a backup",
+        + Diagnostics.Advice.MemberFaults.SeeStatus,
         null);
 
     private static string? WhyForeign(SnapshotInfo found, LogIndex index, LogCompacted compaction) =>

@@ -10,6 +10,7 @@ using RaftActors.Internal.Members.FsmCaller.Stores;
 using RaftActors.Internal.Members.Log;
 using RaftActors.Internal.Members.Log.Databases;
 using RaftActors.Internal.Members.Snapshots;
+using RaftActors.Internal.Operations.Restoring;
 using RaftActors.Internal.Scheduling;
 
 namespace RaftActors.Internal.Operations.Backup;
@@ -52,8 +53,9 @@ internal static class NodeRestore
             ExtensionSetup.CheckReplayFilter(system, settings, log);
             await databases.PrepareAsync(token).ConfigureAwait(false);
             Dictionary<StreamId, StreamRestore> free =
-                await FindFreeAsync(system, settings, databases.JournalPlugin, node, streams, token).ConfigureAwait(false);
+                await FindFreeAsync(system, settings, databases.JournalPlugin, node, streams, options, token).ConfigureAwait(false);
             CopyMarker.Prepare(settings.StateDirectory, options.Copy);
+            await MigrationHolds.Of(system).StoreAsync(states, options.Copy is null ? options.Undone : []).ConfigureAwait(false);
             await WriteAsync(plan.Inputs, cluster.Catalogs, free, progress, token).ConfigureAwait(false);
         }
         catch (Exception e)
@@ -81,7 +83,7 @@ internal static class NodeRestore
     /// <exception cref="BackupException">The storage holds other data.</exception>
     private static async Task<Dictionary<StreamId, StreamRestore>> FindFreeAsync(
         ActorSystem system, RaftSettings settings, string plugin, NodeId node, Dictionary<StreamId, StreamRestore> streams,
-        CancellationToken token)
+        RestoreOptions options, CancellationToken token)
     {
         if (system.HasExtension<RaftStreams>() && RaftStreams.Get(system).All.FirstOrDefault(s => streams.ContainsKey(s.Id)) is { } running)
         {
@@ -116,7 +118,7 @@ internal static class NodeRestore
         }
 
         // A released stream may have taken writes since, so it is never written again.
-        bool isRepetition = free.Count > 0 && streams.Values.All(s => s.HasSameIdentity);
+        bool isRepetition = (free.Count > 0 || options.MayBeComplete) && streams.Values.All(s => s.HasSameIdentity);
         return streams.Values.Except(free.Values).FirstOrDefault() is { } inUse && !isRepetition
             ? throw NotEmpty($"stream {inUse.Backup.Label} of node {node}")
             : free;

@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.IO.Enumeration;
 using System.Text.RegularExpressions;
 
 namespace RaftActors.Internal.Operations.BackupFolder;
@@ -24,6 +25,8 @@ internal static partial class FolderLayout
 
     public static string NewHold(long time) => $"restore-{Format(time)}-{Token()}.hold";
 
+    public static string NewReceipt(long moment) => $"restored-{Format(moment)}-{Token()}.json";
+
     /// <summary>The backup folder itself, or those directly below a folder into which several were copied.</summary>
     public static string[] RootsIn(string folder) => NodesIn(folder).Any() || !Directory.Exists(folder)
         ? [folder]
@@ -34,6 +37,10 @@ internal static partial class FolderLayout
         from name in Find(root, NodeName(), areFolders: true)
         where uint.TryParse(name.Groups[1].ValueSpan, CultureInfo.InvariantCulture, out _)
         select (name.Value, new NodeId((uint)Number(name, 1)));
+
+    /// <summary>The paths of the nodes' folders in all of <see cref="RootsIn"/>.</summary>
+    public static IEnumerable<string> NodeFoldersBelow(string folder) =>
+        RootsIn(folder).SelectMany(NodesIn, static (root, node) => Path.Combine(root, node.Name));
 
     /// <summary>A node's series of log files, oldest first.</summary>
     public static (string Name, int Counter, long Time)[] SeriesIn(string node) =>
@@ -46,7 +53,22 @@ internal static partial class FolderLayout
     ];
 
     /// <summary>The numbers of the files in a series, ascending.</summary>
-    public static int[] FilesIn(string series) => [.. Find(series, LogName()).Select(name => (int)Number(name, 1))];
+    /// <remarks>A week has some 200,000 of them, so this uses no regular expression.</remarks>
+    public static int[] FilesIn(string series)
+    {
+        try
+        {
+            FileSystemEnumerable<int> numbers = new(series, static (ref entry) => NumberOfLog(entry.FileName));
+            return [.. numbers.Where(static number => number >= 0).Order()];
+        }
+        catch (DirectoryNotFoundException)
+        {
+            return [];
+        }
+
+        static int NumberOfLog(ReadOnlySpan<char> name) => name is [_, _, _, _, .. ".raftlog"]
+            && int.TryParse(name[..4], NumberStyles.None, CultureInfo.InvariantCulture, out int number) ? number : -1;
+    }
 
     public static IEnumerable<WholeFile> WholesIn(string node) =>
         from name in Find(Path.Combine(node, Wholes), WholeName())
@@ -65,6 +87,14 @@ internal static partial class FolderLayout
         where time is not null
         select (Path.Combine(root, name.Value), time.Value);
 
+    /// <summary>The files with which nodes have noted that they were restored to a moment.</summary>
+    public static IEnumerable<string> ReceiptsIn(string root, long moment) =>
+        Find(root, ReceiptName()).Where(name => Time(name, 1) == moment).Select(name => Path.Combine(root, name.Value));
+
+    /// <summary>A time as it is in names.</summary>
+    public static string Format(long time) =>
+        DateTimeOffset.FromUnixTimeMilliseconds(time).ToString(TimeFormat, CultureInfo.InvariantCulture);
+
     private static Match[] Find(string folder, Regex pattern, bool areFolders = false)
     {
         try
@@ -80,9 +110,6 @@ internal static partial class FolderLayout
 
     private static string Token() => Guid.NewGuid().ToString("N")[..8];
 
-    private static string Format(long time) =>
-        DateTimeOffset.FromUnixTimeMilliseconds(time).ToString(TimeFormat, CultureInfo.InvariantCulture);
-
     private static long Number(Match name, int group) => long.Parse(name.Groups[group].ValueSpan, CultureInfo.InvariantCulture);
 
     private static long? Time(Match name, int group) => DateTimeOffset.TryParseExact(
@@ -96,9 +123,6 @@ internal static partial class FolderLayout
     [GeneratedRegex("^log-([0-9]{6,9})-([0-9TZ]{19})-[0-9a-f]{8}$", RegexOptions.None, Timeout.Infinite)]
     private static partial Regex SeriesName();
 
-    [GeneratedRegex(@"^([0-9]{4})\.raftlog$", RegexOptions.None, Timeout.Infinite)]
-    private static partial Regex LogName();
-
     [GeneratedRegex(
         @"^([0-9]{1,10})-([0-9]{1,8})-([0-9]{1,18})-([0-9]{1,18})-([0-9TZ]{19})-[0-9a-f]{8}\.backup\.zst$",
         RegexOptions.None,
@@ -110,4 +134,7 @@ internal static partial class FolderLayout
 
     [GeneratedRegex(@"^restore-([0-9TZ]{19})-[0-9a-f]{8}\.hold$", RegexOptions.None, Timeout.Infinite)]
     private static partial Regex HoldName();
+
+    [GeneratedRegex(@"^restored-([0-9TZ]{19})-[0-9a-f]{8}\.json$", RegexOptions.None, Timeout.Infinite)]
+    private static partial Regex ReceiptName();
 }

@@ -26,7 +26,7 @@ internal static class LogFile
     // The fastest level, because the node's writes compete for the processor.
     private const int Level = 1;
 
-    private static readonly JsonSerializerOptions Json = new()
+    public static JsonSerializerOptions Json { get; } = new()
     {
         PropertyNamingPolicy = JsonNamingPolicy.SnakeCaseLower,
         DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull,
@@ -76,9 +76,9 @@ internal static class LogFile
     }
 
     /// <summary>Reads a header. It blocks.</summary>
-    /// <returns>Where the first run begins, and the length of the file; null if there is no such file.</returns>
+    /// <returns>Null if there is no such file.</returns>
     /// <exception cref="BackupException">It names the file, which is damaged.</exception>
-    public static (LogHeader Header, long RunsAt, long Length)? ReadHeader(string series, int number)
+    public static StoredHeader? ReadHeader(string series, int number)
     {
         string path = Path.Combine(series, FolderLayout.LogFile(number));
         try
@@ -96,7 +96,7 @@ internal static class LogFile
             Require(ChecksumOf(preamble, packed) == BinaryPrimitives.ReadUInt32LittleEndian(preamble[20..]), "it has a wrong checksum");
             LogHeader? header = JsonSerializer.Deserialize<LogHeader>(Unpack(packed, size), Json);
             Require(header?.Number == number, "it has been renamed");
-            return (header, PreambleSize + length, file.Length);
+            return new(header, PreambleSize + length, file.Length);
         }
         catch (Exception e) when (e is FileNotFoundException or DirectoryNotFoundException)
         {
@@ -105,6 +105,34 @@ internal static class LogFile
         catch (Exception e) when (e is InvalidDataException or EndOfStreamException or JsonException)
         {
             throw Unusable(path, e);
+        }
+    }
+
+    /// <summary>The same, but null also for a file that is damaged.</summary>
+    public static StoredHeader? TryReadHeader(string series, int number)
+    {
+        try
+        {
+            return ReadHeader(series, number);
+        }
+        catch (BackupException)
+        {
+            return null;
+        }
+    }
+
+    /// <summary>Reads the runs of a file one by one, and yields the length of each. It blocks.</summary>
+    /// <exception cref="InvalidDataException">One has a wrong checksum.</exception>
+    public static IEnumerable<int> CheckRuns(string path, StoredHeader stored)
+    {
+        using FileStream file = Open(path);
+        foreach ((_, StreamRow.Run run, long offset) in stored.Runs())
+        {
+            byte[] packed = new byte[run.Length];
+            file.Position = offset;
+            file.ReadExactly(packed);
+            Require(Crc32C.Compute(packed) == run.Checksum, $"the entries at byte {offset} have a wrong checksum");
+            yield return run.Length;
         }
     }
 

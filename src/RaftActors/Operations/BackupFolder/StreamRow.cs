@@ -22,6 +22,9 @@ internal sealed record StreamRow
     /// <inheritdoc cref="StreamStatus.SqliteVersion"/>
     public string? SqliteVersion { get; init; }
 
+    /// <inheritdoc cref="PublishedStatus.MaxSqlSteps"/>
+    public long? MaxSqlSteps { get; init; }
+
     /// <summary>The member's. By it, a node that starts recognizes its own folder.</summary>
     public ulong Incarnation { get; init; }
 
@@ -46,6 +49,12 @@ internal sealed record StreamRow
     /// <summary>Entries up to the end of the chain that the log has decided to skip.</summary>
     public Skip[]? Skips { get; init; }
 
+    /// <summary>The migrations among the entries in this file; null for none.</summary>
+    public Migration[]? Migrations { get; init; }
+
+    /// <summary>The row without what concerns only the entries in its file.</summary>
+    public StreamRow WithoutEntries() => this with { Runs = null, Skips = null, Migrations = null };
+
     /// <summary>Consecutive entries, which are compressed together.</summary>
     /// <param name="After">The index before the first.</param>
     /// <param name="Last">The last.</param>
@@ -59,4 +68,10 @@ internal sealed record StreamRow
 
     /// <inheritdoc cref="Features.Skips.SkippedEntry"/>
     internal sealed record Skip(long Index, string? Failure);
+
+    /// <summary>An entry that migrates the state.</summary>
+    /// <param name="Index">The entry.</param>
+    /// <param name="Name">The ID of a migration of EF Core; null if the entry raises the state machine version.</param>
+    /// <param name="Version">That version, or 0.</param>
+    internal sealed record Migration(long Index, string? Name, int Version);
 }

@@ -11,19 +11,30 @@ namespace RaftActors.Internal.Operations.BackupFolder;
 /// <param name="Time">When it was taken. That entry was committed before.</param>
 internal sealed record WholeFile(string Path, StreamKey Key, long Index, long Time)
 {
+    private const int CheckedBytes = 1 << 20;
+
     /// <summary>Reads the file, and checks the checksum of its frame. It blocks.</summary>
     public bool IsIntact()
     {
         try
         {
-            using FileStream file = LogFile.Open(Path);
-            using DecompressionStream content = new(file);
-            content.CopyTo(Stream.Null);
-            return file.Length > 0;
+            return Check().Sum(static length => (long)length) > 0;
         }
         catch (Exception e) when (e is ZstdException or IOException)
         {
             return false;
+        }
+    }
+
+    /// <summary>The same in steps, each of which yields how many bytes it has checked. Damage is an exception.</summary>
+    public IEnumerable<int> Check()
+    {
+        using FileStream file = LogFile.Open(Path);
+        using DecompressionStream content = file.Length > 0 ? new(file) : throw new EndOfStreamException();
+        byte[] buffer = new byte[Math.Min(CheckedBytes, 4 * file.Length)];
+        for (int length; (length = content.Read(buffer)) > 0;)
+        {
+            yield return length;
         }
     }
 

@@ -10,20 +10,20 @@ internal sealed class BackupHealth(string folder, RaftClock clock, ILoggingAdapt
     /// <summary>What may be lost when all disks are.</summary>
     private static readonly TimeSpan MaxAge = TimeSpan.FromSeconds(10);
 
-    private volatile State _state = new(null, null, null, null, null);
+    private volatile State _state = new(null, null, null, null, null, null);
     private TimeSpan _workedAt = clock.Now;
     private bool _hasWorked;
 
     public (TimeSpan Age, string? Problem) Read()
     {
         (State state, TimeSpan now) = (_state, clock.Now);
-        TimeSpan age = now - (new[] { state.BusySince, state.UnsavedSince, state.Failure?.Since }.Min() ?? now);
+        TimeSpan age = now - new[] { state.BusySince, state.UnsavedSince, state.Failure?.Since, now }.Min()!.Value;
         TimeSpan busy = now - (state.BusySince ?? now);
         string? problem = state.Failure is (_, var reason) ? $"backups to {folder} fail: {reason}"
             : busy > MaxAge ? $"the backup folder {folder} has not answered for {(long)busy.TotalSeconds} s"
             : state.WhyNoWhole is { } why ? why
             : age > MaxAge ? $"the backups in {folder} are {(long)age.TotalSeconds} s old: {state.WhyUnsaved}"
-            : null;
+            : state.Damage;
         return (age, problem);
     }
 
@@ -50,11 +50,12 @@ internal sealed class BackupHealth(string folder, RaftClock clock, ILoggingAdapt
         _state = _state with { BusySince = null, Failure = (_workedAt, reason) };
     }
 
-    public void Review(List<StreamBackups> streams)
+    public void Review(List<StreamBackups> streams, string? damage)
     {
         StreamBackups? oldest = streams.MinBy(stream => stream.UnsavedSince);
         _state = _state with
         {
+            Damage = damage,
             UnsavedSince = oldest?.UnsavedSince,
             WhyUnsaved = oldest is null ? null
                 : $"stream {oldest.Stream.Definition.Label} {(oldest.IsUnrooted ? "waits for a whole backup" : "has later entries")}",
@@ -65,5 +66,10 @@ internal sealed class BackupHealth(string folder, RaftClock clock, ILoggingAdapt
     }
 
     private sealed record State(
-        TimeSpan? BusySince, TimeSpan? UnsavedSince, string? WhyUnsaved, string? WhyNoWhole, (TimeSpan Since, string Reason)? Failure);
+        TimeSpan? BusySince,
+        TimeSpan? UnsavedSince,
+        string? WhyUnsaved,
+        string? WhyNoWhole,
+        string? Damage,
+        (TimeSpan Since, string Reason)? Failure);
 }

@@ -44,6 +44,8 @@ internal sealed class ContinuousBackup
     private readonly FolderView _view;
     private readonly WholeBackups _wholes;
     private readonly DormantStreams _dormant;
+    private readonly FolderMemo _memo;
+    private readonly FolderAudits _audits;
     private readonly (long Date, TimeSpan Now) _started;
     private readonly StrongBox<long> _tailBytes = new();
     private readonly ConcurrentQueue<RaftStream> _added = new();
@@ -57,6 +59,7 @@ internal sealed class ContinuousBackup
     private TimeSpan? _writtenAt;
     private TimeSpan? _expiredAt;
     private TimeSpan _lookedAt;
+    private bool _isAsked;
     private bool _hasFailed;
     private bool _isFull;
 
@@ -65,6 +68,8 @@ internal sealed class ContinuousBackup
         (_node, _settings, _log) = (node, settings, Logging.GetLogger(node.ActorSystem, this));
         (_started, _lookedAt) = ((Date, Now), Now);
         (_view, _wholes, _dormant) = (new FolderView(settings.Folder, Date), new WholeBackups(node), new DormantStreams(node));
+        _memo = new FolderMemo(node.Environment.StateDirectory, settings.Folder);
+        _audits = new FolderAudits(settings, node.Environment.Clock, _log);
         _health = new BackupHealth(settings.Folder, node.Environment.Clock, _log);
         node.Environment.Resources.Backups = _health.Read;
         _loop = Task.Run(RunAsync);
@@ -107,6 +112,8 @@ internal sealed class ContinuousBackup
                 _health.OnFailed(e.FullMessage());
             }
         }
+
+        _audits.End();
     }
 
     /// <summary>True if the next round is due at once.</summary>
@@ -119,13 +126,14 @@ internal sealed class ContinuousBackup
             if (_writtenAt is not null && !_hasFailed && !isFinal)
             {
                 _wholes.Continue(streams, _writer!);
+                _audits.Continue(streams, _writer!, Date);
             }
 
             return isBehind;
         }
         finally
         {
-            _health.Review(streams);
+            _health.Review(streams, _audits.Problem);
             Expire(streams);
         }
     }
@@ -175,7 +183,7 @@ internal sealed class ContinuousBackup
         bool isDue = streams.Exists(stream => stream.IsDue(now, isFinal));
         bool beginsSeries = writer.BeginsSeries(now);
         TimeSpan interval = streams.Exists(stream => stream.IsCopying) ? CopyingInterval : IdleInterval;
-        bool isRegular = _hasFailed || isFinal || beginsSeries || now - _writtenAt >= interval;
+        bool isRegular = _hasFailed || _isAsked || isFinal || beginsSeries || now - _writtenAt >= interval;
         if (!isDue && !isRegular && !streams.Exists(stream => stream.HasNews))
         {
             _health.OnWorked();
@@ -210,10 +218,17 @@ internal sealed class ContinuousBackup
                 Streams = [.. rows.Select(row => row.Row), .. _dormant.NextRows(beginsSeries)],
                 Stopped = _dormant.Stopped.ToArray() is [_, ..] stopped ? stopped : null,
             };
-            await OwnThread.Run(() => writer.Write(header, runs, now)).ConfigureAwait(false);
+            await OwnThread.Run(() =>
+            {
+                writer.Write(header, runs, now);
+                if (beginsSeries)
+                {
+                    _memo.OnWritten();
+                }
+            }).ConfigureAwait(false);
             rows.ForEach(row => row.Stream.OnWritten(row.Row));
             _dormant.OnWritten();
-            (_writtenAt, _hasFailed) = (now, false);
+            (_writtenAt, _hasFailed, _isAsked) = (now, false, false);
         }
 
         _health.OnWorked();
@@ -223,17 +238,14 @@ internal sealed class ContinuousBackup
     /// <summary>Brings the streams' chains up to date with the folder. It blocks.</summary>
     private SeriesWriter Look(List<StreamBackups> streams, TimeSpan now, bool isFinal)
     {
-        if (!Directory.Exists(_settings.Folder))
-        {
-            // It may have been a mount, and a new folder in its place would be on the node's own disk.
-            bool isGone = _writer is not null || FolderMemo.Names(_node.Environment.StateDirectory, _settings.Folder);
-            PartialFile.CreateFolder(isGone ? throw new IOException("the folder is gone. Mount or create it again") : _settings.Folder);
-        }
+        _memo.RequireFolder();
+        _audits.ForgetMissing();
 
+        // By the file that follows, a restore knows that this cluster still runs.
+        _isAsked |= _view.HasNewHold();
         string? lost = _view.Refresh(_writer?.Name, Date - (long)_settings.Retention.TotalMilliseconds);
         if (_writer is null)
         {
-            FolderMemo.Write(_node.Environment.StateDirectory, _settings.Folder);
             NodeRows? previous = _view.FindOwn(_node.NodeId, streams);
             Array.ForEach([.. previous?.Rows.Values.AsEnumerable() ?? []], _dormant.Add);
             _writer = NewWriter(previous?.Name);
@@ -263,9 +275,14 @@ internal sealed class ContinuousBackup
         foreach (StreamBackups stream in streams)
         {
             stream.Adopt(_view.Cluster, now, Date, isFinal);
-            if (stream.WholeFile is { } whole && _foundWholes.Add(whole) && !File.Exists(Path.Combine(_settings.Folder, whole)))
+            if (stream.Whole is { } whole && _foundWholes.Add(whole.Path) && !File.Exists(whole.Path))
             {
-                BackupLogLines.FileLost(_log, _settings.Folder);
+                // A leader may have died between writing the successor and announcing it.
+                if (!_view.HasSuccessorOf(whole))
+                {
+                    BackupLogLines.FileLost(_log, _settings.Folder);
+                }
+
                 stream.DistrustWhole();
                 stream.Adopt(_view.Cluster, now, Date, isFinal);
             }
@@ -276,7 +293,10 @@ internal sealed class ContinuousBackup
         SeriesWriter NewWriter(string? name) => new(_settings, name ?? FolderLayout.NewNode(_node.NodeId), _node.Environment.Resources);
     }
 
-    /// <summary>Begins a pass of the retention, if it is time. While nothing is added, nothing expires, unless space has run out.</summary>
+    /// <summary>
+    /// Begins a pass of the retention if it is time, and summarizes the series that have ended. While nothing is added, nothing expires,
+    /// unless space has run out.
+    /// </summary>
     private void Expire(List<StreamBackups> streams)
     {
         if (_writer is null || streams.Count == 0 || _node.IsShuttingDown || !_expiring.IsCompleted
@@ -302,13 +322,18 @@ internal sealed class ContinuousBackup
         // A restore counts the retention from the newest file. A date that jumps ahead while the process runs expires nothing.
         TimeSpan elapsed = (_hasFailed ? Now : _writtenAt ?? _started.Now) - _started.Now;
         long date = Math.Min(Date, _started.Date + (long)elapsed.TotalMilliseconds);
+        SeriesWriter? writer = _hasFailed || _writtenAt is null ? null : _writer;
         (_expiredAt, _expiring) = (Now, ExpireAsync());
 
         async Task ExpireAsync()
         {
             try
             {
-                await OwnThread.Run(() => pass.Run(date)).ConfigureAwait(false);
+                await OwnThread.Run(() =>
+                {
+                    pass.Run(date);
+                    writer?.Summarize();
+                }).ConfigureAwait(false);
             }
             catch (Exception e) when (e is IOException or UnauthorizedAccessException)
             {

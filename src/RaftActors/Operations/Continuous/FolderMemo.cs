@@ -1,35 +1,61 @@
 using System.Text;
 using RaftActors.Disk;
+using RaftActors.Internal.Operations.BackupFolder;
+using RaftActors.Storage;
 
 namespace RaftActors.Internal.Operations.Continuous;
 
 /// <summary>
-/// The file in a node's state directory that names the backup folder which it has used. If that is missing at a start, its mount has
-/// failed, and the node must not create it on its own disk. The methods block.
+/// Tells a new backup folder from one whose mount is missing, by a file in the node's state directory that names the folder which it has
+/// used. What a node wrote in place of a mount would be on its own disk, and hidden when the mount returns. The methods block.
 /// </summary>
-internal static class FolderMemo
+internal sealed class FolderMemo(string? stateDirectory, string folder)
 {
-    private const string FileName = "backup-folder";
+    private readonly string? _path = stateDirectory is null ? null : Path.Combine(stateDirectory, "backup-folder");
+    private bool _hasFound;
+    private bool _hasWritten;
+    private long? _diskBytes;
 
-    public static bool Names(string? stateDirectory, string folder) =>
-        stateDirectory is not null && Path.Combine(stateDirectory, FileName) is var path
-        && File.Exists(path) && File.ReadAllText(path) == folder;
+    private bool NamesFolder => File.Exists(_path) && File.ReadAllText(_path) == folder;
 
-    public static void Write(string? stateDirectory, string folder)
+    /// <summary>Creates the folder if it is new.</summary>
+    /// <exception cref="IOException">It is not the one that this node has used.</exception>
+    public void RequireFolder()
+    {
+        if (!Directory.Exists(folder))
+        {
+            PartialFile.CreateFolder(_hasFound || NamesFolder ? throw new IOException("the folder is gone. Mount it again") : folder);
+        }
+        else if (!FolderLayout.NodesIn(folder).Any() && NamesFolder && !WasEmptiedInPlace())
+        {
+            throw new IOException(
+                "the folder is empty, although this node has written to it, so its mount may be missing. Mount it again. "
+                + $"If it is empty on purpose, delete {_path} on one node that writes to it");
+        }
+
+        _hasFound = true;
+    }
+
+    /// <summary>The node has written a file to the folder.</summary>
+    public void OnWritten()
     {
         try
         {
-            if (stateDirectory is not null && !Names(stateDirectory, folder))
+            _diskBytes = DiskUsage.Of(folder)?.Total;
+            _hasWritten = true;
+            if (_path is not null && !NamesFolder)
             {
-                DiskSync.CreateFolder(stateDirectory);
-                string path = Path.Combine(stateDirectory, FileName);
-                using FileStream file = OwnerOnly.Open(path, FileMode.Create, FileAccess.Write, FileShare.Read);
+                DiskSync.CreateFolder(stateDirectory!);
+                using FileStream file = OwnerOnly.Open(_path, FileMode.Create, FileAccess.Write, FileShare.Read);
                 file.Write(Encoding.UTF8.GetBytes(folder));
             }
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            // A node whose own disk is full needs its backups all the more. The next start tries again.
+            // A node whose own disk is full needs its backups all the more. The next series tries again.
         }
     }
+
+    /// <summary>The folder is still on the file system to which this process has written. Its size tells that.</summary>
+    private bool WasEmptiedInPlace() => _hasWritten && DiskUsage.Of(folder)?.Total == _diskBytes;
 }

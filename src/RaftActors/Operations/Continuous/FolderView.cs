@@ -12,6 +12,7 @@ internal sealed class FolderView(string root, long started)
 {
     private readonly SortedDictionary<string, NodeRows> _nodes = new(StringComparer.Ordinal);
     private readonly SortedSet<string> _ours = new(StringComparer.Ordinal);
+    private string[] _holds = [];
 
     /// <summary>The folders of this cluster's nodes, also of former ones. This node's has the rows of its previous process.</summary>
     public NodeRows[] Cluster { get; private set; } = [];
@@ -42,6 +43,18 @@ internal sealed class FolderView(string root, long started)
 
         return lost;
     }
+
+    /// <summary>Whether a restore has begun to read the folder since the last call. It blocks.</summary>
+    public bool HasNewHold()
+    {
+        string[] before = _holds;
+        _holds = [.. FolderLayout.HoldsIn(root).Select(hold => hold.Path)];
+        return _holds.Except(before).Any();
+    }
+
+    /// <summary>Whether the cluster has a later whole backup, for which the retention may have deleted this one. It blocks.</summary>
+    public bool HasSuccessorOf(WholeFile whole) => Cluster.SelectMany(node => FolderLayout.WholesIn(Path.Combine(root, node.Name)))
+        .Any(other => other.Key == whole.Key && (other.Index, other.Time).CompareTo((whole.Index, whole.Time)) > 0);
 
     /// <summary>The folder that this node has written to with the same disk; null if there is none.</summary>
     public NodeRows? FindOwn(NodeId self, IReadOnlyCollection<StreamBackups> streams) => _nodes.Values

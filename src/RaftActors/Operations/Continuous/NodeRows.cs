@@ -50,7 +50,7 @@ internal sealed class NodeRows(string folder, NodeId node)
             }
 
             Array.ForEach(header.Stopped ?? [], key => Rows.Remove(key));
-            Array.ForEach(header.Streams, row => Rows[row.Key] = row with { Runs = null, Skips = null });
+            Array.ForEach(header.Streams, row => Rows[row.Key] = row.WithoutEntries());
             (_series, _next, Last, hasRead) = (series, header.Number + 1, header, true);
         }
 

@@ -11,11 +11,11 @@ internal sealed class PartialFile : IDisposable
     private const UnixFileMode OwnerFolder = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute;
 
     private readonly FileStream _file;
-    private readonly NodeResources _resources;
+    private readonly NodeResources? _resources;
 
     /// <param name="node">The node's folder within the backup folder.</param>
-    /// <param name="resources">The node's own disks.</param>
-    public PartialFile(string node, NodeResources resources)
+    /// <param name="resources">The node's own disks; null for a file that is too small to matter to them.</param>
+    public PartialFile(string node, NodeResources? resources)
     {
         _resources = resources;
         RequireSpace(node);
@@ -66,7 +66,7 @@ internal sealed class PartialFile : IDisposable
     /// <summary>A folder on a disk of the node's own leaves the last space to the streams. Size and free space tell if it is.</summary>
     private void RequireSpace(string path)
     {
-        if (_resources.Volumes.FirstOrDefault(volume => volume.IsLow && IsSameDisk(volume.Usage, DiskUsage.Of(path))) is { } shared)
+        if (_resources?.Volumes.FirstOrDefault(volume => volume.IsLow && IsSameDisk(volume.Usage, DiskUsage.Of(path))) is { } shared)
         {
             throw new IOException($"it is on the disk of the node's data, whose space is low: {shared}");
         }

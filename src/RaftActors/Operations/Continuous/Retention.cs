@@ -62,17 +62,7 @@ internal sealed class Retention(
     }
 
     /// <summary>Null for a file that is missing or damaged. A damaged one is never deleted, because it may not be ours.</summary>
-    private static LogHeader? HeaderOf(string series, int number)
-    {
-        try
-        {
-            return LogFile.ReadHeader(series, number)?.Header;
-        }
-        catch (BackupException)
-        {
-            return null;
-        }
-    }
+    private static LogHeader? HeaderOf(string series, int number) => LogFile.TryReadHeader(series, number)?.Header;
 
     /// <summary>Null if that cannot be told.</summary>
     private static HashSet<StreamKey>? ListedIn(IEnumerable<string> series)
@@ -114,7 +104,11 @@ internal sealed class Retention(
             }
         }
 
-        DeleteIfEmpty(series);
+        if (!isAnyKept)
+        {
+            Delete(SeriesSummary.PathIn(series));
+            DeleteIfEmpty(series);
+        }
     }
 
     private static void Delete(string path)

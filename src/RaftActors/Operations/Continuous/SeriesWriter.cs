@@ -13,6 +13,8 @@ internal sealed class SeriesWriter(BackupSettings settings, string name, NodeRes
     /// <summary>A node that starts reads the newest series of every node.</summary>
     private const int MaxFiles = 512;
 
+    private const int MinSummarizedFiles = 8;
+
     // The series that the newest state may still need, with the time at which each began.
     private readonly List<(LogHeader.Series Series, TimeSpan Began)> _written = [];
     private LogHeader.Series? _previous;
@@ -72,6 +74,20 @@ internal sealed class SeriesWriter(BackupSettings settings, string name, NodeRes
         _written.RemoveAll(w => w.Series == series || now - w.Began > 2 * settings.WholeInterval);
         _written.Add((_previous = series with { Files = series.Files + 1 }, began));
         _isOpen = true;
+    }
+
+    /// <summary>Writes the <see cref="SeriesSummary"/> of each series that has ended and lacks one. It may run beside the others.</summary>
+    public void Summarize()
+    {
+        foreach (string series in FolderLayout.SeriesIn(Folder).SkipLast(1).Select(series => Path.Combine(Folder, series.Name)))
+        {
+            if (!File.Exists(SeriesSummary.PathIn(series)) && FolderLayout.FilesIn(series).Length >= MinSummarizedFiles)
+            {
+                using PartialFile file = new(Folder, resources);
+                file.Write(SeriesSummary.Encode(series));
+                file.Publish(SeriesSummary.PathIn(series));
+            }
+        }
     }
 
     /// <summary>Takes the folder over from an earlier process, and returns the counter of its last series.</summary>

@@ -5,6 +5,7 @@ using RaftActors.Internal.Client.Published;
 using RaftActors.Internal.Client.Requests;
 using RaftActors.Internal.Configuration;
 using RaftActors.Internal.Diagnostics.LogLines;
+using RaftActors.Internal.Host;
 using RaftActors.Internal.Members;
 using RaftActors.Internal.Members.Log;
 using RaftActors.Internal.Operations.BackupFolder;
@@ -25,6 +26,12 @@ internal sealed class StreamBackups(RaftStream stream, CatalogKey? catalog, Back
     // A follower waits until the leader's file would be there. Both leave time for the write within the ten seconds that may be lost.
     private static readonly TimeSpan LeaderDelay = TimeSpan.FromSeconds(3);
     private static readonly TimeSpan FollowerDelay = TimeSpan.FromSeconds(6);
+
+    /// <summary>
+    /// Leases are renewed every few seconds, and a restore ends them all. So the entries of the locks wait for the file that even an idle
+    /// node writes, and never count as missing.
+    /// </summary>
+    private static readonly TimeSpan LocksDelay = TimeSpan.FromSeconds(62);
 
     /// <summary>How long a follower leaves a whole backup to the leader.</summary>
     private static readonly TimeSpan FollowerPatience = TimeSpan.FromSeconds(6);
@@ -63,8 +70,9 @@ internal sealed class StreamBackups(RaftStream stream, CatalogKey? catalog, Back
     /// <summary>Why the last whole backup has failed, as long as one is needed.</summary>
     public string? WhyNoWhole { get; private set; }
 
-    /// <summary>The file of the whole backup that the chain begins with.</summary>
-    public string? WholeFile => _chain?.Whole?.File;
+    /// <summary>The whole backup that the chain begins with.</summary>
+    public WholeFile? Whole =>
+        _chain?.Whole is { File: { } file } root ? new(Path.Combine(settings.Folder, file), Key, root.Index, root.Time) : null;
 
     /// <summary>The member has stopped, and nothing of it is left to save.</summary>
     public bool IsOver => stream.Link.Gate.Ended && (_tail.WaitingSince is null || _isCutOff);
@@ -78,9 +86,13 @@ internal sealed class StreamBackups(RaftStream stream, CatalogKey? catalog, Back
         || (known.Whole is null) != (_chain.Whole is null) || known.Start != _chain.Start);
 
     /// <summary>Since when the folder cannot restore the member's state; null while it can.</summary>
-    public TimeSpan? UnsavedSince => _unrootedSince ?? (_chain is null && Term == 0 ? null : _tail.WaitingSince);
+    public TimeSpan? UnsavedSince => _unrootedSince ?? (_chain is null && Term == 0 ? null : _tail.WaitingSince + ExtraDelay);
 
     public bool IsUnrooted => _unrootedSince is not null;
+
+    private bool HoldsLocks => stream.Id == CopyStreams.Locks;
+
+    private TimeSpan ExtraDelay => HoldsLocks && _chain is not null && !stream.Link.Gate.Ended ? LocksDelay : TimeSpan.Zero;
 
     private bool HasAllEntries => (!_position.HasSnapshot && _position.Base == LogIndex.Zero) || IsInTail(0);
 
@@ -132,7 +144,7 @@ internal sealed class StreamBackups(RaftStream stream, CatalogKey? catalog, Back
 
     /// <summary>Entries have waited long enough. At the end of the process, all have.</summary>
     public bool IsDue(TimeSpan now, bool isFinal) => (_chain is not null || Term > 0 || !_hasLooked || stream.Link.Gate.Ended)
-        && now - _tail.WaitingSince >= (isFinal ? TimeSpan.Zero : _position.Leads ? LeaderDelay : FollowerDelay);
+        && now - _tail.WaitingSince >= (isFinal ? TimeSpan.Zero : ExtraDelay + (_position.Leads ? LeaderDelay : FollowerDelay));
 
     /// <summary>It needs a whole backup that this node might take now.</summary>
     public bool AwaitsWhole(TimeSpan now, long date) => !IsCopying && Term > 0 && now >= _retryAt && NeedsWhole(date);
@@ -197,11 +209,13 @@ internal sealed class StreamBackups(RaftStream stream, CatalogKey? catalog, Back
         }
 
         (List<StreamRow.Run> added, List<SkippedEntry> skips) = ([], []);
+        List<StreamRow.Migration> migrations = [];
         while (maxBytes > 0 && chain.End < _position.Last.Value && await ReadAsync(new(chain.End)).ConfigureAwait(false) is [_, ..] batches)
         {
             (StreamRow.Run run, byte[] bytes) = LogFile.Encode(_tail.MarksOf(chain.End, batches[^1].LastIndex.Value), batches);
             skips.AddRange(batches.Select(LogRules.Of).OfType<LogRules>()
                 .SelectMany(r => r.Skipped.Select(e => new SkippedEntry(e, r.Failure))));
+            migrations.AddRange(batches.SelectMany(batch => LoggedMigrations.In(batch, stream.Link.Status.MaxSqlSteps is not null)));
             added.Add(run);
             runs.Add(bytes);
             (chain, maxBytes) = (chain with { End = run.Last, Bytes = chain.Bytes + run.Size }, maxBytes - run.Size);
@@ -209,7 +223,7 @@ internal sealed class StreamBackups(RaftStream stream, CatalogKey? catalog, Back
 
         // A leader answers for an entry only when it has applied it, but a follower that is slow to apply must not deny the entry.
         bool follows = Term > 0 && !Leads;
-        bool isBehind = chain.End < (follows ? _tail.Marked : _tail.Position!.Value.Last).Value;
+        bool isBehind = !HoldsLocks && chain.End < (follows ? _tail.Marked : _tail.Position!.Value.Last).Value;
         StreamRow row = new()
         {
             Key = Key,
@@ -219,6 +233,7 @@ internal sealed class StreamBackups(RaftStream stream, CatalogKey? catalog, Back
             IsCatalog = stream.Definition.IsCatalog,
             IsTyped = _position.IsTyped,
             SqliteVersion = stream.Link.Status.SqliteVersion,
+            MaxSqlSteps = stream.Link.Status.MaxSqlSteps,
             Incarnation = _position.Incarnation,
             Durable = _position.Durable.Value,
             Term = Term,
@@ -231,12 +246,13 @@ internal sealed class StreamBackups(RaftStream stream, CatalogKey? catalog, Back
         {
             Runs = [.. added],
             Skips = skips.Count == 0 ? null : [.. skips.Select(skip => new StreamRow.Skip(skip.Index.Value, skip.Failure))],
+            Migrations = migrations.Count == 0 ? null : [.. migrations],
         };
     }
 
     public void OnWritten(StreamRow row)
     {
-        (_written, _chain) = (row with { Runs = null, Skips = null }, row.Chain);
+        (_written, _chain) = (row.WithoutEntries(), row.Chain);
         _tail.OnSaved(new LogIndex(row.Chain.End));
     }
 

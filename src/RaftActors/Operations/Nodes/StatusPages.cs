@@ -1,6 +1,7 @@
 using System.Text;
 using System.Text.Json;
 using RaftActors.Administration;
+using RaftActors.Internal.Diagnostics;
 using RaftActors.Internal.Host;
 
 namespace RaftActors.Internal.Operations.Nodes;
@@ -36,7 +37,7 @@ internal static class StatusPages
             RaftStream[] asked = [.. left.Skip(i).Take(StreamsAtATime)];
             foreach (StreamStatus status in await StatusSurvey.AskAsync(asked, withHashes).ConfigureAwait(false))
             {
-                string line = StreamStatusJson.Write(status);
+                string line = OperatorJson.Write(MemberReport.Of(status, streams.Environment).WithMemory());
                 room -= Encoding.UTF8.GetByteCount(line) + sizeof(int);
                 if (room < 0 && lines.Count > 0)
                 {

@@ -29,15 +29,17 @@ internal sealed class FolderIndex
     public BackupException[] Damage { get; }
 
     /// <param name="folders">Each has the folders of nodes, or folders that have them, as when they are copied together.</param>
+    /// <param name="usesSummaries">See <see cref="NodeFiles.Read"/>.</param>
     /// <param name="onProgress">Hears what is being done.</param>
     /// <param name="cancellation">Cancels the reading.</param>
     /// <exception cref="BackupException">They cannot be read, or hold no backups.</exception>
-    public static async Task<FolderIndex> ReadAsync(string[] folders, Action<string?>? onProgress, CancellationToken cancellation)
+    public static async Task<FolderIndex> ReadAsync(
+        string[] folders, bool usesSummaries, Action<string?>? onProgress, CancellationToken cancellation)
     {
         int files = 0;
         try
         {
-            FolderIndex index = await OwnThread.Run(() => Read(folders, OnFile)).ConfigureAwait(false);
+            FolderIndex index = await OwnThread.Run(() => Read(folders, usesSummaries, OnSeries)).ConfigureAwait(false);
             string damage = index.Damage is [var first, ..] ? $" that can be read: {first.Message}" : ".";
             return index.Histories.Length > 0 ? index : throw new BackupException(
                 $"{string.Join(", ", folders)} holds no backups{damage} Give the folder that the nodes have as Raft:BackupPath.");
@@ -55,10 +57,10 @@ internal sealed class FolderIndex
             onProgress?.Invoke(null);
         }
 
-        void OnFile()
+        void OnSeries(int count)
         {
             cancellation.ThrowIfCancellationRequested();
-            onProgress?.Invoke($"reading the header of log file {++files}");
+            onProgress?.Invoke($"reading the headers of {files += count} log files");
         }
     }
 
@@ -73,7 +75,8 @@ internal sealed class FolderIndex
         // A cluster that has lost its disks and started empty writes to the folder too, and its state is not the one that is wanted.
         History[] meant = name is not null ? [.. Histories.Where(history => history.Nodes.Any(node => node.Name == name))]
             : target.Index is not null ? Histories
-            : moment is null ? [.. begun.Where(other => other == latest || other.End >= latest.Started || !latest.IsRestored)]
+            : moment is null || (target.MayBeAfterEnd && moment > latest.End)
+                ? [.. begun.Where(other => other == latest || other.End >= latest.Started || !latest.IsRestored)]
             : [.. begun.Where(other => other == latest || other.End >= Math.Min(moment.Value, latest.End))];
         return meant is [var only] ? only : throw new BackupException(
             (name is null ? "The folder has the backups of several clusters" : $"The folder has no history '{name}'")
@@ -85,18 +88,16 @@ internal sealed class FolderIndex
         $"\n  {history.Name}: {(history.IsRestored ? "restored" : "founded")}, {history.Streams.Length} streams, "
         + Moments.Text(history.Periods(new()))));
 
-    private static FolderIndex Read(string[] folders, Action onFile)
+    private static FolderIndex Read(string[] folders, bool usesSummaries, Action<int> onSeries)
     {
-        List<NodeFiles> nodes = [.. folders.Select(Path.GetFullPath).Distinct().SelectMany(NodeFolders).Select(f => new NodeFiles(f))];
-        nodes.ForEach(node => node.Read(onFile));
+        List<NodeFiles> nodes =
+            [.. folders.Select(Path.GetFullPath).Distinct().SelectMany(FolderLayout.NodeFoldersBelow).Select(f => new NodeFiles(f))];
+        nodes.ForEach(node => node.Read(onSeries, usesSummaries));
         Dictionary<StreamKey, long> known = nodes.SelectMany(static node => node.Streams.Values).Where(static s => s.Row is not null)
             .GroupBy(static stream => stream.Key).ToDictionary(static s => s.Key, static s => s.Max(static f => f.Row!.Chain.End));
         nodes.ForEach(node => node.CatchUp(known));
         return new FolderIndex(nodes);
     }
-
-    private static IEnumerable<string> NodeFolders(string folder) =>
-        FolderLayout.RootsIn(folder).SelectMany(FolderLayout.NodesIn, static (parent, node) => Path.Combine(parent, node.Name));
 
     // A cluster that starts from old copies of its disks repeats terms, but its nodes begin new folders.
     private static bool AreOneCluster(NodeFiles a, NodeFiles b) => a.Name == b.Name || a.Peers.Contains(b.Name) || b.Peers.Contains(a.Name)

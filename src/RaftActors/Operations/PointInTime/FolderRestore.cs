@@ -1,10 +1,14 @@
 using RaftActors.Internal.Operations.Backup;
+using RaftActors.Internal.Operations.Restoring;
 
 namespace RaftActors.Internal.Operations.PointInTime;
 
 /// <summary>Prepares a restore from backup folders, and keeps their retention from deleting what it reads until it is disposed.</summary>
 internal sealed class FolderRestore : IAsyncDisposable
 {
+    /// <summary>Entries may take so many milliseconds to reach the folder.</summary>
+    private const long RecentTime = 10_000;
+
     private readonly RetentionHold _hold;
     private string _others = "";
     private string _nearest = "";
@@ -26,6 +30,19 @@ internal sealed class FolderRestore : IAsyncDisposable
             + $"{(gaps.Count > 1 ? "for the first, " : "")}{first.Reason}. {_nearest}{_others}"
         : null;
 
+    /// <summary>The migrations that the history had after that point.</summary>
+    public UndoneMigration[] Undone =>
+    [
+        .. (from cut in Point.Cuts
+            from migration in cut.Timeline.Migrations
+            let version = cut.Backup.EffectiveVersion
+
+            // A new stream gets its first version at once, which migrates nothing.
+            let isFirstVersion = version == 0 && cut.Timeline.Row is not { Catalog: null, SqliteVersion: null }
+            where migration.Index > cut.Index && (migration.Name is not null || (migration.Version > version && !isFirstVersion))
+            select new UndoneMigration(cut.Timeline.Id.Value, migration.Name, migration.Version)).Distinct(),
+    ];
+
     /// <summary>Whether these are backup folders rather than backup files.</summary>
     /// <exception cref="BackupException">They are some of each.</exception>
     public static bool AreFolders(string[] paths) =>
@@ -42,12 +59,22 @@ internal sealed class FolderRestore : IAsyncDisposable
     public static async Task<FolderRestore> OpenAsync(
         string[] folders, RestoreTarget target, DateTimeOffset now, Action<string?>? onProgress, CancellationToken cancellation)
     {
+        WriterWatch? watch = target is { IsForSeveralNodes: true, Index: null }
+            ? await WriterWatch.BeginAsync(folders).ConfigureAwait(false)
+            : null;
         FolderRestore restore = new(await RetentionHold.TakeAsync(folders, now).ConfigureAwait(false));
         try
         {
-            FolderIndex index = await FolderIndex.ReadAsync(folders, onProgress, cancellation).ConfigureAwait(false);
+            FolderIndex index = await FolderIndex.ReadAsync(folders, usesSummaries: true, onProgress, cancellation).ConfigureAwait(false);
+            if (watch is not null
+                && await restore.AwaitStableAsync(watch, index.Choose(target), target, now, onProgress, cancellation).ConfigureAwait(false))
+            {
+                index = await FolderIndex.ReadAsync(folders, usesSummaries: true, onProgress, cancellation).ConfigureAwait(false);
+            }
+
             restore.Damage.AddRange(index.Damage);
             History history = index.Choose(target);
+            target = target.MayBeAfterEnd && target.Until > history.End ? target with { Until = null } : target;
             restore.Damage.AddRange(history.MissingFiles.Select(static path => new BackupException($"{path} is missing.")));
             string others = FolderIndex.Describe(index.Histories.Except([history]));
             restore._others = others.Length == 0 ? "" : $" That is history {history.Name}. The others, for --history, are:{others}";
@@ -62,6 +89,40 @@ internal sealed class FolderRestore : IAsyncDisposable
     }
 
     public ValueTask DisposeAsync() => _hold.DisposeAsync();
+
+    /// <summary>Waits until no later file can change the target. True if the folder has to be read again.</summary>
+    /// <exception cref="BackupException">The target is the newest state of a cluster that still runs.</exception>
+    private async Task<bool> AwaitStableAsync(
+        WriterWatch watch, History history, RestoreTarget target, DateTimeOffset now, Action<string?>? onProgress, CancellationToken token)
+    {
+        long silence = now.ToUnixTimeMilliseconds() - history.End;
+        if (target.Until < history.End - Timeline.MaxSilence)
+        {
+            return false;
+        }
+
+        // Without a hold to answer, an idle cluster shows itself only by its regular files.
+        onProgress?.Invoke("checking whether the old cluster still writes to the folder");
+        TimeSpan wait = silence > Timeline.MaxSilence ? TimeSpan.Zero
+            : _hold.IsTaken ? WriterWatch.AnswerTime
+            : TimeSpan.FromMilliseconds(Timeline.MaxSilence - Math.Max(0, silence));
+        if (!await watch.HasWrittenAsync(history, wait, token).ConfigureAwait(false))
+        {
+            return false;
+        }
+
+        if (target.Until is null)
+        {
+            long? time = history.Periods(target) is [.., var last] ? Math.Max(last.From, last.Until - RecentTime) : null;
+            throw new BackupException(
+                "The cluster still writes to this folder, so each node would get another state, and they would form no cluster. Nothing "
+                + "was restored. Stop that cluster, or give every node the same moment"
+                + (time is { } moment ? $": --until {Moments.Text(moment)}" : " with --until."));
+        }
+
+        await Task.Delay(WriterWatch.AnswerTime, token).ConfigureAwait(false);
+        return true;
+    }
 
     /// <summary>Plans again without each file that turns out to be damaged: another node's file or an older backup may do.</summary>
     private async Task PlanAsync(History history, RestoreTarget target, Action<string?>? onProgress, CancellationToken cancellation)

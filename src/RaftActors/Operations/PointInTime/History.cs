@@ -42,6 +42,9 @@ internal sealed class History
 
     public IEnumerable<Timeline> Timelines => Streams.SelectMany(static stream => stream);
 
+    /// <summary>From when on their catalogs no longer list tenants, as far as <see cref="DeletedTenants"/> has asked.</summary>
+    public Dictionary<StreamId, long> Deletions { get; } = [];
+
     /// <summary>The log files within the retention that are not there, although later ones are.</summary>
     public IEnumerable<string> MissingFiles => Nodes.SelectMany(node => node.MissingSince(Promised));
 
@@ -80,7 +83,7 @@ internal sealed class History
         from numbered in stream.Index()
         let timeline = numbered.Item
         let end = numbered.Index + 1 < stream.Length ? stream[numbered.Index + 1].Begin : timeline.IsRemoved ? timeline.LastListed : End + 1
-        from gap in timeline.GapsWithin(BeginOf(timeline, stream) - 1, end)
+        from gap in timeline.GapsWithin(BeginOf(timeline, stream) - 1, Math.Min(end, DeletionOf(timeline)))
         orderby gap.After
         select (timeline, gap.After, gap.Before);
 
@@ -92,14 +95,13 @@ internal sealed class History
     }
 
     /// <summary>The periods that the streams of a target can be restored to, with their ends.</summary>
-    public List<(long From, long Until)> Periods(RestoreTarget target) => Periods(target, NeededBy(target));
-
-    /// <summary>The same if only the gaps of these streams count.</summary>
-    public List<(long From, long Until)> Periods(RestoreTarget target, HashSet<Timeline> needed)
+    public List<(long From, long Until)> Periods(RestoreTarget target)
     {
+        HashSet<Timeline> needed = NeededBy(target);
         List<(long From, long Until)> periods = [];
         long from = Timelines.Where(target.Names).Min(static timeline => (long?)timeline.Begin) ?? long.MaxValue;
-        long end = Timelines.Where(target.Names).Max(timeline => (long?)(timeline.IsRemoved ? timeline.LastListed : End)) ?? 0;
+        long end = Timelines.Where(target.Names)
+            .Max(timeline => (long?)Math.Min(timeline.IsRemoved ? timeline.LastListed : End, DeletionOf(timeline) - 1)) ?? 0;
         foreach ((_, long after, long before) in Gaps().Where(gap => needed.Contains(gap.Stream)))
         {
             periods.AddRange(from <= Math.Min(after, end) ? [(from, Math.Min(after, end))] : []);
@@ -115,6 +117,8 @@ internal sealed class History
         .. stream.GroupBy(static timeline => timeline.Row.Key.Identity).OrderBy(static same => same.Min(static timeline => timeline.Begin))
             .SelectMany(static same => same.OrderBy(static timeline => timeline.Row.Key.Generation)),
     ];
+
+    private long DeletionOf(Timeline timeline) => Deletions.GetValueOrDefault(timeline.Id, long.MaxValue);
 
     /// <summary>Since when the stream has existed, which may be before the folder has anything of it.</summary>
     private long BeginOf(Timeline timeline, Timeline[] stream)

@@ -12,14 +12,10 @@ namespace RaftActors.Internal.Operations.PointInTime;
 /// <param name="Data">The bytes of the entry.</param>
 internal sealed record LoggedCommand(Timeline Stream, long Index, long Time, ReadOnlyMemory<byte> Data)
 {
-    /// <summary>The command without what the runtime has put in front of it.</summary>
-    public ReadOnlyMemory<byte> Command =>
-        Stream.Row.IsTyped ? CommandVersion.Unwrap(CommandEnvelope.TryRead(Data)?.Command ?? Data) : Data;
-
     public bool IsSkipped => Stream.Skips.ContainsKey(Index);
 
-    /// <summary>It needs none of the application's types.</summary>
-    public string Text => MachineDescription.Render(Data, Stream.Row.IsTyped);
+    /// <summary>It needs none of the application's types. The function decodes a command that is a byte array.</summary>
+    public string Render(Func<byte[], string?> describe) => MachineDescription.Render(Data, Stream.Row.IsTyped, describe);
 
     /// <summary>The commands of these streams within a period, in the order of their times.</summary>
     /// <exception cref="BackupException">It names a file that cannot be used.</exception>

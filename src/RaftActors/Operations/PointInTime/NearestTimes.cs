@@ -4,8 +4,7 @@ namespace RaftActors.Internal.Operations.PointInTime;
 
 /// <summary>
 /// Finds the times before and after a refused <see cref="RestorePoint"/> that can be restored. It tries each, because the periods of a
-/// <see cref="History"/> do not know when a catalog lists a tenant. It may before the folder has anything of it, and may have deleted one
-/// that has a gap.
+/// <see cref="History"/> do not know that a catalog may list a tenant before the folder has anything of it.
 /// </summary>
 internal sealed class NearestTimes(History history, RestoreTarget target, CancellationToken cancellation)
 {
@@ -19,10 +18,11 @@ internal sealed class NearestTimes(History history, RestoreTarget target, Cancel
             return $"The folder has the streams {BackupException.Names([.. history.Timelines.Select(static t => t.Label).Distinct()])}.";
         }
 
+        await new DeletedTenants(history, cancellation).FindAsync().ConfigureAwait(false);
         List<(long From, long Until)> periods = history.Periods(target);
         long?[] times =
         [
-            await SearchAsync(refused, (moment, point) => EndBefore(moment, point, periods)).ConfigureAwait(false),
+            await SearchAsync(refused, (moment, _) => EndBefore(moment, periods)).ConfigureAwait(false),
             await SearchAsync(refused, (moment, point) => StartAfter(moment, point, periods)).ConfigureAwait(false),
         ];
         return times.OfType<long>().Select(Moments.Text).ToArray() switch
@@ -49,23 +49,15 @@ internal sealed class NearestTimes(History history, RestoreTarget target, Cancel
         return null;
     }
 
-    private long? EndBefore(long moment, RestorePoint? point, List<(long From, long Until)> periods) =>
-        periods.Concat(PossiblePeriods(point)).Where(p => p.Until < moment).Max(static p => (long?)p.Until);
+    private static long? EndBefore(long moment, List<(long From, long Until)> periods) =>
+        periods.Where(p => p.Until < moment).Max(static p => (long?)p.Until);
 
     private long? StartAfter(long moment, RestorePoint? point, List<(long From, long Until)> periods)
     {
         // No time can be restored before the folder has something of each stream that was missing.
         long begin = point?.Gaps.Max(gap => history.Timelines.Where(t => t.Id == gap.Id).Min(static t => (long?)t.Begin)) ?? 0;
-        IEnumerable<long?> starts =
-            periods.Concat(PossiblePeriods(point)).Where(p => p.Until >= begin).Select(p => (long?)Math.Max(p.From, begin));
+        IEnumerable<long?> starts = periods.Where(p => p.Until >= begin).Select(p => (long?)Math.Max(p.From, begin));
         return starts.Where(start => start > moment).Min();
-    }
-
-    /// <summary>The periods if, of all tenants, only those count that have a gap at this point. The others may be deleted.</summary>
-    private List<(long From, long Until)> PossiblePeriods(RestorePoint? point)
-    {
-        HashSet<StreamId> withGap = [.. point?.Gaps.Select(static gap => gap.Id) ?? []];
-        return history.Periods(target, [.. history.NeededBy(target).Where(t => t.Row.Catalog is null || withGap.Contains(t.Id))]);
     }
 
     /// <summary>Null if nothing can be restored to that time.</summary>

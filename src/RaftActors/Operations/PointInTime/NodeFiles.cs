@@ -15,6 +15,9 @@ internal sealed class NodeFiles(string folder)
 
     public string Name { get; } = Path.GetFileName(folder);
 
+    /// <summary>The node's ID, as it is in that name.</summary>
+    public string Id => Name.Split('-')[1];
+
     public Dictionary<StreamKey, StreamFiles> Streams { get; } = [];
 
     /// <summary>
@@ -40,11 +43,16 @@ internal sealed class NodeFiles(string folder)
     /// <summary>The shortest that it has had, in milliseconds.</summary>
     public long Retention { get; private set; } = long.MaxValue;
 
-    public void Read(Action onFile)
+    /// <param name="onSeries">Gets the number of files in each.</param>
+    /// <param name="usesSummaries">False to read each header from its own file, which finds more damage.</param>
+    public void Read(Action<int> onSeries, bool usesSummaries)
     {
         foreach ((string series, _, _) in FolderLayout.SeriesIn(folder))
         {
-            ReadSeries(series, onFile);
+            string path = Path.Combine(folder, series);
+            int[] numbers = FolderLayout.FilesIn(path);
+            onSeries(numbers.Length);
+            ReadSeries(series, numbers, usesSummaries ? SeriesSummary.Read(path) : []);
         }
 
         DoubtAfterHole(_time + 1);
@@ -60,7 +68,7 @@ internal sealed class NodeFiles(string folder)
     {
         foreach ((string series, _, _) in FolderLayout.SeriesIn(folder))
         {
-            for (int number = _counts.GetValueOrDefault(series); ReadFile(series, number, known) is not null;)
+            for (int number = _counts.GetValueOrDefault(series); ReadFile(series, number, null, known) is not null;)
             {
                 number++;
             }
@@ -86,13 +94,12 @@ internal sealed class NodeFiles(string folder)
         }
     }
 
-    private void ReadSeries(string series, Action onFile)
+    private void ReadSeries(string series, int[] numbers, Dictionary<int, StoredHeader> summary)
     {
         int next = 0;
-        foreach (int number in FolderLayout.FilesIn(Path.Combine(folder, series)))
+        foreach (int number in numbers)
         {
-            onFile();
-            LogHeader? header = ReadFile(series, number, null);
+            LogHeader? header = ReadFile(series, number, summary.GetValueOrDefault(number), null);
             int absent = _absent.Count;
             _absent.AddRange(number > next ? [(series, next, number, header?.Time ?? long.MaxValue)] : []);
             if (header?.Previous is var (name, files) && _counts.GetValueOrDefault(name) is var found && found < files)
@@ -151,29 +158,28 @@ internal sealed class NodeFiles(string folder)
     }
 
     /// <summary>Adds a file's runs, and returns its header; null if it is gone or damaged.</summary>
-    private LogHeader? ReadFile(string series, int number, Dictionary<StreamKey, long>? upTo)
+    private LogHeader? ReadFile(string series, int number, StoredHeader? summarized, Dictionary<StreamKey, long>? upTo)
     {
         string path = Path.Combine(folder, series, FolderLayout.LogFile(number));
         try
         {
-            if (LogFile.ReadHeader(Path.Combine(folder, series), number) is not var (header, offset, length))
+            if ((summarized ?? LogFile.ReadHeader(Path.Combine(folder, series), number)) is not (var header, var end, var length) stored)
             {
                 return null;
             }
 
-            foreach ((StreamKey key, StreamRow.Run run) in header.Streams.SelectMany(row => row.Runs ?? [], (row, run) => (row.Key, run)))
+            foreach ((StreamKey key, StreamRow.Run run, long offset) in stored.Runs())
             {
-                if (offset + run.Length <= length && (upTo is null || run.After < upTo.GetValueOrDefault(key)))
+                end = offset + run.Length;
+                if (end <= length && (upTo is null || run.After < upTo.GetValueOrDefault(key)))
                 {
                     Of(key).Runs.Add(new StoredRun(path, offset, run));
                 }
-
-                offset += run.Length;
             }
 
-            if (offset != length)
+            if (end != length)
             {
-                Exception cause = offset > length ? new EndOfStreamException() : new InvalidDataException("bytes follow its end");
+                Exception cause = end > length ? new EndOfStreamException() : new InvalidDataException("bytes follow its end");
                 Damage.Add(LogFile.Unusable(path, cause));
             }
 

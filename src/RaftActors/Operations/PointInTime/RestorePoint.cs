@@ -69,7 +69,7 @@ internal sealed class RestorePoint(History history, RestoreTarget target)
                 }
 
                 Cuts.Add(cut);
-                if (stream.Row.IsCatalog && await ListAsync(cut, cancellation).ConfigureAwait(false) is { } found)
+                if (stream.Row.IsCatalog && await cut.ListAsync(cancellation).ConfigureAwait(false) is { } found)
                 {
                     catalogs[found.Key.Name] = found;
                 }
@@ -111,37 +111,10 @@ internal sealed class RestorePoint(History history, RestoreTarget target)
         await writer.EndAsync(new BackupGaps(_missing, _unlisted)).ConfigureAwait(false);
     }
 
-    private static async Task<CatalogListing?> ListAsync(StreamCut catalog, CancellationToken cancellation)
-    {
-        return (await BackupPipe.ReadAsync(WriteAsync, ScanAsync, cancellation).ConfigureAwait(false))[0].Listing;
-
-        Task<List<HeldStream>> ScanAsync(Stream bytes) =>
-            StreamScan.ReadAllAsync(new BackupReader(bytes, "The catalog", null), null, cancellation);
-
-        async Task WriteAsync(PipeWriter to, CancellationToken stop)
-        {
-            BackupWriter writer = new(to, stop);
-            await catalog.WriteAsync(writer, stop).ConfigureAwait(false);
-            await writer.EndAsync().ConfigureAwait(false);
-        }
-    }
-
-    /// <summary>The latest state up to a time; null if there is none.</summary>
-    private static async Task<(StreamCut Cut, Segment Segment)?> LatestAsync(Timeline stream, long time, CancellationToken cancellation)
-    {
-        if (stream.Restorable.LastOrDefault(segment => segment.From <= time) is not { } segment)
-        {
-            return null;
-        }
-
-        (long index, long complete) = await segment.FindAsync(time, stream.ConfirmedAt, cancellation).ConfigureAwait(false);
-        return index == 0 ? null : (new StreamCut(stream, segment, index, complete), segment);
-    }
-
     private async Task<StreamCut?> CutAsync(Timeline stream, bool isRequired, CancellationToken cancellation)
     {
         (StreamCut Cut, Segment Segment)? latest =
-            await LatestAsync(stream, IsNewest ? long.MaxValue : Moment, cancellation).ConfigureAwait(false);
+            await stream.LatestAsync(IsNewest ? long.MaxValue : Moment, cancellation).ConfigureAwait(false);
         bool isCovered = latest?.Segment is { } segment && (IsNewest
             ? stream.HasEnd && segment.Last == stream.Last && Math.Max(segment.Until, segment.Confirmed + Timeline.MaxSilence) >= Moment
             : segment.Until >= Moment);
@@ -193,10 +166,10 @@ internal sealed class RestorePoint(History history, RestoreTarget target)
         if (absent.Length > 0 && target.Stream is null)
         {
             Timeline catalog = own.Timeline;
-            if (await LatestAsync(catalog, Moment - MaxCreationTime, cancellation).ConfigureAwait(false) is var (earlier, _))
+            if (await catalog.LatestAsync(Moment - MaxCreationTime, cancellation).ConfigureAwait(false) is var (earlier, _))
             {
                 await earlier.MeasureAsync("", cancellation).ConfigureAwait(false);
-                firstNew = (await ListAsync(earlier, cancellation).ConfigureAwait(false))?.NextId ?? firstNew;
+                firstNew = (await earlier.ListAsync(cancellation).ConfigureAwait(false))?.NextId ?? firstNew;
                 newAfter = earlier.CompleteUntil;
             }
             else if (catalog.Restorable.First().After > 0)

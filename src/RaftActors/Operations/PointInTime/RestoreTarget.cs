@@ -6,6 +6,12 @@ internal sealed record RestoreTarget
     /// <summary>The moment, in Unix milliseconds.</summary>
     public long? Until { get; init; }
 
+    /// <summary>A moment after the end of the backups means their newest state.</summary>
+    public bool MayBeAfterEnd { get; init; }
+
+    /// <summary>Other nodes restore the same target, at other times, and must get the same state.</summary>
+    public bool IsForSeveralNodes { get; init; }
+
     /// <summary>The name or id of the only stream to restore.</summary>
     public string? Stream { get; init; }
 

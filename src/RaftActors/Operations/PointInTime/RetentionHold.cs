@@ -9,6 +9,9 @@ internal sealed class RetentionHold : IAsyncDisposable
 {
     private readonly List<string> _files = [];
 
+    /// <summary>False if no folder could be written to.</summary>
+    public bool IsTaken => _files.Count > 0;
+
     public static async Task<RetentionHold> TakeAsync(string[] folders, DateTimeOffset now)
     {
         RetentionHold hold = new();

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.IO.Pipelines;
 using System.Runtime.CompilerServices;
 using System.Security.Cryptography;
 using System.Text;
@@ -22,6 +23,7 @@ internal sealed class StreamCut
     public StreamCut(Timeline timeline, Segment segment, long index, long completeUntil)
     {
         (Timeline, CompleteUntil, _whole) = (timeline, completeUntil, segment.Wholes.LastOrDefault(whole => whole.Index <= index));
+        Index = index;
         long after = _whole?.Index ?? 0;
         _pieces =
         [
@@ -31,6 +33,9 @@ internal sealed class StreamCut
     }
 
     public Timeline Timeline { get; }
+
+    /// <summary>Its last entry, without the decisions that follow it.</summary>
+    public long Index { get; }
 
     public long CompleteUntil { get; private set; }
 
@@ -114,7 +119,25 @@ internal sealed class StreamCut
         }
     }
 
-    private async IAsyncEnumerable<EntryBatch> ReadAsync([EnumeratorCancellation] CancellationToken cancellation)
+    /// <summary>What it lists if it is a catalog; otherwise null. It must have been measured.</summary>
+    public async Task<CatalogListing?> ListAsync(CancellationToken cancellation)
+    {
+        return (await BackupPipe.ReadAsync(WriteAloneAsync, ScanAsync, cancellation).ConfigureAwait(false))[0].Listing;
+
+        Task<List<HeldStream>> ScanAsync(Stream bytes) =>
+            StreamScan.ReadAllAsync(new BackupReader(bytes, "The catalog", null), null, cancellation);
+    }
+
+    /// <summary>Writes a backup that holds only this stream.</summary>
+    public async Task WriteAloneAsync(PipeWriter to, CancellationToken cancellation)
+    {
+        BackupWriter writer = new(to, cancellation);
+        await WriteAsync(writer, cancellation).ConfigureAwait(false);
+        await writer.EndAsync().ConfigureAwait(false);
+    }
+
+    /// <summary>The entries after its whole backup.</summary>
+    public async IAsyncEnumerable<EntryBatch> ReadAsync([EnumeratorCancellation] CancellationToken cancellation)
     {
         foreach (Piece piece in _pieces)
         {

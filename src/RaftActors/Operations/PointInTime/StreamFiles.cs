@@ -25,6 +25,8 @@ internal sealed class StreamFiles(NodeFiles node, StreamKey key)
 
     public List<StreamRow.Skip> Skips { get; } = [];
 
+    public List<StreamRow.Migration> Migrations { get; } = [];
+
     /// <summary>No entry after the index was committed up to the time. If it is behind, there are such entries.</summary>
     public List<(long Index, long Time, bool IsBehind)> Ends { get; } = [];
 
@@ -37,9 +39,10 @@ internal sealed class StreamFiles(NodeFiles node, StreamKey key)
     public void Take(StreamRow row, long time)
     {
         TakeSqliteVersion(row);
-        (Row, FirstListed) = (row with { Runs = null, Skips = null }, Math.Min(FirstListed, time));
+        (Row, FirstListed) = (row.WithoutEntries(), Math.Min(FirstListed, time));
         DoubtUntil = 0;
         Skips.AddRange(row.Skips ?? []);
+        Migrations.AddRange(row.Migrations ?? []);
         Ends.Add((row.Chain.End, row.BehindSince ?? 0, row.BehindSince is not null));
         HoldsAt(time);
     }

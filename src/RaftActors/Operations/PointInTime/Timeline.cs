@@ -23,6 +23,7 @@ internal sealed class Timeline
         IsRemoved = holder.Node.LastTime - LastListed > Math.Min(MaxSilence, holder.Node.Retention);
         Skips = files.SelectMany(static f => f.Skips).DistinctBy(static skip => skip.Index)
             .ToDictionary(static s => s.Index, static s => s.Failure);
+        Migrations = [.. files.SelectMany(static f => f.Migrations).Distinct().OrderBy(static migration => migration.Index)];
         foreach ((long index, long time, _) in files.SelectMany(static f => f.Ends))
         {
             _confirmed[index] = Math.Max(time, _confirmed.GetValueOrDefault(index));
@@ -74,6 +75,21 @@ internal sealed class Timeline
 
     /// <summary>The entries that the log skips, each with what it has thrown; null if an operator has decided.</summary>
     public Dictionary<long, string?> Skips { get; }
+
+    /// <summary>Those that the nodes have noted, which they do since release 0.7.0.</summary>
+    public StreamRow.Migration[] Migrations { get; }
+
+    /// <summary>The latest state up to a time; null if there is none.</summary>
+    public async Task<(StreamCut Cut, Segment Segment)?> LatestAsync(long time, CancellationToken cancellation)
+    {
+        if (Restorable.LastOrDefault(segment => segment.From <= time) is not { } segment)
+        {
+            return null;
+        }
+
+        (long index, long complete) = await segment.FindAsync(time, ConfirmedAt, cancellation).ConfigureAwait(false);
+        return index == 0 ? null : (new StreamCut(this, segment, index, complete), segment);
+    }
 
     /// <summary>The time up to which no entry after this one was committed; 0 if no row says so.</summary>
     public long ConfirmedAt(long index) => _confirmed.Where(end => end.Key <= index).Max(static end => (long?)end.Value) ?? 0;

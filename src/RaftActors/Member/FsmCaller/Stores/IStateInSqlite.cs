@@ -14,4 +14,10 @@ internal interface IStateInSqlite
     /// judge, so those members fetch the state of one that has applied it.
     /// </summary>
     bool RunsOnlySql { get; }
+
+    /// <summary>The limit on the work of a command.</summary>
+    long MaxCommandSteps { get; }
+
+    /// <summary>A command that is a byte array, for an operator to read; null if it cannot tell. It uses no state.</summary>
+    string? Describe(byte[] command);
 }

@@ -53,6 +53,7 @@ internal sealed class MemberStore(IStateOnDisk machine) : IRecordStore, IDisposa
         (machine as IGeneratesKeys)?.Stream = member.Id;
         member.OnDisk = machine;
         member.Status.SqliteVersion = (machine as IStateInSqlite)?.SqliteVersion;
+        member.Status.MaxSqlSteps = machine is IStateInSqlite { RunsOnlySql: true } database ? database.MaxCommandSteps : null;
 
         // A member that restarts has just given its descriptors back.
         if (!member.Gate.HasRun)

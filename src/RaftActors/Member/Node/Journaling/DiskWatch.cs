@@ -1,3 +1,5 @@
+using RaftActors.Internal.Diagnostics.Advice;
+
 namespace RaftActors.Internal.Members.Node.Journaling;
 
 /// <summary>
@@ -30,7 +32,7 @@ internal sealed class DiskWatch(INode node, JournalWrites writes)
         _lacksSince is { } since && node.Now - since >= Timeout
             ? $"the leader reports that this member had acknowledged entries up to {_expected}, but its log now ends at "
                 + $"{node.Core.LastEntry.Index}: it was restored from an old copy of its disk, or lost part of its data. "
-                + "Remove it, empty its data folder, and add it again"
+                + MemberFaults.SeeStatus
         : _lacksCommitted && node.Link.DiskSpace == DiskSpace.Exhausted
             ? $"this member takes no entries, and the others go on without it: {node.Link.Resources.WhyDiskFull}"
             : null;

@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Text;
 
-namespace RaftActors.Node.Output;
+namespace RaftActors.Internal.Diagnostics;
 
 /// <summary>
 /// Makes text from users and nodes safe to print: it removes the characters that control a terminal or change the direction of text.

@@ -1,6 +1,4 @@
-using RaftActors.Internal.Diagnostics;
-
-namespace RaftActors.Node.Commands;
+namespace RaftActors.Internal.Diagnostics.Advice;
 
 /// <summary>What the running nodes report while others are down, and what follows from that for a node that is to leave.</summary>
 internal sealed class Outage
@@ -20,6 +18,10 @@ internal sealed class Outage
         _running = [.. reports.Where(n => n.Value is not null).Select(n => n.Key)];
         bool seesAll = !all.SelectMany(r => r.Peers).Any(peer => peer.Reachable && !_running.Contains(peer.NodeId));
         _running.UnionWith(all.SelectMany(r => r.Peers).Where(peer => peer.Reachable).Select(peer => peer.NodeId));
+        BadDisks = all.Where(r => !r.IsTenant && MemberFaults.OfDisk(r) is not null).DistinctBy(r => r.NodeId)
+            .ToDictionary(r => r.NodeId, r => MemberFaults.OfDisk(r)!);
+        _running.ExceptWith(BadDisks.Keys);
+        all = Array.FindAll(all, r => !BadDisks.ContainsKey(r.NodeId));
         Down = [.. reports.Keys.Except(_running).Order()];
         _streams =
         [
@@ -30,7 +32,11 @@ internal sealed class Outage
         _members = all.ToLookup(r => r.StreamId);
     }
 
+    /// <summary>The nodes that do not answer, and those with <see cref="BadDisks"/>.</summary>
     public uint[] Down { get; }
+
+    /// <summary>The nodes that run, but cannot take part with their disk, each with its <see cref="MemberFaults.OfDisk"/>.</summary>
+    public Dictionary<uint, string> BadDisks { get; }
 
     /// <summary>The streams that cannot elect a leader without nodes that are down, as their most advanced members see them.</summary>
     public IEnumerable<MemberReport> WithoutQuorum =>
@@ -51,7 +57,7 @@ internal sealed class Outage
     public uint[] SurvivorsOf(MemberReport stream)
     {
         uint[] members = [.. stream.Membership.All.Where(_running.Contains)];
-        return stream.LastIndex > 0 && members.Any(id => stream.Membership.KindOf(id) == Protocol.MemberKind.Voter) ? members : [];
+        return stream.LastIndex > 0 && members.Any(id => stream.Membership.KindOf(id) == MemberKind.Voter) ? members : [];
     }
 
     /// <summary>Not those that have another member down, which may have writes that the survivors lack.</summary>

@@ -1,0 +1,291 @@
+using System.Globalization;
+
+namespace RaftActors.Internal.Diagnostics.Advice;
+
+/// <summary>
+/// Says what is wrong with a cluster as a whole, and what to do next. It is a pure function of the nodes' reports. A member knows too
+/// little for such advice: if each were told to empty its old disk, the last copy of the data would be gone.
+/// </summary>
+internal sealed class ClusterDiagnosis
+{
+    /// <summary>The first that finds something is reported. Those that may give up data come after those that rule this out.</summary>
+    private static readonly Func<ClusterDiagnosis, Diagnosis?>[] Rules =
+    [
+        static cluster => cluster.NotAllAsked(),
+        static cluster => cluster.TwoHistories(),
+        static cluster => cluster.NoGoodDisk(),
+        static cluster => cluster.NoQuorum(),
+        static cluster => cluster.BadDisk(),
+        static cluster => cluster.StoppedStream(),
+        static cluster => cluster.HeldMigration(),
+        static cluster => cluster.BadState(),
+        static cluster => cluster.NoMember(),
+        static cluster => cluster.SilentNode(),
+        static cluster => cluster.AnyOther(),
+    ];
+
+    private readonly ClusterFacts _facts;
+    private readonly string _options;
+    private readonly DateTimeOffset _now;
+
+    private ClusterDiagnosis(ClusterFacts facts, string options, DateTimeOffset now) => (_facts, _options, _now) = (facts, options, now);
+
+    private Outage Outage => _facts.Outage;
+
+    /// <summary>A node through which commands reach the cluster.</summary>
+    private string Through => $"--node {_facts.AddressOf(ClusterFacts.ViewOf(_facts.Declared.DefaultIfEmpty(_facts.All[0])).NodeId)}";
+
+    /// <summary>Null if nothing is wrong, or no node reports a stream.</summary>
+    /// <param name="answers">The reports from each address that was asked; null if it did not answer.</param>
+    /// <param name="options">What every command needs to reach the nodes, such as <c> --config FILE</c>.</param>
+    /// <param name="now">The date.</param>
+    public static Diagnosis? Of(
+        IReadOnlyList<(string Address, IReadOnlyList<MemberReport>? Reports)> answers, string options, DateTimeOffset now)
+    {
+        ClusterDiagnosis cluster = new(new ClusterFacts(answers), options, now);
+        return cluster._facts.All is []
+            ? null
+            : Rules.Select(rule => rule(cluster)).FirstOrDefault(static found => found is not null);
+    }
+
+    private static bool IsWell(MemberReport member) => member is { IsReady: true, KnownHealth: StreamHealth.Healthy, StartWait: null };
+
+    private static string Sentence(string text) => $"{char.ToUpperInvariant(text[0])}{text[1..].TrimEnd('.')}.";
+
+    private static string Ids(IEnumerable<uint> nodes) => string.Join(' ', nodes.Select(static id => $"--id {id}"));
+
+    private static string ReasonOf(MemberReport member) => TerminalText.Short(member.HealthReason ?? member.Failure ?? member.Health);
+
+    /// <summary>A name that a shell would change is given as the ID.</summary>
+    private static string StreamOption(MemberReport stream) =>
+        $"--stream {(stream.Name.All(c => char.IsAsciiLetterOrDigit(c) || "-_./".Contains(c)) ? stream.Name : $"{stream.StreamId}")}";
+
+    private string Run(string words) => $"raftactors {words}{_options}";
+
+    /// <summary>Why these nodes do not take part.</summary>
+    private string Describe(IEnumerable<uint> nodes) => Sentence(string.Join(
+        ", and ",
+        nodes.GroupBy(id => Outage.BadDisks.GetValueOrDefault(id, "does not answer"))
+            .Select(same => same.Count() == 1 ? $"node {same.First()} {same.Key}" : $"each of {Outage.Nodes([.. same])} {same.Key}")));
+
+    private Diagnosis? NotAllAsked() =>
+        _facts.Unasked is [_, ..] unasked && (!_facts.All.All(IsWell) || _facts.All.SelectMany(r => r.Peers).Any(peer => !peer.Reachable))
+            ? new($"Something is wrong, and a diagnosis needs all nodes. Not asked: {Outage.Nodes(unasked)}.")
+            {
+                Command = Run($"status --nodes {string.Join(',', _facts.Addresses.Union(unasked.Select(_facts.AddressOf)))}"),
+            }
+            : null;
+
+    private Diagnosis? TwoHistories()
+    {
+        MemberReport[][]? sides = _facts.Streams.Where(static members => !members[0].IsTenant)
+            .Select(static members => members.Where(static m => m.HasIdentity).GroupBy(static m => m.Identity, (_, side) => side.ToArray()))
+            .FirstOrDefault(static sides => sides.Count() > 1)?.ToArray();
+        if (sides is null)
+        {
+            return null;
+        }
+
+        string problem = $"Stream {sides[0][0].Name} has separate histories, which cannot be merged: on "
+            + $"{string.Join(", and on ", sides.Select(static side => Outage.Nodes([.. side.Select(static m => m.NodeId)])))}.";
+        return new(problem)
+        {
+            First = sides.Any(static side => side.Any(static m => m.Leader != 0))
+                ? "Choose the history to keep. If a restore has not reached all nodes, give the others the same Raft:RestoreUntil. "
+                    + "Otherwise stop the nodes of the other history, move their data aside, and run this command again."
+                : "If the nodes were restored, they got different moments or files. Restart all with the same new Raft:RestoreUntil.",
+            Loses = "the writes of the history that you give up.",
+        };
+    }
+
+    private Diagnosis? NoGoodDisk()
+    {
+        bool hasGoodData = _facts.All.Any(report => report.LastIndex > 0 && !Outage.BadDisks.ContainsKey(report.NodeId));
+        if (hasGoodData || (Outage.BadDisks.Count == 0 && !_facts.Declared.Any(MemberFaults.AwaitsRestore)))
+        {
+            return null;
+        }
+
+        string problem = Outage.BadDisks.Count == 0 ? "No node that answers has any data, but there are backups."
+            : $"No node that answers has a usable disk, so do not empty any. {Describe(Outage.BadDisks.Keys.Order())}";
+        if (_facts.Silent is [_, ..] silent)
+        {
+            return new(problem) { First = $"Start {Outage.Nodes(silent)}: there may be the only current data, or none." };
+        }
+
+        string moment = _now.UtcDateTime.ToString("yyyy-MM-dd'T'HH:mm:ss'Z'", CultureInfo.InvariantCulture);
+        return _facts.Declared.Any(static report => report.BackupAgeSeconds is not null || MemberFaults.AwaitsRestore(report))
+            ? new(problem)
+            {
+                First = "Check that each node has its right volume. If that data is gone, restart all nodes with this setting. "
+                    + "They restore the newest backups, and keep what they have aside.",
+                Command = $"Raft__RestoreUntil={moment}",
+                Loses = "the writes that the backups lack: the last ten seconds, if they were working.",
+            }
+            : new(problem)
+            {
+                First = "Check that each node has its right volume. Otherwise restore a backup file. Without one, stop all nodes, "
+                    + "start only the one with the newest data, and run this command again.",
+                Loses = "every write that is newer than the data which you keep.",
+            };
+    }
+
+    private Diagnosis? NoQuorum()
+    {
+        MemberReport[] streams = [.. Outage.WithoutQuorum];
+        if (streams is [])
+        {
+            return null;
+        }
+
+        uint[] gone = [.. Outage.Down.Where(id => streams.Any(stream => stream.Membership.All.Contains(id)))];
+        string problem = $"{Describe(gone)} So these streams have no quorum: {Outage.Names(streams)}.";
+        if (Outage.Recoverable(gone) is not [_, ..] recoverable)
+        {
+            return new(problem)
+            {
+                First = streams.All(static stream => stream is { IsTenant: false, LastIndex: 0 })
+                    ? $"Start {Outage.Nodes(gone)}."
+                    : $"Start {Outage.Nodes(gone)} with the data. If that is gone, delete those streams, or restore a backup.",
+            };
+        }
+
+        uint survivor = recoverable.MinBy(static stream => stream.IsTenant)!.NodeId;
+        return new(problem)
+        {
+            First = $"If the data of {Outage.Nodes(gone)} still exists, start with it: then nothing is lost. Only if it is gone for good:",
+            Command = Run($"nodes recover --node {_facts.AddressOf(survivor)} {Ids(gone)}"),
+            Loses = "acknowledged writes that had not reached a survivor. It asks before it changes anything.",
+            GivesUp = gone,
+        };
+    }
+
+    private Diagnosis? BadDisk()
+    {
+        if (Outage.BadDisks.Keys.Order().ToArray() is not [var node, ..] all)
+        {
+            return null;
+        }
+
+        if (_facts.Declared.Any(report => report.NodeId == node && MemberFaults.AwaitsHealing(report)) && _facts.IsMember(node)
+            && _facts.Silent is [])
+        {
+            return new(Describe(all)) { First = "Wait: the leaders heal an empty disk while the other voters are healthy." };
+        }
+
+        return !_facts.IsMember(node) ? Rejoin(Describe(all), node) : new(Describe(all))
+        {
+            First = $"Check that node {node} has its right volume and data path. If so, remove it; the others have all data:",
+            Command = Run($"members remove {Through} --all-streams --id {node}"),
+            GivesUp = [node],
+        };
+    }
+
+    private Diagnosis Rejoin(string problem, uint node) => new(problem)
+    {
+        First = $"Node {node} is no member any more. To use it again, stop it, move its data aside, and start it with Raft:Join. Then:",
+        Command = Run($"nodes add {Through} --new {node}={_facts.AddressOf(node)}"),
+    };
+
+    private Diagnosis? StoppedStream()
+    {
+        MemberReport[]? members = _facts.Streams.FirstOrDefault(
+            static members => !members.Any(static m => m.IsReady) && members.Any(static m => MemberFaults.StoppedAt(m) is not null));
+        if (members is null)
+        {
+            return null;
+        }
+
+        MemberReport stopped = members.Where(static m => MemberFaults.StoppedAt(m) is not null).MaxBy(MemberFaults.StoppedAt)!;
+        string problem = Sentence($"stream {stopped.Name} has stopped: {ReasonOf(stopped)}");
+        string through = $"--node {_facts.AddressOf(stopped.NodeId)} {StreamOption(stopped)}";
+        if (ClusterFacts.ViewOf(members).Membership.All.Intersect(_facts.Silent).ToArray() is [var silent, ..])
+        {
+            return new(problem)
+            {
+                First = $"Deploy a fix. To skip the entry instead, all members must answer: start node {silent}. If it is gone for good:",
+                Command = Run(stopped.IsTenant ? $"nodes drain {Through} --id {silent}" : $"members remove {through} --id {silent}"),
+                GivesUp = [silent],
+            };
+        }
+
+        return new(problem)
+        {
+            First = "If the previous build has applied this entry, roll back. Otherwise deploy a fix, or look at the entry and skip it:",
+            Command = Run($"skip {through} --index {MemberFaults.StoppedAt(stopped)}"),
+            Loses = "the command in that entry. It shows the command, and asks before it changes anything.",
+        };
+    }
+
+    private Diagnosis? HeldMigration() => _facts.Declared.FirstOrDefault(static r => MemberFaults.HeldMigration(r) is not null) is { } held
+        ? new($"The build on node {held.NodeId} would repeat the {MemberFaults.HeldMigration(held)}, {MemberFaults.Undone}.")
+        {
+            First = "If that migration was the mistake, deploy a build without it. Only if it is right:",
+            Command = Run($"finalize --node {_facts.AddressOf(held.NodeId)}"),
+            Loses = "whatever that migration drops or changes.",
+        }
+        : null;
+
+    private Diagnosis? BadState() => (
+        from members in _facts.Streams
+        where members.Any(static m => m.IsReady)
+        from member in members
+        where member.KnownHealth == StreamHealth.Diverged
+            || (member.KnownHealth == StreamHealth.Failed && MemberFaults.StoppedAt(member) is not null)
+        select new Diagnosis(Sentence($"on node {member.NodeId}, stream {member.Name} is {member.Health}: {ReasonOf(member)}"))
+        {
+            First = "If this node runs a new build, roll it back. Otherwise fix the cause, and replace its state with the leader's:",
+            Command = Run($"rebuild --node {_facts.AddressOf(member.NodeId)} {StreamOption(member)}"),
+        }).FirstOrDefault();
+
+    private Diagnosis? NoMember()
+    {
+        if (!_facts.Declared.Any(static report => report.IsLeader)
+            || _facts.Declared.GroupBy(static report => report.NodeId).FirstOrDefault(node => !_facts.IsMember(node.Key)) is not { } stray)
+        {
+            return null;
+        }
+
+        return stray.Any(static report => report.LastIndex > 0)
+            ? Rejoin($"Node {stray.Key} runs, but has been removed.", stray.Key)
+            : new($"Node {stray.Key} waits to be added.")
+            {
+                Command = Run($"nodes add {Through} --new {stray.Key}={_facts.AddressOf(stray.Key)}"),
+            };
+    }
+
+    private Diagnosis? SilentNode()
+    {
+        if (_facts.Silent.Intersect(Outage.Down).ToArray() is not [var node, ..] silent)
+        {
+            return _facts.SilentAddresses is [var address, ..]
+                ? new($"{address} does not answer here, but no stream misses a member.") { First = "Check that address, or leave it out." }
+                : null;
+        }
+
+        // A catalog refuses a drain that leaves fewer nodes than its streams have replicas.
+        bool canDrain = _facts.All.All(r => !r.IsTenant || (r.Membership.Voters?.Length ?? 0) <= _facts.Answering.Length);
+        return new($"{Describe(silent)} All streams still have a quorum.")
+        {
+            First = $"Start {Outage.Nodes(silent)}. Only if the data of node {node} is gone for good:",
+            Command = Run(canDrain || !_facts.IsMember(node)
+                ? $"nodes drain {Through} --id {node}"
+                : $"members remove {Through} --all-streams --id {node}"),
+            GivesUp = [node],
+        };
+    }
+
+    private Diagnosis? AnyOther()
+    {
+        MemberReport[] troubled = [.. _facts.All.Where(static report => !IsWell(report)).OrderBy(static r => (r.IsReady, r.IsTenant))];
+        if (troubled is not [var first, ..])
+        {
+            return null;
+        }
+
+        string what = first is { IsReady: true, StartWait: { } wait } ? TerminalText.Short(wait)
+            : $"stream {first.Name} is {(first.KnownHealth == StreamHealth.Healthy ? "not ready" : $"{first.Health}: {ReasonOf(first)}")}";
+        string others = troubled.Length > 1 ? $" {troubled.Length} members are not healthy." : "";
+        return new(Sentence($"on node {first.NodeId}, {what}") + others);
+    }
+}

@@ -1,0 +1,59 @@
+using RaftActors.Internal.Operations.Backup;
+
+namespace RaftActors.Internal.Operations.PointInTime;
+
+/// <summary>
+/// Asks the catalogs of a history when they deleted the tenants that have gaps. A node that was down lists such a tenant long after its
+/// last entry, but no restore needs it then.
+/// </summary>
+internal sealed class DeletedTenants(History history, CancellationToken cancellation)
+{
+    private readonly Dictionary<(Timeline Catalog, long Index), CatalogListing?> _listings = [];
+
+    /// <summary>Adds the times to <see cref="History.Deletions"/>.</summary>
+    public async Task FindAsync()
+    {
+        foreach (IGrouping<Timeline, long> gaps in history.Gaps().Where(static gap => gap.Stream.Row.Catalog is not null)
+            .GroupBy(static gap => gap.Stream, static gap => gap.After).ToArray())
+        {
+            (long listed, long deleted) = (gaps.Min(), history.End);
+            if (history.Deletions.ContainsKey(gaps.Key.Id) || !await IsDeletedAsync(gaps.Key, deleted).ConfigureAwait(false))
+            {
+                continue;
+            }
+
+            while (deleted - listed > 1)
+            {
+                long middle = listed + ((deleted - listed) / 2);
+                (listed, deleted) = await IsDeletedAsync(gaps.Key, middle).ConfigureAwait(false) ? (listed, middle) : (middle, deleted);
+            }
+
+            history.Deletions[gaps.Key.Id] = deleted;
+        }
+    }
+
+    /// <summary>False also if the catalog cannot be read at that moment.</summary>
+    private async Task<bool> IsDeletedAsync(Timeline tenant, long moment)
+    {
+        try
+        {
+            Timeline? catalog = history.At(moment).FirstOrDefault(t => t.Row.IsCatalog && t.Row.Name == tenant.Row.Catalog!.Name);
+            if (catalog is null || await catalog.LatestAsync(moment, cancellation).ConfigureAwait(false) is not var (cut, _))
+            {
+                return false;
+            }
+
+            if (!_listings.TryGetValue((catalog, cut.Index), out CatalogListing? listing))
+            {
+                await cut.MeasureAsync("", cancellation).ConfigureAwait(false);
+                _listings[(catalog, cut.Index)] = listing = await cut.ListAsync(cancellation).ConfigureAwait(false);
+            }
+
+            return listing is not null && tenant.Id.Value < listing.NextId && !listing.Streams.ContainsKey(tenant.Id);
+        }
+        catch (BackupException)
+        {
+            return false;
+        }
+    }
+}

@@ -1,0 +1,56 @@
+using System.Text.Json;
+using RaftActors.Disk;
+using RaftActors.Internal.Configuration;
+using RaftActors.Internal.Operations.BackupFolder;
+
+namespace RaftActors.Internal.Operations.Restoring;
+
+/// <summary>What a node remembers of its restores, as JSON in its state directory. The methods block.</summary>
+internal sealed record RestoreRecord
+{
+    private const string FileName = "restores";
+
+    /// <summary>The values of <see cref="RestoreSettings.Until"/> that this node must not restore again.</summary>
+    public long[] Done { get; init; } = [];
+
+    /// <summary>The one for which the old data has been moved aside, and which is not done yet.</summary>
+    public long? Begun { get; init; }
+
+    /// <summary>Those of the latest restore.</summary>
+    public UndoneMigration[] Undone { get; init; } = [];
+
+    /// <exception cref="RaftConfigurationException">The file exists, but cannot be read.</exception>
+    public static RestoreRecord Read(string? stateDirectory)
+    {
+        string? path = string.IsNullOrEmpty(stateDirectory) ? null : Path.Combine(stateDirectory, FileName);
+        try
+        {
+            return File.Exists(path)
+                ? JsonSerializer.Deserialize<RestoreRecord>(HeldFiles.Retry(path, () => File.ReadAllText(path)), LogFile.Json) ?? new()
+                : new();
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException or JsonException)
+        {
+            throw new RaftConfigurationException(
+                CopyMarker.DirectoryKey,
+                stateDirectory,
+                $"has the file {path}, which cannot be read: {e.Message} Remove Raft:RestoreUntil if it is set, and then delete that file",
+                e);
+        }
+    }
+
+    /// <summary>Replaces the file atomically, and syncs it.</summary>
+    public void Write(string stateDirectory)
+    {
+        string path = Path.Combine(stateDirectory, FileName), next = $"{path}.tmp";
+        DiskSync.CreateFolder(stateDirectory);
+        using (FileStream file = OwnerOnly.Open(next, FileMode.Create, FileAccess.Write, FileShare.None, bufferSize: 0))
+        {
+            JsonSerializer.Serialize(file, this, LogFile.Json);
+            DiskSync.Sync(file);
+        }
+
+        HeldFiles.Retry(path, () => File.Move(next, path, overwrite: true));
+        DiskSync.SyncFolder(stateDirectory);
+    }
+}
