@@ -1,5 +1,6 @@
 using RaftActors.EntityFrameworkCore.Writes;
 using RaftActors.Internal.Client.Requests;
+using RaftActors.Internal.Diagnostics;
 using RaftActors.Internal.Members.FsmCaller.Stores;
 using RaftActors.Sqlite;
 using RaftActors.Sqlite.Ado;
@@ -43,7 +44,7 @@ public class RaftDatabase : SqliteStateMachine, IStateMachine<byte[], object?>
         var write => Apply((WriteRequest)write),
     }).Encode();
 
-    internal override string? Describe(byte[] command) => RequestText.Of(command);
+    internal override string? Describe(byte[] command) => RequestText.Of(command) is { } text ? TerminalText.Escape(text) : null;
 
     internal override void Check(IStateStore store)
     {

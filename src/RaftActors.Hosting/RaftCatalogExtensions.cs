@@ -43,7 +43,7 @@ public static class RaftCatalogExtensions
             new CatalogLink(provider.GetRequiredService<ActorSystem>(), name, options),
             typeof(TStateMachine),
             typeof(TCommand)));
-        services.AddSingleton<IHostedService>(HostOf);
+        services.AddSingleton<IHostedService>(HostOf).AddSingleton(new DeclaredCatalog(name));
         services.AddHealthChecks().Add(new HealthCheckRegistration($"raft-catalog-{name}", HostOf, null, ["raft", "ready"]));
         services.AddKeyedSingleton(name, (provider, _) => new RaftCatalog<TCommand>(HostOf(provider)));
         string[] names =

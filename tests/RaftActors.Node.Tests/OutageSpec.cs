@@ -1,6 +1,6 @@
 using RaftActors.Hosting.Dashboard;
 using RaftActors.Internal.Diagnostics;
-using RaftActors.Node.Commands;
+using RaftActors.Internal.Diagnostics.Advice;
 using Xunit;
 
 namespace RaftActors.Node.Tests;

@@ -39,6 +39,11 @@ internal sealed class RestoreGuard(DbContext context, DatabaseSource source, Cal
 
     private async ValueTask AwaitReleaseAsync(DatabaseClient client, string? target)
     {
+        if (!source.Holds.In(client.Link.Id).Any())
+        {
+            return;
+        }
+
         UndoneMigration[] held = [];
         try
         {
@@ -47,7 +52,7 @@ internal sealed class RestoreGuard(DbContext context, DatabaseSource source, Cal
                 string reason = $"this build would repeat the migration {repeated[0].Name}, {MemberFaults.Undone}. "
                     + "Deploy a build without it, or follow 'raftactors status'";
                 source.Holds.SetAwaited(held = repeated, isAwaited: true);
-                source.NoteWait(reason);
+                source.NoteWait(client.Link.Status.HeldMigration = reason);
                 if (round % PausesPerReport == 0)
                 {
                     BackupLogLines.MigrationHeld(client.Log, client.Name, reason);
@@ -62,18 +67,13 @@ internal sealed class RestoreGuard(DbContext context, DatabaseSource source, Cal
         finally
         {
             source.Holds.SetAwaited(held, isAwaited: false);
-            source.NoteWait(null);
+            source.NoteWait(client.Link.Status.HeldMigration = null);
         }
     }
 
     /// <summary>Another node may have been allowed to apply them.</summary>
     private async ValueTask<UndoneMigration[]> FindRepeatedAsync(DatabaseClient client, string? target)
     {
-        if (!source.Holds.In(client.Link.Id).Any())
-        {
-            return [];
-        }
-
         string[] all = [.. context.Database.GetMigrations()];
         int count = target is null ? all.Length : 1 + Array.FindIndex(all, id => id.EndsWith(target, StringComparison.OrdinalIgnoreCase));
         await source.ConnectAsync(call, isMigration: true).ConfigureAwait(false);

@@ -2,7 +2,7 @@ using System.Text;
 
 namespace RaftActors.EntityFrameworkCore.Writes;
 
-/// <summary>Describes a <see cref="Request"/> for an operator, on one line that is safe to print.</summary>
+/// <summary>Describes a <see cref="Request"/> for an operator. Whoever prints the text escapes it.</summary>
 internal static class RequestText
 {
     /// <summary>After so many characters, only statements of a new kind are shown, so that a search finds each kind.</summary>

@@ -1,6 +1,5 @@
 using System.Globalization;
 using System.Text.RegularExpressions;
-using RaftActors.Internal.Diagnostics;
 
 namespace RaftActors.EntityFrameworkCore.Writes;
 
@@ -23,7 +22,7 @@ internal static partial class StepText
             [var first, ..] when char.IsWhiteSpace(first) => " ",
             var quoted => quoted,
         });
-        return $"{TerminalText.Escape(Cut(sql, 2 * MaxSql).TrimEnd(' ', ';').TrimStart())};";
+        return $"{Cut(sql, 2 * MaxSql).TrimEnd(' ', ';').TrimStart()};";
     }
 
     private static string Cut(string text, int length) => text.Length <= length ? text : $"{text.AsSpan(0, length)}…";

@@ -5,6 +5,8 @@ using Akka.Hosting.Logging;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
+using RaftActors.Hosting.Catalog;
+using RaftActors.Internal.Members;
 using RaftActors.Transport;
 
 namespace RaftActors.Hosting.Applications;
@@ -52,6 +54,11 @@ internal sealed class ApplicationNode : IExtension
             ILoggerFactory? log = services.GetService<ILoggerFactory>();
             declared.Builder.Setups.RemoveWhere(
                 setup => setup is ListenerSetup || (setup is LoggerFactorySetup logging && logging.LoggerFactory == log));
+
+            foreach (DeclaredCatalog catalog in services.GetServices<DeclaredCatalog>())
+            {
+                system.Settings.Setup.Get<AbsentStreams>().Value.Add(catalog.Name);
+            }
 
             ApplicationNode node = new(system, declared.Builder, services.GetService<IHostApplicationLifetime>());
             declared.Application ??= Application.Of(services) ?? Application.WithoutHost(declared.Builder);

@@ -1,6 +1,5 @@
 using System.CommandLine;
 using RaftActors.EntityFrameworkCore.Client;
-using RaftActors.EntityFrameworkCore.Writes;
 using RaftActors.Internal.Diagnostics;
 using RaftActors.Internal.Host;
 using RaftActors.Internal.Operations.PointInTime;
@@ -147,7 +146,7 @@ internal sealed class FolderListing
             {
                 count++;
                 (string at, string stream) = (Moments.Text(command.Time), command.Stream.Label);
-                string text = (command.IsSkipped ? "(skipped) " : "") + command.Render(b => JournalCommandText.Of(b) ?? RequestText.Of(b));
+                string text = CommandText.Of(command);
                 if (listing.Json is { } json)
                 {
                     string line = JsonLine.Compact.Of(("time", at), ("stream", stream), ("index", command.Index), ("command", text));

@@ -39,7 +39,10 @@ internal sealed class NodesAddCommand(TargetNode node, Member[] added)
         Option<double> timeout = OptionRules.Timeout("Seconds to wait for a node to start, and to copy one stream.", 600);
         Command command = new("add", "Add nodes as voters, such as the second and third. Clients keep working.") { added };
         return new TargetOptions("Any node of the cluster, host:port.", timeout).On(command, (parsed, target, token) =>
-            new NodesAddCommand(target, [.. parsed.GetValue(added)!.Select(Parse).OfType<Member>()]).RunAsync(token));
+        {
+            NodesAddCommand add = new(target, [.. parsed.GetValue(added)!.Select(Parse).OfType<Member>()]);
+            return AllStreams.RepeatAsync(target, () => add.RunAsync(token), token);
+        });
     }
 
     private static Member? Parse(string text) =>

@@ -32,7 +32,7 @@ internal sealed class NodesCommand(TargetNode node, uint old)
             ids, confirm,
         };
         return new TargetOptions(AnyThatStays, timeout).On(command, (parsed, target, token) =>
-            new NodesRecovery(target).RunAsync([.. parsed.GetValue(ids)!.Distinct()], parsed.GetValue(confirm), token));
+            new NodesRecovery(target, [.. parsed.GetValue(ids)!.Distinct()], parsed.GetValue(confirm)).RunAsync(token));
     }
 
     private static Command Create(string name, string description, bool replaces)
@@ -59,7 +59,8 @@ internal sealed class NodesCommand(TargetNode node, uint old)
                     .ConfigureAwait(false);
             }
 
-            return await new NodesCommand(target, parsed.GetValue(id)).RunAsync(successor, token).ConfigureAwait(false);
+            NodesCommand nodes = new(target, parsed.GetValue(id));
+            return await AllStreams.RepeatAsync(target, () => nodes.RunAsync(successor, token), token).ConfigureAwait(false);
         });
     }
 

@@ -46,13 +46,18 @@ internal sealed class OperatorOptions(
     {
         if (_all is not null && parsed.GetValue(_all))
         {
-            MemberReport[] streams = await AllStreams.ReadAsync(node, token).ConfigureAwait(false);
-            return await AllStreams.ChangeEachAsync(node, streams, _ => request, token).ConfigureAwait(false);
+            return await AllStreams.RepeatAsync(node, ChangeAllAsync, token).ConfigureAwait(false);
         }
 
         StreamId id = await StreamOption.ResolveAsync(parsed.GetValue(_stream)!, node.Admin, node.Address, node.System, node.Timeout, token)
             .ConfigureAwait(false);
         IStreamOperator stream = node.Admin.OperatorAt(node.Address, node.System, id, node.Timeout);
         return await AskingSystem.PrintAsync(await request(stream, node.Timeout, token).ConfigureAwait(false)).ConfigureAwait(false);
+
+        async Task<int> ChangeAllAsync()
+        {
+            MemberReport[] streams = await AllStreams.ReadAsync(node, token).ConfigureAwait(false);
+            return await AllStreams.ChangeEachAsync(node, streams, _ => request, token).ConfigureAwait(false);
+        }
     }
 }

@@ -18,9 +18,6 @@ internal sealed record TargetNode(RaftAdmin Admin, string Address, string System
     /// <summary>The streams that the latest <see cref="AllStreams.ReadAsync"/> has left out.</summary>
     public string[] LeftOut { get; set; } = [];
 
-    /// <summary>This run of the program has forced a recovery, so the operator has confirmed that.</summary>
-    public bool HasRecovered { get; set; }
-
     public override string ToString() => Address;
 
     /// <summary>The state machine of a stream, which need not run on this node. It gets SQL, or bytes in its own format.</summary>
@@ -55,7 +52,15 @@ internal sealed record TargetNode(RaftAdmin Admin, string Address, string System
         MemberReport[] own =
             MemberReport.ReadAll(await Admin.Channel.ProbeAsync(Address, System, Timeout, cancellationToken).ConfigureAwait(false));
         MemberReport[]?[] reports = await Task.WhenAll(addresses.Select(n => AskAsync(n.Key, n.Value))).ConfigureAwait(false);
-        return (new Outage(addresses.Keys.Zip(reports).ToDictionary()), addresses);
+        Dictionary<uint, MemberReport[]?> answers = addresses.Keys.Zip(reports).ToDictionary();
+
+        // After a forced recovery of the declared streams, only tenants still know the nodes that are gone.
+        foreach (uint former in own.Where(report => report is { IsTenant: true, Leader: 0 }).SelectMany(report => report.Membership.All))
+        {
+            answers.TryAdd(former, null);
+        }
+
+        return (new Outage(answers), addresses);
 
         async Task<MemberReport[]?> AskAsync(uint id, string address)
         {

@@ -20,16 +20,10 @@ internal sealed class TargetOptions(string nodeDescription, Option<double> timeo
         command.SetAction(async (parsed, token) =>
             await AskingSystem.LoadAsync(parsed.GetValue(_config), token).ConfigureAwait(false) is { } config
                 ? await AskingSystem.AskAsync(
-                    config, OptionRules.GivenTimeout(parsed, timeout), admin => RunAsync(parsed, admin, token), token)
+                    config, OptionRules.GivenTimeout(parsed, timeout), admin => ask(parsed, TargetOf(parsed, admin), token), token)
                     .ConfigureAwait(false)
                 : ExitCode.Configuration);
         return command;
-
-        Task<int> RunAsync(ParseResult parsed, RaftAdmin admin, CancellationToken token)
-        {
-            TargetNode node = TargetOf(parsed, admin);
-            return AllStreams.RepeatAsync(node, () => ask(parsed, node, token), token);
-        }
     }
 
     private TargetNode TargetOf(ParseResult parsed, RaftAdmin admin)

@@ -3,6 +3,7 @@ using System.Text.Json.Nodes;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using RaftActors.Hosting.Tests.Catalog;
+using RaftActors.Internal.Operations.PointInTime;
 using RaftActors.Tests.Shared;
 
 namespace RaftActors.Hosting.Tests.Backup;
@@ -27,6 +28,7 @@ internal sealed class BackedUpBank : IAsyncDisposable
             {
                 host.Configuration["Raft:BackupPath"] = IsOn ? Path.Combine(Folder, isShared ? "" : "{NodeId}") : null;
                 host.Configuration["Raft:BackupRetention"] = retention;
+                host.Configuration["Raft:RestoreUntil"] = RestoreUntil;
                 host.Configuration["Raft:WaitForAllFounders"] = $"{WaitsForAll}";
                 host.Configuration["Raft:HealEmptyDisks"] = $"{Heals}";
                 host.Services.AddRaftStream<Deposit>(Main).AddHealthChecks();
@@ -50,6 +52,9 @@ internal sealed class BackedUpBank : IAsyncDisposable
     /// <inheritdoc cref="IsOn"/>
     public string[] Streams { get; set; } = [Main];
 
+    /// <inheritdoc cref="IsOn"/>
+    public string? RestoreUntil { get; set; }
+
     public bool WaitsForAll { get; init; }
 
     public bool Heals { get; init; }
@@ -72,6 +77,10 @@ internal sealed class BackedUpBank : IAsyncDisposable
     }
 
     public string[] Files(string pattern) => Directory.GetFiles(Folder, pattern, SearchOption.AllDirectories);
+
+    /// <summary>A file with entries of <see cref="Main"/> that later files follow.</summary>
+    public async Task<string> RecentLogFileAsync() => Assert.Single((await FolderIndex.ReadAsync([Folder], false, null, default)).Histories)
+        .Timelines.Single(stream => stream.Label == Main).Segments[^1].Pieces[^3].Stored.Path;
 
     public async Task<BackedUpBank> StartAsync()
     {

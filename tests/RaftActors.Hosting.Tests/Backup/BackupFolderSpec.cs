@@ -24,7 +24,7 @@ public sealed class BackupFolderSpec
         await bank.DepositAsync(200);
         await WaitAsync(10);
 
-        History history = Assert.Single((await FolderIndex.ReadAsync([bank.Folder], null, default)).Histories);
+        History history = Assert.Single((await FolderIndex.ReadAsync([bank.Folder], false, null, default)).Histories);
         StoredRun[] runs =
             [.. history.Nodes.SelectMany(node => node.Streams.Values).Where(s => s.Row!.Name == Main).SelectMany(stream => stream.Runs)];
         Assert.Equal(runs.Max(stored => stored.Run.Last), runs.Sum(stored => stored.Run.Last - stored.Run.After));

@@ -55,7 +55,7 @@ public sealed class LostBackupSpec
         (_, string later) = await bank.DepositAsync(100, "busy");
         await bank.DepositAsync(900, "busy");
         await bank.KillAsync(losesDisks: true);
-        History history = Assert.Single((await FolderIndex.ReadAsync([bank.Folder], null, default)).Histories);
+        History history = Assert.Single((await FolderIndex.ReadAsync([bank.Folder], false, null, default)).Histories);
         string file = history.Timelines.Single(stream => stream.Label == Main).Segments[^1].Pieces[^1].Stored.Path;
 
         File.WriteAllBytes(file, []);

@@ -140,6 +140,7 @@ public sealed class PointInTimeSpec
         (int Code, string Output) refusal = await bank.TryRestoreAsync("--until", future);
 
         Expect(refusal, 5, "The nearest time that can be restored is");
+        Assert.Equal("restorable", (string?)(await bank.ListAsync())[^1]["outcome"]);
         await bank.RestoreAsync("--until", Regex.Match(refusal.Output, @"can be restored is (\S+Z)").Groups[1].Value);
         Assert.Equal((balance, ""), (await bank.BalanceAsync(), await bank.TenantsAsync()));
     }

@@ -31,6 +31,7 @@ internal sealed partial class MomentRestores(
 
     // The step's own tool may be killed.
     private readonly Tool _reader = new(cluster);
+    private readonly HashSet<string> _restoredTimes = [];
     private DateTimeOffset _killedAt;
 
     private static DateTimeOffset Now => DateTimeOffset.UtcNow;
@@ -49,7 +50,7 @@ internal sealed partial class MomentRestores(
         return EventLoop.DelayAsync(Math.Max(0, (until - Now).TotalSeconds));
     }
 
-    /// <summary>From 96 on, the pick chooses the newest state. It also chooses the new nodes, as for a backup file.</summary>
+    /// <summary>From 96 on, the pick chooses the newest state. It also chooses the new nodes, and the tool or the setting.</summary>
     public async Task RestoreAsync(int pick)
     {
         await EventLoop.DelayAsync(cluster.Random.NextDouble() * 5);
@@ -70,12 +71,16 @@ internal sealed partial class MomentRestores(
             await new EmptyStart(cluster).RunAsync();
         }
 
+        // The setting takes no history, and works once for each time.
+        string until = Text(point.Moment ?? Now);
+        bool usesSetting = pick / 16 % 2 == 1 && cluster.Turmoil is null && !HasWrongDates && _restoredTimes.Add(until);
         foreach (ServiceNode node in cluster.Nodes)
         {
-            await tool.DoAsync(
+            node.RestoreUntil = usesSetting ? until : null;
+            await (usesSetting ? Task.CompletedTask : tool.DoAsync(
                 $"restore --from {Folder.Root}{point.Options} --label {cluster.History}",
                 offline: node,
-                isDone: result => Task.FromResult(result.Output.Contains("is not empty", StringComparison.Ordinal)));
+                isDone: result => Task.FromResult(result.Output.Contains("is not empty", StringComparison.Ordinal))));
         }
 
         await Task.WhenAll(cluster.Nodes.Select(node => node.StartAsync()));

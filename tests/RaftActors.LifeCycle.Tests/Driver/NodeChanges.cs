@@ -10,6 +10,8 @@ internal sealed class NodeChanges(Cluster cluster, Tool tool, Deployments deploy
 {
     private const int MaxNodes = 5;
 
+    private readonly Advice _advice = new(cluster);
+
     private string Any => cluster.Nodes.First(n => !n.Joins).Address;
 
     public async Task GrowToAsync(int size)
@@ -68,7 +70,7 @@ internal sealed class NodeChanges(Cluster cluster, Tool tool, Deployments deploy
     public async Task ReplaceDiskAsync(ServiceNode node)
     {
         cluster.Nodes.Remove(node);
-        await tool.DoAsync($"members remove --node {Any} --all-streams --id {node.Id}");
+        await tool.DoAsync((await _advice.AskAsync("members remove .*--all-streams|nodes drain", [node]))!);
         await node.StopAsync(kill: false);
         await AddAsync(cluster.NewNode(node.Id, deployments.ForNodeBeside(cluster.Nodes), node.Address));
     }
@@ -117,19 +119,35 @@ internal sealed class NodeChanges(Cluster cluster, Tool tool, Deployments deploy
             "a drain neither finishes nor names the other dead node",
             () => first.Output);
 
-        // The drain succeeds if the two share no tenant, and the cluster may then have forgotten that node.
-        string undrained = first.ExitCode == 0 ? $"--id {dead[1].Id}" : $"--id {dead[0].Id} --id {dead[1].Id}";
-        await tool.DoAsync($"nodes recover --node {Any} {undrained}", confirms: true);
-        foreach (ServiceNode node in dead)
+        // The drain succeeds if the two share no tenant.
+        List<ServiceNode> undrained = [.. dead.Skip(first.ExitCode == 0 ? 1 : 0)];
+        while (undrained.Count > 0)
         {
-            await tool.DoAsync($"nodes drain --node {Any} --id {node.Id}");
+            string command = (await _advice.AskAsync("nodes recover|nodes drain", dead))!;
+            await tool.DoAsync(command, confirms: true);
+            undrained.RemoveAll(node => command.StartsWith("nodes drain", StringComparison.Ordinal)
+                && command.EndsWith($"--id {node.Id}", StringComparison.Ordinal));
         }
     }
 
-    public Task RecoverAsync(string stream, ServiceNode survivor) => tool.DoAsync(
-        $"recover --stream {stream} --survivor {survivor.Id}={survivor.Address}",
-        confirms: true,
-        isDone: async _ => survivor.IsRunning && (await survivor.StatusAsync()).Any(s => s.Name == stream && s.IsReady));
+    /// <summary>A command that is interrupted is not repeated: the next advice covers what it has left.</summary>
+    public async Task RecoverAsync(ServiceNode survivor, ServiceNode[] dead)
+    {
+        for (int round = 0; await _advice.AskAsync("nodes recover", dead, HasRecoveredAsync) is { } command; round++)
+        {
+            await tool.DoAsync(command, confirms: true, isDone: _ => Task.FromResult(true));
+            ViolationException.ThrowUnless(round < 3 || tool.MayFail, "wrong advice", () => $"{command} does not help");
+        }
+
+        async Task<bool> HasRecoveredAsync()
+        {
+            bool isAlone = false;
+            await Cluster.TryAsync(async () => isAlone = await survivor.StatusAsync() is var all
+                && all.Any(status => status is { Name: IAppClient.Catalog, IsReady: true })
+                && all.All(status => status.Membership.Members.Length == 1));
+            return isAlone;
+        }
+    }
 
     public async Task GrowAndSettleAsync(int size)
     {

@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text.RegularExpressions;
+using RaftActors.Internal.Operations.Restoring;
 using RaftActors.LifeCycle.Tests.Model;
 using RaftActors.Tests.Shared.Virtual;
 
@@ -58,6 +59,11 @@ internal sealed partial class OnCall(Cluster cluster)
         {
             await node.RestartAsync(kill: false);
         }
+        else if (MayRepeatMigration(node))
+        {
+            RepairAnswer answer = await node.CallAsync(_ => node.Streams.FinalizeDeploymentAsync(TimeSpan.FromSeconds(3)));
+            cluster.Trace.Note($"  the operator lets {node} repeat a migration: {answer}");
+        }
         else if (Incidents.Undecided.Any() || Incidents.HasFatalCommand)
         {
             foreach (StreamStatus leader in (await node.CallAsync(_ => node.Streams.GetStatusAsync())).Where(s => s.Role == Role.Leader))
@@ -66,6 +72,13 @@ internal sealed partial class OnCall(Cluster cluster)
             }
         }
     }
+
+    /// <summary>No restore of a life is meant to escape a migration. Finalizing by hand lifts the hold of a version too.</summary>
+    private bool MayRepeatMigration(ServiceNode node) => cluster.History > 0 && node.IsRunning && node.Streams.Links.Any(link =>
+        link.Status.HeldMigration is not null
+        || (!cluster.Plan.IsManual && !node.Build.IsBroken && cluster.Nodes.All(other => other.Build == node.Build)
+            && MigrationHolds.Of(node.Streams.ActorSystem).In(link.Id).Any(undone => undone.Version > link.Status.Last?.EffectiveVersion
+                && undone.Version <= node.Build.Version)));
 
     private async Task SkipIfStoppedAsync(ServiceNode node, StreamStatus leader)
     {

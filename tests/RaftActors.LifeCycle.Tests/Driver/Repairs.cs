@@ -11,6 +11,7 @@ internal sealed partial class Repairs(
     Cluster cluster, Tool tool, Deployments deployments, NodeChanges nodes, Clients clients, Outbox outbox, Inspector inspector,
     BadCommands bad)
 {
+    private readonly Advice _advice = new(cluster);
     private readonly List<Backup> _backups = [];
     private readonly List<Backup> _ofStep = [];
 
@@ -78,16 +79,13 @@ internal sealed partial class Repairs(
         await inspector.UseAsync();
         await Task.WhenAll(cluster.Nodes.Select(n => n.StopAsync(kill: true)));
         await clients.PauseAsync();
+        ServiceNode[] dead = [.. cluster.Nodes];
         cluster.Nodes.Clear();
         cluster.Nodes.Add(survivor);
         survivor.IsIsolated = false;
         outbox.OnNewHistory(held.Single(s => s.Name == IAppClient.Orders).CommitIndex, clients.Last);
         cluster.BeginHistory(before.Permitting(cluster.Model));
-        foreach (StreamStatus stream in held.OrderBy(s => s.Name!.Contains('/', StringComparison.Ordinal)))
-        {
-            await nodes.RecoverAsync(stream.Name!, survivor);
-        }
-
+        await nodes.RecoverAsync(survivor, dead);
         foreach (string lost in cluster.Model.Tenants.Select(t => t.Name).Except(held.Select(s => s.Name!.Split('/')[^1])).ToList())
         {
             cluster.Model.Changing(lost);
@@ -171,10 +169,22 @@ internal sealed partial class Repairs(
             (await node.StatusAsync()).Any(s => s.Health == StreamHealth.Diverged) ? null : $"{node}");
     }
 
-    public Task RebuildAsync(int pick)
+    public async Task RebuildAsync(int pick)
     {
         ServiceNode node = cluster.Nodes[pick % cluster.Nodes.Count];
-        return tool.DoAsync($"rebuild --node {node.Address} --stream {IAppClient.Orders}", isDone: LeadsAgainAsync);
+        if (await _advice.AskAsync("rebuild", [], IsRepairedAsync) is { } command)
+        {
+            await tool.DoAsync(command, isDone: LeadsAgainAsync);
+        }
+
+        // A restart repairs a state that was damaged in memory.
+        async Task<bool> IsRepairedAsync()
+        {
+            bool serves = false;
+            await Cluster.TryAsync(async () => serves = (await node.StatusAsync())
+                .Any(status => status is { Name: IAppClient.Orders, IsReady: true }));
+            return serves;
+        }
 
         // The answer to a rebuild may be lost. If the member has been elected since, it refuses another one.
         async Task<bool> LeadsAgainAsync(Tool.Result result)
@@ -221,11 +231,15 @@ internal sealed partial class Repairs(
                 ? null
                 : string.Join(", ", all.Select(m => m.Status.Health));
         });
-        string index = FailedEntry().Match(failed[0].Status.FailureReason!).Groups[1].Value;
-        await tool.DoAsync(
-            $"skip --node {failed[0].Node.Address} --stream {stream} --index {index}{options}",
-            confirms: true,
-            isDone: async _ => (await cluster.MembersAsync(stream)).Any(m => m.Status.IsReady));
+
+        // After a restore, several streams may have stopped.
+        for (string command = ""; !command.Contains($"--stream {stream} ", StringComparison.Ordinal);)
+        {
+            command = (await _advice.AskAsync("skip", []))!;
+            string named = command.Split("--stream ")[1].Split(' ')[0];
+            await tool.DoAsync(
+                $"{command}{options}", confirms: true, isDone: async _ => (await cluster.MembersAsync(named)).Any(m => m.Status.IsReady));
+        }
 
         // A stopped leader cannot copy its state on disk.
         bool AwaitsCopy(NodeId member) => cluster.IsOnDisk

@@ -28,7 +28,10 @@ internal sealed class ServiceNode(Cluster cluster, uint id, string address, Buil
     /// <summary>What its builds are published for; null for the platform of the others.</summary>
     public string? Platform { get; set; }
 
-    public MemoryDisk Disk { get; set; } = new();
+    public MemoryDisk Disk { get; set => (field, RestoreUntil) = (value, null); } = new();
+
+    /// <summary>The setting stays for as long as the disk. Only the backup folder would stop it on another, and that has faults.</summary>
+    public string? RestoreUntil { get; set; }
 
     public bool Joins { get; set; }
 
@@ -133,6 +136,11 @@ internal sealed class ServiceNode(Cluster cluster, uint id, string address, Buil
         HostApplicationBuilder builder = cluster.NewBuilder($"{this}", machine, cluster.WriteSettings(machine, this));
         builder.Configuration["Raft:Hocon"] += $"\n{hocon}";
         cluster.Folder?.Mount(this, machine, builder.Configuration);
+        if (RestoreUntil is not null)
+        {
+            (builder.Configuration["Raft:RestoreUntil"], builder.Configuration["Raft:RestoreFrom"]) = (RestoreUntil, cluster.Folder!.Root);
+        }
+
         if (cluster.Plan.Setup.HasFlag(Setup.OneCall))
         {
             StartupCode.AddTo(builder.Services, database => cluster.AtStart?.Invoke(this, database) ?? Task.CompletedTask);

@@ -39,7 +39,7 @@ internal sealed partial class Tool(Cluster cluster)
                     machine.Kill();
                 }
             };
-            await Task.WhenAny(run, EventLoop.DelayAsync(offline is null ? 0.01 + (cluster.Random.NextDouble() * 0.1) : 5));
+            await Task.WhenAny(run, EventLoop.DelayAsync(offline is null ? 0.01 + (cluster.Random.NextDouble() * 0.1) : 15));
             machine.Kill();
             cluster.Trace.Note("  the tool is killed");
             return new Result(137, string.Empty, TimeSpan.Zero);
@@ -47,7 +47,10 @@ internal sealed partial class Tool(Cluster cluster)
 
         await Task.WhenAny(run, EventLoop.DelayAsync(400));
         ViolationException.ThrowUnless(run.IsCompleted, "command hangs", () => $"{string.Join(' ', words)}: {output}");
-        cluster.Trace.Note($"  exit code {run.Result}: {output.ToString().TrimEnd().ReplaceLineEndings("\n             ")}");
+
+        // A status is long, and has the memory of this process.
+        IEnumerable<string> lines = output.ToString().TrimEnd().Split('\n').Where(line => words[0] != "status" || !line.StartsWith('{'));
+        cluster.Trace.Note($"  exit code {run.Result}: {string.Join("\n             ", lines)}");
         return new Result(run.Result, output.ToString(), EventLoop.Current.Now - began);
     }
 

@@ -26,7 +26,7 @@ public sealed class CommittedEntriesSpec
         member.Confirm();
         string reason = Assert.Single(member.Effects.OfType<Effect.CommittedEntryDisputed>()).Reason;
         Assert.Contains("member 3, which leads term 7", reason, StringComparison.Ordinal);
-        Assert.Contains("empty its data folder", reason, StringComparison.Ordinal);
+        Assert.Contains("Keep the data of both", reason, StringComparison.Ordinal);
         Assert.Empty(member.Step(new RaftInput.Received(Node(2), Heartbeat(8, EntryId.Zero))));
     }
 

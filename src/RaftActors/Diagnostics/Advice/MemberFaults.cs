@@ -45,7 +45,7 @@ internal static partial class MemberFaults
 
     /// <summary>What it says about a migration that waits for an operator; null if none does.</summary>
     public static string? HeldMigration(MemberReport member) =>
-        Migration().Match($"{member.StartWait} {member.FinalizationWaitsFor}") is { Success: true } found ? found.Groups[1].Value : null;
+        Migration().Match($"{member.HealthReason} {member.FinalizationWaitsFor}") is { Success: true } held ? held.Groups[1].Value : null;
 
     private static bool Says(MemberReport member, string wording) =>
         $"{member.Failure} {member.HealthReason}".Contains(wording, StringComparison.Ordinal);

@@ -67,9 +67,12 @@ internal sealed class FolderRestore : IAsyncDisposable
         {
             FolderIndex index = await FolderIndex.ReadAsync(folders, usesSummaries: true, onProgress, cancellation).ConfigureAwait(false);
             if (watch is not null
-                && await restore.AwaitStableAsync(watch, index.Choose(target), target, now, onProgress, cancellation).ConfigureAwait(false))
+                && await restore.MayChangeAsync(watch, index.Choose(target), target, now, onProgress, cancellation).ConfigureAwait(false))
             {
+                // After this time, every node has saved what was committed before the hold.
+                await Task.Delay(WriterWatch.AnswerTime, cancellation).ConfigureAwait(false);
                 index = await FolderIndex.ReadAsync(folders, usesSummaries: true, onProgress, cancellation).ConfigureAwait(false);
+                RequireMoment(index.Choose(target), target);
             }
 
             restore.Damage.AddRange(index.Damage);
@@ -90,9 +93,21 @@ internal sealed class FolderRestore : IAsyncDisposable
 
     public ValueTask DisposeAsync() => _hold.DisposeAsync();
 
-    /// <summary>Waits until no later file can change the target. True if the folder has to be read again.</summary>
-    /// <exception cref="BackupException">The target is the newest state of a cluster that still runs.</exception>
-    private async Task<bool> AwaitStableAsync(
+    /// <exception cref="BackupException">The target is the newest state of this cluster, which still runs.</exception>
+    private static void RequireMoment(History history, RestoreTarget target)
+    {
+        if (target.Until is null)
+        {
+            long? time = history.Periods(target) is [.., var last] ? Math.Max(last.From, last.Until - RecentTime) : null;
+            throw new BackupException(
+                "The cluster still writes to this folder, so each node would get another state, and they would form no cluster. Nothing "
+                + "was restored. Stop that cluster, or give every node the same moment"
+                + (time is { } moment ? $": --until {Moments.Text(moment)}" : " with --until."));
+        }
+    }
+
+    /// <summary>Whether the target is near the end of a history that is still being written.</summary>
+    private async Task<bool> MayChangeAsync(
         WriterWatch watch, History history, RestoreTarget target, DateTimeOffset now, Action<string?>? onProgress, CancellationToken token)
     {
         long silence = now.ToUnixTimeMilliseconds() - history.End;
@@ -106,22 +121,7 @@ internal sealed class FolderRestore : IAsyncDisposable
         TimeSpan wait = silence > Timeline.MaxSilence ? TimeSpan.Zero
             : _hold.IsTaken ? WriterWatch.AnswerTime
             : TimeSpan.FromMilliseconds(Timeline.MaxSilence - Math.Max(0, silence));
-        if (!await watch.HasWrittenAsync(history, wait, token).ConfigureAwait(false))
-        {
-            return false;
-        }
-
-        if (target.Until is null)
-        {
-            long? time = history.Periods(target) is [.., var last] ? Math.Max(last.From, last.Until - RecentTime) : null;
-            throw new BackupException(
-                "The cluster still writes to this folder, so each node would get another state, and they would form no cluster. Nothing "
-                + "was restored. Stop that cluster, or give every node the same moment"
-                + (time is { } moment ? $": --until {Moments.Text(moment)}" : " with --until."));
-        }
-
-        await Task.Delay(WriterWatch.AnswerTime, token).ConfigureAwait(false);
-        return true;
+        return await watch.HasWrittenAsync(history, wait, token).ConfigureAwait(false);
     }
 
     /// <summary>Plans again without each file that turns out to be damaged: another node's file or an older backup may do.</summary>

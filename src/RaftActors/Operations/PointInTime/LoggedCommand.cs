@@ -1,7 +1,7 @@
 using System.Runtime.CompilerServices;
 using RaftActors.Features.Commands;
+using RaftActors.Internal.Client.Codecs;
 using RaftActors.Internal.Client.Published;
-using RaftActors.Internal.Members.FsmCaller;
 
 namespace RaftActors.Internal.Operations.PointInTime;
 
@@ -14,8 +14,9 @@ internal sealed record LoggedCommand(Timeline Stream, long Index, long Time, Rea
 {
     public bool IsSkipped => Stream.Skips.ContainsKey(Index);
 
-    /// <summary>It needs none of the application's types. The function decodes a command that is a byte array.</summary>
-    public string Render(Func<byte[], string?> describe) => MachineDescription.Render(Data, Stream.Row.IsTyped, describe);
+    /// <summary>The request of <c>raftactors sql</c>; null for any other command.</summary>
+    public byte[]? OperatorSql => Stream.Row.IsTyped && OperatorChange.IsIn(Data) && CommandEnvelope.TryRead(Data) is { } envelope
+        && OperatorChange.Decode(envelope.Command) is (var change, IsSql: true) ? change.ToArray() : null;
 
     /// <summary>The commands of these streams within a period, in the order of their times.</summary>
     /// <exception cref="BackupException">It names a file that cannot be used.</exception>

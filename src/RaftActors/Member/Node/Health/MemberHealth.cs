@@ -228,7 +228,7 @@ internal sealed class MemberHealth(INode node, Applying applying, DiskWatch disk
 
     private Finding? Degraded() =>
         (applying.Migration?.Describe(node.Now) ?? LongWork() ?? Shortage() ?? node.Core.HealingStatus ?? progress.WhyDegraded
-            ?? node.Link.ClientWarning ?? Warnings()) is { } why
+            ?? node.Link.Status.HeldMigration ?? node.Link.ClientWarning ?? Warnings()) is { } why
             ? (StreamHealth.Degraded, why)
             : null;
 
