@@ -33,7 +33,7 @@ public sealed class RestoreSettingSpec
         bank.Hosts.LoseDisk(2);
         await bank.Hosts.StartAsync(2);
         await bank.Hosts.ReadyAsync();
-        Assert.Equal(3, bank.Hosts.Log.Count(line => $"{line.Message}".Contains("restores its data", StringComparison.Ordinal)));
+        Assert.Equal(3, bank.Files("restored-*.json").Length);
         Assert.Equal(balance + 1, await bank.BalanceAsync());
 
         // The loss of all disks must not bring that old moment back either.

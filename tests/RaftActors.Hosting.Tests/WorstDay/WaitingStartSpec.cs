@@ -43,7 +43,7 @@ public sealed class WaitingStartSpec
         await shop.SqlAsync($"INSERT INTO Orders (Customer) VALUES ('anna')");
         foreach (int node in (int[])[2, 3])
         {
-            Assert.Matches($"Node {node} is no member any more", await shop.DiagnoseAsync());
+            Assert.Matches("(?s)no stream misses a member.*start it with Raft:Join", await shop.DiagnoseAsync());
             await RejoinAsync(shop, node);
         }
 

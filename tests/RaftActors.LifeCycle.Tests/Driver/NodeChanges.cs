@@ -144,7 +144,7 @@ internal sealed class NodeChanges(Cluster cluster, Tool tool, Deployments deploy
             bool isAlone = false;
             await Cluster.TryAsync(async () => isAlone = await survivor.StatusAsync() is var all
                 && all.Any(status => status is { Name: IAppClient.Catalog, IsReady: true })
-                && all.All(status => status.Membership.Members.Length == 1));
+                && all.All(status => status.Membership.Members.Length <= 1));
             return isAlone;
         }
     }

@@ -20,7 +20,9 @@ internal sealed class ClusterDiagnosis
         static cluster => cluster.HeldMigration(),
         static cluster => cluster.BadState(),
         static cluster => cluster.NoMember(),
-        static cluster => cluster.SilentNode(),
+        static cluster => cluster.SilentMember(),
+        static cluster => cluster.LostTenants(),
+        static cluster => cluster.SilentAddress(),
         static cluster => cluster.AnyOther(),
     ];
 
@@ -31,6 +33,10 @@ internal sealed class ClusterDiagnosis
     private ClusterDiagnosis(ClusterFacts facts, string options, DateTimeOffset now) => (_facts, _options, _now) = (facts, options, now);
 
     private Outage Outage => _facts.Outage;
+
+    private bool HasBackups => _facts.Declared.Any(static r => r.BackupAgeSeconds is not null || MemberFaults.AwaitsRestore(r));
+
+    private string RestoreSetting => string.Create(CultureInfo.InvariantCulture, $"Raft__RestoreUntil={_now.UtcDateTime:s}Z");
 
     /// <summary>A node through which commands reach the cluster.</summary>
     private string Through => $"--node {_facts.AddressOf(ClusterFacts.ViewOf(_facts.Declared.DefaultIfEmpty(_facts.All[0])).NodeId)}";
@@ -113,13 +119,12 @@ internal sealed class ClusterDiagnosis
             return new(problem) { First = $"Start {Outage.Nodes(silent)}: there may be the only current data, or none." };
         }
 
-        string moment = _now.UtcDateTime.ToString("yyyy-MM-dd'T'HH:mm:ss'Z'", CultureInfo.InvariantCulture);
-        return _facts.Declared.Any(static report => report.BackupAgeSeconds is not null || MemberFaults.AwaitsRestore(report))
+        return HasBackups
             ? new(problem)
             {
                 First = "Check that each node has its right volume. If that data is gone, restart all nodes with this setting. "
                     + "They restore the newest backups, and keep what they have aside.",
-                Command = $"Raft__RestoreUntil={moment}",
+                Command = RestoreSetting,
                 Loses = "the writes that the backups lack: the last ten seconds, if they were working.",
             }
             : new(problem)
@@ -151,9 +156,15 @@ internal sealed class ClusterDiagnosis
         }
 
         uint survivor = recoverable.MinBy(static stream => stream.IsTenant)!.NodeId;
+
+        // Where one node has got an old disk, so may the survivor.
+        string backups = HasBackups && _facts.Declared.Any(static r => r.LastIndex > 0 && MemberFaults.OfDisk(r) is not null)
+            ? $" If node {survivor} has an old disk too, the backups are newer: restart all nodes with {RestoreSetting} instead."
+            : "";
         return new(problem)
         {
-            First = $"If the data of {Outage.Nodes(gone)} still exists, start with it: then nothing is lost. Only if it is gone for good:",
+            First = $"If the current data of {Outage.Nodes(gone)} still exists, start with it: then nothing is lost.{backups} "
+                + "Only if it is gone for good:",
             Command = Run($"nodes recover --node {_facts.AddressOf(survivor)} {Ids(gone)}"),
             Loses = "acknowledged writes that had not reached a survivor. It asks before it changes anything.",
             GivesUp = gone,
@@ -254,13 +265,11 @@ internal sealed class ClusterDiagnosis
             };
     }
 
-    private Diagnosis? SilentNode()
+    private Diagnosis? SilentMember()
     {
         if (_facts.Silent.Intersect(Outage.Down).ToArray() is not [var node, ..] silent)
         {
-            return _facts.SilentAddresses is [var address, ..]
-                ? new($"{address} does not answer here, but no stream misses a member.") { First = "Check that address, or leave it out." }
-                : null;
+            return null;
         }
 
         // A catalog refuses a drain that leaves fewer nodes than its streams have replicas.
@@ -274,6 +283,24 @@ internal sealed class ClusterDiagnosis
             GivesUp = [node],
         };
     }
+
+    /// <summary>The catalog has placed new replicas, which wait for data that nobody has.</summary>
+    private Diagnosis? LostTenants() => _facts.Streams
+        .Where(static members => members.All(static m => m is { IsTenant: true, LastIndex: 0, KnownHealth: StreamHealth.NoLeader }))
+        .Select(static members => members[0]).Where(static tenant => !tenant.Membership.All.Any()).ToArray() is [_, ..] lost
+            ? new($"No node that answers has a copy of {Outage.Names(lost)}.")
+            {
+                First = "Read their data from a copy ('raftactors restore --copy'), delete them in their catalog, and create them again.",
+            }
+            : null;
+
+    private Diagnosis? SilentAddress() => _facts.SilentAddresses is [var address, ..]
+        ? new($"{address} does not answer here, but no stream misses a member.")
+        {
+            First = "Check that address, or leave it out. A former member returns if you move its data aside, start it with Raft:Join, "
+                + "and run this command again.",
+        }
+        : null;
 
     private Diagnosis? AnyOther()
     {

@@ -57,10 +57,10 @@ internal static class MembershipText
             ? $"stream {link.Definition.Label} does not exist yet, because the deployment has not reached all its nodes ({founding})"
             : $"stream {link.Definition.Label} has no leader, because too few nodes run a build that declares it";
 
-    /// <summary>How a node gets into the stream that it waits for; null when it does not wait.</summary>
+    /// <summary>How a node gets into the stream that it waits for; null when it does not wait, or a catalog adds it.</summary>
     public static string? WhyNotAdded(RaftCore core, StreamLink link)
     {
-        if (!core.Membership.Members.IsEmpty || !core.Leader.IsNone)
+        if (!core.Membership.Members.IsEmpty || !core.Leader.IsNone || link.Definition.Catalog is not null)
         {
             return null;
         }

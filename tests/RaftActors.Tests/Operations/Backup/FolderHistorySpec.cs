@@ -67,14 +67,14 @@ public sealed class FolderHistorySpec : IDisposable
     {
         Write(Lost, (10, [Early]), (lostAt, []));
         Write(Survivor, (700, [Early with { Key = new(1, identity, 1), Term = 1L << 40 }]), (800, []));
-        return FolderIndex.ReadAsync([_folder.Path], null, CancellationToken.None);
+        return FolderIndex.ReadAsync([_folder.Path], false, null, CancellationToken.None);
     }
 
     private History Read(params (int Second, StreamRow[] Rows)[] files)
     {
         Write(Survivor, files);
         NodeFiles node = new(_folder.File(Survivor));
-        node.Read(static () => { });
+        node.Read(_ => { }, usesSummaries: false);
         return new History([node]);
     }
 
