@@ -115,6 +115,10 @@ internal sealed record MemberReport
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public long? BackupAgeSeconds { get; init; }
 
+    /// <inheritdoc cref="StreamStatus.BackedUpIndex"/>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public long BackedUpIndex { get; init; }
+
     // What follows from the keys is internal, which keeps it out of the JSON.
     internal string Name => string.IsNullOrEmpty(Stream) ? $"{StreamId}" : Stream;
 
@@ -193,6 +197,7 @@ internal sealed record MemberReport
             Addresses = status.Membership.Members.Concat(status.Membership.Outgoing).DistinctBy(member => member.Id)
                 .ToDictionary(member => member.Id.Value, member => member.Address),
             AbsentStreams = node.Absent.Names is [_, ..] absent ? absent : null,
+            BackedUpIndex = status.BackedUpIndex,
             StartWait = node.Absent.Wait,
             BackupAgeSeconds = (long?)node.Resources.Backups?.Invoke().Age.TotalSeconds,
         };

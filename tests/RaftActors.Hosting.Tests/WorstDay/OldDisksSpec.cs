@@ -11,7 +11,7 @@ namespace RaftActors.Hosting.Tests.WorstDay;
 public sealed class OldDisksSpec
 {
     [Fact]
-    public async Task No_node_must_be_told_to_empty_its_disk_and_the_backups_must_be_named()
+    public async Task No_node_must_be_told_to_empty_its_disk_and_the_newer_backups_must_be_restored()
     {
         await using BackedUpBank bank = await new BackedUpBank { Heals = true }.StartAsync();
         Dictionary<int, MemoryDisk> former = [];
@@ -26,6 +26,7 @@ public sealed class OldDisksSpec
             await WaitAsync(10);
         }
 
+        await bank.DepositAsync(3);
         await bank.Hosts.StopAllAsync();
         Array.ForEach([.. former], disk => bank.Hosts.Mount(disk.Key, disk.Value));
         await bank.Hosts.StartAllAsync();
@@ -33,8 +34,13 @@ public sealed class OldDisksSpec
 
         (int Code, string Output) status =
             await bank.Hosts.RunToolAsync("status", "--nodes", string.Join(',', bank.Hosts.Founders.Select(bank.Hosts.Address)));
-        File.WriteAllText("/tmp/w/dbg.txt", status.Output);
-        Expect(status, 0, "Problem: .*disk that has been replaced", "backups");
+        Expect(status, 0, "Problem: .*disk that has been replaced", "The backups are newer");
         Assert.DoesNotMatch("members remove|[Ee]mpty its|on an empty one", status.Output);
+
+        await bank.Hosts.StopAllAsync();
+        bank.RestoreUntil = status.Output.Split("Raft__RestoreUntil=")[1].Split('\n')[0].Trim();
+        Array.ForEach([.. former.Keys], bank.Hosts.LoseDisk);
+        await bank.StartAsync();
+        Assert.Equal(12, await bank.BalanceAsync());
     }
 }

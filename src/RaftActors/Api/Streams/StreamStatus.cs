@@ -136,6 +136,9 @@ public sealed record StreamStatus
     /// </summary>
     public TimeSpan TimerLag { get; init; }
 
+    /// <summary>The last entry that the backup folder can restore, whichever node has saved it; 0 if that is not known.</summary>
+    internal long BackedUpIndex { get; init; }
+
     /// <summary>A restart of the process would cure what <see cref="HealthReason"/> says.</summary>
     internal bool NeedsRestart { get; init; }
 

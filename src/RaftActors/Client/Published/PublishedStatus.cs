@@ -53,6 +53,9 @@ internal sealed class PublishedStatus(StreamContext stream)
     /// <summary>Its replay has yet to be checked since the stream was started, or has failed that check.</summary>
     public bool HoldsNode { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
 
+    /// <inheritdoc cref="StreamStatus.BackedUpIndex"/>
+    public long BackedUpIndex { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
+
     /// <summary>Why this node's code waits instead of migrating the database; null if it does not.</summary>
     public string? HeldMigration { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
 

@@ -34,10 +34,6 @@ internal sealed class ClusterDiagnosis
 
     private Outage Outage => _facts.Outage;
 
-    private bool HasBackups => _facts.Declared.Any(static r => r.BackupAgeSeconds is not null || MemberFaults.AwaitsRestore(r));
-
-    private string RestoreSetting => string.Create(CultureInfo.InvariantCulture, $"Raft__RestoreUntil={_now.UtcDateTime:s}Z");
-
     /// <summary>A node through which commands reach the cluster.</summary>
     private string Through => $"--node {_facts.AddressOf(ClusterFacts.ViewOf(_facts.Declared.DefaultIfEmpty(_facts.All[0])).NodeId)}";
 
@@ -119,14 +115,8 @@ internal sealed class ClusterDiagnosis
             return new(problem) { First = $"Start {Outage.Nodes(silent)}: there may be the only current data, or none." };
         }
 
-        return HasBackups
-            ? new(problem)
-            {
-                First = "Check that each node has its right volume. If that data is gone, restart all nodes with this setting. "
-                    + "They restore the newest backups, and keep what they have aside.",
-                Command = RestoreSetting,
-                Loses = "the writes that the backups lack: the last ten seconds, if they were working.",
-            }
+        return _facts.Declared.Any(static report => report.BackupAgeSeconds is not null || MemberFaults.AwaitsRestore(report))
+            ? Restore(problem, "Check that each node has its right volume.")
             : new(problem)
             {
                 First = "Check that each node has its right volume. Otherwise restore a backup file. Without one, stop all nodes, "
@@ -134,6 +124,13 @@ internal sealed class ClusterDiagnosis
                 Loses = "every write that is newer than the data which you keep.",
             };
     }
+
+    private Diagnosis Restore(string problem, string first) => new(problem)
+    {
+        First = $"{first} If that data is gone, restart all nodes with this setting. They keep what they have aside:",
+        Command = string.Create(CultureInfo.InvariantCulture, $"Raft__RestoreUntil={_now.UtcDateTime:s}Z"),
+        Loses = "the writes that the backups lack: the last ten seconds, if they were working.",
+    };
 
     private Diagnosis? NoQuorum()
     {
@@ -155,16 +152,17 @@ internal sealed class ClusterDiagnosis
             };
         }
 
-        uint survivor = recoverable.MinBy(static stream => stream.IsTenant)!.NodeId;
+        string first = $"If the current data of {Outage.Nodes(gone)} still exists, start with it: then nothing is lost.";
+        MemberReport[] saved = Array.FindAll(recoverable, static stream => stream.BackedUpIndex > 0);
+        if (saved.Any(static s => s.BackedUpIndex > s.LastIndex) && saved.All(static s => s.BackedUpIndex >= s.LastIndex))
+        {
+            return Restore($"{problem} The backups are newer than the survivors' data.", first);
+        }
 
-        // Where one node has got an old disk, so may the survivor.
-        string backups = HasBackups && _facts.Declared.Any(static r => r.LastIndex > 0 && MemberFaults.OfDisk(r) is not null)
-            ? $" If node {survivor} has an old disk too, the backups are newer: restart all nodes with {RestoreSetting} instead."
-            : "";
+        uint survivor = recoverable.MinBy(static stream => stream.IsTenant)!.NodeId;
         return new(problem)
         {
-            First = $"If the current data of {Outage.Nodes(gone)} still exists, start with it: then nothing is lost.{backups} "
-                + "Only if it is gone for good:",
+            First = $"{first} Only if it is gone for good:",
             Command = Run($"nodes recover --node {_facts.AddressOf(survivor)} {Ids(gone)}"),
             Loses = "acknowledged writes that had not reached a survivor. It asks before it changes anything.",
             GivesUp = gone,

@@ -45,27 +45,27 @@ internal static class BackupLogLines
         log.Event(509).Error("A file of the backups has rotted: {Reason} The streams that need it get new whole backups", reason);
 
     public static void Restoring(ILoggingAdapter log, NodeId node, string what) =>
-        log.Event(510).Warning("Node {Node} restores its data, because its settings ask for that: {What}", node, what);
+        log.Event(751).Warning("Node {Node} restores its data, because its settings ask for that: {What}", node, what);
 
     public static void RestoreProgress(ILoggingAdapter log, NodeId node, string what) =>
-        log.Event(511).Info("The restore of node {Node} is {What}", node, what);
+        log.Event(752).Info("The restore of node {Node} is {What}", node, what);
 
     public static void NotRestoredAgain(ILoggingAdapter log, NodeId node, string moment, string reason) =>
-        log.Event(512).Info(
+        log.Event(753).Info(
             "Node {Node} is not restored to {Moment}, because {Reason}. You can remove that setting. For another restore, change the time",
             node, moment, reason);
 
     public static void MigrationHeld(ILoggingAdapter log, string database, string reason) =>
-        log.Event(513).Warning("Database {Database}: {Reason}", database, reason);
+        log.Event(755).Warning("Database {Database}: {Reason}", database, reason);
 
     public static void CopyNotMigrated(ILoggingAdapter log, string database) =>
-        log.Event(514).Warning("Database {Database} is not migrated, because this node is a copy that was restored for reading", database);
+        log.Event(756).Warning("Database {Database} is not migrated, because this node is a copy that was restored for reading", database);
 
     public static void OtherSqlite(ILoggingAdapter log, StreamId stream, NodeId node, string reason) =>
         log.Event(515).Warning("Stream {Stream} node {Node}: {Reason}", stream, node, reason);
 
     public static void NoReceipt(ILoggingAdapter log, NodeId node, string reason) =>
-        log.Event(516).Warning(
+        log.Event(754).Warning(
             "Node {Node} could not note its restore in the backup folder: {Reason} Remove Raft:RestoreUntil, or an empty disk would be "
             + "restored to that moment",
             node, reason);

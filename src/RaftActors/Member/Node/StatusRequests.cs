@@ -59,6 +59,7 @@ internal sealed class StatusRequests(
             IsReadOnly = node.Link.Status.IsReadOnly,
             HasLostJournal = core.HasLostJournal,
             SqliteVersion = node.Link.Status.SqliteVersion,
+            BackedUpIndex = node.Link.Status.BackedUpIndex,
             Peers = [.. peers],
             Health = state,
             HealthReason = why,

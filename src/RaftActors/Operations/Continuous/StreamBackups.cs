@@ -169,6 +169,7 @@ internal sealed class StreamBackups(RaftStream stream, CatalogKey? catalog, Back
         }
 
         _chain = chain;
+        stream.Link.Status.BackedUpIndex = chain.Whole is null || HoldsLocks ? 0 : chain.End;
         _formerSqliteUpTo ??= stream.Link.Status.HasChangedSqlite ? Math.Max(chain.End, _position.Last.Value) : null;
         _tail.OnSaved(new LogIndex(chain.End));
         _unrootedSince = chain.Whole is null ? _unrootedSince ?? now : null;
