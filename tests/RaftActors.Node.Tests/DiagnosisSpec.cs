@@ -79,6 +79,7 @@ public sealed class DiagnosisSpec
         MemberReport leader = Member(1) with { Peers = [new(2, 9, 10, "Replicating", true), new(3, 9, 10, "Replicating", true)] };
 
         Assert.Null(Of(leader, null, null)!.Command);
+        Assert.Null(Of(null, Member(2), null)!.Command);
     }
 
     [Fact]

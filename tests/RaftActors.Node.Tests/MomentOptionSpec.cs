@@ -1,5 +1,5 @@
 using System.Globalization;
-using RaftActors.Internal.Operations.PointInTime;
+using RaftActors.Internal.Configuration;
 using Xunit;
 
 namespace RaftActors.Node.Tests;

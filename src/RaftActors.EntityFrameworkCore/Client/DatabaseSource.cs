@@ -4,8 +4,8 @@ using Akka.Actor;
 using Akka.Event;
 using RaftActors.Internal.Client.Requests;
 using RaftActors.Internal.Diagnostics.LogLines;
+using RaftActors.Internal.Host.Restores;
 using RaftActors.Internal.Members;
-using RaftActors.Internal.Operations.Restoring;
 
 namespace RaftActors.EntityFrameworkCore.Client;
 

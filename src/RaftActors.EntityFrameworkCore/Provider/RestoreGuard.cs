@@ -2,7 +2,7 @@ using System.Diagnostics.CodeAnalysis;
 using RaftActors.EntityFrameworkCore.Client;
 using RaftActors.Internal.Diagnostics.Advice;
 using RaftActors.Internal.Diagnostics.LogLines;
-using RaftActors.Internal.Operations.Restoring;
+using RaftActors.Internal.Host.Restores;
 
 namespace RaftActors.EntityFrameworkCore.Provider;
 

@@ -1,5 +1,5 @@
 using System.CommandLine;
-using RaftActors.Internal.Operations.PointInTime;
+using RaftActors.Internal.Configuration;
 
 namespace RaftActors.Node.Backups;
 
@@ -16,7 +16,7 @@ internal sealed class MomentOption
         {
             if (MomentText.Parse(string.Join(' ', result.Tokens.Select(token => token.Value)), _now, out string problem) is null)
             {
-                result.AddError($"{name}: {problem}");
+                result.AddError($"{name}: {TerminalText.Clean(problem)}");
             }
         });
     }

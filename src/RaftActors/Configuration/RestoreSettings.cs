@@ -1,5 +1,4 @@
 using Akka.Configuration;
-using RaftActors.Internal.Operations.PointInTime;
 
 namespace RaftActors.Internal.Configuration;
 

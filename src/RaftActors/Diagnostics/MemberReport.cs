@@ -1,7 +1,6 @@
 using System.Globalization;
 using System.Text.Json;
 using System.Text.Json.Serialization;
-using RaftActors.Internal.Members;
 
 namespace RaftActors.Internal.Diagnostics;
 
@@ -187,21 +186,6 @@ internal sealed record MemberReport
         Queues = QueuesReport.Of(s.Queues),
         TimerLagMs = Math.Round(s.TimerLag.TotalMilliseconds, 1),
     };
-
-    /// <summary>The same with what concerns the node as a whole.</summary>
-    public static MemberReport Of(StreamStatus status, NodeEnvironment node)
-    {
-        MemberReport report = Of(status);
-        return node.Catalogs.OwnerOf(status.Stream) is not null ? report : report with
-        {
-            Addresses = status.Membership.Members.Concat(status.Membership.Outgoing).DistinctBy(member => member.Id)
-                .ToDictionary(member => member.Id.Value, member => member.Address),
-            AbsentStreams = node.Absent.Names is [_, ..] absent ? absent : null,
-            BackedUpIndex = status.BackedUpIndex,
-            StartWait = node.Absent.Wait,
-            BackupAgeSeconds = (long?)node.Resources.Backups?.Invoke().Age.TotalSeconds,
-        };
-    }
 
     /// <summary>"noleader" is older than the hyphens.</summary>
     public static string WordFor(StreamHealth health) =>

@@ -1,4 +1,5 @@
 using System.Text;
+using RaftActors.Internal.Host.Restores;
 using RaftActors.Internal.Operations.BackupFolder;
 using RaftActors.Internal.Operations.Restoring;
 using RaftActors.Tests.Shared;

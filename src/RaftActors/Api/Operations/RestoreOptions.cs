@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
 using RaftActors.Internal.Configuration;
-using RaftActors.Internal.Operations.Restoring;
+using RaftActors.Internal.Host.Restores;
 
 namespace RaftActors;
 

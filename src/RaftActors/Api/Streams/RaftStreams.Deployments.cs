@@ -1,7 +1,7 @@
 using Akka.Actor;
 using RaftActors.Internal.Client.Requests;
+using RaftActors.Internal.Host.Restores;
 using RaftActors.Internal.Members;
-using RaftActors.Internal.Operations.Restoring;
 
 namespace RaftActors;
 

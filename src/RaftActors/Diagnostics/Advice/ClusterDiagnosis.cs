@@ -11,7 +11,6 @@ internal sealed class ClusterDiagnosis
     /// <summary>The first that finds something is reported. Those that may give up data come after those that rule this out.</summary>
     private static readonly Func<ClusterDiagnosis, Diagnosis?>[] Rules =
     [
-        static cluster => cluster.NotAllAsked(),
         static cluster => cluster.TwoHistories(),
         static cluster => cluster.NoGoodDisk(),
         static cluster => cluster.NoQuorum(),
@@ -45,8 +44,8 @@ internal sealed class ClusterDiagnosis
         IReadOnlyList<(string Address, IReadOnlyList<MemberReport>? Reports)> answers, string options, DateTimeOffset now)
     {
         ClusterDiagnosis cluster = new(new ClusterFacts(answers), options, now);
-        return cluster._facts.All is []
-            ? null
+        return cluster._facts.All is [] ? null
+            : cluster._facts.Unasked is [_, ..] ? cluster.NotAllAsked()
             : Rules.Select(rule => rule(cluster)).FirstOrDefault(static found => found is not null);
     }
 
@@ -70,13 +69,16 @@ internal sealed class ClusterDiagnosis
         nodes.GroupBy(id => Outage.BadDisks.GetValueOrDefault(id, "does not answer"))
             .Select(same => same.Count() == 1 ? $"node {same.First()} {same.Key}" : $"each of {Outage.Nodes([.. same])} {same.Key}")));
 
-    private Diagnosis? NotAllAsked() =>
-        _facts.Unasked is [_, ..] unasked && (!_facts.All.All(IsWell) || _facts.All.SelectMany(r => r.Peers).Any(peer => !peer.Reachable))
-            ? new($"Something is wrong, and a diagnosis needs all nodes. Not asked: {Outage.Nodes(unasked)}.")
-            {
-                Command = Run($"status --nodes {string.Join(',', _facts.Addresses.Union(unasked.Select(_facts.AddressOf)))}"),
-            }
-            : null;
+    /// <summary>Nothing may be advised then, because the other nodes could be fine, or worse off.</summary>
+    private Diagnosis? NotAllAsked()
+    {
+        string? problem = AnyOther()?.Problem
+            ?? (_facts.All.SelectMany(static r => r.Peers).Any(static peer => !peer.Reachable) ? "A member cannot be reached." : null);
+        return problem is null ? null : new($"{problem} A diagnosis needs {Outage.Nodes(_facts.Unasked)} too.")
+        {
+            Command = Run($"status --nodes {string.Join(',', _facts.Addresses.Union(_facts.Unasked.Select(_facts.AddressOf)))}"),
+        };
+    }
 
     private Diagnosis? TwoHistories()
     {
@@ -134,7 +136,8 @@ internal sealed class ClusterDiagnosis
 
     private Diagnosis? NoQuorum()
     {
-        MemberReport[] streams = [.. Outage.WithoutQuorum];
+        // A follower that knows a leader reaches nodes which the operator may not.
+        MemberReport[] streams = [.. Outage.WithoutQuorum.Where(static stream => stream.Leader == 0)];
         if (streams is [])
         {
             return null;
@@ -142,7 +145,7 @@ internal sealed class ClusterDiagnosis
 
         uint[] gone = [.. Outage.Down.Where(id => streams.Any(stream => stream.Membership.All.Contains(id)))];
         string problem = $"{Describe(gone)} So these streams have no quorum: {Outage.Names(streams)}.";
-        if (Outage.Recoverable(gone) is not [_, ..] recoverable)
+        if (Outage.Recoverable(gone).Intersect(streams).ToArray() is not [_, ..] recoverable)
         {
             return new(problem)
             {
@@ -268,6 +271,11 @@ internal sealed class ClusterDiagnosis
         if (_facts.Silent.Intersect(Outage.Down).ToArray() is not [var node, ..] silent)
         {
             return null;
+        }
+
+        if (_facts.All.Any(report => silent.Contains(report.Leader)))
+        {
+            return new($"{Describe(silent)} But the others follow a leader there.") { First = "Check the network and the addresses." };
         }
 
         // A catalog refuses a drain that leaves fewer nodes than its streams have replicas.

@@ -3,8 +3,8 @@ using RaftActors.Features.Deployments;
 using RaftActors.Features.Versions;
 using RaftActors.Internal.Client.Requests;
 using RaftActors.Internal.Diagnostics.Advice;
+using RaftActors.Internal.Host.Restores;
 using RaftActors.Internal.Members;
-using RaftActors.Internal.Operations.Restoring;
 
 namespace RaftActors.Internal.Host.Deployments;
 

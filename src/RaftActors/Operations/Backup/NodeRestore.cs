@@ -5,12 +5,12 @@ using RaftActors.Internal.Configuration;
 using RaftActors.Internal.Diagnostics;
 using RaftActors.Internal.Diagnostics.LogLines;
 using RaftActors.Internal.Host;
+using RaftActors.Internal.Host.Restores;
 using RaftActors.Internal.Members;
 using RaftActors.Internal.Members.FsmCaller.Stores;
 using RaftActors.Internal.Members.Log;
 using RaftActors.Internal.Members.Log.Databases;
 using RaftActors.Internal.Members.Snapshots;
-using RaftActors.Internal.Operations.Restoring;
 using RaftActors.Internal.Scheduling;
 
 namespace RaftActors.Internal.Operations.Backup;

@@ -1,5 +1,5 @@
+using RaftActors.Internal.Host.Restores;
 using RaftActors.Internal.Operations.Backup;
-using RaftActors.Internal.Operations.Restoring;
 
 namespace RaftActors.Internal.Operations.PointInTime;
 

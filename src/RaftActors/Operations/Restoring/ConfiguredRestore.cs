@@ -4,6 +4,7 @@ using RaftActors.Configuration;
 using RaftActors.Internal.Configuration;
 using RaftActors.Internal.Diagnostics;
 using RaftActors.Internal.Diagnostics.LogLines;
+using RaftActors.Internal.Host.Restores;
 using RaftActors.Internal.Members;
 using RaftActors.Internal.Operations.Backup;
 using RaftActors.Internal.Operations.PointInTime;

@@ -1,9 +1,10 @@
+using System.Text;
 using System.Text.Json;
 using RaftActors.Disk;
 using RaftActors.Internal.Configuration;
-using RaftActors.Internal.Operations.BackupFolder;
+using RaftActors.Internal.Diagnostics;
 
-namespace RaftActors.Internal.Operations.Restoring;
+namespace RaftActors.Internal.Host.Restores;
 
 /// <summary>What a node remembers of its restores, as JSON in its state directory. The methods block.</summary>
 internal sealed record RestoreRecord
@@ -26,7 +27,7 @@ internal sealed record RestoreRecord
         try
         {
             return File.Exists(path)
-                ? JsonSerializer.Deserialize<RestoreRecord>(HeldFiles.Retry(path, () => File.ReadAllText(path)), LogFile.Json) ?? new()
+                ? OperatorJson.Read<RestoreRecord>(HeldFiles.Retry(path, () => File.ReadAllText(path))) ?? new()
                 : new();
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or JsonException)
@@ -46,7 +47,7 @@ internal sealed record RestoreRecord
         DiskSync.CreateFolder(stateDirectory);
         using (FileStream file = OwnerOnly.Open(next, FileMode.Create, FileAccess.Write, FileShare.None, bufferSize: 0))
         {
-            JsonSerializer.Serialize(file, this, LogFile.Json);
+            file.Write(Encoding.UTF8.GetBytes(OperatorJson.Write(this)));
             DiskSync.Sync(file);
         }
 

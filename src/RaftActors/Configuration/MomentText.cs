@@ -1,12 +1,12 @@
 using System.Globalization;
 using System.Text.RegularExpressions;
-using RaftActors.Internal.Diagnostics;
 
-namespace RaftActors.Internal.Operations.PointInTime;
+namespace RaftActors.Internal.Configuration;
 
 /// <summary>Reads a time as people type it. It needs a zone, because the nodes and the operator rarely share one.</summary>
 internal static partial class MomentText
 {
+    private const int MaxShown = 100;
     private const RegexOptions Named = RegexOptions.IgnoreCase | RegexOptions.ExplicitCapture;
 
     // No form with slashes or only numbers in another order: 01/02/2027 is in January for some readers, and in February for others.
@@ -41,7 +41,8 @@ internal static partial class MomentText
             ? (now - (CountOf(ago.Groups[1]) * UnitOf(ago.Groups[2].Value)), "")
             : ParseDate(OfDateCommand().Replace(text, "$1 $4 $2 $3"), now);
         string day = now.UtcDateTime.ToString("yyyy-MM-dd", CultureInfo.InvariantCulture);
-        problem = $"'{TerminalText.Short(text)}' {(moment is null ? why : "is out of range")}. Write for example \"{day} 14:02:59 UTC\", "
+        string shown = text.Length <= MaxShown ? text : $"{text[..MaxShown]}…";
+        problem = $"'{shown}' {(moment is null ? why : "is out of range")}. Write for example \"{day} 14:02:59 UTC\", "
             + $"{day}T14:02:59+01:00, \"{day} 14:02:59 Europe/Berlin\", or \"10 minutes ago\".";
         return moment > DateTimeOffset.UnixEpoch ? moment : null;
     }

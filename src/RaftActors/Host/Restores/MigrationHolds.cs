@@ -1,7 +1,7 @@
 using Akka.Actor;
 using RaftActors.Threads;
 
-namespace RaftActors.Internal.Operations.Restoring;
+namespace RaftActors.Internal.Host.Restores;
 
 /// <summary>The migrations that this node's latest restore has undone, and which of them its build waits for. Thread-safe.</summary>
 internal sealed class MigrationHolds : IExtension

@@ -1,4 +1,4 @@
-namespace RaftActors.Internal.Operations.Restoring;
+namespace RaftActors.Internal.Host.Restores;
 
 /// <summary>A migration that a restore has undone. The restore may have been meant to escape it, so only an operator repeats it.</summary>
 /// <param name="Stream">The ID of its stream.</param>

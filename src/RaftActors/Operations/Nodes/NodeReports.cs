@@ -1,0 +1,22 @@
+using RaftActors.Internal.Diagnostics;
+using RaftActors.Internal.Members;
+
+namespace RaftActors.Internal.Operations.Nodes;
+
+/// <summary>Adds what concerns the node as a whole to the reports of its declared streams. The diagnosis needs that.</summary>
+internal static class NodeReports
+{
+    public static MemberReport Of(StreamStatus status, NodeEnvironment node)
+    {
+        MemberReport report = MemberReport.Of(status);
+        return node.Catalogs.OwnerOf(status.Stream) is not null ? report : report with
+        {
+            Addresses = status.Membership.Members.Concat(status.Membership.Outgoing).DistinctBy(member => member.Id)
+                .ToDictionary(member => member.Id.Value, member => member.Address),
+            AbsentStreams = node.Absent.Names is [_, ..] absent ? absent : null,
+            StartWait = node.Absent.Wait,
+            BackupAgeSeconds = (long?)node.Resources.Backups?.Invoke().Age.TotalSeconds,
+            BackedUpIndex = status.BackedUpIndex,
+        };
+    }
+}
