@@ -95,9 +95,13 @@ public sealed class LostBackupSpec
         string newest = bank.Files($"{RaftStreamOptions.IdOf(Main)}-*").MaxBy(path => path[^40..])!;
         byte[] bytes = File.ReadAllBytes(newest);
         bytes[^20] ^= 1;
-        File.WriteAllBytes(newest, bytes);
 
+        // Without a quorum, the node that stays cannot replace the file.
+        await bank.Hosts.StopAsync(2, 3);
+        await WaitAsync(5);
+        File.WriteAllBytes(newest, bytes);
         await WaitAsync(200);
+        Array.ForEach([2, 3], bank.Hosts.LoseDisk);
 
         Assert.Contains("The restore does without it", await bank.RestoreAsync(), StringComparison.Ordinal);
         Assert.Equal(balance, await bank.BalanceAsync());

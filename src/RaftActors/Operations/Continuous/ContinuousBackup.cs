@@ -31,6 +31,8 @@ internal sealed class ContinuousBackup
 
     private static readonly TimeSpan CopyingInterval = TimeSpan.FromSeconds(10);
 
+    private static readonly TimeSpan LeaderlessInterval = TimeSpan.FromSeconds(5);
+
     /// <summary>How long the first file waits for the declared streams, by which the node recognizes its folder.</summary>
     private static readonly TimeSpan StartTimeout = TimeSpan.FromSeconds(30);
 
@@ -122,6 +124,13 @@ internal sealed class ContinuousBackup
         List<StreamBackups> streams = Survey();
         try
         {
+            if (_writer is null && streams.Count == 0 && Now - _lookedAt >= LeaderlessInterval)
+            {
+                // A node that has restarted without a quorum has nothing to save, but its operator must learn if the folder has more.
+                _lookedAt = Now;
+                await OwnThread.Run(() => _view.Refresh(null, long.MaxValue)).ConfigureAwait(false);
+            }
+
             bool isBehind = MustLook(streams, isFinal) && await SaveAsync(streams, isFinal).ConfigureAwait(false);
             if (_writtenAt is not null && !_hasFailed && !isFinal)
             {
@@ -133,6 +142,7 @@ internal sealed class ContinuousBackup
         }
         finally
         {
+            _all.FindAll(static stream => stream.Stream.Definition.IsDeclared).ForEach(stream => stream.PublishBackedUp(_view));
             _health.Review(streams, _audits.Problem);
             Expire(streams);
         }

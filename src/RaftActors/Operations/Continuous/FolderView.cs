@@ -56,6 +56,9 @@ internal sealed class FolderView(string root, long started)
     public bool HasSuccessorOf(WholeFile whole) => Cluster.SelectMany(node => FolderLayout.WholesIn(Path.Combine(root, node.Name)))
         .Any(other => other.Key == whole.Key && (other.Index, other.Time).CompareTo((whole.Index, whole.Time)) > 0);
 
+    /// <summary>What the nodes say that they have saved of a stream, whether or not they are known to be of this cluster.</summary>
+    public IEnumerable<Chain?> ChainsOf(StreamKey key) => _nodes.Values.Select(node => node.Rows.GetValueOrDefault(key)?.Chain);
+
     /// <summary>The folder that this node has written to with the same disk; null if there is none.</summary>
     public NodeRows? FindOwn(NodeId self, IReadOnlyCollection<StreamBackups> streams) => _nodes.Values
         .Where(node => node.Node == self && streams.Any(stream => stream.OwnRowIn(node) is not null))

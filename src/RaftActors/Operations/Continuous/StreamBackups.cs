@@ -119,6 +119,14 @@ internal sealed class StreamBackups(RaftStream stream, CatalogKey? catalog, Back
         return position.Last > LogIndex.Zero;
     }
 
+    /// <summary>Tells the member's status how far the folder can restore it, also before it has committed anything.</summary>
+    public void PublishBackedUp(FolderView view)
+    {
+        StreamKey key = new(stream.Id.Value, stream.Link.Status.Identity.Stream.Value, stream.Link.Status.Identity.Generation.Value);
+        Chain[] chains = [.. view.ChainsOf(key).Append(key == Key ? _chain : null).OfType<Chain>()];
+        stream.Link.Status.BackedUpIndex = HoldsLocks ? 0 : chains.Max(static chain => chain.Whole is null ? 0 : (long?)chain.End) ?? 0;
+    }
+
     /// <summary>Whether the member is still in the history that has this key. Thread-safe.</summary>
     public bool IsIn(StreamKey key) => KeyOf(_tail.Position!.Value) == key;
 
@@ -169,7 +177,6 @@ internal sealed class StreamBackups(RaftStream stream, CatalogKey? catalog, Back
         }
 
         _chain = chain;
-        stream.Link.Status.BackedUpIndex = chain.Whole is null || HoldsLocks ? 0 : chain.End;
         _formerSqliteUpTo ??= stream.Link.Status.HasChangedSqlite ? Math.Max(chain.End, _position.Last.Value) : null;
         _tail.OnSaved(new LogIndex(chain.End));
         _unrootedSince = chain.Whole is null ? _unrootedSince ?? now : null;
