@@ -28,6 +28,8 @@ internal sealed class DatabaseSource(ActorSystem system, string name, HostedStre
 
     public ILoggingAdapter Log => Logging.GetLogger(system, typeof(DatabaseClient));
 
+    public RaftStreams Node => RaftStreams.Get(system);
+
     public MigrationHolds Holds => MigrationHolds.Of(system);
 
     private string Name => name;
@@ -121,7 +123,7 @@ internal sealed class DatabaseSource(ActorSystem system, string name, HostedStre
     }
 
     /// <summary>Tells operators why the host has not started its other streams; null when this database is no longer the cause.</summary>
-    public void NoteWait(string? reason) => RaftStreams.Get(system).Environment.Absent.SetWait(name, IsHostStarting ? reason : null);
+    public void NoteWait(string? reason) => Node.Environment.Absent.SetWait(name, IsHostStarting ? reason : null);
 
     public void ThrowIfStopping()
     {

@@ -25,11 +25,17 @@ internal sealed class ReplicatedMigrator(IMigrator migrator, DbContext context) 
     {
         ReplicatedConnection connection = ReplicatedExtension.ConnectionOf(context.GetService<IRelationalConnection>());
         Call call = connection.BeginCall(isAsync, token);
-        return await new RestoreGuard(context, connection.Source, call).MayMigrateAsync(target).ConfigureAwait(false)
+        RestoreGuard guard = new(context, connection.Source, call);
+
+        // Within a transaction of the application, the connection does not ask whether the work is needed.
+        return (context.Database.CurrentTransaction is null || await guard.MayMigrateAsync(target).ConfigureAwait(false))
             && await connection.PrepareAsync(context.GetType(), call, IsNeededAsync, RunAsync).ConfigureAwait(false);
 
+        async ValueTask<bool> IsNeededAsync() =>
+            await guard.MayMigrateAsync(target).ConfigureAwait(false) && await HasWorkAsync().ConfigureAwait(false);
+
         // EF Core decides what pending changes of the model mean.
-        async ValueTask<bool> IsNeededAsync() => target is not null
+        async ValueTask<bool> HasWorkAsync() => target is not null
             || ReplicatedExtension.HasSeeding(context.GetService<IDbContextOptions>())
             || (isAsync
                 ? await context.Database.GetPendingMigrationsAsync(token).ConfigureAwait(false)

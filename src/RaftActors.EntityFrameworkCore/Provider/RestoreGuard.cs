@@ -3,6 +3,8 @@ using RaftActors.EntityFrameworkCore.Client;
 using RaftActors.Internal.Diagnostics.Advice;
 using RaftActors.Internal.Diagnostics.LogLines;
 using RaftActors.Internal.Host.Restores;
+using RaftActors.Internal.Operations.Restoring;
+using RaftActors.Protocol;
 
 namespace RaftActors.EntityFrameworkCore.Provider;
 
@@ -15,18 +17,26 @@ internal sealed class RestoreGuard(DbContext context, DatabaseSource source, Cal
     private static readonly TimeSpan Pause = TimeSpan.FromSeconds(3);
 
     /// <summary>False on a copy. Otherwise it waits while the context would repeat a migration that a restore has undone.</summary>
+    /// <remarks>The database must have answered.</remarks>
     /// <param name="target">The migration that the caller asks for; null for the latest.</param>
     public async ValueTask<bool> MayMigrateAsync(string? target)
     {
         DatabaseClient client = await source.ClientAsync(call.Restart(Call.Unlimited)).ConfigureAwait(false);
         if (!client.Link.Definition.IsInCopy)
         {
-            await AwaitReleaseAsync(client, target).ConfigureAwait(false);
+            if (client.Link.Status.Leader is { } leader && Epochs.IsAfterLeap(leader.Term)
+                && await PendingAsync(target).ConfigureAwait(false) is [_, ..] pending)
+            {
+                Task adopting = PeerHolds.AdoptAsync(source.Node, client.Link.Id, pending);
+                await call.WaitAsync(adopting, Call.Unlimited).ConfigureAwait(false);
+                await adopting.ConfigureAwait(false);
+                await AwaitReleaseAsync(client, target).ConfigureAwait(false);
+            }
+
             return true;
         }
 
         // A database that the restore has left out has nothing to lose, and the application may need its tables to start.
-        await source.ConnectAsync(call, isMigration: true).ConfigureAwait(false);
         string[] applied = await AppliedAsync().ConfigureAwait(false);
         if (applied is [] || (target is null && !context.Database.GetMigrations().Except(applied).Any()))
         {
@@ -74,11 +84,16 @@ internal sealed class RestoreGuard(DbContext context, DatabaseSource source, Cal
     /// <summary>Another node may have been allowed to apply them.</summary>
     private async ValueTask<UndoneMigration[]> FindRepeatedAsync(DatabaseClient client, string? target)
     {
+        await source.ConnectAsync(call, isMigration: true).ConfigureAwait(false);
+        string[] pending = await PendingAsync(target).ConfigureAwait(false);
+        return [.. source.Holds.In(client.Link.Id).Where(migration => pending.Contains(migration.Name))];
+    }
+
+    private async ValueTask<string[]> PendingAsync(string? target)
+    {
         string[] all = [.. context.Database.GetMigrations()];
         int count = target is null ? all.Length : 1 + Array.FindIndex(all, id => id.EndsWith(target, StringComparison.OrdinalIgnoreCase));
-        await source.ConnectAsync(call, isMigration: true).ConfigureAwait(false);
-        string[] pending = [.. all.Take(count).Except(await AppliedAsync().ConfigureAwait(false))];
-        return [.. source.Holds.In(client.Link.Id).Where(migration => pending.Contains(migration.Name))];
+        return [.. all.Take(count).Except(await AppliedAsync().ConfigureAwait(false))];
     }
 
     private async ValueTask<string[]> AppliedAsync() => call.IsAsync

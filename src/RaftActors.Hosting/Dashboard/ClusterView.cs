@@ -17,7 +17,7 @@ internal sealed partial class ClusterView
         // A node that has not answered yet is not known to be down.
         Diagnosis = nodes.Any(n => n.Answers is null) ? null : ClusterDiagnosis.Of(
             [.. nodes.Select(n => (n.Address, n.Answers == true ? n.Reports : null))], options, DateTimeOffset.UtcNow);
-        BackupAgeSeconds = nodes.SelectMany(n => n.Reports).Max(r => r.BackupAgeSeconds);
+        BackupAgeSeconds = ClusterFacts.BackupAgeOf(nodes.SelectMany(n => n.Reports));
         Dictionary<uint, DashboardNode> byId = nodes.Where(n => n.Id is not null).DistinctBy(n => n.Id).ToDictionary(n => n.Id!.Value);
         HashSet<MemberReport> here = new(nodes.Where(n => n.IsHere).SelectMany(n => n.Reports), ReferenceEqualityComparer.Instance);
         Streams =
@@ -59,7 +59,7 @@ internal sealed partial class ClusterView
     /// <summary>Null if nothing is wrong.</summary>
     public Diagnosis? Diagnosis { get; }
 
-    /// <summary>The greatest of any node; null if none writes backups.</summary>
+    /// <inheritdoc cref="ClusterFacts.BackupAgeOf"/>
     public long? BackupAgeSeconds { get; }
 
     /// <summary>By name, with numbers in their order.</summary>

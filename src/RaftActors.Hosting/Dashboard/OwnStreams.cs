@@ -23,7 +23,7 @@ internal static class OwnStreams
         from status in all
         group status by status.Node into node
         let address = node.Select(s => s.Membership.Find(s.Node)?.Address).FirstOrDefault(a => a is not null)
-        let reports = node.Select(status => NodeReports.Of(status, streams.Environment))
+        let reports = node.Select(status => NodeReports.Of(status, streams))
         select new DashboardNode(node.Key.Value, address ?? "", [.. reports], Answers: true) { IsHere = true };
 
     private static async Task WatchAsync(DashboardFeed feed, RaftStreams streams, OtherMembers others, CancellationToken stopping)

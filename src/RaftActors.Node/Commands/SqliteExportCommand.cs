@@ -106,7 +106,7 @@ internal sealed class SqliteExportCommand
         }
         catch (Exception e) when (e is BackupException or IOException or UnauthorizedAccessException or System.Data.Common.DbException)
         {
-            string message = TerminalText.Clean($"{path} was not written: {e.Message}");
+            string message = string.Join('\n', $"{path} was not written: {e.Message}".Split('\n').Select(TerminalText.Clean));
             return await ExitCode.FailAsync(message, ExitCode.Failure).ConfigureAwait(false);
         }
     }

@@ -83,7 +83,7 @@ internal static class StatusTable
     }
 
     /// <summary>Null if no node writes any.</summary>
-    private static Text? BackupsOf(MemberReport[] members) => members.Max(m => m.BackupAgeSeconds) is { } age
+    private static Text? BackupsOf(MemberReport[] members) => ClusterFacts.BackupAgeOf(members) is { } age
         ? Cell($"The backups are {age} s behind.", age > MaxBackupAgeSeconds ? Middling : Style.Plain)
         : null;
 

@@ -35,7 +35,7 @@ internal sealed record RestoreSettings(long Until, string From, bool IsOwnFolder
         }
 
         bool isOwn = string.IsNullOrWhiteSpace(from);
-        string path = !isOwn ? Path.GetFullPath(from)
+        string path = !isOwn ? Path.TrimEndingDirectorySeparator(Path.GetFullPath(from))
             : backup?.Folder ?? throw new RaftConfigurationException(FromKey, null, "must name the backups, because no backup path is set");
         return new(moment.Value.ToUnixTimeMilliseconds(), path, isOwn);
     }

@@ -118,6 +118,14 @@ internal sealed record MemberReport
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public long BackedUpIndex { get; init; }
 
+    /// <summary>The migrations of EF Core that the node would hold back, because a restore has undone them.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string[]? UndoneMigrations { get; init; }
+
+    /// <inheritdoc cref="Resources.NodeResources.RewoundFrom"/>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public DateTimeOffset? RewoundFrom { get; init; }
+
     // What follows from the keys is internal, which keeps it out of the JSON.
     internal string Name => string.IsNullOrEmpty(Stream) ? $"{StreamId}" : Stream;
 

@@ -29,6 +29,7 @@ internal sealed class BackedUpBank : IAsyncDisposable
                 host.Configuration["Raft:BackupPath"] = IsOn ? Path.Combine(Folder, isShared ? "" : "{NodeId}") : null;
                 host.Configuration["Raft:BackupRetention"] = retention;
                 host.Configuration["Raft:RestoreUntil"] = RestoreUntil;
+                host.Configuration["Raft:RestoreFrom"] = RestoreFrom;
                 host.Configuration["Raft:WaitForAllFounders"] = $"{WaitsForAll}";
                 host.Configuration["Raft:HealEmptyDisks"] = $"{Heals}";
                 host.Services.AddRaftStream<Deposit>(Main).AddHealthChecks();
@@ -54,6 +55,9 @@ internal sealed class BackedUpBank : IAsyncDisposable
 
     /// <inheritdoc cref="IsOn"/>
     public string? RestoreUntil { get; set; }
+
+    /// <inheritdoc cref="IsOn"/>
+    public string? RestoreFrom { get; set; }
 
     public bool WaitsForAll { get; init; }
 

@@ -1,6 +1,9 @@
 using Microsoft.Extensions.DependencyInjection;
 using RaftActors.Hosting.Tests.Backup;
 using RaftActors.Hosting.Tests.Catalog;
+using RaftActors.Internal.Diagnostics;
+using RaftActors.Internal.Diagnostics.Advice;
+using RaftActors.Internal.Operations.Nodes;
 using RaftActors.Tests.Shared;
 
 namespace RaftActors.Hosting.Tests.WorstDay;
@@ -8,34 +11,68 @@ namespace RaftActors.Hosting.Tests.WorstDay;
 /// <summary><c>Raft:RestoreUntil</c> with the write-ahead log on real disks that have data.</summary>
 public sealed class OldDataSpec
 {
+    private string? _until;
+
+    [Fact]
+    public async Task Old_copies_of_all_disks_must_be_noticed_and_restored_as_the_status_says()
+    {
+        using TemporaryFolder copies = new();
+        await using HostCluster hosts = NewHosts();
+        await hosts.StartAllAsync();
+        await DepositAsync(hosts, 1);
+        await hosts.StopAllAsync();
+        Array.ForEach([.. hosts.Founders], node => Copy(hosts.DataOf(node), copies.File($"{node}")));
+        await hosts.StartAllAsync();
+        await DepositAsync(hosts, 10);
+        await hosts.StopAllAsync();
+        await Task.Delay(TimeSpan.FromSeconds(1));
+        foreach (int node in hosts.Founders)
+        {
+            Directory.Delete(hosts.DataOf(node), recursive: true);
+            Copy(copies.File($"{node}"), hosts.DataOf(node));
+        }
+
+        await hosts.StartAllAsync();
+        await Poll.UntilAsync(
+            async () => (_until = (await DiagnoseAsync())?.Command?.Split("Raft__RestoreUntil=").ElementAtOrDefault(1)) is not null);
+        await RestartAsync(hosts);
+
+        Assert.Equal(111, await DepositAsync(hosts, 100));
+
+        async Task<Diagnosis?> DiagnoseAsync() => ClusterDiagnosis.Of(await Task.WhenAll(hosts.Founders.Select(AskAsync)), "", default);
+
+        async Task<(string, IReadOnlyList<MemberReport>?)> AskAsync(int node)
+        {
+            RaftStreams streams = RaftStreams.Get(hosts.System(node));
+            return (hosts.Address(node), [.. (await streams.GetStatusAsync()).Select(status => NodeReports.Of(status, streams))]);
+        }
+
+        static void Copy(string from, string to)
+        {
+            foreach (string file in Directory.GetFiles(from, "*", SearchOption.AllDirectories))
+            {
+                string target = Path.Combine(to, Path.GetRelativePath(from, file));
+                Directory.CreateDirectory(Path.GetDirectoryName(target)!);
+                File.Copy(file, target);
+            }
+        }
+    }
+
     [Fact]
     public async Task The_old_data_must_be_kept_aside_and_serve_again_when_it_is_moved_back()
     {
-        using TemporaryFolder backups = new();
-        string? until = null;
-        await using HostCluster hosts = new(
-            3,
-            host =>
-            {
-                host.Configuration["Raft:BackupPath"] = backups.Path;
-                host.Configuration["Raft:RestoreUntil"] = until;
-                host.Services.AddRaftStream<Deposit>("main").AddHealthChecks();
-            },
-            akka => akka.WithRaftStream<Account>("main"))
-        {
-            Timeouts = InProcessCluster.QuickElections,
-        };
+        await using HostCluster hosts = NewHosts();
         await hosts.StartAllAsync();
-        await DepositAsync(1);
+        await DepositAsync(hosts, 1);
         await Task.Delay(100);
-        until = BackedUpBank.Text(DateTimeOffset.UtcNow);
+        _until = BackedUpBank.Text(DateTimeOffset.UtcNow);
         await Task.Delay(100);
-        await DepositAsync(10);
+        await DepositAsync(hosts, 10);
 
-        await RestartAsync();
-        Assert.Equal(101, await DepositAsync(100));
-        await RestartAsync();
-        Assert.Equal(102, await DepositAsync(1));
+        await RestartAsync(hosts);
+        Assert.Equal(101, await DepositAsync(hosts, 100));
+        await RestartAsync(hosts);
+        Assert.Equal(102, await DepositAsync(hosts, 1));
 
         await hosts.StopAllAsync();
         foreach (string data in hosts.Founders.Select(hosts.DataOf))
@@ -46,18 +83,31 @@ public sealed class OldDataSpec
         }
 
         await hosts.StartAllAsync();
-        Assert.Equal(12, await DepositAsync(1));
-
-        async Task RestartAsync()
-        {
-            await hosts.StopAllAsync();
-            await hosts.StartAllAsync();
-        }
-
-        async Task<long> DepositAsync(long amount)
-        {
-            await hosts.ReadyAsync();
-            return await hosts[1].GetRequiredService<RaftStream<Deposit>>().ProposeAsync(new Deposit(amount));
-        }
+        Assert.Equal(12, await DepositAsync(hosts, 1));
     }
+
+    private static async Task RestartAsync(HostCluster hosts)
+    {
+        await hosts.StopAllAsync();
+        await hosts.StartAllAsync();
+    }
+
+    private static async Task<long> DepositAsync(HostCluster hosts, long amount)
+    {
+        await hosts.ReadyAsync();
+        return await hosts[1].GetRequiredService<RaftStream<Deposit>>().ProposeAsync(new Deposit(amount));
+    }
+
+    private HostCluster NewHosts() => new(
+        3,
+        host =>
+        {
+            host.Configuration["Raft:BackupPath"] = Path.Combine(host.Configuration["Raft:DataPath"]!, "..", "backups");
+            host.Configuration["Raft:RestoreUntil"] = _until;
+            host.Services.AddRaftStream<Deposit>("main").AddHealthChecks();
+        },
+        akka => akka.WithRaftStream<Account>("main"))
+    {
+        Timeouts = InProcessCluster.QuickElections,
+    };
 }

@@ -89,6 +89,56 @@ public sealed class RestoreSettingSpec
         Assert.Equal(balance, await bank.BalanceAsync());
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task After_a_restore_from_node_to_node_the_next_one_must_find_its_history(bool isSoon)
+    {
+        await using BackedUpBank bank = await new BackedUpBank().StartAsync();
+        (long balance, bank.RestoreUntil) = await bank.DepositAsync(3);
+        await bank.DepositAsync(100);
+        foreach (int node in bank.Hosts.Founders)
+        {
+            await bank.Hosts.StopAsync(node);
+            bank.Hosts.LoseDisk(node);
+            await bank.Hosts.StartAsync(node);
+            await WaitAsync(10);
+        }
+
+        await bank.ProposeAsync(100);
+        await WaitAsync(isSoon ? 0 : 200);
+        await bank.Hosts.StopAllAsync();
+        Array.ForEach([.. bank.Hosts.Founders], bank.Hosts.LoseDisk);
+        await WaitAsync(5);
+        bank.RestoreUntil = Shop.Now;
+        if (isSoon)
+        {
+            string refusal = (await Assert.ThrowsAnyAsync<Exception>(() => bank.Hosts.StartAsync(1))).Message;
+            Assert.Contains("Choose one with RestoreFrom, as FOLDER/NAME", refusal, StringComparison.Ordinal);
+            bank.RestoreFrom = Path.Combine(bank.Folder, refusal.Split(": restored")[0].Split(' ')[^1]);
+        }
+
+        await bank.StartAsync();
+
+        Assert.Equal(balance + 100, await bank.BalanceAsync());
+    }
+
+    [Fact]
+    public async Task A_moment_that_failing_backups_have_missed_must_not_be_taken_for_the_newest_state()
+    {
+        await using BackedUpBank bank = await new BackedUpBank(1).StartAsync();
+        await bank.DepositAsync(3);
+        await WaitAsync(10);
+        Directory.Move(bank.Folder, $"{bank.Folder}.away");
+        (_, bank.RestoreUntil) = await bank.DepositAsync(100);
+        await bank.Hosts.StopAllAsync();
+        Directory.Move($"{bank.Folder}.away", bank.Folder);
+
+        Exception failure = await Assert.ThrowsAnyAsync<Exception>(bank.Hosts.StartAllAsync);
+
+        Assert.Contains("backups were failing when it stopped", failure.Message, StringComparison.Ordinal);
+    }
+
     [Fact]
     public async Task A_folder_of_each_node_must_be_refused_because_the_nodes_would_differ()
     {

@@ -136,6 +136,15 @@ internal sealed partial class Shop : IAsyncDisposable
         return run.Output;
     }
 
+    /// <summary>Does what the diagnosis asks for former members, and then its command.</summary>
+    public async Task RejoinAsync(params int[] nodes)
+    {
+        await EndAsync(nodes);
+        Array.ForEach(nodes, Hosts.LoseDisk);
+        await BeginAsync(nodes, join: true);
+        await FollowAsync($"nodes add {string.Concat(nodes.Select(node => $".*--new {node}="))}");
+    }
+
     public async ValueTask DisposeAsync()
     {
         await EndAsync([.. _starts.Keys]);

@@ -49,6 +49,26 @@ public sealed class UndoneMigrationSpec
     }
 
     [Fact]
+    public async Task A_node_that_joins_with_an_empty_disk_must_wait_like_the_others()
+    {
+        await using Shop shop = await RestoreAsync();
+        await shop.EndAsync(3);
+        shop.Hosts.LoseDisk(3);
+        await shop.BeginAsync(3);
+        string node = $"--node {shop.Hosts.Address(1)}";
+        Expect(await shop.ToolAsync($"members remove {node} --all-streams --id 3"), 1, "Left out: accounts, raft-locks");
+        await shop.EndAsync(3);
+        shop.Hosts.LoseDisk(3);
+        await shop.BeginAsync([3], join: true);
+
+        Expect(await shop.ToolAsync($"nodes add {node} --new 3={shop.Hosts.Address(3)}"), 1, "gets its vote", "Left out");
+        await WaitAsync(30);
+
+        Assert.False(shop.HasStarted(3));
+        Expect(await shop.ToolAsync($"sql --node {shop.Hosts.Address(3)} --stream shop SELECT(Note)FROM(Orders)"), 0, "precious");
+    }
+
+    [Fact]
     public async Task A_copy_must_start_without_migrating_and_refuse_any_other_tool_s_migration()
     {
         await using Shop shop = new(1);

@@ -41,11 +41,8 @@ public sealed class WaitingStartSpec
         Assert.DoesNotMatch("build|deployment", (await shop.StatusAsync()).Output);
         await shop.FollowAsync("has lost its data.*nodes recover");
         await shop.SqlAsync($"INSERT INTO Orders (Customer) VALUES ('anna')");
-        foreach (int node in (int[])[2, 3])
-        {
-            Assert.Matches("(?s)no stream misses a member.*start it with Raft:Join", await shop.DiagnoseAsync());
-            await RejoinAsync(shop, node);
-        }
+        Assert.Matches("(?s)node 1 is the only voter.*To add nodes 2 and 3 again", await shop.DiagnoseAsync());
+        await shop.RejoinAsync(2, 3);
 
         await WaitAsync(60);
         Assert.Equal(("", "anna"), (await shop.DiagnoseAsync(), await shop.ReadAsync(Customers, 3)));
@@ -61,7 +58,7 @@ public sealed class WaitingStartSpec
         await shop.BeginAsync(2);
 
         await shop.FollowAsync("Node 2 has lost its data.*right volume.*members remove .*--id 2.*May lose: nothing");
-        await RejoinAsync(shop, 2);
+        await shop.RejoinAsync(2);
 
         await WaitAsync(30);
         Assert.Equal("", await shop.DiagnoseAsync());
@@ -118,14 +115,5 @@ public sealed class WaitingStartSpec
         await shop.Hosts.StopAllAsync();
         Array.ForEach([2, 3], shop.Hosts.LoseDisk);
         return shop;
-    }
-
-    /// <summary>Does what the diagnosis asks for first, and then its command.</summary>
-    private static async Task RejoinAsync(Shop shop, int node)
-    {
-        await shop.EndAsync(node);
-        shop.Hosts.LoseDisk(node);
-        await shop.BeginAsync([node], join: true);
-        await shop.FollowAsync($"nodes add .*--new {node}=");
     }
 }

@@ -1,4 +1,5 @@
 using System.Globalization;
+using RaftActors.Internal.Configuration;
 
 namespace RaftActors.Internal.Diagnostics.Advice;
 
@@ -13,6 +14,7 @@ internal sealed class ClusterDiagnosis
     [
         static cluster => cluster.TwoHistories(),
         static cluster => cluster.NoGoodDisk(),
+        static cluster => cluster.OldDisks(),
         static cluster => cluster.NoQuorum(),
         static cluster => cluster.BadDisk(),
         static cluster => cluster.StoppedStream(),
@@ -21,6 +23,7 @@ internal sealed class ClusterDiagnosis
         static cluster => cluster.NoMember(),
         static cluster => cluster.SilentMember(),
         static cluster => cluster.LostTenants(),
+        static cluster => cluster.SoleSurvivor(),
         static cluster => cluster.SilentAddress(),
         static cluster => cluster.AnyOther(),
     ];
@@ -49,7 +52,8 @@ internal sealed class ClusterDiagnosis
             : Rules.Select(rule => rule(cluster)).FirstOrDefault(static found => found is not null);
     }
 
-    private static bool IsWell(MemberReport member) => member is { IsReady: true, KnownHealth: StreamHealth.Healthy, StartWait: null };
+    private static bool IsWell(MemberReport member) => member is { IsReady: true, StartWait: null }
+        and ({ KnownHealth: StreamHealth.Healthy } or { HealthReason: CopyMarker.Reason });
 
     private static string Sentence(string text) => $"{char.ToUpperInvariant(text[0])}{text[1..].TrimEnd('.')}.";
 
@@ -127,10 +131,23 @@ internal sealed class ClusterDiagnosis
             };
     }
 
-    private Diagnosis Restore(string problem, string first) => new(problem)
+    /// <summary>Old copies of a quorum's disks agree with each other, so only the backups show what they lack.</summary>
+    private Diagnosis? OldDisks()
+    {
+        MemberReport[] old = [.. _facts.Declared.Where(static r => r.RewoundFrom is not null).DistinctBy(static r => r.NodeId)];
+        return 2 * old.Length <= _facts.Answering.Length + _facts.Silent.Length ? null : Restore(
+            Sentence($"{Outage.Nodes([.. old.Select(static r => r.NodeId).Order()])} started with less data than the backups have of them"),
+            "If that is intended, restart them to end this message. Otherwise give them their current disks.",
+            old.Max(static r => r.RewoundFrom)) with
+        {
+            Loses = "the writes since the nodes started on these disks.",
+        };
+    }
+
+    private Diagnosis Restore(string problem, string first, DateTimeOffset? until = null) => new(problem)
     {
         First = $"{first} If that data is gone, restart all nodes with this setting. They keep what they have aside:",
-        Command = string.Create(CultureInfo.InvariantCulture, $"Raft__RestoreUntil={_now.UtcDateTime:s}Z"),
+        Command = string.Create(CultureInfo.InvariantCulture, $"Raft__RestoreUntil={(until?.AddSeconds(1) ?? _now).UtcDateTime:s}Z"),
         Loses = "the writes that the backups lack: the last ten seconds, if they were working.",
     };
 
@@ -185,7 +202,7 @@ internal sealed class ClusterDiagnosis
             return new(Describe(all)) { First = "Wait: the leaders heal an empty disk while the other voters are healthy." };
         }
 
-        return !_facts.IsMember(node) ? Rejoin(Describe(all), node) : new(Describe(all))
+        return !_facts.IsMember(node) ? Rejoin(Describe(all), [.. all.Where(id => !_facts.IsMember(id))]) : new(Describe(all))
         {
             First = $"Check that node {node} has its right volume and data path. If so, remove it; the others have all data:",
             Command = Run($"members remove {Through} --all-streams --id {node}"),
@@ -193,11 +210,15 @@ internal sealed class ClusterDiagnosis
         };
     }
 
-    private Diagnosis Rejoin(string problem, uint node) => new(problem)
+    private Diagnosis Rejoin(string problem, uint[] nodes) => new(problem)
     {
-        First = $"Node {node} is no member any more. To use it again, stop it, move its data aside, and start it with Raft:Join. Then:",
-        Command = Run($"nodes add {Through} --new {node}={_facts.AddressOf(node)}"),
+        First = $"To add {Outage.Nodes(nodes)} again, stop each, move its data aside, and start it with Raft:Join. Then:",
+        Command = Add(nodes),
     };
+
+    /// <summary>All at once, because two voters tolerate no failure.</summary>
+    private string Add(uint[] nodes) =>
+        Run($"nodes add {Through} {string.Join(' ', nodes.Select(id => $"--new {id}={_facts.AddressOf(id)}"))}");
 
     private Diagnosis? StoppedStream()
     {
@@ -252,18 +273,15 @@ internal sealed class ClusterDiagnosis
 
     private Diagnosis? NoMember()
     {
-        if (!_facts.Declared.Any(static report => report.IsLeader)
-            || _facts.Declared.GroupBy(static report => report.NodeId).FirstOrDefault(node => !_facts.IsMember(node.Key)) is not { } stray)
+        uint[] strays = [.. _facts.Declared.Select(static report => report.NodeId).Distinct().Where(id => !_facts.IsMember(id)).Order()];
+        if (strays is [] || !_facts.Declared.Any(static report => report.IsLeader))
         {
             return null;
         }
 
-        return stray.Any(static report => report.LastIndex > 0)
-            ? Rejoin($"Node {stray.Key} runs, but has been removed.", stray.Key)
-            : new($"Node {stray.Key} waits to be added.")
-            {
-                Command = Run($"nodes add {Through} --new {stray.Key}={_facts.AddressOf(stray.Key)}"),
-            };
+        return strays.Where(id => _facts.Declared.Any(report => report.NodeId == id && report.LastIndex > 0)).ToArray() is [_, ..] removed
+            ? Rejoin($"The cluster has removed {Outage.Nodes(removed)}.", removed)
+            : new($"The cluster has yet to add {Outage.Nodes(strays)}.") { Command = Add(strays) };
     }
 
     private Diagnosis? SilentMember()
@@ -300,6 +318,11 @@ internal sealed class ClusterDiagnosis
             }
             : null;
 
+    private Diagnosis? SoleSurvivor() =>
+        ClusterFacts.ViewOf(_facts.Declared.DefaultIfEmpty(_facts.All[0])).Membership is { Voters: [var sole], Excluded: [_, ..] excluded }
+            ? Rejoin($"Since a forced recovery, node {sole} is the only voter.", excluded)
+            : null;
+
     private Diagnosis? SilentAddress() => _facts.SilentAddresses is [var address, ..]
         ? new($"{address} does not answer here, but no stream misses a member.")
         {
@@ -318,7 +341,8 @@ internal sealed class ClusterDiagnosis
 
         string what = first is { IsReady: true, StartWait: { } wait } ? TerminalText.Short(wait)
             : $"stream {first.Name} is {(first.KnownHealth == StreamHealth.Healthy ? "not ready" : $"{first.Health}: {ReasonOf(first)}")}";
-        string others = troubled.Length > 1 ? $" {troubled.Length} members are not healthy." : "";
+        uint[] nodes = [.. troubled.Select(static member => member.NodeId).Distinct().Except([first.NodeId]).Order()];
+        string others = nodes is [] ? "" : $" There are problems on {Outage.Nodes(nodes)} too.";
         return new(Sentence($"on node {first.NodeId}, {what}") + others);
     }
 }

@@ -63,6 +63,9 @@ internal sealed class ClusterFacts
     public static MemberReport ViewOf(IEnumerable<MemberReport> members) =>
         members.MaxBy(static r => (MemberFaults.OfDisk(r) is null, r.Generation, r.IsLeader, r.Commit, r.LastIndex))!;
 
+    /// <summary>The greatest of the nodes that have a leader; null if none of them writes backups.</summary>
+    public static long? BackupAgeOf(IEnumerable<MemberReport> reports) => reports.Where(r => r.Leader != 0).Max(r => r.BackupAgeSeconds);
+
     public string AddressOf(uint node) => _addresses.GetValueOrDefault(node, "HOST:PORT");
 
     /// <summary>Whether the node belongs to any declared stream, as far as the best informed members know.</summary>

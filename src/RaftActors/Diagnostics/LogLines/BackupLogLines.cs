@@ -70,6 +70,11 @@ internal static class BackupLogLines
             + "restored to that moment",
             node, reason);
 
+    public static void Rewound(ILoggingAdapter log, string folder) =>
+        log.Event(757).Warning(
+            "This node has less data than it had when it last wrote to {Folder}, as on an old copy of its disk. Follow 'raftactors status'",
+            folder);
+
     public static void NodeLeftOut(ILoggingAdapter log, NodeId node, string reason) =>
         log.Event(750).Warning("A backup continues without node {Node}, and lacks any stream that only it runs: {Reason}", node, reason);
 }

@@ -24,6 +24,9 @@ internal sealed class NodeResources
     /// <summary>Null without a backup folder. The age is that of the oldest entry that the folder cannot restore.</summary>
     public Func<(TimeSpan Age, string? Problem)>? Backups { get; set; }
 
+    /// <summary>If the node has started with less than it had backed up, as on an old disk: the time of its last file before.</summary>
+    public DateTimeOffset? RewoundFrom { get; set; }
+
     /// <summary>Why the database of the log store or of the snapshots is at risk; null if it is not. Set before a stream starts.</summary>
     public string? DatabaseWarning { get; set; }
 

@@ -29,6 +29,9 @@ internal sealed class MigrationHolds : IExtension
         _undone = undone;
     }
 
+    public Task AddAsync(string? stateDirectory, UndoneMigration[] undone) =>
+        undone.Except(_undone).Any() ? StoreAsync(stateDirectory, [.. _undone.Union(undone)]) : Task.CompletedTask;
+
     /// <summary>Start-up code begins or ceases to wait for these.</summary>
     public void SetAwaited(UndoneMigration[] migrations, bool isAwaited)
     {

@@ -32,6 +32,8 @@ internal static partial class FolderLayout
         ? [folder]
         : [.. Directory.GetDirectories(folder).Where(below => Path.GetFileName(below) != "lost+found" && NodesIn(below).Any())];
 
+    public static bool IsNode(string name) => NodeName().IsMatch(name);
+
     /// <summary>The folders of the nodes.</summary>
     public static IEnumerable<(string Name, NodeId Node)> NodesIn(string root) =>
         from name in Find(root, NodeName(), areFolders: true)

@@ -112,6 +112,10 @@ internal sealed class ContinuousBackup
                 // Whatever the folder's file system throws, the next round tries again.
                 (isBehind, _hasFailed, _isFull) = (false, true, StorageTrouble.IsFull(e) || _node.Environment.Resources.IsLow);
                 _health.OnFailed(e.FullMessage());
+                if (_all.Exists(static stream => stream.Term > 0))
+                {
+                    await OwnThread.Run(_memo.OnFailed).ConfigureAwait(false);
+                }
             }
         }
 
@@ -231,7 +235,7 @@ internal sealed class ContinuousBackup
             await OwnThread.Run(() =>
             {
                 writer.Write(header, runs, now);
-                if (beginsSeries)
+                if (beginsSeries || _hasFailed)
                 {
                     _memo.OnWritten();
                 }
@@ -264,6 +268,8 @@ internal sealed class ContinuousBackup
         _view.Recognize(_writer.Name, streams);
         if (Array.Find(_view.Cluster, node => node.Name == _writer.Name) is { } own && streams.Exists(stream => stream.IsRewound(own)))
         {
+            BackupLogLines.Rewound(_log, _settings.Folder);
+            _node.Environment.Resources.RewoundFrom = DateTimeOffset.FromUnixTimeMilliseconds(own.Last!.Time);
             _writer = NewWriter(null);
             _dormant.Clear();
             _view.Reset();

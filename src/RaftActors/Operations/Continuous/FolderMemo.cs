@@ -11,12 +11,17 @@ namespace RaftActors.Internal.Operations.Continuous;
 /// </summary>
 internal sealed class FolderMemo(string? stateDirectory, string folder)
 {
+    private const string FailingFile = "backups-fail";
+
     private readonly string? _path = stateDirectory is null ? null : Path.Combine(stateDirectory, "backup-folder");
     private bool _hasFound;
     private bool _hasWritten;
     private long? _diskBytes;
 
     private bool NamesFolder => File.Exists(_path) && File.ReadAllText(_path) == folder;
+
+    /// <summary>Whether the node with this state directory has stopped while it took entries, and could not save them.</summary>
+    public static bool HasFailed(string stateDirectory) => File.Exists(Path.Combine(stateDirectory, FailingFile));
 
     /// <summary>Creates the folder if it is new.</summary>
     /// <exception cref="IOException">It is not the one that this node has used.</exception>
@@ -36,18 +41,38 @@ internal sealed class FolderMemo(string? stateDirectory, string folder)
         _hasFound = true;
     }
 
+    /// <summary>The node takes entries, and cannot save them.</summary>
+    public void OnFailed() => TryChange(() => Write(Path.Combine(stateDirectory!, FailingFile), ""));
+
     /// <summary>The node has written a file to the folder.</summary>
     public void OnWritten()
     {
+        _diskBytes = DiskUsage.Of(folder)?.Total;
+        _hasWritten = true;
+        TryChange(() =>
+        {
+            File.Delete(Path.Combine(stateDirectory!, FailingFile));
+            if (!NamesFolder)
+            {
+                Write(_path!, folder);
+            }
+        });
+    }
+
+    private static void Write(string path, string text)
+    {
+        using FileStream file = OwnerOnly.Open(path, FileMode.Create, FileAccess.Write, FileShare.Read);
+        file.Write(Encoding.UTF8.GetBytes(text));
+    }
+
+    private void TryChange(Action change)
+    {
         try
         {
-            _diskBytes = DiskUsage.Of(folder)?.Total;
-            _hasWritten = true;
-            if (_path is not null && !NamesFolder)
+            if (stateDirectory is not null)
             {
-                DiskSync.CreateFolder(stateDirectory!);
-                using FileStream file = OwnerOnly.Open(_path, FileMode.Create, FileAccess.Write, FileShare.Read);
-                file.Write(Encoding.UTF8.GetBytes(folder));
+                DiskSync.CreateFolder(stateDirectory);
+                change();
             }
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)

@@ -1,4 +1,5 @@
 using RaftActors.Internal.Diagnostics;
+using RaftActors.Internal.Host.Restores;
 using RaftActors.Internal.Members;
 
 namespace RaftActors.Internal.Operations.Nodes;
@@ -6,17 +7,21 @@ namespace RaftActors.Internal.Operations.Nodes;
 /// <summary>Adds what concerns the node as a whole to the reports of its declared streams. The diagnosis needs that.</summary>
 internal static class NodeReports
 {
-    public static MemberReport Of(StreamStatus status, NodeEnvironment node)
+    public static MemberReport Of(StreamStatus status, RaftStreams streams)
     {
+        NodeEnvironment node = streams.Environment;
+        string[] undone = [.. MigrationHolds.Of(streams.ActorSystem).In(status.Stream).Select(static held => held.Name).OfType<string>()];
         MemberReport report = MemberReport.Of(status);
         return node.Catalogs.OwnerOf(status.Stream) is not null ? report : report with
         {
-            Addresses = status.Membership.Members.Concat(status.Membership.Outgoing).DistinctBy(member => member.Id)
-                .ToDictionary(member => member.Id.Value, member => member.Address),
+            Addresses = status.Membership.Members.Concat(status.Membership.Outgoing).Concat(status.Membership.Recovery?.Excluded ?? [])
+                .DistinctBy(member => member.Id).ToDictionary(member => member.Id.Value, member => member.Address),
             AbsentStreams = node.Absent.Names is [_, ..] absent ? absent : null,
             StartWait = node.Absent.Wait,
             BackupAgeSeconds = (long?)node.Resources.Backups?.Invoke().Age.TotalSeconds,
             BackedUpIndex = status.BackedUpIndex,
+            UndoneMigrations = undone is [] ? null : undone,
+            RewoundFrom = node.Resources.RewoundFrom,
         };
     }
 }

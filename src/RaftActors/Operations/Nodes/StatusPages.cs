@@ -37,7 +37,7 @@ internal static class StatusPages
             RaftStream[] asked = [.. left.Skip(i).Take(StreamsAtATime)];
             foreach (StreamStatus status in await StatusSurvey.AskAsync(asked, withHashes).ConfigureAwait(false))
             {
-                string line = OperatorJson.Write(NodeReports.Of(status, streams.Environment).WithMemory());
+                string line = OperatorJson.Write(NodeReports.Of(status, streams).WithMemory());
                 room -= Encoding.UTF8.GetByteCount(line) + sizeof(int);
                 if (room < 0 && lines.Count > 0)
                 {

@@ -6,6 +6,8 @@ namespace RaftActors.Internal.Operations.PointInTime;
 /// <summary>The histories in backup folders, from the names and headers of their files.</summary>
 internal sealed class FolderIndex
 {
+    private const long MaxRollingRestore = 15 * 60_000;
+
     private FolderIndex(List<NodeFiles> nodes)
     {
         List<List<NodeFiles>> clusters = [];
@@ -76,17 +78,21 @@ internal sealed class FolderIndex
         History[] meant = name is not null ? [.. Histories.Where(history => history.Nodes.Any(node => node.Name == name))]
             : target.Index is not null ? Histories
             : moment is null || (target.MayBeAfterEnd && moment > latest.End)
-                ? [.. begun.Where(other => other == latest || other.End >= latest.Started || !latest.IsRestored)]
+                ? [.. begun.Where(other => other == latest || !IsReplacedBy(other, latest))]
             : [.. begun.Where(other => other == latest || other.End >= Math.Min(moment.Value, latest.End))];
         return meant is [var only] ? only : throw new BackupException(
             (name is null ? "The folder has the backups of several clusters" : $"The folder has no history '{name}'")
-            + $". Choose one with --history:{Describe(Histories)}");
+            + $". Choose one with {(target.MayBeAfterEnd ? "RestoreFrom, as FOLDER/NAME" : "--history")}:{Describe(Histories)}");
     }
 
     /// <summary>A new line for each.</summary>
     public static string Describe(IEnumerable<History> histories) => string.Concat(histories.Select(static history =>
         $"\n  {history.Name}: {(history.IsRestored ? "restored" : "founded")}, {history.Streams.Length} streams, "
         + Moments.Text(history.Periods(new()))));
+
+    /// <summary>While a restore goes from node to node, the old cluster still writes.</summary>
+    private static bool IsReplacedBy(History old, History next) => next.IsRestored
+        && (old.End < next.Started || (old.End < next.Started + MaxRollingRestore && old.End < next.End - Timeline.MaxSilence));
 
     private static FolderIndex Read(string[] folders, bool usesSummaries, Action<int> onSeries)
     {

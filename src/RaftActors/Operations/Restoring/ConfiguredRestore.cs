@@ -7,6 +7,8 @@ using RaftActors.Internal.Diagnostics.LogLines;
 using RaftActors.Internal.Host.Restores;
 using RaftActors.Internal.Members;
 using RaftActors.Internal.Operations.Backup;
+using RaftActors.Internal.Operations.BackupFolder;
+using RaftActors.Internal.Operations.Continuous;
 using RaftActors.Internal.Operations.PointInTime;
 using RaftActors.Threads;
 
@@ -27,7 +29,7 @@ internal sealed class ConfiguredRestore(ExtendedActorSystem system, NodeEnvironm
 
     private readonly ILoggingAdapter _log = Logging.GetLogger(system, typeof(ConfiguredRestore));
     private readonly string _moment = Moments.Text(restore.Until);
-    private TimeSpan _reportedAt = environment.Clock.Now;
+    private TimeSpan _reportedAt = environment.Clock.Now - ReportEvery;
 
     private RaftSettings Settings => environment.Settings;
 
@@ -96,14 +98,25 @@ internal sealed class ConfiguredRestore(ExtendedActorSystem system, NodeEnvironm
             return;
         }
 
-        RestoreTarget target = new() { Until = restore.Until, MayBeAfterEnd = true, IsForSeveralNodes = Settings.Nodes.Count > 1 };
-        FolderRestore folder =
-            await FolderRestore.OpenAsync([restore.From], target, now, Report, CancellationToken.None).ConfigureAwait(false);
+        // A node's folder stands for its history.
+        string parent = Path.GetDirectoryName(restore.From) ?? "", name = Path.GetFileName(restore.From);
+        bool namesHistory = FolderLayout.IsNode(name);
+        RestoreTarget target = new()
+        {
+            Until = restore.Until,
+            MayBeAfterEnd = true,
+            IsForSeveralNodes = Settings.Nodes.Count > 1,
+            History = namesHistory ? name : null,
+        };
+        FolderRestore folder = await FolderRestore
+            .OpenAsync([namesHistory ? parent : restore.From], target, now, Report, CancellationToken.None).ConfigureAwait(false);
         await using (folder.ConfigureAwait(false))
         {
             Check(folder);
-            string state = folder.Point.Target.Until is null ? "the newest state, of" : "the state at";
-            string what = $"{state} {Moments.Text(folder.Point.Moment)}, from history {folder.Point.History.Name} in {restore.From}";
+            string source = $"history {folder.Point.History.Name} in {restore.From}";
+            string what = folder.Point.Target.Until is null
+                ? $"the newest state of {source}, which ends at {Moments.Text(folder.Point.Moment)}. Nothing later is included"
+                : $"the state at {_moment}, from {source}";
             await WriteAsync(record, folder.Plan, folder.Undone, what).ConfigureAwait(false);
         }
     }
@@ -113,6 +126,14 @@ internal sealed class ConfiguredRestore(ExtendedActorSystem system, NodeEnvironm
         if (folder.WhyGaps is { } gaps)
         {
             throw new BackupException($"{gaps} Nothing was changed.") { Missing = folder.Point.Gaps };
+        }
+
+        if (folder.Point.Target.Until is null && FolderMemo.HasFailed(StateDirectory))
+        {
+            throw new BackupException(
+                $"The backups end before {_moment}, and this node's backups were failing when it stopped, so its data may be newer. "
+                + "Nothing was changed. Start without this setting until the backups work again, or accept the loss with the time "
+                + $"{Moments.Text(folder.Point.Moment)}.");
         }
 
         if (restore.IsOwnFolder && Settings.Nodes.Count > 1 && folder.Point.History.Nodes.DistinctBy(node => node.Id).Count() == 1)
