@@ -39,7 +39,7 @@ public sealed class DiagnosisSpec
         Diagnosis found = Of(Member(1), Member(2), Failed(3, reason))!;
 
         Assert.Equal("raftactors members remove --node host1:4001 --all-streams --id 3 --system shop", found.Command);
-        Assert.Equal("May lose: nothing.", found.Lines().Last());
+        Assert.Equal(reason != Disputed, found.Lines().Last() == "May lose: nothing.");
     }
 
     [Theory]

@@ -18,7 +18,7 @@ internal sealed class LockStateMachine : IStateMachine<byte[], byte[]>, IStreame
     private readonly ActorSystem? _system;
     private Action<WakeUp, string>? _wake;
     private LockTable _table = new();
-    private LogIndex _applied;
+    private EntryId _applied;
     private SessionReaper? _reaper;
 
     public LockStateMachine(ActorSystem system)
@@ -54,8 +54,8 @@ internal sealed class LockStateMachine : IStateMachine<byte[], byte[]>, IStreame
             };
         }
 
-        _applied = id.Index;
-        WakeWaiters();
+        _applied = id;
+        WakeWaiters(id.Index);
         return result;
     }
 
@@ -102,7 +102,10 @@ internal sealed class LockStateMachine : IStateMachine<byte[], byte[]>, IStreame
         }
 
         (_reaper, _wake) = (new SessionReaper(_system, this), new WakeUpSender(_system).Send);
-        WakeWaiters();
+
+        // After a restore, the last command is still one of the old cluster.
+        LogIndex first = Epochs.IndexOf(term);
+        WakeWaiters(Epochs.MayBeApart(Epochs.IndexOf(_applied.Term), first) ? first : _applied.Index);
     }
 
     public void OnLeaderStop(Term term, string reason) => OnShutdown();
@@ -113,9 +116,9 @@ internal sealed class LockStateMachine : IStateMachine<byte[], byte[]>, IStreame
         (_reaper, _wake) = (null, null);
     }
 
-    private void WakeWaiters()
+    private void WakeWaiters(LogIndex reached)
     {
-        foreach ((WakeUp wakeUp, string owner) in _table.TakeWakeUps(_applied))
+        foreach ((WakeUp wakeUp, string owner) in _table.TakeWakeUps(reached))
         {
             _wake?.Invoke(wakeUp, owner);
         }

@@ -18,6 +18,7 @@ internal sealed class NodesRecovery(TargetNode node, uint[] gone, string? confir
 
     private bool _hasRecovered;
     private bool _awaitsTenants;
+    private bool _leavesStreams;
 
     public async Task<int> RunAsync(CancellationToken token)
     {
@@ -28,7 +29,7 @@ internal sealed class NodesRecovery(TargetNode node, uint[] gone, string? confir
             code = await RunRoundAsync(token).ConfigureAwait(false);
         }
 
-        return code;
+        return code == ExitCode.Ok && _leavesStreams ? ExitCode.Failure : code;
     }
 
     private async Task<int> RunRoundAsync(CancellationToken token)
@@ -67,8 +68,8 @@ internal sealed class NodesRecovery(TargetNode node, uint[] gone, string? confir
 
         _hasRecovered |= streams.Length > 0;
         _awaitsTenants = recoveredCatalogs.Length > 0 || (_awaitsTenants && streams.Length > 0);
-        bool isDone = await RecoverAsync(streams, outage, addresses, token).ConfigureAwait(false);
-        return isDone && remaining.Length == 0 ? ExitCode.Ok : ExitCode.Failure;
+        _leavesStreams = remaining.Length > 0;
+        return await RecoverAsync(streams, outage, addresses, token).ConfigureAwait(false) ? ExitCode.Ok : ExitCode.Failure;
     }
 
     private string[] Warnings(bool recoversAny, bool leavesAny, string[] catalogs)

@@ -12,7 +12,7 @@ namespace RaftActors.Hosting.Tests.Backup;
 [Collection(VirtualTime.Name)]
 public sealed class LostDisksSpec
 {
-    private const string Advice = "holds backups.* set Raft:RestoreUntil on all nodes. To start empty instead, move";
+    private const string Advice = "holds backups.* raftactors restore --from .* To start empty instead, move";
 
     [Theory]
     [InlineData(3, true, true)]

@@ -45,8 +45,8 @@ internal sealed partial class Advice(Cluster cluster)
         }
     }
 
-    // Each run of the tool gets these options anew.
-    [GeneratedRegex("Next: +raftactors (.*) --system ")]
+    // Each run of the tool gets these options anew. The scripts force a recovery also if a restore would lose less.
+    [GeneratedRegex("(?:Next|Or, losing more): +raftactors (.*) --system ")]
     private static partial Regex NextCommand();
 
     [GeneratedRegex("--id ([0-9]+)")]

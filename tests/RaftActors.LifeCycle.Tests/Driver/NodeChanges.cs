@@ -135,7 +135,8 @@ internal sealed class NodeChanges(Cluster cluster, Tool tool, Deployments deploy
     {
         for (int round = 0; await _advice.AskAsync("nodes recover", dead, HasRecoveredAsync) is { } command; round++)
         {
-            await tool.DoAsync(command, confirms: true, isDone: _ => Task.FromResult(true));
+            // It exits with 1 if a tenant had no replica on the survivor.
+            await tool.RunConfirmedAsync(command.Split(' '));
             ViolationException.ThrowUnless(round < 3 || tool.MayFail, "wrong advice", () => $"{command} does not help");
         }
 

@@ -54,6 +54,19 @@ internal sealed partial class Tool(Cluster cluster)
         return new Result(run.Result, output.ToString(), EventLoop.Current.Now - began);
     }
 
+    /// <summary>Runs a command once, and again with the confirmation if it asks for one.</summary>
+    public async Task<Result> RunConfirmedAsync(string[] words, ServiceNode? offline = null)
+    {
+        Result result = await RunAsync(words, offline);
+        if (Confirmation().Match(result.Output) is not { Success: true } asked)
+        {
+            return result;
+        }
+
+        Preview = result.Output;
+        return await RunAsync([.. words, "--confirm", asked.Groups[1].Value], offline);
+    }
+
     /// <summary>Runs a command that needs neither settings nor a network, and returns its exit code.</summary>
     public async Task<int> RunOnFilesAsync(string[] words)
     {
@@ -69,13 +82,7 @@ internal sealed partial class Tool(Cluster cluster)
     {
         for (int attempt = 1; ; attempt += cluster.Turmoil!.IsCompleted ? 1 : 0)
         {
-            Result result = await RunAsync(words.Split(' '), offline);
-            if (confirms && Confirmation().Match(result.Output) is { Success: true } asked)
-            {
-                Preview = result.Output;
-                result = await RunAsync([.. words.Split(' '), "--confirm", asked.Groups[1].Value], offline);
-            }
-
+            Result result = await (confirms ? RunConfirmedAsync(words.Split(' '), offline) : RunAsync(words.Split(' '), offline));
             if (result.ExitCode == 0 || (MayFail && isDone is not null && await isDone(result)))
             {
                 return result;

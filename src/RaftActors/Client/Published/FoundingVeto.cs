@@ -5,12 +5,8 @@ namespace RaftActors.Internal.Client.Published;
 /// <param name="Reason">The finding and its remedies, for the operator.</param>
 internal sealed record FoundingVeto(NodeId By, string Reason)
 {
-    public const string Remedies =
-        "Follow 'raftactors status', which knows whether another node still has the data. If none has, set Raft:RestoreUntil on all nodes. "
-        + "To start empty instead, move the content of every node's data folder and backup folder elsewhere";
-
     public static FoundingVeto OfBackups(NodeId self, string folder) =>
-        new(self, $"this node has no data, but {folder} holds backups, so no empty stream is founded. {Remedies}");
+        new(self, $"this node has no data, but {folder} holds backups, so no empty stream is founded. {Remedies(folder)}");
 
     public static FoundingVeto OfFailure(NodeId self, string folder, string failure) => new(
         self,
@@ -20,5 +16,10 @@ internal sealed record FoundingVeto(NodeId By, string Reason)
     public static FoundingVeto OfPeer(NodeId peer) => new(
         peer,
         $"node {peer} has no data, but its backup folder holds backups or cannot be read, so no empty stream is founded. "
-        + Remedies);
+        + Remedies("FOLDER"));
+
+    public static string Remedies(string folder) =>
+        "Follow 'raftactors status', which knows whether another node still has the data. If none has, set Raft:RestoreUntil on all nodes, "
+        + $"or stop them, move their data aside, and run for each: raftactors restore --from {folder} --config FILE --node-id N. "
+        + "To start empty instead, move the content of every node's data folder and backup folder elsewhere";
 }

@@ -14,8 +14,8 @@ internal sealed class ClusterDiagnosis
     [
         static cluster => cluster.TwoHistories(),
         static cluster => cluster.NoGoodDisk(),
-        static cluster => cluster.OldDisks(),
         static cluster => cluster.NoQuorum(),
+        static cluster => cluster.OldDisks(),
         static cluster => cluster.BadDisk(),
         static cluster => cluster.StoppedStream(),
         static cluster => cluster.HeldMigration(),
@@ -173,19 +173,19 @@ internal sealed class ClusterDiagnosis
         }
 
         string first = $"If the current data of {Outage.Nodes(gone)} still exists, start with it: then nothing is lost.";
+        uint survivor = recoverable.MinBy(static stream => stream.IsTenant)!.NodeId;
+        string recover = Run($"nodes recover --node {_facts.AddressOf(survivor)} {Ids(gone)}");
         MemberReport[] saved = Array.FindAll(recoverable, static stream => stream.BackedUpIndex > 0);
         if (saved.Any(static s => s.BackedUpIndex > s.LastIndex) && saved.All(static s => s.BackedUpIndex >= s.LastIndex))
         {
-            return Restore($"{problem} The backups are newer than the survivors' data.", first);
+            return Restore($"{problem} The backups are newer than the survivors' data.", first) with { Worse = recover };
         }
 
-        uint survivor = recoverable.MinBy(static stream => stream.IsTenant)!.NodeId;
         return new(problem)
         {
             First = $"{first} Only if it is gone for good:",
-            Command = Run($"nodes recover --node {_facts.AddressOf(survivor)} {Ids(gone)}"),
+            Command = recover,
             Loses = "acknowledged writes that had not reached a survivor. It asks before it changes anything.",
-            GivesUp = gone,
         };
     }
 
@@ -204,9 +204,11 @@ internal sealed class ClusterDiagnosis
 
         return !_facts.IsMember(node) ? Rejoin(Describe(all), [.. all.Where(id => !_facts.IsMember(id))]) : new(Describe(all))
         {
-            First = $"Check that node {node} has its right volume and data path. If so, remove it; the others have all data:",
+            First = $"Check that node {node} has its right volume and data path. If so, remove it:",
             Command = Run($"members remove {Through} --all-streams --id {node}"),
-            GivesUp = [node],
+            Loses = Outage.BadDisks[node] == MemberFaults.Contradicts
+                ? $"the writes that only node {node} has, if it is the others that run on old disks. Keep its data."
+                : null,
         };
     }
 
@@ -238,7 +240,6 @@ internal sealed class ClusterDiagnosis
             {
                 First = $"Deploy a fix. To skip the entry instead, all members must answer: start node {silent}. If it is gone for good:",
                 Command = Run(stopped.IsTenant ? $"nodes drain {Through} --id {silent}" : $"members remove {through} --id {silent}"),
-                GivesUp = [silent],
             };
         }
 
@@ -304,7 +305,6 @@ internal sealed class ClusterDiagnosis
             Command = Run(canDrain || !_facts.IsMember(node)
                 ? $"nodes drain {Through} --id {node}"
                 : $"members remove {Through} --all-streams --id {node}"),
-            GivesUp = [node],
         };
     }
 

@@ -13,8 +13,8 @@ internal sealed record Diagnosis(string Problem)
     /// <summary>What the step may lose; null for nothing.</summary>
     public string? Loses { get; init; }
 
-    /// <summary>The nodes that the command gives up. It is right only if their data cannot come back.</summary>
-    public uint[] GivesUp { get; init; } = [];
+    /// <summary>Another command that works, but loses more.</summary>
+    public string? Worse { get; init; }
 
     /// <summary>Safe to print.</summary>
     public IEnumerable<string> Lines()
@@ -25,6 +25,7 @@ internal sealed record Diagnosis(string Problem)
             First is null ? null : $"{(Command is null ? "Next: " : "First:")}    {First}",
             Command is null ? null : $"Next:     {Command}",
             Command is null && Loses is null ? null : $"May lose: {Loses ?? "nothing."}",
+            Worse is null ? null : $"Or, losing more: {Worse}",
         ];
         return lines.OfType<string>().Select(TerminalText.Clean);
     }

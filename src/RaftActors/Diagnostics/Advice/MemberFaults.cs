@@ -15,11 +15,14 @@ internal static partial class MemberFaults
     /// <summary>Ends the reason of a member that cannot tell by itself what is right. The others may be worse off.</summary>
     public const string SeeStatus = "Keep its data, and follow 'raftactors status'";
 
+    /// <summary>The one fault of a disk for which the other members may be to blame.</summary>
+    public const string Contradicts = "has a log that contradicts the leader's";
+
     private static readonly (string Wording, string Fault)[] Disks =
     [
         ("this member is fenced", "was left out of a forced recovery"),
         ("restored from an old copy of its disk", "runs on an old copy of its disk"),
-        ("on an old copy of its disk, or on that of another cluster", "has a log that contradicts the leader's"),
+        ("on an old copy of its disk, or on that of another cluster", Contradicts),
         ("no snapshot that covers what is missing can be used", "has no usable snapshot"),
         ("is damaged at sequence number", "has a damaged log"),
         ("The journal is damaged", "has a damaged log"),

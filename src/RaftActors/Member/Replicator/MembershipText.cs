@@ -33,7 +33,7 @@ internal static class MembershipText
     public static string? WhyItMayNeedRestore(RaftCore core, StreamLink link) =>
         link is { Definition.IsDeclared: true, BackupFolder: { } folder }
         && core is { Leader.IsNone: true, Identity.IsGiven: true, Founding.Joins: false } && core.LastEntry == EntryId.Zero
-            ? $"no leader is known, and this node has no data; see whether {folder} holds backups. {FoundingVeto.Remedies}"
+            ? $"no leader is known, and this node has no data; see whether {folder} holds backups. {FoundingVeto.Remedies(folder)}"
             : null;
 
     /// <summary>Why a member knows no leader.</summary>

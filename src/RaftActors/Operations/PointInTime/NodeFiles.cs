@@ -21,8 +21,8 @@ internal sealed class NodeFiles(string folder)
     public Dictionary<StreamKey, StreamFiles> Streams { get; } = [];
 
     /// <summary>
-    /// What only nodes of the same cluster have: a stream with the term of its leader. A stream that was never restored is also listed
-    /// with 0, because no other cluster has its identity.
+    /// What only nodes of the same cluster have: a stream with the term of its leader, and with the one that its indexes go back to. A
+    /// stream that was never restored is listed with 0 instead of that, because no other cluster has its identity.
     /// </summary>
     public HashSet<(StreamKey Stream, long Term)> Terms { get; } = [];
 
@@ -127,6 +127,7 @@ internal sealed class NodeFiles(string folder)
             Of(row.Key).Take(row, header.Time);
             _listed.Add(row.Key);
             Terms.UnionWith(row.Term > 0 ? [(row.Key, row.Term)] : []);
+            Terms.UnionWith(Epochs.IsAfterGap(new(row.Chain.End)) ? [(row.Key, row.Chain.End / Epochs.IndexOf(new(1)).Value)] : []);
             Terms.UnionWith(Epochs.IsAfterLeap(new(row.Term)) || Epochs.IsAfterGap(new(row.Chain.End)) ? [] : [(row.Key, 0)]);
         }
 
