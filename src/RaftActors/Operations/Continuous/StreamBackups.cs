@@ -47,6 +47,9 @@ internal sealed class StreamBackups(RaftStream stream, CatalogKey? catalog, Back
 
     // Once this member has changed its SQLite: the end of the chain at that time. A replay up to there may need the former version.
     private long? _formerSqliteUpTo;
+
+    // What was committed when this member began to lead. Its predecessor may have acknowledged that.
+    private LogIndex _inherited;
     private bool _hasLooked;
     private bool _isCutOff;
     private TimeSpan? _wantsWholeSince;
@@ -92,7 +95,7 @@ internal sealed class StreamBackups(RaftStream stream, CatalogKey? catalog, Back
 
     private bool HoldsLocks => stream.Id == CopyStreams.Locks;
 
-    private TimeSpan ExtraDelay => HoldsLocks && _chain is not null && !stream.Link.Gate.Ended ? LocksDelay : TimeSpan.Zero;
+    private TimeSpan ExtraDelay => HoldsLocks && _chain is { End: > 0 } && !stream.Link.Gate.Ended ? LocksDelay : TimeSpan.Zero;
 
     private bool HasAllEntries => (!_position.HasSnapshot && _position.Base == LogIndex.Zero) || IsInTail(0);
 
@@ -109,6 +112,7 @@ internal sealed class StreamBackups(RaftStream stream, CatalogKey? catalog, Back
             Forget();
         }
 
+        _inherited = position.Leads && (!_position.Leads || position.Term != _position.Term) ? _tail.Marked : _inherited;
         (_position, Key, Term) = (position, KeyOf(position), stream.Link.Gate.Node is null ? 0 : position.Term.Value);
         if (position.Membership.Find(stream.NodeId) is { Kind: MemberKind.LogOnly })
         {
@@ -231,7 +235,8 @@ internal sealed class StreamBackups(RaftStream stream, CatalogKey? catalog, Back
 
         // A leader answers for an entry only when it has applied it, but a follower that is slow to apply must not deny the entry.
         bool follows = Term > 0 && !Leads;
-        bool isBehind = !HoldsLocks && chain.End < (follows ? _tail.Marked : _tail.Position!.Value.Last).Value;
+        bool isBehind = !HoldsLocks
+            && chain.End < (follows ? _tail.Marked : LogIndex.Max(_tail.Position!.Value.Last, _inherited)).Value;
         StreamRow row = new()
         {
             Key = Key,
