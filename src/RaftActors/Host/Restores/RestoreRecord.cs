@@ -41,17 +41,6 @@ internal sealed record RestoreRecord
     }
 
     /// <summary>Replaces the file atomically, and syncs it.</summary>
-    public void Write(string stateDirectory)
-    {
-        string path = Path.Combine(stateDirectory, FileName), next = $"{path}.tmp";
-        DiskSync.CreateFolder(stateDirectory);
-        using (FileStream file = OwnerOnly.Open(next, FileMode.Create, FileAccess.Write, FileShare.None, bufferSize: 0))
-        {
-            file.Write(Encoding.UTF8.GetBytes(OperatorJson.Write(this)));
-            DiskSync.Sync(file);
-        }
-
-        HeldFiles.Retry(path, () => File.Move(next, path, overwrite: true));
-        DiskSync.SyncFolder(stateDirectory);
-    }
+    public void Write(string stateDirectory) =>
+        DurableFile.Write(Path.Combine(stateDirectory, FileName), Encoding.UTF8.GetBytes(OperatorJson.Write(this)));
 }

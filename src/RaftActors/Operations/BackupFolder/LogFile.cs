@@ -131,7 +131,7 @@ internal static class LogFile
             byte[] packed = new byte[run.Length];
             file.Position = offset;
             file.ReadExactly(packed);
-            Require(Crc32C.Compute(packed) == run.Checksum, $"the entries at byte {offset} have a wrong checksum");
+            RequireChecksum(packed, run, offset);
             yield return run.Length;
         }
     }
@@ -150,7 +150,7 @@ internal static class LogFile
                 await file.ReadExactlyAsync(packed, cancellation).ConfigureAwait(false);
             }
 
-            Require(Crc32C.Compute(packed) == run.Checksum, $"the entries at byte {offset} have a wrong checksum");
+            RequireChecksum(packed, run, offset);
             return Decode(Unpack(packed, run.Size));
         }
         catch (Exception e) when (e is InvalidDataException or IOException)
@@ -224,6 +224,9 @@ internal static class LogFile
 
     private static uint ChecksumOf(ReadOnlySpan<byte> preamble, ReadOnlySpan<byte> header) =>
         Crc32C.Compute(header, Crc32C.Compute(preamble[..(PreambleSize - sizeof(uint))]));
+
+    private static void RequireChecksum(byte[] packed, StreamRow.Run run, long offset) =>
+        Require(Crc32C.Compute(packed) == run.Checksum, $"the entries at byte {offset} have a wrong checksum");
 
     private static void Require([DoesNotReturnIf(false)] bool holds, string problem)
     {

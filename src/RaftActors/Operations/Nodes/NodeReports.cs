@@ -10,9 +10,14 @@ internal static class NodeReports
     public static MemberReport Of(StreamStatus status, RaftStreams streams)
     {
         NodeEnvironment node = streams.Environment;
-        string[] undone = [.. MigrationHolds.Of(streams.ActorSystem).In(status.Stream).Select(static held => held.Name).OfType<string>()];
         MemberReport report = MemberReport.Of(status);
-        return node.Catalogs.OwnerOf(status.Stream) is not null ? report : report with
+        if (node.Catalogs.OwnerOf(status.Stream) is not null)
+        {
+            return report;
+        }
+
+        string[] undone = [.. MigrationHolds.Of(streams.ActorSystem).In(status.Stream).Select(static held => held.Name).OfType<string>()];
+        return report with
         {
             Addresses = status.Membership.Members.Concat(status.Membership.Outgoing).Concat(status.Membership.Recovery?.Excluded ?? [])
                 .DistinctBy(member => member.Id).ToDictionary(member => member.Id.Value, member => member.Address),

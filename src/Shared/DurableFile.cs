@@ -1,6 +1,4 @@
-using RaftActors.Disk;
-
-namespace RaftActors.Dcf;
+namespace RaftActors.Disk;
 
 /// <summary>
 /// Replaces a file as one step that survives a power cut: temporary file, fsync, rename, fsync of the folder.
