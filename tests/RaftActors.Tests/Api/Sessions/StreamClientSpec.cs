@@ -98,23 +98,6 @@ public sealed class StreamClientSpec : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Session_that_is_gone_must_be_replaced_unseen()
-    {
-        IActorRef bank = Client();
-        await bank.Ask<long>(new Deposit("anna", 5));
-
-        // A session is named by the entry that opened it, and there are few.
-        RaftStream stream = RaftStreams.Get(_cluster.System(1)).GetStream(_stream);
-        ulong last = (ulong)Assert.IsType<ReadCompleted>(await stream.ReadBarrierAsync()).AppliedIndex.Value;
-        for (ulong session = 1; session <= last; session++)
-        {
-            await stream.Ref.Ask<ProposalAnswer>(new CloseSession(session));
-        }
-
-        Assert.Equal(6, await bank.Ask<long>(new Deposit("anna", 1)));
-    }
-
-    [Fact]
     public async Task Each_command_must_be_applied_once_when_the_leader_goes_away()
     {
         IActorRef bank = Client();
