@@ -37,7 +37,7 @@ internal sealed class ClusterDiagnosis
     private Outage Outage => _facts.Outage;
 
     /// <summary>A node through which commands reach the cluster.</summary>
-    private string Through => $"--node {_facts.AddressOf(ClusterFacts.ViewOf(_facts.Declared.DefaultIfEmpty(_facts.All[0])).NodeId)}";
+    private string Through => $"--node {_facts.AddressOf(_facts.BestInformed.NodeId)}";
 
     /// <summary>Null if nothing is wrong, or no node reports a stream.</summary>
     /// <param name="answers">The reports from each address that was asked; null if it did not answer.</param>
@@ -319,7 +319,7 @@ internal sealed class ClusterDiagnosis
             : null;
 
     private Diagnosis? SoleSurvivor() =>
-        ClusterFacts.ViewOf(_facts.Declared.DefaultIfEmpty(_facts.All[0])).Membership is { Voters: [var sole], Excluded: [_, ..] excluded }
+        _facts.BestInformed.Membership is { Voters: [var sole], Excluded: [_, ..] excluded }
             ? Rejoin($"Since a forced recovery, node {sole} is the only voter.", excluded)
             : null;
 

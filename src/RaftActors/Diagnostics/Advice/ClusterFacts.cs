@@ -57,6 +57,9 @@ internal sealed class ClusterFacts
 
     public Outage Outage { get; }
 
+    /// <summary>The report that knows most about the cluster. There must be at least one report.</summary>
+    public MemberReport BestInformed => ViewOf(Declared.DefaultIfEmpty(All[0]));
+
     public IEnumerable<string> Addresses => _addresses.OrderBy(static node => node.Key).Select(static node => node.Value);
 
     /// <summary>The report that knows most about a stream.</summary>

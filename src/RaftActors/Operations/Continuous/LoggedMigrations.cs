@@ -18,15 +18,15 @@ internal static partial class LoggedMigrations
     /// <param name="hasSql">Their commands hold SQL in UTF-8.</param>
     public static IEnumerable<StreamRow.Migration> In(EntryBatch batch, bool hasSql)
     {
-        List<StreamRow.Migration> found = LogRules.Of(batch) is { Version: > 0 } rules && !hasSql
-            ? [new(batch.LastIndex.Value, null, rules.Version)]
-            : [];
-        if (hasSql)
+        if (!hasSql)
         {
-            foreach (LogEntry entry in batch)
-            {
-                found.AddRange(NamesIn(entry.Data.Span).Select(name => new StreamRow.Migration(entry.Id.Index.Value, name, 0)));
-            }
+            return LogRules.Of(batch) is { Version: > 0 } rules ? [new(batch.LastIndex.Value, null, rules.Version)] : [];
+        }
+
+        List<StreamRow.Migration> found = [];
+        foreach (LogEntry entry in batch)
+        {
+            found.AddRange(NamesIn(entry.Data.Span).Select(name => new StreamRow.Migration(entry.Id.Index.Value, name, 0)));
         }
 
         return found;
