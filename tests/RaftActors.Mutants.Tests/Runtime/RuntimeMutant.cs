@@ -10,7 +10,8 @@ internal sealed record RuntimeMutant(string Name, int? Seed, SourceEdit[] Edits)
 
     public static RuntimeMutant[] All { get; } =
     [
-        .. File.ReadAllText(Path.Combine(Folder, "Mutants.txt")).ReplaceLineEndings("\n").Split("\n\n")
+        .. Directory.GetFiles(Path.Combine(Folder, "Mutants")).Order(StringComparer.Ordinal)
+            .SelectMany(file => File.ReadAllText(file).ReplaceLineEndings("\n").Split("\n\n"))
             .Select(block => block.Split('\n').Where(line => line is [not '#', ..]).ToArray())
             .Where(lines => lines.Length > 0).Select(Parse),
     ];
