@@ -1,4 +1,5 @@
 using RaftActors.LifeCycle.Tests.Application;
+using RaftActors.LifeCycle.Tests.Driver.Dossiers;
 using RaftActors.LifeCycle.Tests.Model;
 
 namespace RaftActors.LifeCycle.Tests.Driver;
@@ -24,7 +25,13 @@ internal sealed class Clients(Cluster cluster)
 
     public Tallies Tallies => field ??= new(cluster, NextNumber);
 
-    public Tellers Tellers => field ??= new(cluster, NextNumber);
+    public Tellers Tellers => field ??= new(cluster, Calm, NextNumber);
+
+    public Calm Calm { get; } = new(cluster);
+
+    public Rivals Rivals => field ??= new(cluster, Calm);
+
+    public Archivists Archivists => field ??= new(cluster, Calm);
 
     /// <summary>The number of the latest command.</summary>
     public long Last { get; private set; }
@@ -45,11 +52,14 @@ internal sealed class Clients(Cluster cluster)
         if (_isPaused)
         {
             _isPaused = false;
+            Rivals.Watch();
             _running = Task.WhenAll(
                 RunAsync(),
                 RunAsync(),
                 RunAsync(),
                 RepeatAsync(cluster.Plan.HasJournal, () => Actors.WriteAsync(++Last)),
+                RepeatAsync(cluster.Plan.HasJournal, Archivists.WorkAsync),
+                RepeatAsync(isOn: true, Rivals.UseAsync),
                 RepeatAsync(cluster.Plan.IsSharded, Shards.DepositAsync),
                 RepeatAsync(cluster.Plan.App.HasTape, Tapes.WriteAsync),
                 RepeatAsync(cluster.Plan.App.HasTally, Tallies.WriteAsync),
@@ -112,6 +122,7 @@ internal sealed class Clients(Cluster cluster)
         {
             await PauseAsync();
             await Actors.CheckAsync(NextNumber);
+            await Archivists.CheckAsync();
         }
 
         await Wallets.CheckAsync();

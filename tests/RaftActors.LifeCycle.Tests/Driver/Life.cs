@@ -48,7 +48,7 @@ internal sealed class Life
             cluster,
             _faults,
             _badCommands,
-            [.. new Requests(cluster, _clients).All, .. new Chores(cluster, _repairs).All, new Rivals(cluster).ContendAsync]);
+            [.. new Requests(cluster, _clients).All, .. new Chores(cluster, _repairs).All, _clients.Rivals.ContendAsync]);
         _failures = new Failures(cluster, _nodes, _clients, callers, _faults);
         _additions = new Additions(cluster, _tool, _deployments, _nodes, _clients);
         _migrations = new Migrations(cluster, _deployments, _clients);

@@ -93,7 +93,7 @@ internal sealed class PersistentActors(Cluster cluster)
     private static long NumberOf(EventEnvelope envelope) => ((Account.Deposit)envelope.Event).Number;
 
     /// <summary>Runs a query of the journal to its end.</summary>
-    private static async Task<IImmutableList<T>> RunAsync<T>(ServiceNode node, Func<RaftReadJournal, Source<T, NotUsed>> query)
+    public static async Task<IImmutableList<T>> RunAsync<T>(ServiceNode node, Func<RaftReadJournal, Source<T, NotUsed>> query)
     {
         ActorSystem system = node.Get<ActorSystem>();
         try

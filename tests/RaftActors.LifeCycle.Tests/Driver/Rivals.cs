@@ -1,61 +1,120 @@
-using Akka.Actor;
-using Akka.Coordination;
-using RaftActors.Coordination;
+using RaftActors.LifeCycle.Tests.Driver.Locks;
 using RaftActors.LifeCycle.Tests.Model;
 using RaftActors.Tests.Shared.Virtual;
 
 namespace RaftActors.LifeCycle.Tests.Driver;
 
-/// <summary>Rivals for one lock in a <see cref="Storm"/>. They wait for it, try it, or take it as an Akka lease.</summary>
-internal sealed class Rivals(Cluster cluster)
+/// <summary>
+/// The users of locks and leases. The steady ones run in the background, also while the other clients pause, so that locks are held and
+/// awaited through every procedure.
+/// </summary>
+internal sealed class Rivals
 {
-    public const string Name = "contended";
+    public const string Name = FencedResource.ContendedLock;
 
-    private readonly List<Func<bool>> _holders = [];
-    private int _owners;
+    // Names differ in case, and have up to 1,024 bytes.
+    private static readonly string[] SteadyNames = ["till", "till", "Till", new('ü', 512)];
 
-    public Task ContendAsync() => Task.WhenAll(Enumerable.Range(0, 3).Select(_ => Cluster.TryAsync(() =>
+    private readonly Cluster _cluster;
+    private readonly Calm _calm;
+    private readonly LockWatch _watch;
+    private readonly LockCalls _calls;
+    private readonly HashSet<Machine> _processes = [];
+    private Task? _watching;
+    private int _open;
+    private int _names;
+
+    public Rivals(Cluster cluster, Calm calm)
     {
-        ServiceNode node = cluster.AnyNode();
-        return node.CallAsync(_ => cluster.Random.Next(4) == 0 ? LeaseAsync(node, node.Machine!) : LockAsync(node, node.Machine!));
-    })));
-
-    private async Task<bool> LockAsync(ServiceNode node, Machine machine)
-    {
-        RaftLocks locks = node.Get<RaftLocks>();
-        using CancellationTokenSource limit = new(TimeSpan.FromSeconds(cluster.OneOf(0.005, 3, 8, 15)));
-        await using RaftLock? held =
-            cluster.Random.Next(4) == 0 ? await locks.TryAcquireAsync(Name, limit.Token) : await locks.AcquireAsync(Name, limit.Token);
-        return held is not null && await HoldAsync(node, () => held.IsHeld && !machine.IsKilled, held.FencingToken);
+        (_cluster, _calm) = (cluster, calm);
+        _watch = new LockWatch(cluster, calm);
+        _calls = new LockCalls(cluster, new Holders(cluster, calm, _watch));
     }
 
-    private async Task<bool> LeaseAsync(ServiceNode node, Machine machine)
+    /// <summary>From the first call on, the locks are watched until the life ends.</summary>
+    public void Watch() => _watching ??= InBackgroundAsync(WatchAsync);
+
+    /// <summary>The steady load. It may start a rival or a queue, and does not wait for that.</summary>
+    public Task UseAsync()
     {
-        RaftLease lease = (RaftLease)LeaseProvider.Get(node.Get<ActorSystem>()).GetLease(Name, RaftLease.Option.ConfigPath, $"{++_owners}");
+        int kind = _open < 4 ? _cluster.Random.Next(30) : -1;
+        if (kind == 0)
+        {
+            _ = CountAsync(new LockQueue(_cluster, _calm, _watch, _calls, $"queue {++_names}").RunAsync);
+        }
+        else if (kind is > 0 and < 6)
+        {
+            _ = CountAsync(() => ContendAsync(_cluster.OneOf(SteadyNames)));
+        }
+
+        return Task.CompletedTask;
+    }
+
+    /// <summary>Three rivals for one lock, in a <see cref="Storm"/>.</summary>
+    public Task ContendAsync() => Task.WhenAll(Enumerable.Range(0, 3).Select(_ => Cluster.TryAsync(() => ContendAsync(Name))));
+
+    /// <summary>Nobody awaits it, so an unexpected exception becomes a violation, which the <see cref="DefectWatch"/> sees.</summary>
+    private static async Task InBackgroundAsync(Func<Task> work)
+    {
         try
         {
-            // The second call finds the lease held.
-            return await lease.Acquire() && await lease.Acquire()
-                && await HoldAsync(node, () => lease.CheckLease() && !machine.IsKilled, lease.FencingToken ?? 0);
+            await work();
         }
-        finally
+        catch (Exception e) when (Cluster.IsOrdinary(e))
         {
-            await lease.Release();
+            // Whether locks are available is checked after the faults.
+        }
+        catch (Exception e) when (e is not ViolationException)
+        {
+            throw new ViolationException($"unexpected {e.GetType().Name}", e.ToString());
         }
     }
 
-    private async Task<bool> HoldAsync(ServiceNode node, Func<bool> isHeld, long token)
+    private async Task CountAsync(Func<Task> work)
     {
-        if (!isHeld())
-        {
-            return false;
-        }
-
-        cluster.Trace.Note($"  {node} has the lock with token {token}");
-        ViolationException.ThrowUnless(!_holders.Exists(other => other()), "a lock has two holders", () => $"one is {node}");
-        cluster.Resource.Lock(token);
-        _holders.Add(isHeld);
-        await EventLoop.DelayAsync(cluster.UpTo(cluster.OneOf(6, 6, 6, 25)));
-        return true;
+        _open++;
+        await InBackgroundAsync(work);
+        _open--;
     }
+
+    private async Task WatchAsync()
+    {
+        int oneIn = _cluster.Plan.Setup.HasFlag(Setup.Idle) ? 4 : 2;
+        while (true)
+        {
+            _calm.Observe();
+            await InBackgroundAsync(_watch.CheckAsync);
+            foreach (ServiceNode node in _cluster.Running.Where(node => !node.Joins && !node.Machine!.IsKilled))
+            {
+                if (_processes.Add(node.Machine!) && _cluster.Random.Next(oneIn) == 0)
+                {
+                    // After a crash, the first name is still taken by the node's previous process.
+                    _ = InBackgroundAsync(() => KeepAsync(NodeProcess.Of(node), $"kept by {node}"));
+                    _ = InBackgroundAsync(() => KeepAsync(NodeProcess.Of(node), $"kept {++_names}"));
+                }
+            }
+
+            await EventLoop.DelayAsync(0.25);
+        }
+    }
+
+    /// <summary>Holds a lock for as long as the process runs, and takes it again after a loss.</summary>
+    private async Task KeepAsync(NodeProcess host, string name)
+    {
+        while (!host.IsEnding)
+        {
+            await _calls.WaitAsync(host, name, seconds: 3600, CancellationToken.None);
+        }
+    }
+
+    private async Task ContendAsync(string name)
+    {
+        ServiceNode node = _cluster.AnyNode();
+        Take take = _cluster.OneOf<Take>(
+            _calls.WaitAsync, _calls.WaitAsync, _calls.TryAsync, _calls.LeaseAsync, _calls.ScopeAsync, _calls.ScopeAsync);
+        using CancellationTokenSource limit = new(TimeSpan.FromSeconds(_cluster.OneOf(0.001, 0.005, 3, 8, 15)));
+        await node.CallAsync(_ => take(NodeProcess.Of(node), name, _cluster.UpTo(_cluster.OneOf(6, 6, 6, 25)), limit.Token));
+    }
+
+    private delegate Task<bool> Take(NodeProcess host, string name, double seconds, CancellationToken token);
 }

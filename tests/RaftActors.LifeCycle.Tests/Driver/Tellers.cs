@@ -2,26 +2,21 @@ using Microsoft.EntityFrameworkCore;
 using Microsoft.EntityFrameworkCore.Storage;
 using RaftActors.EntityFrameworkCore;
 using RaftActors.LifeCycle.Tests.Application;
+using RaftActors.LifeCycle.Tests.Driver.Banking;
 using RaftActors.LifeCycle.Tests.Model;
 using static RaftActors.LifeCycle.Tests.Model.ViolationException;
 
 namespace RaftActors.LifeCycle.Tests.Driver;
 
 /// <summary>The users of the <see cref="Bank"/>, on any node. Nothing repeats one of their writes.</summary>
-internal sealed class Tellers(Cluster cluster, Func<long> nextNumber)
+internal sealed class Tellers(Cluster cluster, Calm calm, Func<long> nextNumber)
 {
     private const string Decoy = "decoy";
 
-    // How long after a fault a call may still fail.
-    private static readonly TimeSpan Recovery = TimeSpan.FromSeconds(10);
-
-    // By the number of a transfer: what its writer was told.
-    private readonly Dictionary<long, string?> _receipts = [];
+    private readonly Receipts _receipts = new();
     private readonly HashSet<ServiceNode> _busy = [];
 
-    private bool HasFault => cluster.Turmoil is not null || cluster.Incidents.HasLostContact
-        || cluster.Past.HasFault(DateTimeOffset.UtcNow - Recovery, DateTimeOffset.UtcNow)
-        || cluster.Running.Any(node => node.IsIsolated || node.Machine!.IsKilled || node.FreeBytes < ServiceNode.DiskSize);
+    public delegate Task Call(Bank bank, StreamModel model, CancellationToken token);
 
     /// <summary>The steady load. It skips a node at which it waits already, so that it goes on through the others during a fault.</summary>
     public async Task WriteAtFreeNodeAsync()
@@ -43,13 +38,15 @@ internal sealed class Tellers(Cluster cluster, Func<long> nextNumber)
     /// <summary>One write of any kind, and at once a read, usually through another node.</summary>
     public async Task WriteAsync(ServiceNode node)
     {
-        await CallAsync(node, cluster.OneOf<Call>(SaveAsync, SaveAsync, TransactAsync, TransactAsync, NotifyAsync));
+        Call clerk = new Clerks(cluster, _receipts, nextNumber).Any();
+        Call isolated = new Isolation(cluster, calm, node, nextNumber).Any();
+        await CallAsync(node, cluster.OneOf(SaveAsync, SaveAsync, TransactAsync, TransactAsync, NotifyAsync, clerk, clerk, isolated));
         await await Task.WhenAny(CallAsync(cluster.AnyNode(), CountAsync), EventLoop.DelayAsync(0.5));
     }
 
     public Task ReadAsync() => CallAsync(cluster.AnyNode(), AuditAsync);
 
-    /// <summary>All nodes have the migrations of their builds, and run a transaction at the same time.</summary>
+    /// <summary>All nodes have the migrations of their builds, and run a transaction at the same time. Rarely, one hangs.</summary>
     public async Task CheckAsync()
     {
         await Task.WhenAll(cluster.Nodes.ToArray().Select(node => Cluster.RetryAsync("the database takes no write", async () =>
@@ -58,6 +55,12 @@ internal sealed class Tellers(Cluster cluster, Func<long> nextNumber)
                 !(await bank.Database.GetPendingMigrationsAsync(token)).Any(), "a migration is lost", node.ToString));
             await CallAsync(node, TransactAsync);
         })));
+        if (!calm.HasFault && cluster.Random.Next(16) == 0)
+        {
+            ServiceNode node = cluster.AnyNode();
+            await Cluster.TryAsync(() => CallAsync(node, new Isolation(cluster, calm, node, nextNumber).HangAsync));
+        }
+
         await Cluster.RetryAsync("the database answers no query", ReadAsync);
     }
 
@@ -79,21 +82,6 @@ internal sealed class Tellers(Cluster cluster, Func<long> nextNumber)
             """,
             token);
 
-    /// <summary>Only a <see cref="DbOutcomeUnknownException"/> leaves open whether it is applied.</summary>
-    private static async Task SendAsync(StreamModel model, long number, Func<Task> write)
-    {
-        model.Begin(number, setsTimer: false);
-        try
-        {
-            await write();
-        }
-        catch (Exception e) when (e is not DbOutcomeUnknownException)
-        {
-            model.Refuse(number);
-            throw;
-        }
-    }
-
     /// <summary>One save of five rows, which only the concurrency tokens protect. Half of these block their thread.</summary>
     private async Task SaveAsync(Bank bank, StreamModel model, CancellationToken token)
     {
@@ -101,13 +89,21 @@ internal sealed class Tellers(Cluster cluster, Func<long> nextNumber)
         transfer.Postings.ForEach(posting => posting.Account.Balance += posting.Amount);
         try
         {
-            await SendAsync(
+            await Receipts.SendAsync(
                 model, transfer.Number, () => cluster.Random.Next(2) == 0 ? bank.SaveChangesAsync(token) : Task.Run(bank.SaveChanges));
-            Acknowledge(model, transfer);
+            _receipts.Acknowledge(model, transfer);
         }
         catch (DbUpdateConcurrencyException)
         {
             cluster.Trace.Note($"    transfer {transfer.Number} has a conflict");
+        }
+        catch (DbOutcomeUnknownException)
+        {
+            // The context must not send these changes again.
+            Task again = bank.SaveChangesAsync(CancellationToken.None);
+            bool isRefused = again.Exception?.InnerException is DbOutcomeUnknownException;
+            ThrowUnless(isRefused, "an unknown save is repeated", () => $"{again.Status}");
+            throw;
         }
     }
 
@@ -141,9 +137,9 @@ internal sealed class Tellers(Cluster cluster, Func<long> nextNumber)
             return;
         }
 
-        await SendAsync(model, transfer.Number, () => transaction.CommitAsync(token));
+        await Receipts.SendAsync(model, transfer.Number, () => transaction.CommitAsync(token));
         ThrowUnless(transfer.Id == count + 1, "stale read", () => $"transfer {transfer.Id} has counted {count} before it");
-        Acknowledge(model, transfer);
+        _receipts.Acknowledge(model, transfer);
     }
 
     /// <summary>One update outside of a transaction: by key, with a trial, or with so many steps that members apply its rows.</summary>
@@ -154,9 +150,9 @@ internal sealed class Tellers(Cluster cluster, Func<long> nextNumber)
             bank.Accounts.Where(account => account.Id == 1),
             bank.Accounts.Where(account => account.Id < 2),
             bank.Accounts.FromSql($"SELECT * FROM Accounts WHERE Id < 2 AND length(randomblob(3000000)) > 0"));
-        await SendAsync(model, number, () => first.ExecuteUpdateAsync(set => set.SetProperty(a => a.Notice, number), token));
+        await Receipts.SendAsync(model, number, () => first.ExecuteUpdateAsync(set => set.SetProperty(a => a.Notice, number), token));
         Bank.Transfer? notice = await bank.Transfers.FirstOrDefaultAsync(transfer => transfer.Number == number, token);
-        Acknowledge(model, notice ?? throw new ViolationException("lost write", $"notice {number}"));
+        _receipts.Acknowledge(model, notice ?? throw new ViolationException("lost write", $"notice {number}"));
     }
 
     /// <summary>The balances are as if the transfers had run whole, and one after the other.</summary>
@@ -170,8 +166,7 @@ internal sealed class Tellers(Cluster cluster, Func<long> nextNumber)
         foreach (Bank.Transfer transfer in transfers)
         {
             ThrowUnless(transfer.Postings.Count == (transfer.Amount == 0 ? 0 : 2), "applied in part", () => $"transfer {transfer.Number}");
-            string? told = _receipts.GetValueOrDefault(transfer.Number, transfer.Receipt);
-            ThrowUnless(told == transfer.Receipt, "false answer", () => $"{transfer.Number} was told '{told}': '{transfer.Receipt}'");
+            _receipts.Verify(transfer);
             foreach (Bank.Posting posting in transfer.Postings)
             {
                 ThrowUnless(posting.Before == balances[posting.Account.Id], "lost update", () => $"before transfer {transfer.Number}");
@@ -195,21 +190,20 @@ internal sealed class Tellers(Cluster cluster, Func<long> nextNumber)
         return bank.Add(transfer).Entity;
     }
 
-    private void Acknowledge(StreamModel model, Bank.Transfer transfer)
-    {
-        model.Acknowledge(transfer.Number, transfer.Id);
-        _receipts[transfer.Number] = transfer.Receipt;
-    }
-
-    /// <summary>During faults, callers also have short timeouts, or give up. Without one, they must not fail.</summary>
+    /// <summary>Some callers give up, and during faults, some have short timeouts. Without a fault, none may fail.</summary>
     private async Task CallAsync(ServiceNode node, Call call)
     {
         Task migrated = node.Get<BankStart>().Migrated;
         await (migrated.IsCompleted ? migrated : throw new RaftActorsException($"{node} is migrating."));
-        (bool hadFault, bool isImpatient) = (HasFault, cluster.Turmoil is { IsCompleted: false } && cluster.Random.Next(2) == 0);
+        (bool hadFault, bool isImpatient) = (calm.HasFault, cluster.Turmoil is { IsCompleted: false } && cluster.Random.Next(2) == 0);
         await node.CallAsync(async _ =>
         {
-            using CancellationTokenSource limit = isImpatient ? new(TimeSpan.FromSeconds(cluster.UpTo(20))) : new();
+            using CancellationTokenSource limit = new();
+            if (isImpatient || cluster.Random.Next(12) == 0)
+            {
+                limit.CancelAfter(TimeSpan.FromSeconds(cluster.UpTo(isImpatient ? 20 : 0.1)));
+            }
+
             await using Bank bank = node.Get<IDbContextFactory<Bank>>().CreateDbContext();
             bank.Database.SetCommandTimeout(isImpatient ? cluster.OneOf(1, 4) : null);
             try
@@ -220,11 +214,9 @@ internal sealed class Tellers(Cluster cluster, Func<long> nextNumber)
             catch (Exception e) when (BankStart.IsTransient(e))
             {
                 string what = $"{call.Method.Name} through {node}: {e.Message}";
-                ThrowUnless(hadFault || HasFault || !cluster.Nodes.Contains(node), CallerModel.InnocentFails, () => what);
+                ThrowUnless(hadFault || calm.HasFault || !cluster.Nodes.Contains(node), CallerModel.InnocentFails, () => what);
                 throw new RaftActorsException(what);
             }
         });
     }
-
-    private delegate Task Call(Bank bank, StreamModel model, CancellationToken token);
 }

@@ -6,8 +6,11 @@ namespace RaftActors.LifeCycle.Tests.Model;
 /// <summary>A resource outside the service, which outlives restores and remembers the tokens that it has seen.</summary>
 internal sealed class FencedResource
 {
+    /// <summary>The lock that is taken in storms, and after each step.</summary>
+    public const string ContendedLock = "contended";
+
     private readonly List<(string Name, StreamId Stream, long Term, int History)> _leaders = [];
-    private long _lockToken;
+    private readonly Dictionary<string, long> _lockTokens = [];
 
     /// <summary>After a restore or a recovery, the tokens of tenants are ordered by the date. The guarantees name this limit.</summary>
     public bool HasSeenWrongClock { get; set; }
@@ -17,11 +20,12 @@ internal sealed class FencedResource
         _leaders.Add((name, stream, token, history));
     }
 
-    /// <summary>Locks are taken one after the other, and their tokens are log indexes, so tokens grow across names too.</summary>
-    public void Lock(long token)
+    /// <summary>Each holder of a name has a greater token than all earlier ones.</summary>
+    public void Lock(long token, string name = ContendedLock)
     {
-        ThrowUnless(token > _lockToken, "lock token went back", () => $"{token} after {_lockToken}");
-        _lockToken = token;
+        long highest = _lockTokens.GetValueOrDefault(name);
+        ThrowUnless(token > highest, "lock token went back", () => $"'{name}' has {token} after {highest}");
+        _lockTokens[name] = token;
     }
 
     /// <summary>Within a stream, a former leader may arrive late and be refused. One of a later history or stream must never be.</summary>

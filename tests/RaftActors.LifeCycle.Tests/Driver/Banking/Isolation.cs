@@ -1,0 +1,142 @@
+using System.Data.Common;
+using Akka.Actor;
+using Dapper;
+using Microsoft.EntityFrameworkCore;
+using Microsoft.EntityFrameworkCore.Storage;
+using RaftActors.EntityFrameworkCore;
+using RaftActors.EntityFrameworkCore.Client;
+using RaftActors.EntityFrameworkCore.Writes;
+using RaftActors.Hosting;
+using RaftActors.LifeCycle.Tests.Application;
+using RaftActors.LifeCycle.Tests.Model;
+using static RaftActors.LifeCycle.Tests.Model.ViolationException;
+
+namespace RaftActors.LifeCycle.Tests.Driver.Banking;
+
+/// <summary>What an open transaction or reader on one node sees of the others, and what they see of it.</summary>
+internal sealed class Isolation(Cluster cluster, Calm calm, ServiceNode node, Func<long> nextNumber)
+{
+    private const string Count = "SELECT count(*) FROM Transfers";
+    private const string NoLock = "a commit needs no lock";
+
+    private static TimeSpan Now => EventLoop.Current.Now;
+
+    public Tellers.Call Any() => cluster.OneOf<Tellers.Call>(ReadInTransactionAsync, ReadInReaderAsync, LoseLockAsync, MigrateAsync);
+
+    /// <summary>A transaction that hangs is rolled back when another writer has waited for 20 s, and not earlier.</summary>
+    public async Task HangAsync(Bank bank, StreamModel model, CancellationToken token)
+    {
+        await using IDbContextTransaction transaction = await bank.Database.BeginTransactionAsync(token);
+        long number = await AddAsync(bank, token);
+        TimeSpan began = Now;
+        await using DbConnection other = Connect(cluster.AnyNode());
+        Task blocked = other.ExecuteAsync("DELETE FROM Memos WHERE Number = 0 AND Line = 0");
+        await Task.WhenAny(blocked, EventLoop.DelayAsync(23));
+        ThrowUnless(blocked.IsCompleted || !calm.HasLastedSince(began), "a transaction holds up others", () => $"for {Now - began}");
+        await blocked;
+        ThrowUnless(Now - began > TimeSpan.FromSeconds(19) || !calm.HasLastedSince(began), "a write does not wait", () => $"{Now - began}");
+        await ExpectNoCommitAsync(transaction, model, number);
+    }
+
+    private static DbConnection Connect(ServiceNode to) => new RaftDataSource(Bank.Name, to.Get<IServiceProvider>()).CreateConnection();
+
+    private static async Task ExpectNoCommitAsync(IDbContextTransaction transaction, StreamModel model, long number)
+    {
+        try
+        {
+            await Receipts.SendAsync(model, number, () => transaction.CommitAsync());
+        }
+        catch (Exception e) when (BankStart.IsTransient(e))
+        {
+            return;
+        }
+
+        throw new ViolationException(NoLock, $"transfer {number}");
+    }
+
+    private async Task<long> AddAsync(Bank bank, CancellationToken token)
+    {
+        long number = bank.Add(new Bank.Transfer { Number = nextNumber() }).Entity.Number;
+        await bank.SaveChangesAsync(token);
+        return number;
+    }
+
+    /// <summary>Its reads repeat. Other writers wait for it, and queries neither wait nor see its changes.</summary>
+    private async Task ReadInTransactionAsync(Bank bank, StreamModel model, CancellationToken token)
+    {
+        (TimeSpan began, int least) = (Now, model.MinCount);
+        await using IDbContextTransaction transaction = await bank.Database.BeginTransactionAsync(token);
+        int first = await bank.Transfers.CountAsync(token);
+        model.Read(first, least);
+        int own = cluster.Random.Next(2);
+        await (own == 0 ? Task.CompletedTask : AddAsync(bank, token));
+        await ExpectNoOtherWriteAsync(first, began);
+        int second = await bank.Transfers.CountAsync(token);
+        ThrowUnless(second == first + own, "a read does not repeat", () => $"{first}, {own} more, and then {second}");
+        await (own == 0 ? transaction.CommitAsync(token) : transaction.RollbackAsync(token));
+    }
+
+    /// <summary>Other writers wait for a migration tool, although that has no transaction open.</summary>
+    private async Task MigrateAsync(Bank bank, StreamModel model, CancellationToken token)
+    {
+        TimeSpan began = Now;
+
+        // A migration waits for the lock without a limit.
+        using CancellationTokenSource limit = CancellationTokenSource.CreateLinkedTokenSource(token);
+        limit.CancelAfter(TimeSpan.FromSeconds(30));
+        await new RaftDataSource(Bank.Name, node.Get<IServiceProvider>()).MigrateAsync(
+            async () => await ExpectNoOtherWriteAsync(await bank.Transfers.CountAsync(token), began), limit.Token);
+    }
+
+    private async Task ExpectNoOtherWriteAsync(int count, TimeSpan began)
+    {
+        await EventLoop.DelayAsync(0.3);
+        if (calm.HasLastedSince(began))
+        {
+            TimeSpan asked = Now;
+            ServiceNode elsewhere = cluster.AnyNode();
+            await using DbConnection other = Connect(elsewhere);
+            int seen = await elsewhere.CallAsync(_ => other.ExecuteScalarAsync<int>(Count));
+            ThrowUnless(seen == count || !calm.HasLastedSince(began), "a write does not wait", () => $"{seen} transfers, not {count}");
+            ThrowUnless((Now - asked).TotalSeconds < 1 || !calm.HasLastedSince(began), "a query waits", () => $"{Now - asked}");
+        }
+    }
+
+    /// <summary>While others write, an open reader keeps its state, and so do further queries of its connection.</summary>
+    private async Task ReadInReaderAsync(Bank bank, StreamModel model, CancellationToken token)
+    {
+        int least = model.MinCount;
+        await using DbConnection database = Connect(node);
+        await database.OpenAsync(token);
+        await using DbDataReader reader = await database.ExecuteReaderAsync("SELECT Id FROM Transfers");
+        if (await reader.ReadAsync(token))
+        {
+            await EventLoop.DelayAsync(0.5);
+            int count = await database.ExecuteScalarAsync<int>(Count);
+            int rows = 1;
+            while (await reader.ReadAsync(token))
+            {
+                rows++;
+            }
+
+            ThrowUnless(rows == count, "a read does not repeat", () => $"a reader has {rows} rows, and its connection counts {count}");
+            model.Read(rows, least);
+        }
+    }
+
+    /// <summary>
+    /// The transaction is evicted just before its commit, as by a waiter who has not heard from its node. The node has hardly noticed
+    /// that, so the members have to refuse the commit.
+    /// </summary>
+    private async Task LoseLockAsync(Bank bank, StreamModel model, CancellationToken token)
+    {
+        DatabaseClient client = new(node.Streams.GetStream(RaftStreamOptions.IdOf(Bank.Name)), node.Get<ActorSystem>());
+        await using IDbContextTransaction transaction = await bank.Database.BeginTransactionAsync(token);
+        long number = await AddAsync(bank, token);
+        LockRequest evict = new(LockAction.Evict, client.Queue.Published.Queue.Head);
+        if ((await client.SendAsync(evict, Call.Begin(isAsync: true, seconds: 5, token))).Verdict == Verdict.Blocked)
+        {
+            await ExpectNoCommitAsync(transaction, model, number);
+        }
+    }
+}

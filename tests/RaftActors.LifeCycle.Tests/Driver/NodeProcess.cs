@@ -1,0 +1,13 @@
+using Akka.Actor;
+using RaftActors.Tests.Shared.Virtual;
+
+namespace RaftActors.LifeCycle.Tests.Driver;
+
+/// <summary>A node from one start to its end.</summary>
+internal sealed record NodeProcess(ServiceNode Node, Machine Machine, ActorSystem System)
+{
+    public bool IsEnding =>
+        Machine.IsKilled || !Node.IsRunning || Node.Machine != Machine || CoordinatedShutdown.Get(System).ShutdownReason is not null;
+
+    public static NodeProcess Of(ServiceNode node) => new(node, node.Machine!, node.Get<ActorSystem>());
+}
