@@ -89,8 +89,9 @@ internal sealed class Rivals
                 if (_processes.Add(node.Machine!) && _cluster.Random.Next(oneIn) == 0)
                 {
                     // After a crash, the first name is still taken by the node's previous process.
-                    _ = InBackgroundAsync(() => KeepAsync(NodeProcess.Of(node), $"kept by {node}"));
-                    _ = InBackgroundAsync(() => KeepAsync(NodeProcess.Of(node), $"kept {++_names}"));
+                    _ = InBackgroundAsync(() => KeepAsync(NodeProcess.Of(node), $"kept by {node}", _calls.WaitAsync));
+                    Take take = _cluster.OneOf<Take>(_calls.WaitAsync, _calls.LeaseAsync);
+                    _ = InBackgroundAsync(() => KeepAsync(NodeProcess.Of(node), $"kept {++_names}", take));
                 }
             }
 
@@ -99,11 +100,11 @@ internal sealed class Rivals
     }
 
     /// <summary>Holds a lock for as long as the process runs, and takes it again after a loss.</summary>
-    private async Task KeepAsync(NodeProcess host, string name)
+    private static async Task KeepAsync(NodeProcess host, string name, Take take)
     {
         while (!host.IsEnding)
         {
-            await _calls.WaitAsync(host, name, seconds: 3600, CancellationToken.None);
+            await take(host, name, seconds: 3600, CancellationToken.None);
         }
     }
 

@@ -70,7 +70,7 @@ internal sealed class Seedings(Cluster cluster, NodeChanges changes)
         {
             Fault.None => 1,
             Fault.Hang => 50 + cluster.UpTo(40),
-            _ => 2 + cluster.UpTo(20),
+            _ => cluster.OneOf(2, 6, 6) + cluster.UpTo(20),
         };
         cluster.Trace.Note($"  {node} has found no row, and takes {seconds:0.0} s: {fault}");
         if (fault == Fault.Kill)

@@ -40,7 +40,9 @@ internal sealed class Tellers(Cluster cluster, Calm calm, Func<long> nextNumber)
     {
         Call clerk = new Clerks(cluster, _receipts, nextNumber).Any();
         Call isolated = new Isolation(cluster, calm, node, nextNumber).Any();
-        await CallAsync(node, cluster.OneOf(SaveAsync, SaveAsync, TransactAsync, TransactAsync, NotifyAsync, clerk, clerk, isolated));
+        Call cutShort = new Interruptions(cluster, node, _receipts, nextNumber).Any();
+        await CallAsync(
+            node, cluster.OneOf(SaveAsync, SaveAsync, TransactAsync, TransactAsync, NotifyAsync, clerk, clerk, isolated, cutShort));
         await await Task.WhenAny(CallAsync(cluster.AnyNode(), CountAsync), EventLoop.DelayAsync(0.5));
     }
 
@@ -96,14 +98,6 @@ internal sealed class Tellers(Cluster cluster, Calm calm, Func<long> nextNumber)
         catch (DbUpdateConcurrencyException)
         {
             cluster.Trace.Note($"    transfer {transfer.Number} has a conflict");
-        }
-        catch (DbOutcomeUnknownException)
-        {
-            // The context must not send these changes again.
-            Task again = bank.SaveChangesAsync(CancellationToken.None);
-            bool isRefused = again.Exception?.InnerException is DbOutcomeUnknownException;
-            ThrowUnless(isRefused, "an unknown save is repeated", () => $"{again.Status}");
-            throw;
         }
     }
 
@@ -190,7 +184,7 @@ internal sealed class Tellers(Cluster cluster, Calm calm, Func<long> nextNumber)
         return bank.Add(transfer).Entity;
     }
 
-    /// <summary>Some callers give up, and during faults, some have short timeouts. Without a fault, none may fail.</summary>
+    /// <summary>During faults, callers also have short timeouts, or give up. Without one, they must not fail.</summary>
     private async Task CallAsync(ServiceNode node, Call call)
     {
         Task migrated = node.Get<BankStart>().Migrated;
@@ -198,12 +192,7 @@ internal sealed class Tellers(Cluster cluster, Calm calm, Func<long> nextNumber)
         (bool hadFault, bool isImpatient) = (calm.HasFault, cluster.Turmoil is { IsCompleted: false } && cluster.Random.Next(2) == 0);
         await node.CallAsync(async _ =>
         {
-            using CancellationTokenSource limit = new();
-            if (isImpatient || cluster.Random.Next(12) == 0)
-            {
-                limit.CancelAfter(TimeSpan.FromSeconds(cluster.UpTo(isImpatient ? 20 : 0.1)));
-            }
-
+            using CancellationTokenSource limit = isImpatient ? new(TimeSpan.FromSeconds(cluster.UpTo(20))) : new();
             await using Bank bank = node.Get<IDbContextFactory<Bank>>().CreateDbContext();
             bank.Database.SetCommandTimeout(isImpatient ? cluster.OneOf(1, 4) : null);
             try

@@ -91,10 +91,9 @@ internal sealed class Archivists(Cluster cluster, Calm calm)
         {
             < 5 => CallAsync(events.WriteAsync),
             < 7 => open.Queries.WriteDuringAsync(() => CallAsync(events.WriteAsync)),
-            < 9 => CallAsync(events.DeleteAsync),
-            < 12 => CallAsync(snapshots.SaveAsync),
-            < 14 => CallAsync(snapshots.DeleteAsync),
-            14 => CallAsync(events.DeleteDuringReplayAsync, usesOtherNode: true),
+            < 10 => CallAsync(events.DeleteAsync),
+            < 13 => CallAsync(snapshots.ChangeAsync),
+            13 => CallAsync(events.DeleteDuringReplayAsync, usesOtherNode: true),
             _ => CallAsync(snapshots.OvertakeRecoveryAsync, usesOtherNode: true),
         });
         open.IsUncertain = false;

@@ -50,13 +50,17 @@ internal sealed class EventWork(Cluster cluster, Dossier dossier)
         IsStoredAsync(caller, $"{dossier.Writers}", Math.Max(dossier.Spent, dossier.Highest) + 100);
 
     /// <summary>Mostly the first events, but also deleted ones, and numbers that are not used yet.</summary>
-    public Task DeleteAsync(PluginCaller caller) => DeleteAsync(caller, cluster.Random.Next(8) switch
+    public async Task DeleteAsync(PluginCaller caller)
     {
-        0 => long.MaxValue,
-        1 => dossier.Highest + 2,
-        2 => cluster.Random.NextInt64(dossier.DeletedTo + 1),
-        _ => dossier.DeletedTo + cluster.Random.Next(1, 4),
-    });
+        await DeleteAsync(caller, cluster.Random.Next(6) switch
+        {
+            0 => long.MaxValue,
+            1 => dossier.Highest + 2,
+            2 => cluster.Random.NextInt64(dossier.DeletedTo + 1),
+            _ => dossier.DeletedTo + cluster.Random.Next(1, 4),
+        });
+        await ReplayAsync(caller, 1, long.MaxValue, max: 2);
+    }
 
     public async Task DeleteAsync(PluginCaller caller, long to)
     {

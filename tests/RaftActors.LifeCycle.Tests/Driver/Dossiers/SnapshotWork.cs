@@ -15,11 +15,15 @@ internal sealed class SnapshotWork(Cluster cluster, Dossier dossier, EventWork e
 
     private long _numbers;
 
-    /// <summary>Saves a few, which may replace others. A save that fails leaves the earlier snapshot with its number.</summary>
-    public async Task SaveAsync(PluginCaller caller)
+    /// <summary>Saves a few, which may replace others, and deletes some. A save that fails leaves the snapshot with its number.</summary>
+    public async Task ChangeAsync(PluginCaller caller)
     {
-        await SaveAsync(caller, AnyNumber());
-        await SaveAsync(caller, AnyNumber());
+        do
+        {
+            await SaveAsync(caller, AnyNumber());
+        }
+        while (dossier.Snapshots.Count < Choices - 1);
+
         if (cluster.Random.Next(3) == 0)
         {
             SnapshotMetadata metadata = new(dossier.Id, dossier.Snapshots.Keys.Last(), Origin.AddDays(1));
@@ -27,25 +31,8 @@ internal sealed class SnapshotWork(Cluster cluster, Dossier dossier, EventWork e
                 () => caller.AskStoreAsync<SaveSnapshotSuccess>(new SaveSnapshot(metadata, new Account.State([], Account.Unwritable))));
         }
 
-        await CheckAllAsync(caller);
-    }
-
-    public async Task DeleteAsync(PluginCaller caller)
-    {
-        SnapshotSelectionCriteria criteria = AnyCriteria();
-        if (cluster.Random.Next(2) == 0)
-        {
-            await caller.AskStoreAsync<DeleteSnapshotsSuccess>(new DeleteSnapshots(dossier.Id, criteria));
-        }
-        else
-        {
-            // Without a time, the number alone chooses the snapshot.
-            SnapshotMetadata one = new(dossier.Id, AnyNumber(), cluster.OneOf(DateTime.MinValue, AnyTime()));
-            await caller.AskStoreAsync<DeleteSnapshotSuccess>(new DeleteSnapshot(one));
-            criteria = new(one.SequenceNr, one.Timestamp == DateTime.MinValue ? DateTime.MaxValue : one.Timestamp, one.SequenceNr);
-        }
-
-        Array.ForEach(dossier.SnapshotsWithin(criteria), number => dossier.Snapshots.Remove(number));
+        await LoadAsync(caller);
+        await DeleteAsync(caller);
         await CheckAllAsync(caller);
     }
 
@@ -75,6 +62,24 @@ internal sealed class SnapshotWork(Cluster cluster, Dossier dossier, EventWork e
                 throw new ViolationException("a recovery misses deleted events", $"{dossier.Id} has recovered from {loaded}");
             });
         }
+    }
+
+    private async Task DeleteAsync(PluginCaller caller)
+    {
+        SnapshotSelectionCriteria criteria = AnyCriteria();
+        if (cluster.Random.Next(2) == 0)
+        {
+            await caller.AskStoreAsync<DeleteSnapshotsSuccess>(new DeleteSnapshots(dossier.Id, criteria));
+        }
+        else
+        {
+            // Without a time, the number alone chooses the snapshot.
+            SnapshotMetadata one = new(dossier.Id, AnyNumber(), cluster.OneOf(DateTime.MinValue, AnyTime()));
+            await caller.AskStoreAsync<DeleteSnapshotSuccess>(new DeleteSnapshot(one));
+            criteria = new(one.SequenceNr, one.Timestamp == DateTime.MinValue ? DateTime.MaxValue : one.Timestamp, one.SequenceNr);
+        }
+
+        Array.ForEach(dossier.SnapshotsWithin(criteria), number => dossier.Snapshots.Remove(number));
     }
 
     private async Task SaveAsync(PluginCaller caller, long sequenceNr)

@@ -65,7 +65,9 @@ internal sealed class LockWatch(Cluster cluster, Calm calm)
     private void CheckTable(LockTable table)
     {
         Guid[] expiring = ExpiredAt(table, MonotonicClock.Read() + Timeout);
-        foreach (LockSession session in SessionsOf(table).Values)
+
+        // The others are the records of an Akka.Cluster's foundation, which have a timeout of their own.
+        foreach (LockSession session in SessionsOf(table).Values.Where(s => s.Owner.StartsWith("akka", StringComparison.Ordinal)))
         {
             ThrowUnless(expiring.Contains(session.Id), "a lock expires late", () => $"the session of {session.Owner} outlasts the timeout");
             bool isOfOneEpoch = session.Locks.Values.All(hold => !Epochs.MayBeApart(new(hold.Token), new(session.RenewedAt)));

@@ -57,6 +57,11 @@ internal sealed class TableProbe(Cluster cluster)
         table.Apply(new LockCommand.Expire(holder.Id, holder.RenewedAt));
         ThrowUnless(table.Apply(renewal, next, now).Status != RenewStatus.Renewed, "an expired session is renewed", () => holder.Owner);
 
+        // The freed locks are kept for their waiters.
+        string[] kept = [.. QueuesOf(table).All.Where(q => q.Waiters.Any(waiter => !waiter.Session.IsAbsent)).Select(q => q.Name)];
+        RenewResult late = table.Apply(rival with { Sequence = rival.Sequence + 1, Acquires = kept }, next, now);
+        ThrowUnless(late.Tokens.All(token => token == RenewResult.Taken), "a waiter is overtaken", () => string.Join(", ", kept));
+
         void Expect(string cause) => ThrowUnless(holder.Locks.Count == names.Length, GivenAway, () => $"by {cause}");
     }
 }

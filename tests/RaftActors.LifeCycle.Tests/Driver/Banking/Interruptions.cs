@@ -1,0 +1,55 @@
+using Microsoft.EntityFrameworkCore;
+using Microsoft.EntityFrameworkCore.Storage;
+using RaftActors.EntityFrameworkCore;
+using RaftActors.LifeCycle.Tests.Application;
+using RaftActors.LifeCycle.Tests.Model;
+
+namespace RaftActors.LifeCycle.Tests.Driver.Banking;
+
+/// <summary>Writes through one node that are disturbed just when they have been sent. None that is applied may look unsaved.</summary>
+internal sealed class Interruptions(Cluster cluster, ServiceNode node, Receipts receipts, Func<long> nextNumber)
+{
+    private const double CutSeconds = 1.5;
+
+    /// <summary>Links are cut only during the faults of a life that has such faults anyway.</summary>
+    private bool MayCut => cluster is { Turmoil.IsCompleted: false, AtStart: null }
+        && cluster.Plan.Steps.Any(step => step.Has(Disturbance.Cut | Disturbance.Partition));
+
+    public Tellers.Call Any() => MayCut ? LoseAnswerAsync : CancelAsync;
+
+    /// <summary>A save or a commit is cancelled within milliseconds.</summary>
+    private async Task CancelAsync(Bank bank, StreamModel model, CancellationToken token)
+    {
+        await using IDbContextTransaction? transaction =
+            cluster.Random.Next(3) > 0 ? null : await bank.Database.BeginTransactionAsync(token);
+        Bank.Transfer transfer = bank.Add(new Bank.Transfer { Number = nextNumber() }).Entity;
+        await (transaction is null ? Task.CompletedTask : bank.SaveChangesAsync(token));
+        using CancellationTokenSource limit = new(TimeSpan.FromMilliseconds(cluster.Random.Next(4)));
+        await Receipts.SendAsync(model, transfer.Number, () => transaction?.CommitAsync(limit.Token) ?? bank.SaveChangesAsync(limit.Token));
+        receipts.Acknowledge(model, transfer);
+    }
+
+    /// <summary>The node hears nothing for longer than its timeout. After an unknown outcome, the context refuses to save again.</summary>
+    private async Task LoseAnswerAsync(Bank bank, StreamModel model, CancellationToken token)
+    {
+        Bank.Transfer transfer = bank.Add(new Bank.Transfer { Number = nextNumber() }).Entity;
+        bank.Database.SetCommandTimeout(1);
+        cluster.Past.OnFault(CutSeconds);
+        MachineFaults faults = new(cluster);
+        Task cut = Task.WhenAll(cluster.Running.Where(other => other != node).Select(other => faults.CutAsync(other, node, CutSeconds)));
+        try
+        {
+            await Receipts.SendAsync(model, transfer.Number, () => bank.SaveChangesAsync(token));
+            receipts.Acknowledge(model, transfer);
+        }
+        catch (DbOutcomeUnknownException)
+        {
+            bool isRefused = bank.SaveChangesAsync(CancellationToken.None).Exception?.InnerException is DbOutcomeUnknownException;
+            ViolationException.ThrowUnless(isRefused, "an unknown save is repeated", () => $"transfer {transfer.Number}");
+        }
+        finally
+        {
+            await cut;
+        }
+    }
+}
