@@ -18,6 +18,8 @@ internal sealed class Tellers(Cluster cluster, Calm calm, Func<long> nextNumber)
 
     public delegate Task Call(Bank bank, StreamModel model, CancellationToken token);
 
+    private Interruptions Interruptions => field ??= new(cluster, _receipts, nextNumber);
+
     /// <summary>The steady load. It skips a node at which it waits already, so that it goes on through the others during a fault.</summary>
     public async Task WriteAtFreeNodeAsync()
     {
@@ -40,7 +42,7 @@ internal sealed class Tellers(Cluster cluster, Calm calm, Func<long> nextNumber)
     {
         Call clerk = new Clerks(cluster, _receipts, nextNumber).Any();
         Call isolated = new Isolation(cluster, calm, node, nextNumber).Any();
-        Call cutShort = new Interruptions(cluster, node, _receipts, nextNumber).Any();
+        Call cutShort = Interruptions.Through(node);
         await CallAsync(
             node, cluster.OneOf(SaveAsync, SaveAsync, TransactAsync, TransactAsync, NotifyAsync, clerk, clerk, isolated, cutShort));
         await await Task.WhenAny(CallAsync(cluster.AnyNode(), CountAsync), EventLoop.DelayAsync(0.5));

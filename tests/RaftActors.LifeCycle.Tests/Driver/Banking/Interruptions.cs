@@ -6,16 +6,20 @@ using RaftActors.LifeCycle.Tests.Model;
 
 namespace RaftActors.LifeCycle.Tests.Driver.Banking;
 
-/// <summary>Writes through one node that are disturbed just when they have been sent. None that is applied may look unsaved.</summary>
-internal sealed class Interruptions(Cluster cluster, ServiceNode node, Receipts receipts, Func<long> nextNumber)
+/// <summary>Writes that are disturbed just when they have been sent. None that is applied may look unsaved.</summary>
+internal sealed class Interruptions(Cluster cluster, Receipts receipts, Func<long> nextNumber)
 {
-    private const double CutSeconds = 1.5;
+    // A member waits for an answer somewhat longer than its caller's timeout.
+    private const double CutSeconds = 4;
+
+    private int _cutsLeft = 3;
 
     /// <summary>Links are cut only during the faults of a life that has such faults anyway.</summary>
-    private bool MayCut => cluster is { Turmoil.IsCompleted: false, AtStart: null }
+    private bool MayCut => _cutsLeft > 0 && cluster is { Turmoil.IsCompleted: false, AtStart: null }
         && cluster.Plan.Steps.Any(step => step.Has(Disturbance.Cut | Disturbance.Partition));
 
-    public Tellers.Call Any() => MayCut ? LoseAnswerAsync : CancelAsync;
+    public Tellers.Call Through(ServiceNode node) =>
+        MayCut ? (bank, model, token) => LoseAnswerAsync(node, bank, model, token) : CancelAsync;
 
     /// <summary>A save or a commit is cancelled within milliseconds.</summary>
     private async Task CancelAsync(Bank bank, StreamModel model, CancellationToken token)
@@ -30,8 +34,16 @@ internal sealed class Interruptions(Cluster cluster, ServiceNode node, Receipts 
     }
 
     /// <summary>The node hears nothing for longer than its timeout. After an unknown outcome, the context refuses to save again.</summary>
-    private async Task LoseAnswerAsync(Bank bank, StreamModel model, CancellationToken token)
+    private async Task LoseAnswerAsync(ServiceNode node, Bank bank, StreamModel model, CancellationToken token)
     {
+        // An empty transaction waits for a leader, and for those before it, which would block the save.
+        await (await bank.Database.BeginTransactionAsync(token)).DisposeAsync();
+        if (!MayCut)
+        {
+            return;
+        }
+
+        _cutsLeft--;
         Bank.Transfer transfer = bank.Add(new Bank.Transfer { Number = nextNumber() }).Entity;
         bank.Database.SetCommandTimeout(1);
         cluster.Past.OnFault(CutSeconds);
