@@ -34,6 +34,7 @@ internal sealed class BankMigrations(
             CREATE TABLE Postings (
                 Id INTEGER PRIMARY KEY, TransferId INTEGER NOT NULL REFERENCES Transfers, AccountId INTEGER NOT NULL REFERENCES Accounts,
                 Amount INTEGER NOT NULL, Before INTEGER NOT NULL);
+            CREATE INDEX IX_Postings_TransferId ON Postings (TransferId);
             CREATE TABLE Memos (Number INTEGER, Line INTEGER, Value, PRIMARY KEY (Number, Line));
             CREATE TRIGGER Notices AFTER UPDATE OF Notice ON Accounts
             BEGIN INSERT INTO Transfers (Number, Amount) VALUES (new.Notice, 0); END;

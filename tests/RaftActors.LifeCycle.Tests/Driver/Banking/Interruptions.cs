@@ -36,25 +36,29 @@ internal sealed class Interruptions(Cluster cluster, Receipts receipts, Func<lon
     /// <summary>The node hears nothing for longer than its timeout. After an unknown outcome, the context refuses to save again.</summary>
     private async Task LoseAnswerAsync(ServiceNode node, Bank bank, StreamModel model, CancellationToken token)
     {
-        // An empty transaction waits for a leader, and for those before it, which would block the save.
-        await (await bank.Database.BeginTransactionAsync(token)).DisposeAsync();
+        Bank.Transfer transfer = bank.Add(new Bank.Transfer { Number = nextNumber() }).Entity;
+
+        // Also before a save, because it waits for a leader, and for the transactions that would block the save.
+        await using IDbContextTransaction transaction = await bank.Database.BeginTransactionAsync(token);
+        bool isCommit = cluster.Random.Next(2) == 0;
+        await (isCommit ? bank.SaveChangesAsync(token) : transaction.DisposeAsync().AsTask());
         if (!MayCut)
         {
             return;
         }
 
         _cutsLeft--;
-        Bank.Transfer transfer = bank.Add(new Bank.Transfer { Number = nextNumber() }).Entity;
         bank.Database.SetCommandTimeout(1);
         cluster.Past.OnFault(CutSeconds);
         MachineFaults faults = new(cluster);
         Task cut = Task.WhenAll(cluster.Running.Where(other => other != node).Select(other => faults.CutAsync(other, node, CutSeconds)));
         try
         {
-            await Receipts.SendAsync(model, transfer.Number, () => bank.SaveChangesAsync(token));
+            await Receipts.SendAsync(
+                model, transfer.Number, () => isCommit ? transaction.CommitAsync(token) : bank.SaveChangesAsync(token));
             receipts.Acknowledge(model, transfer);
         }
-        catch (DbOutcomeUnknownException)
+        catch (DbOutcomeUnknownException) when (!isCommit)
         {
             bool isRefused = bank.SaveChangesAsync(CancellationToken.None).Exception?.InnerException is DbOutcomeUnknownException;
             ViolationException.ThrowUnless(isRefused, "an unknown save is repeated", () => $"transfer {transfer.Number}");
