@@ -17,11 +17,19 @@ namespace RaftActors.LifeCycle.Tests.Driver.Banking;
 internal sealed class Isolation(Cluster cluster, Calm calm, ServiceNode node, Func<long> nextNumber)
 {
     private const string Count = "SELECT count(*) FROM Transfers";
-    private const string NoLock = "a commit needs no lock";
+
+    // A write by key, which goes to the log although it finds no row.
+    private const string Nothing = "DELETE FROM Memos WHERE Number = 0 AND Line = 0";
 
     private static TimeSpan Now => EventLoop.Current.Now;
 
-    public Tellers.Call Any() => cluster.OneOf<Tellers.Call>(ReadInTransactionAsync, ReadInReaderAsync, LoseLockAsync, MigrateAsync);
+    private DatabaseClient Client => field ??= new(node.Streams.GetStream(RaftStreamOptions.IdOf(Bank.Name)), node.Get<ActorSystem>());
+
+    private Turn Head => Client.Queue.Published.Queue.Head;
+
+    public Tellers.Call Any() => cluster.Random.Next(10) == 0
+        ? DieInTransactionAsync
+        : cluster.OneOf<Tellers.Call>(ReadInTransactionAsync, ReadInReaderAsync, LoseLockAsync, MigrateAsync);
 
     /// <summary>A transaction that hangs is rolled back when another writer has waited for 20 s, and not earlier.</summary>
     public async Task HangAsync(Bank bank, StreamModel model, CancellationToken token)
@@ -30,7 +38,7 @@ internal sealed class Isolation(Cluster cluster, Calm calm, ServiceNode node, Fu
         long number = await AddAsync(bank, token);
         TimeSpan began = Now;
         await using DbConnection other = Connect(cluster.AnyNode());
-        Task blocked = other.ExecuteAsync("DELETE FROM Memos WHERE Number = 0 AND Line = 0");
+        Task blocked = other.ExecuteAsync(Nothing);
         await Task.WhenAny(blocked, EventLoop.DelayAsync(23));
         ThrowUnless(blocked.IsCompleted || !calm.HasLastedSince(began), "a transaction holds up others", () => $"for {Now - began}");
         await blocked;
@@ -51,7 +59,7 @@ internal sealed class Isolation(Cluster cluster, Calm calm, ServiceNode node, Fu
             return;
         }
 
-        throw new ViolationException(NoLock, $"transfer {number}");
+        throw new ViolationException("a commit needs no lock", $"transfer {number}");
     }
 
     private async Task<long> AddAsync(Bank bank, CancellationToken token)
@@ -130,13 +138,34 @@ internal sealed class Isolation(Cluster cluster, Calm calm, ServiceNode node, Fu
     /// </summary>
     private async Task LoseLockAsync(Bank bank, StreamModel model, CancellationToken token)
     {
-        DatabaseClient client = new(node.Streams.GetStream(RaftStreamOptions.IdOf(Bank.Name)), node.Get<ActorSystem>());
         await using IDbContextTransaction transaction = await bank.Database.BeginTransactionAsync(token);
         long number = await AddAsync(bank, token);
-        LockRequest evict = new(LockAction.Evict, client.Queue.Published.Queue.Head);
-        if ((await client.SendAsync(evict, Call.Begin(isAsync: true, seconds: 5, token))).Verdict == Verdict.Blocked)
+        if (await SendAsync(LockAction.Evict, Head, token) == Verdict.Blocked)
         {
             await ExpectNoCommitAsync(transaction, model, number);
         }
     }
+
+    /// <summary>A ticket takes the lock and is never renewed, like that of a node that has died. The others go on after 3 s.</summary>
+    private async Task DieInTransactionAsync(Bank bank, StreamModel model, CancellationToken token)
+    {
+        (TimeSpan began, long ticket) = (Now, nextNumber());
+        await SendAsync(LockAction.Join, new Turn(ticket), token);
+        for (int look = 0; look < 30 && Head.Ticket != ticket; look++)
+        {
+            await EventLoop.DelayAsync(0.1);
+        }
+
+        if (Head.Ticket == ticket)
+        {
+            Task blocked = bank.Database.ExecuteSqlRawAsync(Nothing, token);
+            await Task.WhenAny(blocked, EventLoop.DelayAsync(4));
+            bool isStuck = !blocked.IsCompleted && Head.Ticket == ticket && calm.HasLastedSince(began);
+            ThrowUnless(!isStuck, "a transaction holds up others", () => "although its node has been silent for 4 s");
+            await blocked;
+        }
+    }
+
+    private async Task<Verdict> SendAsync(LockAction action, Turn turn, CancellationToken token) =>
+        (await Client.SendAsync(new LockRequest(action, turn), Call.Begin(isAsync: true, seconds: 5, token))).Verdict;
 }

@@ -27,6 +27,7 @@ internal sealed class LockQueue(Cluster cluster, Calm calm, LockWatch watch, Loc
         Expect(first is not null, "a free lock is refused");
         await using (first)
         {
+            await ExpectRefusalAsync(limit.Token);
             for (int place = 0; place < Waiters; place++)
             {
                 waiters.Add(WaitAsync(place, place == quitter ? impatient.Token : limit.Token));
@@ -45,6 +46,14 @@ internal sealed class LockQueue(Cluster cluster, Calm calm, LockWatch watch, Loc
 
         await Task.WhenAll(waiters);
         Expect(_served.SequenceEqual(Enumerable.Range(0, Waiters).Where(place => place != quitter)), "a waiter is overtaken");
+    }
+
+    private async Task ExpectRefusalAsync(CancellationToken token)
+    {
+        TimeSpan asked = EventLoop.Current.Now;
+        await using RaftLock? second = await cluster.AnyNode().Get<RaftLocks>().TryAcquireAsync(name, token);
+        Expect(second is null, "a lock has two holders");
+        Expect(EventLoop.Current.Now - asked < Handover, "a try waits");
     }
 
     private Task WaitAsync(int place, CancellationToken token) => Cluster.TryAsync(async () =>

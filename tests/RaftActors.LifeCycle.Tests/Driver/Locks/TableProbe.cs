@@ -26,6 +26,7 @@ internal sealed class TableProbe(Cluster cluster)
         if (SessionsOf(copy).Values.Where(session => session.Locks.Count > 0).ToArray() is [_, ..] holders)
         {
             Challenge(copy, cluster.OneOf(holders), next, now);
+            PassOver(copy, now, timeout * 0.15);
         }
     }
 
@@ -35,6 +36,23 @@ internal sealed class TableProbe(Cluster cluster)
             + string.Join(' ', s.Locks.OrderBy(hold => hold.Key, StringComparer.Ordinal))),
         .. QueuesOf(table).All.Select(queue => $"{queue.Name}: {string.Join(' ', queue.Waiters.Select(w => (w.Session.Id, w.Ticket)))}"),
     ]);
+
+    /// <summary>A silent waiter loses its turn after this time and not earlier, and keeps its place.</summary>
+    private static void PassOver(LockTable table, TimeSpan now, TimeSpan patience)
+    {
+        const string Rule = "a silent waiter is not passed over in time";
+        TimeSpan tick = TimeSpan.FromMilliseconds(1);
+        LockSession[] silent = [.. SessionsOf(table).Values.Where(session => session.Turns.Count > 0)];
+        int places = silent.Sum(session => session.Places.Count);
+        ThrowUnless(table.Overdue(now) is [] && table.Overdue(now + patience - tick) is [], Rule, () => "but earlier");
+        foreach (LockCommand.PassOver due in table.Overdue(now + patience + tick).Select(due => due.Command).OfType<LockCommand.PassOver>())
+        {
+            table.Apply(due);
+        }
+
+        bool arePassed = silent.All(session => session.Turns.Count == 0) && silent.Sum(session => session.Places.Count) == places;
+        ThrowUnless(arePassed, Rule, () => "it keeps its turn, or loses its place");
+    }
 
     private static void Challenge(LockTable table, LockSession holder, long next, TimeSpan now)
     {
