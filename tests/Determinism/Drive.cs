@@ -10,6 +10,7 @@ public sealed class Drive
     public const long UsualFreeBytes = 50L << 30;
 
     private const int SectorBytes = 512;
+    private const int BlockBytes = 4096;
 
     private static readonly ConditionalWeakTable<SafeFileHandle, Inode> Open = [];
 
@@ -29,6 +30,9 @@ public sealed class Drive
     /// <summary>What the system reports. At zero, reserving space fails.</summary>
     public long FreeBytes { get; set; } = UsualFreeBytes;
 
+    /// <summary>Writes fail for lack of space, also within what a file has reserved, as with copy-on-write.</summary>
+    public bool RefusesWrites { get; set; }
+
     /// <summary>If false, a sync does not read and keep its file, and a loss of power leaves nothing intact.</summary>
     public bool RemembersSyncs { get; init; } = true;
 
@@ -44,6 +48,31 @@ public sealed class Drive
         }
     }
 
+    /// <summary>Whether a loss of power would leave these bytes in one of the files below a folder.</summary>
+    public bool HasSynced(string folder, ReadOnlySpan<byte> bytes)
+    {
+        foreach ((string path, Inode file) in _syncedNames.Reverse())
+        {
+            if (path.StartsWith(folder, StringComparison.Ordinal) && file.Synced.AsSpan().IndexOf(bytes) >= 0)
+            {
+                return true;
+            }
+        }
+
+        return false;
+    }
+
+    /// <summary>The chosen files whose name or content a loss of power could take.</summary>
+    public IEnumerable<string> Unsynced(Func<string, bool> isChosen) =>
+        from name in _names
+        where isChosen(name.Key)
+        where _syncedNames.GetValueOrDefault(name.Key) != name.Value || !name.Value.Synced.AsSpan().SequenceEqual(Read(name.Key))
+        select name.Key;
+
+    /// <summary>The files below a folder, on a drive or not, that have these bytes.</summary>
+    public static IEnumerable<string> FilesWith(string folder, byte[] bytes) =>
+        Directory.GetFiles(folder, "*", SearchOption.AllDirectories).Where(path => Read(path).AsSpan().IndexOf(bytes) >= 0).Order();
+
     /// <summary>Returns what the next process finds if this one ends now. With power, what is not synced stays so in the copy.</summary>
     /// <param name="losesPower">
     /// Each sector that was written since its file's last sync is then old or new. Each folder has its synced names or its present ones.
@@ -54,6 +83,11 @@ public sealed class Drive
         if (!losesPower)
         {
             Dictionary<Inode, Inode> copies = _names.ToDictionary(n => n.Value, n => copy.Add(InCopy(n.Key), Read(n.Key), n.Value.Synced));
+            foreach ((Inode file, Inode twin) in copies)
+            {
+                twin.Dropped.UnionWith(file.Dropped);
+            }
+
             foreach ((string path, Inode file) in _syncedNames)
             {
                 copy._syncedNames[InCopy(path)] = copies.GetValueOrDefault(file) ?? new Inode(copy) { Synced = file.Synced };
@@ -81,6 +115,33 @@ public sealed class Drive
 
     internal static bool IsFull(SafeFileHandle handle) => Open.TryGetValue(handle, out Inode? file) && file.Drive.FreeBytes == 0;
 
+    /// <summary>Finds the file of a handle that native code has opened on Linux.</summary>
+    internal static void Adopt(SafeFileHandle handle)
+    {
+        if (!Open.TryGetValue(handle, out _) && new FileInfo($"/proc/self/fd/{handle.DangerousGetHandle()}").LinkTarget is { } path)
+        {
+            At(path)?.OnOpened(path, handle);
+        }
+    }
+
+    /// <summary>Returns how many of the bytes are written.</summary>
+    internal static int BeginWrite(SafeFileHandle handle, long offset, int length)
+    {
+        if (!Open.TryGetValue(handle, out Inode? file) || length == 0)
+        {
+            return length;
+        }
+
+        length = file.Drive.RefusesWrites ? EventLoop.Current.Random.Next(length) / BlockBytes * BlockBytes : length;
+        for (long sector = offset / SectorBytes; sector * SectorBytes < offset + length; sector++)
+        {
+            file.Dropped.Remove(sector);
+            file.Written.Add(sector);
+        }
+
+        return length;
+    }
+
     internal static bool TrySync(SafeFileHandle handle)
     {
         if (!Open.TryGetValue(handle, out Inode? file))
@@ -90,9 +151,23 @@ public sealed class Drive
 
         // A sync need not cover what is written while it runs.
         byte[] content = file.Drive.RemembersSyncs ? Read(handle) : [];
-        bool hasSucceeded = file.Drive.WhileSyncing();
-        file.Synced = hasSucceeded ? content : file.Synced;
-        return hasSucceeded;
+        long[] written = [.. file.Written];
+        file.Written.Clear();
+        if (!file.Drive.WhileSyncing())
+        {
+            file.Dropped.UnionWith(written);
+            return false;
+        }
+
+        foreach (int at in file.Dropped.Select(sector => (int)sector * SectorBytes).Where(at => at < content.Length))
+        {
+            Span<byte> sector = content.AsSpan(at, Math.Min(SectorBytes, content.Length - at));
+            sector.Clear();
+            file.Synced.Skip(at).Take(sector.Length).ToArray().CopyTo(sector);
+        }
+
+        file.Synced = content;
+        return true;
     }
 
     // It never hangs: the runtime creates folders under a lock of the process, which all simulated machines share.
@@ -183,5 +258,11 @@ public sealed class Drive
         public string? Path { get; set; }
 
         public byte[] Synced { get; set; } = [];
+
+        /// <summary>The sectors that were written at an offset since the last sync began.</summary>
+        public HashSet<long> Written { get; } = [];
+
+        /// <summary>Those of a failed sync. As on Linux, readers see them, but no sync stores them until they are written again.</summary>
+        public HashSet<long> Dropped { get; } = [];
     }
 }

@@ -47,6 +47,9 @@ public sealed class EventLoop
     /// <summary>Covers the time and the number of choices at every step, and whatever the caller adds.</summary>
     public TraceHash Hash { get; } = new();
 
+    /// <summary>Gets the state machine type of each async method that is ready to continue, and returns how long it has to wait.</summary>
+    public Func<Type, TimeSpan>? HoldContinuation { get; set; }
+
     /// <summary>The source of all random numbers and GUIDs of the simulated code.</summary>
     internal Random Random
     {

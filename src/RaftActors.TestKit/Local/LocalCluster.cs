@@ -176,7 +176,7 @@ public sealed partial class LocalCluster : IDisposable
             // A member's actor system is abandoned, never terminated, so the process-wide gauges would keep the whole cluster alive.
             StatusWatch.End(run.Streams);
             run.Streams.Environment.AskSnapshotStore = (_, request, timeout) => member.Store.Ask(run, request, timeout);
-            run.Streams.Environment.Watcher = Mirror.Watch(run);
+            run.Streams.Environment.WatcherOf = _ => Mirror.Watch(run);
             Task<RaftStream> started = run.Streams.StartStreamAsync(new StreamDefinition
             {
                 Id = Stream,

@@ -137,6 +137,26 @@ public sealed class SimulatedJournal
     /// <summary>True when the disk holds the entry, or a snapshot that covers it.</summary>
     public bool Holds(LogIndex index, Term term) => index < _base || DurableTermAt(index) == term;
 
+    /// <summary>Has the term, the vote and the IDs of the entries with which this core starts, but no events.</summary>
+    internal static SimulatedJournal RecoveredBy(RaftCore core)
+    {
+        SimulatedJournal journal = new()
+        {
+            DurableTerm = new TermState(core.Term, core.VotedFor) { Generation = core.Generation },
+            _base = core.Snapshot?.Last.Index ?? core.LogBase.Index,
+        };
+        for (LogIndex index = core.LogBase.Index; index < core.LastEntry.Index; index = core.EntryFrom(index.Next))
+        {
+            if (core.TermAt(index) is { } term && term != core.TermAt(core.EntryFrom(index.Next)))
+            {
+                journal._durableLog.Add(new EntryId(term, index));
+            }
+        }
+
+        journal._durableLog.Add(core.LastEntry);
+        return journal;
+    }
+
     /// <summary>Enters a term while the member is down, as a restore does.</summary>
     internal void EnterTerm(Term term)
     {

@@ -1,5 +1,6 @@
 using Akka.Actor;
 using RaftActors.Configuration;
+using RaftActors.Internal.Client.Requests;
 using RaftActors.Internal.Diagnostics;
 using RaftActors.Internal.Diagnostics.Crashes;
 using RaftActors.Internal.Diagnostics.Resources;
@@ -55,6 +56,6 @@ internal sealed record NodeEnvironment(
 
     public ProcessPauses Pauses { get; } = new();
 
-    /// <summary>Who looks at the cores; null, as in production, for nobody.</summary>
-    public ICoreWatcher? Watcher { get; set; }
+    /// <summary>Who looks at a member's core; null, as in production, for nobody.</summary>
+    public Func<StreamLink, ICoreWatcher?>? WatcherOf { get; set; }
 }

@@ -1,9 +1,11 @@
+using System.Buffers;
 using Microsoft.Win32.SafeHandles;
 
 namespace RaftActors.Determinism.Substitutes;
 
 /// <summary>Files are real. Their asynchronous calls complete at once, and folders are listed in the order of the names.</summary>
-[Replaces(typeof(File), typeof(FileStream), typeof(Path), "RaftActors.Disk.DiskSync", "RaftActors.Journal.Storage.NativeMethods")]
+[Replaces(typeof(File), typeof(FileStream), typeof(Path), typeof(RandomAccess),
+    "RaftActors.Disk.DiskSync", "RaftActors.Journal.Storage.NativeMethods")]
 public static class Files
 {
     private const int InputOutputError = 5;
@@ -46,6 +48,36 @@ public static class Files
     {
         File.Delete(path);
         Drive.At(path)?.OnMoved(path, null);
+    }
+
+    /// <summary>On a drive that refuses writes, a part of it reaches the file.</summary>
+    public static void Write(SafeFileHandle file, ReadOnlySpan<byte> bytes, long offset)
+    {
+        int length = Drive.BeginWrite(file, offset, bytes.Length);
+        RandomAccess.Write(file, bytes[..length], offset);
+        if (length < bytes.Length)
+        {
+            throw new IOException("No space left on device", NoSpaceError);
+        }
+    }
+
+    public static void Write(SafeFileHandle file, IReadOnlyList<ReadOnlyMemory<byte>> pieces, long offset)
+    {
+        ArrayBufferWriter<byte> joined = new();
+        foreach (ReadOnlyMemory<byte> piece in pieces)
+        {
+            joined.Write(piece.Span);
+        }
+
+        Write(file, joined.WrittenSpan, offset);
+    }
+
+    /// <summary>Direct I/O on Linux. Its handle was not opened through this class.</summary>
+    public static unsafe nint Write(SafeFileHandle file, byte* bytes, nint length, long offset)
+    {
+        Drive.Adopt(file);
+        Write(file, new ReadOnlySpan<byte>(bytes, (int)length), offset);
+        return length;
     }
 
     /// <summary>Outside of a <see cref="Drive"/>, every write is durable at once.</summary>

@@ -1,7 +1,8 @@
-using System.Runtime.CompilerServices;
 using Akka.Actor;
+using Akka.Hosting;
 using Microsoft.Extensions.DependencyInjection;
 using RaftActors.Hosting;
+using RaftActors.Internal.Client.Codecs;
 using RaftActors.LifeCycle.Tests.Model;
 
 namespace RaftActors.LifeCycle.Tests.Application;
@@ -10,6 +11,9 @@ internal abstract class AppClient<TCommand>(IServiceProvider services) : IAppCli
     where TCommand : class
 {
     private Task<RaftSession<TCommand, object?>>? _session;
+
+    // Every second one uses a stream client, which has sessions of its own.
+    private int _callsInSession;
 
     public StreamId Id => RaftStreamOptions.IdOf(IAppClient.Orders);
 
@@ -27,22 +31,18 @@ internal abstract class AppClient<TCommand>(IServiceProvider services) : IAppCli
 
     public async Task<Tenant[]> ListAsync() => [.. (await Catalog.ListAsync()).Select(s => new Tenant(s.Id, s.Name, s.Nodes, s.IsMoving))];
 
-    public async IAsyncEnumerable<(LogIndex Index, long Number)> SubscribeAsync(
-        LogIndex after, [EnumeratorCancellation] CancellationToken cancellationToken)
-    {
-        await foreach (AppliedCommand<TCommand> applied in Orders.SubscribeAsync(after, cancellationToken))
-        {
-            long number = NumberOf(applied.Command);
-            ViolationException.ThrowUnless(
-                applied.Events.ToArray() is [Booked booked, .. var rest] && booked.Number == number && rest is [] or [Signed<Second.Clerk>],
-                "wrong events",
-                () => $"of {number} at {applied.Index}");
-            yield return (applied.Index, number);
-        }
-    }
-
     public Task<int> ReturnAsync(long number, string key) => services.GetRequiredService<ActorSystem>()
         .GetRaftStream<TCommand>(IAppClient.Returns).ProposeOnceAsync(key, Make(CommandKind.Plain, number));
+
+    public async Task<SessionGrant> OpenSessionAsync() => (await Orders.OpenSessionAsync()).Session.Grant;
+
+    // Only the API of bytes takes a serial number.
+    public async Task<int> ProposeAsync(SessionSerial serial, long number)
+    {
+        ObjectCodec codec = new((ExtendedActorSystem)services.GetRequiredService<ActorSystem>());
+        byte[] command = codec.EncodeCommand(Make(CommandKind.Remind, number), Declared<TCommand>.Shape);
+        return TypedAnswers.ResultOf<int>(codec, await Orders.Stream.ProposeAsync(command, new ProposeOptions { Session = serial }));
+    }
 
     public Task HoldAsync(LogIndex after) => Orders.HoldLogAsync(IAppClient.Reader, after);
 
@@ -51,18 +51,20 @@ internal abstract class AppClient<TCommand>(IServiceProvider services) : IAppCli
     public Task<T> QueryAsync<T>(IQuery<T> query, ReadConsistency consistency, CancellationToken token) =>
         Orders.QueryAsync(query, consistency, token);
 
-    public async Task<(int Before, Booked Next)> WatchAsync(CancellationToken cancellationToken)
-    {
-        (int count, LogIndex index) = await Orders.QueryWithIndexAsync(new EntryCount(), cancellationToken);
-        await Orders.WaitForAsync(new EntryCount(), now => now > count, cancellationToken);
-        return (count, await FirstEventAsync(Orders.SubscribeAsync(index, cancellationToken)));
-    }
+    public Task<(int Count, LogIndex Index)> CountWithIndexAsync(CancellationToken token) =>
+        Orders.QueryWithIndexAsync(new EntryCount(), token);
+
+    public Task<int> WaitForCountAsync(int least, CancellationToken token) =>
+        Orders.WaitForAsync(new EntryCount(), count => count >= least, token);
+
+    public IAsyncEnumerable<(Booked, LogIndex, DateTimeOffset?)> FollowAsync(LogIndex after, CancellationToken token) =>
+        Orders.SubscribeAsync(after, token).Select(Unpack);
 
     public async Task<IReadOnlyList<IRaftEvent>> EventsOfAsync(long number, LogIndex after) =>
         (await Orders.SubscribeAsync(after).FirstAsync(applied => NumberOf(applied.Command) == number)).Events;
 
     public Task<int> ProposeAsync(CommandKind kind, long number, string? key, bool inSession, CancellationToken token) =>
-        PlaceAsync(kind, number, post => ProposeAsync(post, key, inSession, token), buy => ProposeAsync(buy, key, inSession, token));
+        PlaceAsync(Id, kind, number, post => ProposeAsync(post, key, inSession, token), buy => ProposeAsync(buy, key, inSession, token));
 
     protected abstract ICommand<int> Make(CommandKind kind, long number);
 
@@ -70,22 +72,31 @@ internal abstract class AppClient<TCommand>(IServiceProvider services) : IAppCli
 
     protected abstract long NumberOf(TCommand command);
 
-    private static async Task<Booked> FirstEventAsync(IAsyncEnumerable<AppliedCommand<TCommand>> subscription) =>
-        await subscription.Select(applied => (Booked)applied.Events[0]).FirstOrDefaultAsync()
-        ?? throw new RaftActorsException("The subscription has ended with its stream.");
+    private (Booked, LogIndex, DateTimeOffset?) Unpack(AppliedCommand<TCommand> applied)
+    {
+        long number = NumberOf(applied.Command);
+        return applied.Events.ToArray() is [Booked booked, .. var rest] && booked.Number == number && rest is [] or [Signed<Second.Clerk>]
+            ? (booked, applied.Index, applied.Time)
+            : throw new ViolationException("wrong events", $"of {number} at {applied.Index}");
+    }
 
     private async Task<int> PlaceAsync(
-        CommandKind kind, long number, Func<ICommand<int>, Task<int>> propose, Func<ICommand<Receipt>, Task<Receipt>> buy)
+        StreamId stream, CommandKind kind, long number, Func<ICommand<int>, Task<int>> propose, Func<ICommand<Receipt>, Task<Receipt>> buy)
     {
-        if (kind is not (CommandKind.MediumResult or CommandKind.LargeResult or CommandKind.LargeCommand or CommandKind.Rejected))
-        {
-            return await propose(Make(kind, number));
-        }
+        IWitness? witness = services.GetRequiredService<Stalls>().Witness;
+        witness?.OnSent(number);
+        int place = await (kind is >= CommandKind.MediumResult and <= CommandKind.Rejected ? BuyAsync() : propose(Make(kind, number)));
+        witness?.OnAcknowledged(stream, number, place);
+        return place;
 
-        int bytes = kind switch { CommandKind.LargeResult => 154_000, CommandKind.Rejected => -1, _ => 2000 };
-        Receipt receipt = await buy(MakeBuy(number, bytes, Receipt.TextOf(number, kind == CommandKind.LargeCommand ? 140_000 : 0)));
-        ViolationException.ThrowUnless(receipt.Text.SequenceEqual(Receipt.TextOf(number, bytes)), "false answer", () => $"to {number}");
-        return receipt.Place;
+        async Task<int> BuyAsync()
+        {
+            int bytes = kind switch { CommandKind.LargeResult => 154_000, CommandKind.Rejected => -1, CommandKind.Secret => 0, _ => 2000 };
+            int attached = kind switch { CommandKind.LargeCommand => 140_000, CommandKind.Secret => 2000, _ => 0 };
+            Receipt receipt = await buy(MakeBuy(number, bytes, Receipt.TextOf(number, attached)));
+            ViolationException.ThrowUnless(receipt.Text.SequenceEqual(Receipt.TextOf(number, bytes)), "false answer", () => $"to {number}");
+            return receipt.Place;
+        }
     }
 
     private async Task<T> ProposeAsync<T>(ICommand<T> command, string? key, bool inSession, CancellationToken token)
@@ -93,6 +104,11 @@ internal abstract class AppClient<TCommand>(IServiceProvider services) : IAppCli
         if (key is not null || !inSession)
         {
             return await (key is null ? Orders.ProposeAsync(command, null, token) : Orders.ProposeOnceAsync(key, command, null, token));
+        }
+
+        if (++_callsInSession % 2 == 0)
+        {
+            return await services.GetRequiredService<ActorRegistry>().Get<TCommand>().ProposeAsync(command, token);
         }
 
         try
@@ -112,17 +128,19 @@ internal abstract class AppClient<TCommand>(IServiceProvider services) : IAppCli
         public StreamId Id => stream.Id;
 
         public Task<int> ProposeAsync(CommandKind kind, long number, string? key, bool inSession, CancellationToken token) =>
-            client.PlaceAsync(kind, number, command => ProposeAsync(command, key, token), command => ProposeAsync(command, key, token));
+            client.PlaceAsync(Id, kind, number, command => ProposeAsync(command, key, token), command => ProposeAsync(command, key, token));
 
         public Task<T> QueryAsync<T>(IQuery<T> query, ReadConsistency consistency, CancellationToken token) =>
             stream.QueryAsync(query, consistency, token);
 
-        public async Task<(int Before, Booked Next)> WatchAsync(CancellationToken cancellationToken)
-        {
-            (int count, LogIndex index) = await stream.QueryWithIndexAsync(new EntryCount(), cancellationToken);
-            await stream.WaitForAsync(new EntryCount(), now => now > count, cancellationToken);
-            return (count, await FirstEventAsync(stream.SubscribeAsync(index, cancellationToken)));
-        }
+        public Task<(int Count, LogIndex Index)> CountWithIndexAsync(CancellationToken token) =>
+            stream.QueryWithIndexAsync(new EntryCount(), token);
+
+        public Task<int> WaitForCountAsync(int least, CancellationToken token) =>
+            stream.WaitForAsync(new EntryCount(), count => count >= least, token);
+
+        public IAsyncEnumerable<(Booked, LogIndex, DateTimeOffset?)> FollowAsync(LogIndex after, CancellationToken token) =>
+            stream.SubscribeAsync(after, token).Select(client.Unpack);
 
         public async Task<IReadOnlyList<IRaftEvent>> EventsOfAsync(long number, LogIndex after) =>
             (await stream.SubscribeAsync(after).FirstAsync(applied => client.NumberOf(applied.Command) == number)).Events;

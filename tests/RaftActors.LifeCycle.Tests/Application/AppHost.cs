@@ -1,6 +1,7 @@
 using Akka.Actor;
 using Akka.Cluster.Hosting;
 using Akka.Cluster.Sharding;
+using Akka.DependencyInjection;
 using Akka.Hosting;
 using Akka.Pattern;
 using Akka.Remote.Hosting;
@@ -22,7 +23,7 @@ internal static class AppHost
 {
     public const string SystemName = "shop";
 
-    /// <param name="builder">From <see cref="NewBuilder"/>.</param>
+    /// <param name="builder">From <see cref="NewBuilder"/>, with an action that gets the actor system before its streams start.</param>
     /// <param name="kind">What it consists of.</param>
     /// <param name="build">Its release.</param>
     /// <param name="platform">See <see cref="OtherPlatform"/>.</param>
@@ -33,7 +34,7 @@ internal static class AppHost
         AppKind kind,
         Build build,
         string? platform,
-        Action<LeaderContext> onLeading,
+        Action<LeaderContext, CancellationToken> onLeading,
         Action<StreamId, Booked> send)
     {
         builder.Services.AddSingleton(build).AddSingleton<MemoryFault>().AddSingleton(onLeading).AddSingleton(send);
@@ -111,10 +112,11 @@ internal static class AppHost
         builder.Services.AddAkka(SystemName, (akka, services) =>
         {
             IConfiguration raft = builder.Configuration.GetSection("Raft");
+            akka.WithExtension<Prepared>();
             _ = kind.IsSharded ? AddCluster(akka, raft, services)
                 : kind.HasJournal ? LogToHost(akka).WithRaft(raft).WithRaftLease().WithRaftPersistence()
                 : LogToHost(akka).WithRaft(raft).WithRaftLease();
-            akka.WithRaftStream<TMachine>(IAppClient.Orders);
+            akka.WithRaftStream<TMachine>(IAppClient.Orders).WithRaftClient<TCommand>(IAppClient.Orders);
             if (build.HasReturns)
             {
                 akka.WithRaftStream<TMachine>(
@@ -174,12 +176,22 @@ internal static class AppHost
         }
     }
 
-    private sealed class Fenced(Action<LeaderContext> onLeading) : ILeaderService
+    private sealed class Fenced(Action<LeaderContext, CancellationToken> onLeading) : ILeaderService
     {
         public Task RunAsync(LeaderContext leader, CancellationToken cancellationToken)
         {
-            onLeading(leader);
-            return Task.CompletedTask;
+            onLeading(leader, cancellationToken);
+            return Task.Delay(Timeout.Infinite, cancellationToken);
+        }
+    }
+
+    /// <summary>An extension, because start-up code may use a database before the host starts its actors.</summary>
+    private sealed class Prepared : ExtensionIdProvider<Prepared>, IExtension
+    {
+        public override Prepared CreateExtension(ExtendedActorSystem system)
+        {
+            DependencyResolver.For(system).Resolver.GetService<Action<ActorSystem>>()(system);
+            return this;
         }
     }
 

@@ -36,6 +36,8 @@ internal abstract class Book(Build build, MemoryFault fault, Stalls stalls, Data
     /// <summary>The number in the changes of commands that never complete. No list and no event may have it.</summary>
     public const long Poison = 700_000_000;
 
+    public static readonly TimeSpan LongestTimer = TimeSpan.FromSeconds(8);
+
     private readonly IDbConnection _connection = database.Sql;
 
     public int StateMachineVersion => build.Version;
@@ -114,7 +116,7 @@ internal abstract class Book(Build build, MemoryFault fault, Stalls stalls, Data
 
     protected IStateStore OpenDatabase(string directory) => new FaultyStore((Database = database).Open(directory), directory, stalls);
 
-    protected int Add(long number, IApplyContext context)
+    protected int Add(long number, IApplyContext context, (string, DateTimeOffset)? timer = null, bool cancelsSharedTimer = false)
     {
         if (build.IsBroken)
         {
@@ -142,18 +144,44 @@ internal abstract class Book(Build build, MemoryFault fault, Stalls stalls, Data
         // A view that has come loose from its dictionary gives the caller a false answer.
         int place = Database?.Add(number, isDamaged ? 1000 : fee, context.Version) ?? Numbers.Count + Names.Count - Users.Count;
         context.Emit(new Booked(number, place));
+        stalls.Witness?.OnApplied(
+            new(number, place, context.Id, context.Version, context.Now) { Timer = timer, CancelsSharedTimer = cancelsSharedTimer });
         return place;
     }
 
-    protected Receipt Sell(long number, int bytes, byte[] attachment, IApplyContext context)
+    /// <summary>A state on disk keeps a small attachment until the next sale.</summary>
+    protected Receipt Sell(long number, int bytes, byte[] attachment, object timer, IApplyContext context)
     {
+        if (bytes < 0)
+        {
+            // A rejection takes these back.
+            context.Schedule(Booking.SharedTimer, timer, TimeSpan.Zero);
+            context.Emit(new Booked(Poison, 0));
+            Database?.Add(Poison, 0, context.Version);
+            throw new CommandRejectedException("It is sold out.");
+        }
+
         bool isIntact = attachment.SequenceEqual(Receipt.TextOf(number, attachment.Length));
-        return bytes < 0
-            ? throw new CommandRejectedException("It is sold out.")
-            : new(Add(isIntact ? number : Poison, context), Receipt.TextOf(number, bytes));
+        Database?.ReplaceNote(attachment.Length < 10_000 ? attachment : []);
+        return new(Add(isIntact ? number : Poison, context), Receipt.TextOf(number, bytes));
     }
 
-    /// <summary>A timer's command carries the negative number of the command that set it.</summary>
+    /// <summary>Its number decides the delay, and whether it replaces or cancels the timer of another command.</summary>
+    /// <param name="number">The timer's command carries its negative.</param>
+    protected int SetReminder(long number, object command, IApplyContext context)
+    {
+        // Many are due at the same time, and some at once.
+        DateTimeOffset due = context.Now + (number % 11 == 0 ? LongestTimer : TimeSpan.FromMilliseconds(number % 7 * 500));
+        due = due.AddTicks(-due.Ticks % (TimeSpan.TicksPerSecond / 2));
+        (string key, bool cancels) = (number % 3 == 0 ? Booking.SharedTimer : $"{number}", number % 6 == 1);
+        context.Schedule(key, command, due.AddSeconds(-1));
+        context.Schedule($"{number}/cancelled", command, TimeSpan.Zero);
+        context.Cancel($"{number}/cancelled");
+        context.Schedule(key, command, due);
+        context.Cancel(cancels ? Booking.SharedTimer : "unknown");
+        return Add(number, context, (key, due), cancels);
+    }
+
     protected int SetTimers(long number, int count, object command, IApplyContext context)
     {
         for (int i = 0; i <= count; i++)
@@ -169,6 +197,7 @@ internal abstract class Book(Build build, MemoryFault fault, Stalls stalls, Data
     protected int ChangeAndThrow(bool hasEndlessSql, object timer, IApplyContext context)
     {
         SetTimers(Poison, 1, timer, context);
+        context.Cancel(Booking.SharedTimer);
         Database?.CountTo(hasEndlessSql ? -1 : 1);
         throw new KeyNotFoundException("This handler has a bug.");
     }

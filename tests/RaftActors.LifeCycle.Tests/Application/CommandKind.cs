@@ -17,6 +17,9 @@ internal enum CommandKind
     /// <summary>It is itself larger than a frame.</summary>
     LargeCommand,
 
+    /// <summary>It has 2 kB that no other command has. A state on disk keeps them until the next command with a larger result.</summary>
+    Secret,
+
     /// <summary>Its handler rejects it.</summary>
     Rejected,
 

@@ -18,6 +18,7 @@ internal sealed class Database : SqliteStateMachine
         if (previous == 0)
         {
             Connection.Execute("CREATE TABLE entries (place INTEGER PRIMARY KEY, number INTEGER NOT NULL)");
+            Connection.Execute("CREATE TABLE notes (text BLOB)");
         }
 
         for (int version = previous + 1; version <= current; version++)
@@ -31,6 +32,8 @@ internal sealed class Database : SqliteStateMachine
         $"INSERT INTO entries (number, fee{version}) VALUES (@number, @fee) RETURNING place", new { number, fee });
 
     public void Remove(long number) => Connection.Execute("DELETE FROM entries WHERE number = @number", new { number });
+
+    public void ReplaceNote(byte[] text) => Connection.Execute("DELETE FROM notes; INSERT INTO notes VALUES (@text)", new { text });
 
     public long[] Numbers() => [.. Connection.Query<long>("SELECT number FROM entries ORDER BY place")];
 

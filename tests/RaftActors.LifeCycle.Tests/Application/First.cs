@@ -27,9 +27,10 @@ internal static class First
     {
         public int Apply(Append command, IApplyContext context) => Add(command.Id, context);
 
-        public Receipt Apply(Buy command, IApplyContext context) => Sell(command.Id, command.Bytes, command.Attachment, context);
+        public Receipt Apply(Buy command, IApplyContext context) =>
+            Sell(command.Id, command.Bytes, command.Attachment, new Append(Poison), context);
 
-        public int Apply(Remind command, IApplyContext context) => SetTimers(command.Id, 1, new Append(-command.Id), context);
+        public int Apply(Remind command, IApplyContext context) => SetReminder(command.Id, new Append(-command.Id), context);
 
         public int Apply(PlantBugs command, IApplyContext context) =>
             SetTimers(command.Id, command.Count, command.IsFatal ? new Explode() : new Fail(command.Id), context);

@@ -12,8 +12,20 @@ internal interface IAppStream
 
     Task<T> QueryAsync<T>(IQuery<T> query, ReadConsistency consistency = default, CancellationToken token = default);
 
+    Task<(int Count, LogIndex Index)> CountWithIndexAsync(CancellationToken token);
+
+    Task<int> WaitForCountAsync(int least, CancellationToken token);
+
+    IAsyncEnumerable<(Booked Event, LogIndex Index, DateTimeOffset? Time)> FollowAsync(LogIndex after, CancellationToken token);
+
     /// <summary>Waits until the list is longer than it is now, and returns that length and the first event after it.</summary>
-    Task<(int Before, Booked Next)> WatchAsync(CancellationToken cancellationToken);
+    async Task<(int Before, Booked Next)> WatchAsync(CancellationToken token)
+    {
+        (int count, LogIndex index) = await CountWithIndexAsync(token);
+        await WaitForCountAsync(count + 1, token);
+        return (count, await FollowAsync(index, token).Select(applied => applied.Event).FirstOrDefaultAsync(token)
+            ?? throw new RaftActorsException("The subscription has ended with its stream."));
+    }
 
     /// <summary>The events of the command with this number, which was applied after that index.</summary>
     Task<IReadOnlyList<IRaftEvent>> EventsOfAsync(long number, LogIndex after);
@@ -38,10 +50,13 @@ internal interface IAppClient
 
     Task<Tenant[]> ListAsync();
 
-    IAsyncEnumerable<(LogIndex Index, long Number)> SubscribeAsync(LogIndex after, CancellationToken cancellationToken);
-
     /// <summary>A command to the stream that a later build has added.</summary>
     Task<int> ReturnAsync(long number, string key);
+
+    /// <summary>Opens a session of the declared stream for <see cref="ProposeAsync"/>, which any node may use.</summary>
+    Task<SessionGrant> OpenSessionAsync();
+
+    Task<int> ProposeAsync(SessionSerial serial, long number);
 
     Task HoldAsync(LogIndex after);
 

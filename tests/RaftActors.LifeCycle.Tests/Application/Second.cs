@@ -43,9 +43,10 @@ internal static class Second
             return place;
         }
 
-        public Receipt Apply(Buy command, IApplyContext context) => Sell(command.Id, command.Bytes, command.Attachment, context);
+        public Receipt Apply(Buy command, IApplyContext context) =>
+            Sell(command.Id, command.Bytes, command.Attachment, new Post(Poison), context);
 
-        public int Apply(Remind command, IApplyContext context) => SetTimers(command.Id, 1, new Post(-command.Id), context);
+        public int Apply(Remind command, IApplyContext context) => SetReminder(command.Id, new Post(-command.Id), context);
 
         public int Apply(PlantBugs command, IApplyContext context) =>
             SetTimers(command.Id, command.Count, command.IsFatal ? new Explode() : new Fail(command.Id), context);

@@ -16,6 +16,8 @@ internal sealed class Stalls
     /// <summary>Cuts the process off from its disk and the network.</summary>
     public Action KillProcess { get; set; } = () => { };
 
+    public IWitness? Witness { get; set; }
+
     /// <summary>Runs whenever a state in memory is saved.</summary>
     public Action? OnSave { get; set; }
 

@@ -36,7 +36,7 @@ internal sealed class Additions(Cluster cluster, Tool tool, Deployments deployme
         ServiceNode node = cluster.AnyNode();
         for (int key = 1; key <= 130; key++)
         {
-            await Task.WhenAll(node.Client.ReturnAsync(key, $"{key:d200}"), EventLoop.DelayAsync(0.05));
+            await Task.WhenAll(node.Client.ReturnAsync(clients.NextNumber(), $"{key:d200}"), EventLoop.DelayAsync(0.05));
         }
 
         // With tiny windows a follower may catch up from a snapshot, and not see the keys arrive. Then the leader must warn.

@@ -15,7 +15,7 @@ internal sealed class Chores(Cluster cluster, Repairs repairs)
 
     public IEnumerable<Func<Task>> All =>
     [
-        MoveLeaderAsync, () => OnMembersAsync("compacts the log", CompactAsync), RestrainAsync, UseToolAsync, ProbeAsync,
+        MoveLeaderAsync, () => OnMembersAsync("compacts the log", CompactAsync), RestrainAsync, UseToolAsync, ProbeAsync, RebuildAsync,
         .. cluster.Plan.Setup.HasFlag(Setup.Wal) ? [InspectLogAsync] : Array.Empty<Func<Task>>(),
     ];
 
@@ -51,6 +51,16 @@ internal sealed class Chores(Cluster cluster, Repairs repairs)
         await member.LeaveReadOnlyModeAsync();
     });
 
+    /// <summary>A healthy member of any kind of stream fetches its state. That must change nothing.</summary>
+    private Task RebuildAsync()
+    {
+        ServiceNode node = cluster.AnyNode();
+        RaftStream member = cluster.AnyMemberOn(node);
+        cluster.Trace.Note($"  on {node}, the operator rebuilds {member.Definition.Name}");
+        cluster.Incidents.OnLeadersLost([member.Definition.Name!]);
+        return node.CallAsync(_ => member.RebuildAsync(TimeSpan.FromSeconds(5)));
+    }
+
     private Task ProbeAsync() => Task.WhenAll(cluster.Running.Select(Callers.HealthOfAsync));
 
     /// <summary>The operator suspects the disk of a running node. None of the commands may harm its log.</summary>
@@ -81,7 +91,7 @@ internal sealed class Chores(Cluster cluster, Repairs repairs)
     private Task UseToolAsync()
     {
         ServiceNode node = cluster.AnyNode();
-        string[] at = ["--node", node.Address], ofStream = [.. at, "--stream", IAppClient.FullNameOf(cluster.AnyStream())];
+        string[] at = ["--node", node.Address], ofStream = [.. at, "--stream", cluster.AnyMemberOn(node).Definition.Name!];
         return cluster.Random.Next(3) == 0 ? repairs.BackUpAsync(node, words => _tool.RunAsync(words.Split(' '))) : _tool.RunAsync(
             cluster.Random.Next(cluster.Plan.IsOnDisk ? 6 : cluster.Plan.HasJournal ? 5 : 4) switch
             {
@@ -90,7 +100,7 @@ internal sealed class Chores(Cluster cluster, Repairs repairs)
                 2 => ["transfer", .. ofStream, "--to", $"{cluster.AnyNode().Id}"],
                 3 => ["status", "--nodes", node.Address],
                 4 => ["persistence", "ids", .. at, "--top", cluster.OneOf("bytes", "events"), "--table"],
-                _ => ["sql", .. ofStream, "SELECT * FROM entries"],
+                _ => ["sql", .. at, "--stream", IAppClient.FullNameOf(cluster.AnyStream()), "SELECT * FROM entries"],
             });
     }
 

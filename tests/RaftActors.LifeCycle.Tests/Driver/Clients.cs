@@ -7,14 +7,20 @@ namespace RaftActors.LifeCycle.Tests.Driver;
 internal sealed class Clients(Cluster cluster)
 {
     private static readonly CommandKind[] Kinds =
-        [CommandKind.Plain, CommandKind.Plain, CommandKind.Plain, CommandKind.Remind, CommandKind.NewType, CommandKind.NewProperty];
+    [
+        CommandKind.Plain, CommandKind.Plain, CommandKind.Plain, CommandKind.Remind, CommandKind.Remind, CommandKind.NewType,
+        CommandKind.NewProperty, CommandKind.MediumResult, CommandKind.Rejected,
+    ];
 
-    private readonly List<(StreamId Stream, long Number)> _keyed = [];
+    private readonly Subscribers _subscribers = new(cluster);
+    private CancellationTokenSource _pause = new();
     private Task _running = Task.CompletedTask;
     private bool _isPaused = true;
     private TimeSpan _resumedAt;
 
     public PersistentActors Actors { get; } = new(cluster);
+
+    public Repetitions Repetitions => field ??= new(cluster, NextNumber);
 
     public Wallets Wallets => field ??= new(cluster, NextNumber);
 
@@ -44,11 +50,13 @@ internal sealed class Clients(Cluster cluster)
         _resumedAt = EventLoop.Current.Now;
         if (_isPaused)
         {
-            _isPaused = false;
+            (_isPaused, _pause) = (false, new());
+            CancellationToken pause = _pause.Token;
             _running = Task.WhenAll(
                 RunAsync(),
                 RunAsync(),
-                RunAsync(),
+                RepeatAsync(isOn: true, () => cluster.Random.Next(2) == 0 ? Repetitions.CallAsync() : CallInOrderAsync()),
+                RepeatAsync(isOn: true, () => _subscribers.FollowAsync(pause)),
                 RepeatAsync(cluster.Plan.HasJournal, () => Actors.WriteAsync(++Last)),
                 RepeatAsync(cluster.Plan.IsSharded, Shards.DepositAsync),
                 RepeatAsync(cluster.Plan.App.HasTape, Tapes.WriteAsync),
@@ -61,11 +69,13 @@ internal sealed class Clients(Cluster cluster)
     public Task PauseAsync()
     {
         _isPaused = true;
+        _pause.Cancel();
         return Cluster.InTimeAsync(_running, "a client's call");
     }
 
     /// <summary>Proposes one command, and repeats it with its key until it is acknowledged.</summary>
-    public async Task WriteAsync(string name, CommandKind kind = CommandKind.Plain, Action<long>? before = null)
+    /// <returns>Its number.</returns>
+    public async Task<long> WriteAsync(string name, CommandKind kind = CommandKind.Plain, Action<long>? before = null)
     {
         long number = ++Last;
         before?.Invoke(number);
@@ -74,22 +84,13 @@ internal sealed class Clients(Cluster cluster)
             ServiceNode node = cluster.AnyNode();
             IAppStream stream = await node.CallAsync(client => client.FindAsync(name)) ?? throw new ViolationException("lost tenant", name);
             StreamModel model = cluster.Model.Of(stream.Id, name);
-            model.Begin(number, setsTimer: false);
-            model.Acknowledge(number, await node.CallAsync(_ => stream.ProposeAsync(kind, number, $"key {number}", inSession: false)));
-            _keyed.AddRange(kind == CommandKind.Plain ? [(stream.Id, number)] : []);
+            model.Begin(number, setsTimer: kind == CommandKind.Remind);
+            int place = await node.CallAsync(_ => stream.ProposeAsync(kind, number, Repetitions.KeyOf(number), inSession: false));
+            model.Acknowledge(number, place);
+            Repetitions.OnAcknowledged(stream.Id, name, kind, number, place);
         });
+        return number;
     }
-
-    /// <summary>The first key of each stream must outlast all that has happened since.</summary>
-    public Task RepeatOldKeysAsync() => Task.WhenAll(cluster.Model.Streams.Select(model => Cluster.RetryAsync("a key fails", async () =>
-    {
-        IAppStream stream = (await cluster.AnyNode().Client.FindAsync(model.Name))!;
-        if (_keyed.Find(sent => sent.Stream == stream.Id && model.Verified.Contains(sent.Number)).Number is > 0 and var number)
-        {
-            int place = await stream.ProposeAsync(CommandKind.Plain, number, $"key {number}", inSession: false);
-            ViolationException.ThrowUnless(place == model.Verified.IndexOf(number) + 1, "applied twice", () => $"key {number}");
-        }
-    })));
 
     public long NextNumber() => ++Last;
 
@@ -151,7 +152,8 @@ internal sealed class Clients(Cluster cluster)
         model.Begin(id, setsTimer: kind == CommandKind.Remind);
         try
         {
-            model.Acknowledge(id, await stream.ProposeAsync(kind.Value, id, way == 1 ? $"key {id}" : null, inSession: way == 2, token));
+            string? key = way == 1 ? Repetitions.KeyOf(id) : null;
+            model.Acknowledge(id, await stream.ProposeAsync(kind.Value, id, key, inSession: way == 2, token));
             return stream;
         }
         catch (Exception e) when (IsNotApplied(e))
@@ -159,6 +161,24 @@ internal sealed class Clients(Cluster cluster)
             Refuse(model, id, kind.Value, e);
             throw;
         }
+    }
+
+    /// <summary>Commands that are proposed on one member are applied in the order of the calls, also if none is awaited.</summary>
+    private async Task CallInOrderAsync()
+    {
+        (ServiceNode node, StreamModel model) = (cluster.AnyNode(), cluster.Model.Orders);
+        long[] numbers = [.. Enumerable.Range(0, 3).Select(_ => ++Last)];
+        List<Task> calls = [];
+        foreach (long number in numbers)
+        {
+            calls.Add(Cluster.TryAsync(
+                () => node.CallAsync(client => CallOnceAsync(client, IAppClient.Orders, CommandKind.Plain, number, way: 0, default))));
+            await (cluster.Random.Next(2) == 0 ? EventLoop.DelayAsync(cluster.UpTo(0.3)) : Task.CompletedTask);
+        }
+
+        await Task.WhenAll(calls);
+        LogIndex[] indexes = [.. numbers.Where(model.Demands).Select(number => cluster.Bookings.Of(number)!.Id.Index)];
+        ViolationException.ThrowUnless(indexes.Order().SequenceEqual(indexes), "calls are out of order", () => string.Join(", ", numbers));
     }
 
     private async Task RepeatAsync(bool isOn, Func<Task> write)
@@ -214,7 +234,7 @@ internal sealed class Clients(Cluster cluster)
         }
 
         (long number, CommandKind kind) = (++Last, Kinds[cluster.Random.Next(Kinds.Length)]);
-        string? key = way == 1 ? $"key {number}" : null;
+        string? key = way == 1 ? Repetitions.KeyOf(number) : null;
         model.Begin(number, kind == CommandKind.Remind);
         int? place = null;
         try
@@ -233,12 +253,12 @@ internal sealed class Clients(Cluster cluster)
             cluster.Trace.Note($"    command {number} through {node} is repeated: {e.Message}");
         }
 
-        // Only these kinds are the same command in both builds.
-        if (key is not null && kind is CommandKind.Plain or CommandKind.Remind && cluster.History == history
+        if (key is not null && Repetitions.IsRepeatable(kind) && cluster.History == history
             && await cluster.AnyNode().CallAsync(ProposeAgainAsync) is { } second)
         {
             ViolationException.ThrowUnless(second == (place ?? second), "false answer", () => $"{key} got {place}, then {second}");
             model.Acknowledge(number, second);
+            Repetitions.OnAcknowledged(stream.Id, model.Name, kind, number, second);
         }
 
         async Task<int?> ProposeAgainAsync(IAppClient client) =>

@@ -6,6 +6,7 @@ using RaftActors.Determinism.Substitutes;
 using RaftActors.EntityFrameworkCore;
 using RaftActors.LifeCycle.Tests.Application;
 using RaftActors.LifeCycle.Tests.Model;
+using RaftActors.LifeCycle.Tests.Oracles;
 using RaftActors.Tests.Shared;
 using RaftActors.Tests.Shared.Virtual;
 
@@ -24,6 +25,7 @@ internal sealed class Cluster(Plan plan, Trace trace) : IAsyncDisposable
     private readonly List<Machine> _machines = [];
     private readonly List<Task> _burials = [];
     private readonly string _tinySettings = plan.Setup.HasFlag(Setup.Tiny) ? TinySettings.Draw(plan, trace) : "";
+    private readonly Alarms _alarms = new(plan);
     private int _files;
     private int _hosts;
 
@@ -48,6 +50,14 @@ internal sealed class Cluster(Plan plan, Trace trace) : IAsyncDisposable
     public BackupFolder? Folder => plan.HasBackups ? field ??= new(this) : null;
 
     public Past Past { get; } = new();
+
+    public CoreMirrors Mirrors { get; } = new();
+
+    public Bookings Bookings => field ??= new(this);
+
+    public LeaderServices LeaderServices { get; } = new();
+
+    public NarrowWindows Windows => field ??= new(this);
 
     public ServiceModel Model { get; private set; } = new();
 
@@ -154,6 +164,11 @@ internal sealed class Cluster(Plan plan, Trace trace) : IAsyncDisposable
         ? running[Random.Next(running.Length)]
         : throw new RaftActorsException("No node is running.");
 
+    /// <summary>Any stream that a node runs, also that of the catalog, the locks, the journal or a database.</summary>
+    public RaftStream AnyMemberOn(ServiceNode node) => node.Streams.Streams.Order().ToArray() is [_, ..] all
+        ? node.Streams.GetStream(OneOf(all))
+        : throw new RaftActorsException($"{node} runs no stream.");
+
     /// <summary>The running members of a stream, by its full name.</summary>
     public async Task<(ServiceNode Node, StreamStatus Status)[]> MembersAsync(string stream)
     {
@@ -187,6 +202,7 @@ internal sealed class Cluster(Plan plan, Trace trace) : IAsyncDisposable
         Guest.Kill();
         (Model, History) = (model, History + 1);
         Past.OnHistory(model);
+        Mirrors.OnNewHistory();
     }
 
     /// <summary>Lists new nodes for a restore in place of the old ones, which are down. The pick chooses their number and ids.</summary>
@@ -211,6 +227,7 @@ internal sealed class Cluster(Plan plan, Trace trace) : IAsyncDisposable
         disk ??= new MemoryDisk();
         disk.States ??= NewFile("states");
         _machines.Add(new Machine(Network, disk));
+        Windows.Watch(_machines[^1]);
         return _machines[^1];
     }
 
@@ -219,7 +236,11 @@ internal sealed class Cluster(Plan plan, Trace trace) : IAsyncDisposable
     /// <summary>What every process of the application begins with.</summary>
     public HostApplicationBuilder NewBuilder(string name, Machine machine, string settings) => AppHost.NewBuilder(
         settings,
-        trace.LogOf(name, machine, Incidents),
+        trace.LogOf(name, machine, (eventId, line) =>
+        {
+            Incidents.OnLogged(machine, line);
+            _alarms.OnLogged(eventId, line);
+        }),
         (id, token) => Residents.Enter(id, token, name, () => machine is { IsKilled: false, WasFrozen: false }));
 
     /// <summary>Starts a process that is none of the nodes, on a new machine.</summary>

@@ -21,6 +21,10 @@ internal sealed class Deployments(Cluster cluster, Tool tool, Clients clients, I
     public bool MayDeferSnapshots =>
         cluster.Plan.App.State == StateKind.Streamed && (IsUnfinished || cluster.Plan.Steps.Any(step => step.Has(Disturbance.Rollout)));
 
+    /// <summary>The declared stream or a tenant.</summary>
+    public static bool IsLedger(StreamStatus status) =>
+        status.Name is IAppClient.Orders || status.Name!.Contains('/', StringComparison.Ordinal);
+
     /// <summary>A node that joins must not be the only one with the previous build: the others may have finalized without it.</summary>
     public Build ForNodeBeside(IEnumerable<ServiceNode> others) =>
         _candidate is { } next && (_isRolling || others.All(n => n.Build == next)) ? next : Finalized;
@@ -42,6 +46,17 @@ internal sealed class Deployments(Cluster cluster, Tool tool, Clients clients, I
         _isRolling = true;
         await RollAsync(old.Take(pick >= 60 ? old.Length : 1 + (pick % cluster.Nodes.Count)), _candidate);
         _isRolling = false;
+    }
+
+    /// <summary>A deployment that is not finalized, and whose build has written commands and snapshots.</summary>
+    public async Task BeginAsync(int pick)
+    {
+        if (cluster.Plan.IsManual || cluster.Nodes.Count > 1)
+        {
+            Procedure kind = pick / 2 % 2 == 0 ? Procedure.Deploy : Procedure.DeployTypesOnly;
+            await DeployAsync(kind, cluster.Plan.IsManual ? 60 : cluster.Nodes.Count - 2);
+            await SnapshotAsync();
+        }
     }
 
     public async Task FinishAsync()
@@ -105,6 +120,7 @@ internal sealed class Deployments(Cluster cluster, Tool tool, Clients clients, I
         foreach (ServiceNode node in cluster.Nodes)
         {
             await tool.RunAsync(["snapshot", "--node", node.Address, "--stream", IAppClient.Orders]);
+            await Cluster.TryAsync(() => Chores.OnStreamsAsync(node, node.Streams.Streams, stream => stream.TakeSnapshotAsync()));
         }
     }
 
@@ -142,9 +158,6 @@ internal sealed class Deployments(Cluster cluster, Tool tool, Clients clients, I
     public Task CheckNewTypesAsync() => _candidate is { HasNewTypes: true } && !Finalized.HasNewTypes
         ? Task.WhenAll(cluster.Model.Streams.Select(stream => CheckNewTypesAsync(stream.Name)))
         : Task.CompletedTask;
-
-    private static bool IsLedger(StreamStatus status) =>
-        status.Name is IAppClient.Orders || status.Name!.Contains('/', StringComparison.Ordinal);
 
     /// <summary>The new build has a command taken without its new property. It has the new event if that build leads.</summary>
     private Task CheckNewTypesAsync(string name) => Cluster.UntilAsync("new property or event", async () =>

@@ -53,4 +53,7 @@ internal enum Disturbance
 
     /// <summary>The backup folder of one node or of all is gone, hangs, or fails its syncs.</summary>
     FolderFault = 1 << 23,
+
+    /// <summary>A few kinds of messages and continuations are held back; see <see cref="NarrowWindows"/>.</summary>
+    Delays = 1 << 24,
 }

@@ -3,6 +3,7 @@ using RaftActors.Coordination;
 using RaftActors.Internal.Members;
 using RaftActors.LifeCycle.Tests.Application;
 using RaftActors.LifeCycle.Tests.Model;
+using RaftActors.LifeCycle.Tests.Oracles;
 
 namespace RaftActors.LifeCycle.Tests.Driver;
 
@@ -17,6 +18,9 @@ internal sealed class Inspector(Cluster cluster, Clients clients, Outbox outbox)
         await Cluster.UntilAsync("the cluster does not settle", WhyUnsettledAsync);
         await VerifyStreamsAsync();
         cluster.Resource.VerifyTerms();
+        await Task.WhenAll(cluster.Nodes.Select(node => Cluster.UntilAsync(
+            "a leader service runs in the wrong place", () => cluster.LeaderServices.WhatIsWrongAsync(node, Deployments.IsLedger))));
+        await clients.Repetitions.RepeatOldKeysAsync();
         await UseAsync();
         await WatchAsync();
         await Cluster.UntilAsync("an event is not published", () => Task.FromResult(cluster.Broker.WhatIsMissing(cluster.Model.Streams)));
@@ -56,15 +60,8 @@ internal sealed class Inspector(Cluster cluster, Clients clients, Outbox outbox)
 
         outbox.IsAway = false;
         await CheckAsync();
-        await clients.RepeatOldKeysAsync();
         await clients.PauseAsync();
-        await Cluster.UntilAsync("a timer does not fire", async () =>
-        {
-            await VerifyStreamsAsync();
-            return cluster.Model.Streams
-                .SelectMany(s => s.PendingTimers.Where(n => !cluster.ThrownByBrokenBuild.Contains(-n)).Select(n => $"{n} in {s.Name}"))
-                .FirstOrDefault();
-        });
+        await AwaitTimersAsync();
     }
 
     /// <summary>Null when every stream has the members that it should have, all of them serve, and no node has other data.</summary>
@@ -146,7 +143,31 @@ internal sealed class Inspector(Cluster cluster, Clients clients, Outbox outbox)
         IAppStream stream = await cluster.AnyNode().Client.FindAsync(model.Name) ?? throw new ViolationException("lost tenant", model.Name);
         int least = model.MinCount;
         model.Verify(await stream.QueryAsync(new Entries()), least);
+        PendingTimersOf(model);
     });
+
+    private Booking[] PendingTimersOf(StreamModel model) =>
+        Timetable.Verify(model.Verified.Select(number => cluster.Bookings.Of(number)!), cluster.ThrownByBrokenBuild);
+
+    /// <summary>Timers fire on time although no request wakes their stream, and soon after a restart of its leader or all nodes.</summary>
+    private async Task AwaitTimersAsync()
+    {
+        await Task.WhenAll(cluster.Model.Streams.Select(stream => clients.WriteAsync(stream.Name, CommandKind.Remind)));
+        await VerifyStreamsAsync();
+        Booking[] pending = [.. cluster.Model.Streams.SelectMany(PendingTimersOf)];
+        Task due = EventLoop.DelayAsync(pending.Select(set => (set.Timer!.Value.Due - set.Now).TotalSeconds).Append(0).Max());
+        ServiceNode[] killed = cluster.OneOf<ServiceNode[]>([], [], [await cluster.MemberAsync(IAppClient.Orders, 0)], [.. cluster.Nodes]);
+        await Task.WhenAll(killed.Select(node => node.RestartAsync(kill: true)).Append(due));
+        for (double left = killed is [] ? 1 : 10; Array.Find(pending, IsUnfired) is { } late; left -= 0.25)
+        {
+            ViolationException.ThrowUnless(left > 0, "a timer does not fire", late.ToString);
+            await EventLoop.DelayAsync(0.25);
+        }
+
+        await VerifyStreamsAsync();
+
+        bool IsUnfired(Booking set) => cluster.Bookings.Of(-set.Number) is null;
+    }
 
     private async Task TakeLockAsync()
     {

@@ -29,6 +29,7 @@ internal sealed class Life
     private readonly DiskDamage _damage;
     private readonly MachineFaults _faults;
     private readonly Storm _storm;
+    private readonly Tenants _tenants;
     private readonly Telemetry? _telemetry;
     private int _procedures;
 
@@ -44,6 +45,7 @@ internal sealed class Life
         Callers callers = new(cluster, _clients);
         _mistakes = new Mistakes(cluster, _tool, _nodes, _clients, _badCommands, callers);
         _faults = new MachineFaults(cluster);
+        _tenants = new Tenants(cluster);
         _storm = new Storm(
             cluster,
             _faults,
@@ -52,7 +54,7 @@ internal sealed class Life
         _failures = new Failures(cluster, _nodes, _clients, callers, _faults);
         _additions = new Additions(cluster, _tool, _deployments, _nodes, _clients);
         _migrations = new Migrations(cluster, _deployments, _clients);
-        _purges = new Purges(cluster, _tool, _clients, _deployments);
+        _purges = new Purges(cluster, _tool, _clients, _deployments, _inspector);
         _damage = new DiskDamage(cluster, _tool, _nodes, _deployments);
         _telemetry = cluster.Plan.Setup.HasFlag(Setup.Traced) ? new Telemetry() : null;
     }
@@ -109,7 +111,7 @@ internal sealed class Life
         await Task.WhenAll(_cluster.Nodes.Select(n => n.StartAsync()));
         await _outbox.HoldAsync();
         _cluster.Past.OnHistory(_cluster.Model);
-        await CreateTenantsAsync();
+        await _tenants.CreateMissingAsync();
         await _inspector.CheckAsync();
         _cluster.Past.OnStepEnded(Procedure.Wait, _deployments.Finalized);
         foreach (Step step in _cluster.Plan.Steps)
@@ -133,6 +135,8 @@ internal sealed class Life
         {
             Procedure.Rebuild => _repairs.DamageAsync(step.Pick),
             Procedure.Restore when !_repairs.HasBackup => TakeAsync(new Step(Procedure.Backup, step.Pick, Disturbance.None)),
+            Procedure.Purge => _purges.DeleteSecretAsync(),
+            Procedure.RollBack when !_deployments.IsUnfinished => _deployments.BeginAsync(step.Pick),
             _ => Task.CompletedTask,
         });
         await (step.Procedure == Procedure.RestoreMoment ? _moments.AgeAsync() : Task.CompletedTask);
@@ -160,9 +164,11 @@ internal sealed class Life
 
     private Task DisturbAsync(Step step)
     {
+        Task faults = step.HasStorm ? _storm.RunAsync(step) : _faults.InjectSoonAsync(step.Faults);
         return Task.WhenAll(
-            step.HasStorm ? _storm.RunAsync(step) : _faults.InjectSoonAsync(step.Faults),
-            step.Has(Disturbance.Churn) ? ChurnAsync(step.HasStorm ? 5 : 0.15) : Task.CompletedTask,
+            faults,
+            step.Has(Disturbance.Delays) ? _cluster.Windows.HoldBackAsync(faults) : Task.CompletedTask,
+            step.Has(Disturbance.Churn) ? _tenants.ChurnAsync(step.HasStorm ? 5 : 0.15) : Task.CompletedTask,
             step.Has(Disturbance.FatalCommand) ? _badCommands.SendFatalAsync() : Task.CompletedTask,
             step.Has(Disturbance.Rollout) ? _deployments.DeployAsync(Procedure.Deploy, step.Pick / 3) : Task.CompletedTask);
     }
@@ -218,33 +224,5 @@ internal sealed class Life
             >= Procedure.Throw => _mistakes.MakeAsync(procedure, pick),
             _ => EventLoop.DelayAsync(10),
         };
-    }
-
-    private async Task ChurnAsync(double withinSeconds)
-    {
-        await EventLoop.DelayAsync(_cluster.Random.NextDouble() * withinSeconds);
-        if (_cluster.Model.Tenants.ToArray() is { Length: > 0 } tenants && tenants[_cluster.Random.Next(tenants.Length)].Name is var name)
-        {
-            _cluster.Trace.Note($"  {name} is deleted and created again");
-            _cluster.Model.Changing(name);
-            await Cluster.RetryAsync(
-                "a tenant cannot be deleted", () => _cluster.AnyNode().CallAsync(client => client.DeleteAsync(name, _outbox.IsAway)));
-            _cluster.Model.Deleted(name);
-        }
-
-        await CreateTenantsAsync();
-    }
-
-    private async Task CreateTenantsAsync()
-    {
-        int count = _cluster.Plan.Setup.HasFlag(Setup.Brief) ? 2 : 5;
-        string[] missing = [.. Enumerable.Range(1, count).Select(n => $"t{n}").Except(_cluster.Model.Tenants.Select(t => t.Name))];
-        foreach (string name in missing)
-        {
-            _cluster.Model.Changing(name);
-            await Cluster.RetryAsync(
-                "a tenant cannot be created",
-                async () => _cluster.Model.Created(await _cluster.AnyNode().CallAsync(client => client.CreateAsync(name)), name));
-        }
     }
 }

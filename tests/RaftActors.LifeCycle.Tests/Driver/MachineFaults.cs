@@ -16,20 +16,22 @@ internal sealed class MachineFaults(Cluster cluster)
     // Only one node's stores are ever damaged, so that there is another to copy from.
     private ServiceNode? _withDamage;
 
+    // The first node whose date was ahead.
+    private ServiceNode? _withFastClock;
+
     public int Count { get; private set; }
 
     public Task InjectSoonAsync(IEnumerable<Disturbance> faults) => Task.WhenAll(faults.Select(async fault =>
     {
         // Most procedures take a fraction of a second, and some a minute.
-        await EventLoop.DelayAsync(0.02 * Math.Pow(2, cluster.Random.Next(9)));
+        await EventLoop.DelayAsync(0.005 * Math.Pow(2, cluster.Random.Next(11)));
         await InjectAsync(fault, 0.5 + (cluster.Random.NextDouble() * 7));
     }));
 
-    /// <summary>Strikes any running node, whatever else is wrong with the cluster.</summary>
+    /// <summary>Strikes a running node, whatever else is wrong with the cluster.</summary>
     public async Task InjectAsync(Disturbance fault, double seconds)
     {
-        ServiceNode[] nodes = cluster.Running;
-        cluster.Random.Shuffle(nodes);
+        ServiceNode[] nodes = await AimAsync();
         if (nodes.Length == 0)
         {
             return;
@@ -78,8 +80,9 @@ internal sealed class MachineFaults(Cluster cluster)
             Disturbance.StoreError when MayDamage(node) => isOn => stalls.StoreDamages += isOn ? 1 : 0,
             Disturbance.StoreError => isOn => stalls.AreStoresFull = isOn,
             Disturbance.DiskError => isOn => machine.IsDiskBroken = isOn,
-            Disturbance.NoSpace when machine.Disk.Drive is { } drive =>
-                isOn => drive.FreeBytes = isOn ? cluster.OneOf(0, 0, 100 << 20) : Drive.UsualFreeBytes,
+            Disturbance.NoSpace when machine.Disk.Drive is { } drive => isOn => (drive.FreeBytes, drive.RefusesWrites) = isOn
+                ? cluster.OneOf((0, false), (0, true), (100 << 20, false), (Drive.UsualFreeBytes, true))
+                : (Drive.UsualFreeBytes, false),
             Disturbance.NoSpace => isOn => node.FreeBytes = isOn ? cluster.OneOf(0, 100 << 20) : ServiceNode.DiskSize,
             _ => throw new ArgumentOutOfRangeException(nameof(fault)),
         };
@@ -93,6 +96,12 @@ internal sealed class MachineFaults(Cluster cluster)
         set(true);
         cluster.Past.OnFault(seconds);
         cluster.Past.OnClockError(machine.ClockOffset);
+        if (machine.ClockOffset > TimeSpan.Zero)
+        {
+            // The leader remembers a member's date for a while, and a stream may have few voters for a while.
+            cluster.Bookings.MayBeAhead |= (_withFastClock ??= node) != node || cluster.Nodes.Count < 3 || cluster.History > 0;
+        }
+
         string size = fault == Disturbance.ClockJump ? $" by {machine.ClockOffset.TotalSeconds} s" : "";
         cluster.Trace.Note($"  {fault} of {node}{size} for {seconds:0.0} s");
         await EventLoop.DelayAsync(seconds);
@@ -110,6 +119,29 @@ internal sealed class MachineFaults(Cluster cluster)
         cluster.Incidents.HasLostContact = true;
         await EventLoop.DelayAsync(seconds);
         sender.CutOffFrom.Remove(receiver);
+    }
+
+    /// <summary>The running nodes, the victim first. That is often one which has just changed its state, or leads some stream.</summary>
+    private async Task<ServiceNode[]> AimAsync()
+    {
+        Machine? changing = cluster.Random.Next(2) == 0 ? await cluster.Windows.NextChangeAsync(1.5) : null;
+        await (changing is not null && cluster.Random.Next(2) == 0 ? EventLoop.DelayAsync(cluster.UpTo(0.01)) : Task.CompletedTask);
+        ServiceNode[] nodes = cluster.Running;
+        cluster.Random.Shuffle(nodes);
+        ServiceNode[] leaders =
+        [
+            .. from node in nodes
+               from link in node.Streams.Links
+               where link.Status.Leader?.Leader == link.Self
+               select node,
+        ];
+        ServiceNode? victim = cluster.Random.Next(4) switch
+        {
+            > 0 when changing is not null => Array.Find(nodes, node => node.Machine == changing),
+            < 2 when leaders is [_, ..] => cluster.OneOf(leaders),
+            _ => null,
+        };
+        return [.. nodes.OrderBy(node => node != victim)];
     }
 
     private bool MayDamage(ServiceNode node) => cluster.Nodes.Count >= 3 && (_withDamage ??= node) == node;
@@ -131,7 +163,7 @@ internal sealed class MachineFaults(Cluster cluster)
     {
         cluster.Trace.Note($"  {node} loses power");
         node.Machine!.Kill(losesPower: true);
-        FaultyStore.LoseUnsynced(node.Disk.States, () => cluster.Random.Next(2) == 0);
+        FaultyStore.LoseUnsynced(node.Disk.States, () => cluster.Random.Next(4) > 0);
         return node.RestartAsync(kill: true, seconds);
     }
 

@@ -1,4 +1,3 @@
-using RaftActors.Hosting;
 using RaftActors.LifeCycle.Tests.Application;
 using RaftActors.LifeCycle.Tests.Model;
 using RaftActors.Tests.Shared.Virtual;
@@ -84,18 +83,19 @@ internal sealed class NodeChanges(Cluster cluster, Tool tool, Deployments deploy
         await GrowAndSettleAsync(3);
     }
 
-    /// <summary>A voter of the declared stream is a learner for a while.</summary>
+    /// <summary>A voter of any stream but a tenant is a learner for a while.</summary>
     public async Task DemoteAsync(int pick)
     {
         await GrowAndSettleAsync(3);
         NodeId member = new(cluster.Nodes[pick % cluster.Nodes.Count].Id);
+        StreamId stream = cluster.OneOf([.. cluster.AnyNode().Streams.Links
+            .Where(link => !link.Definition.Name!.Contains('/', StringComparison.Ordinal)).Select(link => link.Id).Order()]);
         foreach (MemberKind kind in (MemberKind[])[MemberKind.Learner, MemberKind.Voter])
         {
             await Cluster.UntilAsync("a member cannot be changed", async () =>
             {
                 ServiceNode node = cluster.AnyNode();
-                RaftStream orders = node.Streams.GetStream(RaftStreamOptions.IdOf(IAppClient.Orders));
-                MembershipAnswer answer = await node.CallAsync(_ => orders.ChangeMemberAsync(member, kind));
+                MembershipAnswer answer = await node.CallAsync(_ => node.Streams.GetStream(stream).ChangeMemberAsync(member, kind));
                 return answer is MembershipCommitted ? null : $"{answer}";
             });
             await EventLoop.DelayAsync(cluster.UpTo(5));

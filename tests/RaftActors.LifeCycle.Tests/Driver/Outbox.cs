@@ -1,3 +1,4 @@
+using RaftActors.LifeCycle.Tests.Application;
 using RaftActors.LifeCycle.Tests.Model;
 using static RaftActors.LifeCycle.Tests.Model.ViolationException;
 
@@ -76,7 +77,8 @@ internal sealed class Outbox(Cluster cluster)
         using CancellationTokenSource limit = new(Cluster.Patience);
         try
         {
-            await foreach ((LogIndex index, long number) in node.Client.SubscribeAsync(_position, limit.Token))
+            IAppStream orders = (await node.Client.FindAsync(IAppClient.Orders))!;
+            await foreach (((long number, _), LogIndex index, _) in orders.FollowAsync(_position, limit.Token))
             {
                 ThrowUnless(
                     number <= _atNewHistory.Number || index > _atNewHistory.Highest,

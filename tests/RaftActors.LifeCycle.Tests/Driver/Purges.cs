@@ -4,8 +4,19 @@ using static RaftActors.LifeCycle.Tests.Model.ViolationException;
 namespace RaftActors.LifeCycle.Tests.Driver;
 
 /// <summary>A purge under load. The checks after each step show that it has cost no write, and no reader a command.</summary>
-internal sealed class Purges(Cluster cluster, Tool tool, Clients clients, Deployments deployments)
+internal sealed class Purges(Cluster cluster, Tool tool, Clients clients, Deployments deployments, Inspector inspector)
 {
+    private long? _secret;
+
+    /// <summary>Before the step: writes data, deletes it, and lets the readers pass it, unless they are away.</summary>
+    public async Task DeleteSecretAsync()
+    {
+        long secret = await clients.WriteAsync(IAppClient.Orders, CommandKind.Secret);
+        await clients.WriteAsync(IAppClient.Orders, CommandKind.MediumResult);
+        await inspector.UseAsync();
+        _secret = cluster.Broker.IsAway ? null : secret;
+    }
+
     public async Task PurgeAsync()
     {
         await clients.WriteAsync(IAppClient.Orders);
@@ -27,6 +38,28 @@ internal sealed class Purges(Cluster cluster, Tool tool, Clients clients, Deploy
             () => result.Output);
         await Task.WhenAll(
             from node in cluster.Running from id in written select Cluster.TryAsync(() => VerifyLogAsync(node, id, result.Output)));
+        if (_secret is { } number && IsOnlyHeldByOutbox(result.Output))
+        {
+            string[] places = [.. cluster.Running.Where(node => !node.Machine!.IsKilled).SelectMany(node => PlacesOf(number, node))];
+            ThrowUnless(places is [], "a purge leaves deleted data", () => $"{string.Join(", ", places)}: {result.Output}");
+        }
+    }
+
+    /// <summary>The outbox is past the secret.</summary>
+    private static bool IsOnlyHeldByOutbox(string output) => output.Split('\n').All(line =>
+        !line.StartsWith("  node ", StringComparison.Ordinal) || line.Contains("reader 'outbox'", StringComparison.Ordinal)
+        || line.Contains("stored results", StringComparison.Ordinal) || line.Contains("backup", StringComparison.Ordinal));
+
+    private static IEnumerable<string> PlacesOf(long secret, ServiceNode node)
+    {
+        // Only a piece, because records and pages may split the whole.
+        byte[] piece = Receipt.TextOf(secret, 2000)[1000..1032];
+        IEnumerable<string> shelves =
+            from shelf in node.Disk.Events.Concat(node.Disk.Snapshots)
+            where shelf.Value.Values.Any(item => item.Bytes.AsSpan().IndexOf(piece) >= 0)
+            select $"{shelf.Key} of {node}";
+        string?[] folders = [node.Disk.Drive?.Folder, node.Disk.States];
+        return shelves.Concat(folders.Where(Directory.Exists).SelectMany(folder => Drive.FilesWith(folder!, piece)));
     }
 
     /// <summary>A member has shortened its log, unless the purge has named its stream.</summary>

@@ -10,23 +10,22 @@ internal static class RandomPlans
 
     // Seeds with these remainders have a backup folder. The divisor shares no factor with the length of the rotation.
     private const int BackupDivisor = 41;
-    private static readonly uint[] BackupRemainders = [2, 6, 8, 15, 19, 24, 27, 28, 37];
+    private static readonly uint[] BackupRemainders = [2, 6, 8, 12, 15, 19, 24, 27, 28, 33, 37];
 
     // Likewise for a replicated database.
     private const int BankDivisor = 33;
-    private static readonly uint[] BankRemainders = [0, 2, 16, 18, 24, 30];
-    private static readonly uint[] PartsRemainders = [2, 24];
+    private static readonly uint[] BankRemainders = [0, 2, 7, 12, 16, 18, 24, 27, 30];
+    private static readonly uint[] PartsRemainders = [2, 12, 24];
     private static readonly uint[] OneCallRemainders = [19, 30];
 
     private static readonly Procedure[] Common =
         [.. Enum.GetValues<Procedure>().Except([Procedure.RestoreMoment, Procedure.SeedAtStart])];
 
-    // Storms and the operator's procedures come more often than the long scripts of mistakes and failures.
+    // The operator's procedures come more often than the long scripts of mistakes and failures.
     private static readonly Procedure[] Procedures =
     [
-        .. Common, .. Common.Where(procedure => procedure < Procedure.Storm),
-        Procedure.Restore, Procedure.Restore, Procedure.FailMigration, Procedure.SlowMigration, Procedure.DeployMove,
-        Procedure.RepairJournal, Procedure.LoseShards, Procedure.LoseShards, .. Enumerable.Repeat(Procedure.Storm, 40),
+        .. Common, .. Common.Where(procedure => procedure is > Procedure.Wait and < Procedure.Storm),
+        Procedure.FailMigration, Procedure.SlowMigration, Procedure.DeployMove, Procedure.LoseShards,
     ];
 
     // Consecutive seeds take their first procedures from here in turn, so that a run of a few minutes misses none.
@@ -47,7 +46,14 @@ internal static class RandomPlans
             .. Enum.GetValues<Disturbance>().Where(one => one != Disturbance.FolderFault && random.Next(RarityOf(one, plan)) == 0),
         ];
         Procedure[] possible = [.. Procedures.Where(procedure => Fits(procedure, plan))];
-        plan = plan with { Steps = [.. random.GetItems(possible, isLong ? 7 : OneOf(0, 0, 0, 1)).Prepend(first).Select(DrawStep)] };
+        Procedure[] others = random.GetItems([.. possible.Where(p => isLong || p < Procedure.Storm)], isLong ? 7 : OneOf(0, 0, 1));
+        List<Step> drawn = [.. others.Prepend(first).SelectMany(WithSequel).Select(DrawStep)];
+        if (!drawn.Exists(step => step.HasStorm) && random.Next(4) > 0)
+        {
+            drawn.Insert(random.Next(drawn.Count + 1), DrawStep(Procedure.Storm));
+        }
+
+        plan = plan with { Steps = [.. drawn] };
         plan = BankRemainders.Contains((uint)seed % BankDivisor) ? plan with { Setup = plan.Setup | Setup.EfCore } : plan;
         plan = PartsRemainders.Contains((uint)seed % BankDivisor) ? plan with { Setup = plan.Setup | Setup.Parts } : plan;
         bool isImmutable = seed % 2 == 0 && plan.Steps.Any(step => step.Has(Disturbance.BadCommands));
@@ -61,10 +67,20 @@ internal static class RandomPlans
 
         Setup OneIn(int lives, Setup word) => random.Next(lives) == 0 ? word : Setup.None;
 
+        // What shows whether the procedure has kept its promise.
+        Procedure[] WithSequel(Procedure procedure) => procedure switch
+        {
+            Procedure.Backup => [procedure, Procedure.Restore],
+            >= Procedure.Deploy and <= Procedure.DeployLogicOnly or Procedure.DeployMove =>
+                [procedure, OneOf(Procedure.RollBack, Procedure.FinishDeployment)],
+            Procedure.ReaderLeaves => [procedure, OneOf(Procedure.Replace, Procedure.Restore, Procedure.Add, Procedure.LoseDisk)],
+            _ => [procedure],
+        };
+
         Plan DrawService()
         {
-            Setup setup = OneIn(2, Setup.Disk) | OneIn(2, Setup.Wal) | OneIn(2, Setup.Tiny) | OneIn(3, Setup.Idle)
-                | OneIn(18, Setup.Sharded) | OneIn(4, Setup.Traced) | OneIn(4, Setup.Bytes);
+            Setup setup = OneIn(2, Setup.Disk) | (OneIn(3, Setup.Wal) ^ Setup.Wal) | OneIn(2, Setup.Tiny) | OneIn(4, Setup.Idle)
+                | OneIn(14, Setup.Sharded) | OneIn(4, Setup.Traced) | OneIn(4, Setup.Bytes);
             setup |= setup.HasFlag(Setup.Sharded) ? OneIn(3, Setup.Seeds) : Setup.None;
             setup |= setup.HasFlag(Setup.Disk) ? Setup.None : OneIn(2, OneOf(Setup.Bare, Setup.Streamed));
             int nodes = OneOf(3, 3, 3, 4, 4, 5);
@@ -147,7 +163,7 @@ internal static class RandomPlans
 
     private static int RarityOf(Disturbance disturbance, Plan plan) => disturbance switch
     {
-        Disturbance.Storm => 2,
+        Disturbance.Storm or Disturbance.Delays or Disturbance.PowerLoss => 2,
         Disturbance.StoreError => plan.IsOnDisk ? 3 : 30,
         Disturbance.SaveError => plan.IsOnDisk ? 30 : 4,
         Disturbance.Outage => plan.IsSharded ? 2 : 8,

@@ -1,3 +1,4 @@
+using RaftActors.Hosting;
 using RaftActors.LifeCycle.Tests.Application;
 using RaftActors.LifeCycle.Tests.Model;
 
@@ -44,15 +45,17 @@ internal sealed class Requests(Cluster cluster, Clients clients)
     private async Task RepeatKeyLaterAsync()
     {
         (long number, int history, StreamModel model) = (clients.NextNumber(), cluster.History, cluster.Model.Orders);
+        string key = Repetitions.KeyOf(number);
         model.Begin(number, setsTimer: false);
         int place = await ProposeAsync();
         model.Acknowledge(number, place);
+        clients.Repetitions.OnAcknowledged(RaftStreamOptions.IdOf(IAppClient.Orders), IAppClient.Orders, CommandKind.Plain, number, place);
         await EventLoop.DelayAsync(1 + (cluster.Random.NextDouble() * 3));
         int again = cluster.History == history && number % 3 == 0 ? await ProposeAsync() : place;
         ViolationException.ThrowUnless(again == place, "applied twice", () => $"key {number} got {place}, then {again}");
 
         Task<int> ProposeAsync() => cluster.AnyNode().CallAsync(async client =>
-            await (await client.FindAsync(IAppClient.Orders))!.ProposeAsync(CommandKind.Plain, number, $"key {number}", inSession: false));
+            await (await client.FindAsync(IAppClient.Orders))!.ProposeAsync(CommandKind.Plain, number, key, inSession: false));
     }
 
     private Task BurstAsync()

@@ -146,8 +146,10 @@ internal sealed class ServiceNode(Cluster cluster, uint id, string address, Buil
             StartupCode.AddTo(builder.Services, database => cluster.AtStart?.Invoke(this, database) ?? Task.CompletedTask);
         }
 
+        builder.Services.AddSingleton<Action<ActorSystem>>(system => cluster.Mirrors.Watch(system, machine));
         IHost host = AppHost.Create(builder, cluster.Plan.App, Build, Platform, OnLeading, Publish);
         Stalls stalls = host.Services.GetRequiredService<Stalls>();
+        stalls.Witness = cluster.Bookings.WitnessOn(this, machine);
         stalls.MayLosePower = cluster.Plan.Steps.Any(step => step.Has(Disturbance.PowerLoss | Disturbance.CrashTwice));
         stalls.KillProcess = () =>
         {
@@ -187,11 +189,12 @@ internal sealed class ServiceNode(Cluster cluster, uint id, string address, Buil
             }
         }
 
-        void OnLeading(LeaderContext leader)
+        void OnLeading(LeaderContext leader, CancellationToken token)
         {
             if (!machine.IsKilled)
             {
                 cluster.Resource.Lead(leader.Name, leader.Stream.Id, leader.FencingToken, cluster.History);
+                cluster.LeaderServices.OnStarted(leader, machine, token);
             }
         }
 

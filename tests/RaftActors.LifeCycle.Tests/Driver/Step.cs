@@ -8,7 +8,7 @@ namespace RaftActors.LifeCycle.Tests.Driver;
 internal sealed record Step(Procedure Procedure, int Pick, Disturbance Disturbance)
 {
     private const Disturbance NoFaults = Disturbance.KillTool | Disturbance.Churn | Disturbance.BadCommands | Disturbance.FatalCommand
-        | Disturbance.Rollout | Disturbance.Storm;
+        | Disturbance.Rollout | Disturbance.Storm | Disturbance.Delays;
 
     public bool HasStorm => Procedure == Procedure.Storm || Has(Disturbance.Storm);
 

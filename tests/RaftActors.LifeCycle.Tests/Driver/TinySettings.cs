@@ -21,7 +21,7 @@ internal static class TinySettings
     // These refuse or delay innocent requests, so they are only for lives without the callers of a mistake or a failed node.
     private static readonly string[] Limits =
     [
-        "max-uncommitted-entries = 16", "max-waiting-for-leader = 8", "max-session-results = 8", "session-timeout = 6s",
+        "max-uncommitted-entries = 16", "max-waiting-for-leader = 8", "max-session-results = 8", "session-timeout = 4s",
         "max-unapplied-entries = 16", "pace-lag-entries = 20",
     ];
 

@@ -23,13 +23,14 @@ internal sealed partial class Trace
         EventLoop.Current.Hash.Add(Lines[^1].Split("   at ")[0]);
     }
 
-    public ILoggerProvider LogOf(string node, Machine machine, Incidents incidents) => new NodeLog(this, node, machine, incidents);
+    /// <param name="onLogged">Gets the event ID and the text of each line.</param>
+    public ILoggerProvider LogOf(string node, Machine machine, Action<int, string> onLogged) => new NodeLog(this, node, machine, onLogged);
 
     // Akka's time, thread and source.
     [GeneratedRegex(@"^(\[[^\]]*\])+ ")]
     private static partial Regex Prefix();
 
-    private sealed class NodeLog(Trace trace, string node, Machine machine, Incidents incidents) : ILoggerProvider, ILogger
+    private sealed class NodeLog(Trace trace, string node, Machine machine, Action<int, string> onLogged) : ILoggerProvider, ILogger
     {
         public ILogger CreateLogger(string categoryName) => this;
 
@@ -43,7 +44,10 @@ internal sealed partial class Trace
             if (IsEnabled(level))
             {
                 trace.Note($"    {node} {level}: {Prefix().Replace(formatter(state, error), string.Empty)} {error?.Message}");
-                incidents.OnLogged(machine, trace.Lines[^1]);
+
+                // Akka's logger passes the product's event ID on as one of the values.
+                IEnumerable<KeyValuePair<string, object?>> values = state as IEnumerable<KeyValuePair<string, object?>> ?? [];
+                onLogged(values.FirstOrDefault(value => value.Key == nameof(EventId)).Value as int? ?? id.Id, trace.Lines[^1]);
             }
         }
 

@@ -28,6 +28,10 @@ internal sealed class ServiceModel
 
     public StreamModel Of(StreamId id, string name) => _streams.TryGetValue(id, out StreamModel? known) ? known : _streams[id] = new(name);
 
+    public StreamId IdOf(StreamModel stream) => _streams.Single(known => known.Value == stream).Key;
+
+    public bool Demands(StreamId stream, long number) => _streams.GetValueOrDefault(stream)?.Demands(number) == true;
+
     /// <summary>The list of a persistent actor, of the stream of bytes, or of the database.</summary>
     public StreamModel ListOf(string name) => _lists.TryGetValue(name, out StreamModel? known) ? known : _lists[name] = new(name);
 

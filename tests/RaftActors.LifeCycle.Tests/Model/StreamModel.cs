@@ -43,6 +43,9 @@ internal sealed class StreamModel(string name)
         Reach(place);
     }
 
+    /// <summary>Whether this history must have the command.</summary>
+    public bool Demands(long number) => _outcomes.GetValueOrDefault(number) > 0;
+
     public void Refuse(long number) => _outcomes[number] = NotApplied;
 
     public void Read(int count, int minCountAtStart)

@@ -1,3 +1,4 @@
+using Akka.Actor;
 using Akka.Configuration;
 using Akka.Dispatch;
 
@@ -15,7 +16,33 @@ internal sealed class LoopDispatcher : MessageDispatcherConfigurator
 
     private sealed class Queued(MessageDispatcherConfigurator configurator, Machine machine) : MessageDispatcher(configurator)
     {
-        protected override void ExecuteTask(IRunnable run) => machine.Run(run);
+        // When the mailboxes that are held back may run again. A whole mailbox waits, so no message overtakes another.
+        private readonly Dictionary<IRunnable, TimeSpan> _heldUntil = [];
+
+        public override void Dispatch(ActorCell cell, Envelope envelope)
+        {
+            if (machine.OnMessage?.Invoke(envelope.Message) is { Ticks: > 0 } delay && cell.Mailbox is { } mailbox)
+            {
+                _heldUntil[mailbox] = EventLoop.Current.Now + delay;
+            }
+
+            base.Dispatch(cell, envelope);
+        }
+
+        protected override void ExecuteTask(IRunnable run)
+        {
+            TimeSpan delay = run is not Mailbox ? machine.OnMessage?.Invoke(run) ?? default
+                : _heldUntil.Remove(run, out TimeSpan until) ? until - EventLoop.Current.Now
+                : default;
+            if (delay > TimeSpan.Zero)
+            {
+                EventLoop.Current.After(delay, () => machine.Run(run));
+            }
+            else
+            {
+                machine.Run(run);
+            }
+        }
 
         protected override void Shutdown()
         {

@@ -59,6 +59,9 @@ internal sealed class Machine
     /// <summary>Called while a write to its disk is not yet durable.</summary>
     public Action? OnWrite { get; set; }
 
+    /// <summary>Gets each message to an actor, and all other work of a dispatcher. Returns how long that is held back.</summary>
+    public Func<object, TimeSpan>? OnMessage { get; set; }
+
     /// <summary>Called when it is killed, which may happen more than once.</summary>
     public Action? OnKill { get; set; }
 

@@ -47,14 +47,7 @@ internal sealed class ClusterMirror
     public ICoreWatcher? Watch(MemberRun run) => _detached ? null : new Watcher(this, run, Of(run.Member.Id));
 
     /// <summary>Stops checking the invariants. They model one stream, so this must precede the start of a second.</summary>
-    public void Detach()
-    {
-        _detached = true;
-        foreach (NodeId member in _cluster.Running)
-        {
-            _cluster.MemberOf(member).Run!.Streams!.Environment.Watcher = null;
-        }
-    }
+    public void Detach() => _detached = true;
 
     public void Durable(NodeId member, object payload)
     {
@@ -99,9 +92,11 @@ internal sealed class ClusterMirror
 
     private sealed class Watcher(ClusterMirror mirror, MemberRun run, SimulatedMember image) : ICoreWatcher
     {
+        private bool IsWatching => run.Alive && !mirror._detached;
+
         public void OnStarted(RaftCore core)
         {
-            if (run.Alive)
+            if (IsWatching)
             {
                 image.MirrorStart(core);
                 run.Member.Membership = core.Membership;
@@ -110,7 +105,7 @@ internal sealed class ClusterMirror
 
         public void OnInput(RaftCore core, RaftInput input)
         {
-            if (run.Alive && input is not RaftInput.Received)
+            if (IsWatching && input is not RaftInput.Received)
             {
                 mirror.Recorder?.Add(TraceKind.Input, image.Id, NodeId.None, input);
             }
@@ -118,7 +113,7 @@ internal sealed class ClusterMirror
 
         public void OnEffect(RaftCore core, Effect effect)
         {
-            if (!run.Alive || !ReferenceEquals(image.Core, core))
+            if (!IsWatching || !ReferenceEquals(image.Core, core))
             {
                 return;
             }
@@ -133,7 +128,7 @@ internal sealed class ClusterMirror
 
         public void OnSession(in LogEntry entry, SessionVerdict verdict)
         {
-            if (run.Alive)
+            if (IsWatching)
             {
                 LogEntry decided = entry;
                 mirror.Check(() => mirror._cores.TellSession(image, decided, verdict));
@@ -142,7 +137,7 @@ internal sealed class ClusterMirror
 
         public void OnStepped(RaftCore core)
         {
-            if (run.Alive && ReferenceEquals(image.Core, core))
+            if (IsWatching && ReferenceEquals(image.Core, core))
             {
                 mirror.Check(() => mirror._cores.TellStepped(image));
             }

@@ -30,7 +30,7 @@ internal sealed class MachineCaller
         _machine = new GuardedMachine(_context, new ObserverCalls(context.Link.Definition, context.Log, scheduler, context.Self.Calls));
         _features = new MachineFeatures(
             _context, _machine, (entry, wasBegun) => _commands!.Try(entry, wasBegun), end => _commands!.EndPause(end));
-        _sessions = new AppliedSessions(_context.Node, environment.Results, environment.Watcher);
+        _sessions = new AppliedSessions(_context.Node, environment.Results, environment.WatcherOf?.Invoke(context.Link));
         _stored = new StoredState(_context, _machine, _features, _sessions, scheduler);
         _queries = new QueryRunner(_context, _machine, _stored);
         _commands = new CommandRunner(_context, _machine, _features, _sessions, _stored, _queries, environment.Settings.PublishCommits);

@@ -35,6 +35,7 @@ internal sealed class NodeActor : UntypedActor, IWithTimers, INode
     private static readonly TimeSpan LastCalls = TimeSpan.FromSeconds(1);
 
     private readonly NodeEnvironment _environment;
+    private readonly ICoreWatcher? _watcher;
     private readonly Queue<RaftInput> _inputs = new();
     private readonly TimerLag _timerLag = new();
     private readonly NodeChildren _children;
@@ -59,6 +60,7 @@ internal sealed class NodeActor : UntypedActor, IWithTimers, INode
         Link = link;
         Log = StreamLog.Of(Context, link.Definition);
         _environment = environment;
+        _watcher = environment.WatcherOf?.Invoke(link);
         foreach (Member peer in link.Definition.Members)
         {
             link.Status.Peer(peer.Id).RenewIncoming();
@@ -92,7 +94,7 @@ internal sealed class NodeActor : UntypedActor, IWithTimers, INode
 
         _sessionTime = new SessionTime(this, () => _features.Admission.AwaitsMigration);
         CommandGate gate = new(this, _features, machine);
-        bool isWatched = environment.Watcher is not null;
+        bool isWatched = _watcher is not null;
         Proposals proposals = new(this, open, applying, channels, forwarded, _sessionTime, _peers.Traces, isWatched, gate);
         BlockedPeers blockedPeers = new(this, machine);
         BlockedMember blocked = new(this, open, channels, blockedPeers);
@@ -150,15 +152,15 @@ internal sealed class NodeActor : UntypedActor, IWithTimers, INode
         _inputs.Enqueue(input);
         while (_inputs.TryDequeue(out RaftInput? next))
         {
-            _environment.Watcher?.OnInput(Core, next);
+            _watcher?.OnInput(Core, next);
             IReadOnlyList<Effect> effects = Core.Step(now, next);
             for (int i = 0; i < effects.Count; i++)
             {
-                _environment.Watcher?.OnEffect(Core, effects[i]);
+                _watcher?.OnEffect(Core, effects[i]);
                 Run(effects[i]);
             }
 
-            _environment.Watcher?.OnStepped(Core);
+            _watcher?.OnStepped(Core);
         }
 
         _isStepping = false;
@@ -259,7 +261,7 @@ internal sealed class NodeActor : UntypedActor, IWithTimers, INode
         _start = null;
         _peers.Start();
         _storage.Start(start);
-        _environment.Watcher?.OnStarted(core);
+        _watcher?.OnStarted(core);
         _features.Start(start.Verdict);
         Step(new RaftInput.Start());
         if (IsEnding && Link.Definition.Import is not null)

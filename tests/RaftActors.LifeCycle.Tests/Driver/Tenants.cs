@@ -1,0 +1,73 @@
+using RaftActors.LifeCycle.Tests.Application;
+using RaftActors.LifeCycle.Tests.Model;
+using static RaftActors.LifeCycle.Tests.Model.ViolationException;
+
+namespace RaftActors.LifeCycle.Tests.Driver;
+
+/// <summary>Creates and deletes the streams of the catalog, through any node.</summary>
+internal sealed class Tenants(Cluster cluster)
+{
+    // By name: the latest stream, and the history in which it was created.
+    private readonly Dictionary<string, (StreamId Id, int History)> _latest = [];
+
+    public Task CreateMissingAsync()
+    {
+        int count = cluster.Plan.Setup.HasFlag(Setup.Brief) ? 2 : 5;
+        return Task.WhenAll(
+            [.. Enumerable.Range(1, count).Select(n => $"t{n}").Except(cluster.Model.Tenants.Select(t => t.Name)).Select(CreateAsync)]);
+    }
+
+    /// <summary>Deletes one, and creates it again.</summary>
+    public async Task ChurnAsync(double withinSeconds)
+    {
+        await EventLoop.DelayAsync(cluster.Random.NextDouble() * withinSeconds);
+        if (cluster.Model.Tenants.ToArray() is [_, ..] tenants)
+        {
+            await DeleteAsync(cluster.OneOf(tenants));
+        }
+
+        await CreateMissingAsync();
+    }
+
+    /// <summary>Two nodes create it at once, and get the same stream.</summary>
+    private async Task CreateAsync(string name)
+    {
+        cluster.Model.Changing(name);
+        StreamId[] ids = await Task.WhenAll(CreateOnceAsync(), CreateOnceAsync());
+        bool isNew = !_latest.TryGetValue(name, out var before) || before.History != cluster.History || ids[0].Value > before.Id.Value;
+        ThrowUnless(ids[0] == ids[1] && isNew, "a tenant has the wrong ID", () => $"{name}: {ids[0]} and {ids[1]} after {before.Id}");
+        _latest[name] = (ids[0], cluster.History);
+        cluster.Model.Created(ids[0], name);
+        ThrowUnless(await IsListedAsync(name), "lost tenant", () => $"{name} is not listed after its creation");
+
+        async Task<StreamId> CreateOnceAsync()
+        {
+            StreamId id = default;
+            await Cluster.RetryAsync(
+                "a tenant cannot be created", async () => id = await cluster.AnyNode().CallAsync(client => client.CreateAsync(name)));
+            return id;
+        }
+    }
+
+    private async Task DeleteAsync(StreamModel tenant)
+    {
+        (string name, StreamId id) = (tenant.Name, cluster.Model.IdOf(tenant));
+        (int acknowledged, bool isForced) = (tenant.MinCount, cluster.Broker.IsAway);
+        cluster.Trace.Note($"  {name} is deleted and created again");
+        cluster.Model.Changing(name);
+        await Cluster.RetryAsync(
+            "a tenant cannot be deleted", () => cluster.AnyNode().CallAsync(client => client.DeleteAsync(name, isForced)));
+        cluster.Model.Deleted(name);
+        int published = cluster.Broker.HighestOf(id);
+        ThrowUnless(isForced || published >= acknowledged, "an event is not published", () => $"{published} of {acknowledged} in {name}");
+        ThrowUnless(!await IsListedAsync(name), "deleted tenant is listed", () => name);
+    }
+
+    private async Task<bool> IsListedAsync(string name)
+    {
+        Tenant[] listed = [];
+        await Cluster.RetryAsync(
+            "no list of tenants", async () => listed = await cluster.AnyNode().CallAsync(client => client.ListAsync()));
+        return listed.Any(tenant => tenant.Name == name);
+    }
+}

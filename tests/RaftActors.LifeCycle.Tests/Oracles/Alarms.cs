@@ -1,0 +1,38 @@
+using RaftActors.LifeCycle.Tests.Driver;
+using RaftActors.LifeCycle.Tests.Model;
+
+namespace RaftActors.LifeCycle.Tests.Oracles;
+
+/// <summary>
+/// The log lines with which a node reports damage. The product repairs much of that by itself, and would so hide a defect that has caused
+/// it. Each is therefore allowed only in a life whose plan has a cause for it.
+/// </summary>
+internal sealed class Alarms(Plan plan)
+{
+    private bool HasBadState => Has(Procedure.Rebuild, Procedure.DeployOtherResults, Procedure.WrongReplay, Procedure.DeployBrokenBuild);
+
+    private bool HasBadStorage => Has(Procedure.LoseStores, Procedure.DamageSnapshots, Procedure.DamageLog)
+        || Has(Disturbance.StoreError | Disturbance.DiskError);
+
+    private bool HasLostDisk => Has(Procedure.LoseDisk, Procedure.HealDisk, Procedure.DamageLog);
+
+    public void OnLogged(int eventId, string line)
+    {
+        (string What, bool HasCause)? alarm = eventId switch
+        {
+            98 or 99 => ("a divergence", HasBadState),
+            25 or 109 or 542 or 580 or 772 => ("a damaged state", HasBadStorage || HasBadState),
+            30 or 31 or 32 or 1030 => ("a lost log", HasLostDisk),
+            602 or 770 or 820 or 822 => ("a reader's loss", HasBadStorage),
+            600 or 601 => ("a wrong clock", Has(Disturbance.ClockJump)),
+            509 or 757 => ("damaged backups", HasLostDisk),
+            9 or 16 or 48 or 590 or 644 => ("a defect", false),
+            _ => null,
+        };
+        ViolationException.ThrowUnless(alarm is not { HasCause: false }, $"{alarm?.What} without a cause", () => line);
+    }
+
+    private bool Has(params Procedure[] any) => plan.Steps.Any(step => any.Contains(step.Procedure));
+
+    private bool Has(Disturbance any) => plan.Steps.Any(step => step.Has(any));
+}

@@ -1,0 +1,83 @@
+using RaftActors.LifeCycle.Tests.Application;
+using RaftActors.LifeCycle.Tests.Driver;
+using RaftActors.Tests.Shared.Virtual;
+using static RaftActors.LifeCycle.Tests.Model.ViolationException;
+
+namespace RaftActors.LifeCycle.Tests.Oracles;
+
+/// <summary>
+/// Every call of every member's state machine, also in a replay. A command has one entry, place, version and time, whether or not a client
+/// ever asks the member that differs.
+/// </summary>
+internal sealed class Bookings(Cluster cluster)
+{
+    /// <summary>The promised second, and the time of a round trip.</summary>
+    private static readonly TimeSpan ClockTolerance = TimeSpan.FromSeconds(1.5);
+
+    private readonly Dictionary<long, (Booking Booking, int History)> _known = [];
+    private readonly Dictionary<long, DateTimeOffset> _sent = [];
+
+    // In these, the application makes members differ, or the operator tries commands on a state that lacks an earlier one.
+    private readonly bool _placesMayDiffer = cluster.Plan.Steps.Any(
+        step => step.Procedure is Procedure.WrongReplay or Procedure.Skip or Procedure.DeployBrokenBuild);
+
+    /// <summary>The dates of a majority of some stream's voters may have been ahead. That cannot be undone.</summary>
+    public bool MayBeAhead { get; set; }
+
+    public Booking? Of(long number) => _known.GetValueOrDefault(number).Booking;
+
+    public IWitness WitnessOn(ServiceNode node, Machine machine) => new Witness(this, $"{node}", machine);
+
+    private void Add(Booking booking, string node)
+    {
+        if (!_known.TryGetValue(booking.Number, out var first) || (first.History != cluster.History && first.Booking.Id != booking.Id))
+        {
+            VerifyTime(booking);
+        }
+        else
+        {
+            ThrowUnless(booking.Id == first.Booking.Id, booking.Number < 0 ? "timer fired twice" : "applied twice", Both);
+            Booking expected = _placesMayDiffer ? first.Booking with { Place = booking.Place } : first.Booking;
+            ThrowUnless(booking == expected, "members differ", Both);
+        }
+
+        _known[booking.Number] = (booking, cluster.History);
+
+        string Both() => $"{node} has {booking}, and another {first.Booking}";
+    }
+
+    private void VerifyTime(Booking booking)
+    {
+        bool isEarly = cluster.Past.ClockError == TimeSpan.Zero && booking.Now + ClockTolerance < _sent.GetValueOrDefault(booking.Number);
+        bool isLate = !MayBeAhead && booking.Now > DateTimeOffset.UtcNow + ClockTolerance;
+        ThrowUnless(!isEarly && !isLate, "wrong replicated time", () => $"{booking} is applied at {DateTimeOffset.UtcNow:O}");
+    }
+
+    private void Acknowledge(StreamId stream, long number, int place)
+    {
+        Booking? booking = Of(number);
+        ThrowUnless(booking is not null && (booking.Place == place || _placesMayDiffer), "false answer", () => $"{booking} is told {place}");
+        ThrowUnless(cluster.Mirrors.IsOnQuorum(stream, booking.Id.Index), "acknowledged without a quorum", booking.ToString);
+    }
+
+    private sealed class Witness(Bookings bookings, string node, Machine machine) : IWitness
+    {
+        public void OnSent(long number) => bookings._sent.TryAdd(number, DateTimeOffset.UtcNow);
+
+        public void OnApplied(Booking booking)
+        {
+            if (!machine.IsKilled && booking.Number != Book.Poison)
+            {
+                bookings.Add(booking, node);
+            }
+        }
+
+        public void OnAcknowledged(StreamId stream, long number, int place)
+        {
+            if (!machine.IsKilled)
+            {
+                bookings.Acknowledge(stream, number, place);
+            }
+        }
+    }
+}

@@ -1,0 +1,45 @@
+using RaftActors.LifeCycle.Tests.Model;
+using RaftActors.TestKit.Simulation;
+
+namespace RaftActors.LifeCycle.Tests.Oracles;
+
+/// <summary>The image of one stream's members at which the simulator's invariants look. A broken one is a rule of that name.</summary>
+internal sealed class StreamMirror(string name)
+{
+    private const int MaxNodes = 60;
+
+    // The runtime's own entries, such as those of timers, pass the limits that BuffersAreBounded knows.
+    private readonly CoreCluster _cores = new(
+        new SimulationProfile { Voters = 0, Spares = MaxNodes },
+        seed: 0,
+        history => AllInvariants.OfCores(history, largestBatch: 0).Where(invariant => invariant is not BuffersAreBounded));
+
+    public string Name => name;
+
+    /// <summary>The watcher of each member's latest start.</summary>
+    public Dictionary<NodeId, MemberWatcher> Members { get; } = [];
+
+    public bool IsRunning => Members.Values.Any(member => member.IsRunning);
+
+    public LogIndex Committed => _cores.History.HighestIndex;
+
+    /// <summary>Counts the inputs of all members, and so orders them.</summary>
+    public long Inputs { get; set; }
+
+    public SimulatedMember ImageOf(NodeId member) => _cores[member.Value];
+
+    /// <summary>What members of an earlier generation do is not part of the stream's history.</summary>
+    public bool Counts(RaftCore core) => core.Generation == _cores.Generation;
+
+    public void Check<T>(T what, Action<CoreCluster, T> tell)
+    {
+        try
+        {
+            tell(_cores, what);
+        }
+        catch (InvariantBrokenException e)
+        {
+            throw new ViolationException(e.Invariant, $"{name}: {e.Message}");
+        }
+    }
+}
