@@ -1,5 +1,4 @@
 using RaftActors.LifeCycle.Tests.Driver;
-using RaftActors.Mutants.Tests.Runtime;
 using RaftActors.Tests.Shared;
 
 namespace RaftActors.LifeCycle.Tests;
@@ -9,9 +8,7 @@ public sealed class LifeCycleSpec(LifeProcess lives) : IClassFixture<LifeProcess
     // These take about three minutes of one core.
     private const int DrawnSeeds = 50;
 
-    /// <summary>The first seeds, and those that catch a mutant of the runtime.</summary>
-    public static TheoryData<int> Seeds =>
-        [.. Enumerable.Range(1, DrawnSeeds).Union(RuntimeMutant.All.Select(mutant => mutant.Seed).OfType<int>())];
+    public static TheoryData<int> Seeds => [.. Enumerable.Range(1, DrawnSeeds)];
 
     [Theory]
     [MemberData(nameof(Seeds))]

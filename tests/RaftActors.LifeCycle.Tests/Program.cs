@@ -17,9 +17,10 @@ internal static class Program
         Option<bool> keepGoing = new("--keep-going") { Description = "Go on after a failure, and do not shrink it." };
         Option<bool> steps = new("--steps") { Description = "Write every step and packet to a file, to find where two runs part." };
         Option<bool> fromInput = new("--plans-from-input") { Description = "Read a plan or a seed from each line, up to an empty one." };
+        Option<bool> list = new("--list") { Description = "Print the plans, and do not run them." };
         RootCommand command = new("Takes a service through its whole life, in virtual time.")
         {
-            seed, seeds, plans, fromInput, traces, keepGoing, steps, SoakCommand.Create(), CoverageCommand.Create(),
+            seed, seeds, plans, fromInput, traces, keepGoing, steps, list, SoakCommand.Create(), CoverageCommand.Create(),
         };
         command.SetAction(parsed =>
         {
@@ -28,6 +29,12 @@ internal static class Program
                 IEnumerable<Plan> all = parsed.GetValue(fromInput) ? ReadPlans()
                     : parsed.GetValue(plans) is { Length: > 0 } texts ? [.. texts.Select(Plan.Parse)]
                     : Draw(parsed.GetValue(seed), parsed.GetValue(seeds));
+                if (parsed.GetValue(list))
+                {
+                    Console.WriteLine(string.Join('\n', all));
+                    return 0;
+                }
+
                 return new LifeRunner(parsed.GetValue(traces)!, parsed.GetValue(steps)).Run(all, parsed.GetValue(keepGoing)) ? 0 : 1;
             }
             catch (FormatException e)

@@ -6,7 +6,7 @@ internal sealed record SourceEdit(string Path, string Original, string Replaceme
     public string ApplyTo(string source)
     {
         int count = source.AsSpan().Count(Original);
-        Assert.True(count == 1, $"src/{Path} has '{Original}' {count} times instead of once. Adapt the mutant in Mutants.txt.");
+        Assert.True(count == 1, $"src/{Path} has '{Original}' {count} times instead of once. Adapt the mutant.");
         return source.Replace(Original, Replacement, StringComparison.Ordinal);
     }
 }
