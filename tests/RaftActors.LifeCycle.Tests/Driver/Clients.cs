@@ -1,4 +1,5 @@
 using RaftActors.LifeCycle.Tests.Application;
+using RaftActors.LifeCycle.Tests.Driver.Dossiers;
 using RaftActors.LifeCycle.Tests.Model;
 
 namespace RaftActors.LifeCycle.Tests.Driver;
@@ -30,7 +31,13 @@ internal sealed class Clients(Cluster cluster)
 
     public Tallies Tallies => field ??= new(cluster, NextNumber);
 
-    public Tellers Tellers => field ??= new(cluster, NextNumber);
+    public Tellers Tellers => field ??= new(cluster, Calm, NextNumber);
+
+    public Calm Calm { get; } = new(cluster);
+
+    public Rivals Rivals => field ??= new(cluster, Calm);
+
+    public Archivists Archivists => field ??= new(cluster, Calm);
 
     /// <summary>The number of the latest command.</summary>
     public long Last { get; private set; }
@@ -52,12 +59,15 @@ internal sealed class Clients(Cluster cluster)
         {
             (_isPaused, _pause) = (false, new());
             CancellationToken pause = _pause.Token;
+            Rivals.Watch();
             _running = Task.WhenAll(
                 RunAsync(),
                 RunAsync(),
                 RepeatAsync(isOn: true, () => cluster.Random.Next(2) == 0 ? Repetitions.CallAsync() : CallInOrderAsync()),
                 RepeatAsync(isOn: true, () => _subscribers.FollowAsync(pause)),
                 RepeatAsync(cluster.Plan.HasJournal, () => Actors.WriteAsync(++Last)),
+                RepeatAsync(cluster.Plan.HasJournal, Archivists.WorkAsync),
+                RepeatAsync(isOn: true, Rivals.UseAsync),
                 RepeatAsync(cluster.Plan.IsSharded, Shards.DepositAsync),
                 RepeatAsync(cluster.Plan.App.HasTape, Tapes.WriteAsync),
                 RepeatAsync(cluster.Plan.App.HasTally, Tallies.WriteAsync),
@@ -113,6 +123,7 @@ internal sealed class Clients(Cluster cluster)
         {
             await PauseAsync();
             await Actors.CheckAsync(NextNumber);
+            await Archivists.CheckAsync();
         }
 
         await Wallets.CheckAsync();
