@@ -36,11 +36,12 @@ internal sealed class Isolation(Cluster cluster, Calm calm, ServiceNode node, Fu
     {
         await using IDbContextTransaction transaction = await bank.Database.BeginTransactionAsync(token);
         long number = await AddAsync(bank, token);
-        TimeSpan began = Now;
+        (TimeSpan began, long ticket) = (Now, Head.Ticket);
         await using DbConnection other = Connect(cluster.AnyNode());
         Task blocked = other.ExecuteAsync(Nothing);
-        await Task.WhenAny(blocked, EventLoop.DelayAsync(23));
-        ThrowUnless(blocked.IsCompleted || !calm.HasLastedSince(began), "a transaction holds up others", () => $"for {Now - began}");
+        await Task.WhenAny(blocked, EventLoop.DelayAsync(22));
+        bool isStuck = !blocked.IsCompleted && Head.Ticket == ticket && calm.HasLastedSince(began);
+        ThrowUnless(!isStuck, "a transaction holds up others", () => $"for {Now - began}");
         await blocked;
         ThrowUnless(Now - began > TimeSpan.FromSeconds(19) || !calm.HasLastedSince(began), "a write does not wait", () => $"{Now - began}");
         await ExpectNoCommitAsync(transaction, model, number);

@@ -18,12 +18,10 @@ internal sealed class PluginCaller : IDisposable
     public PluginCaller(NodeProcess process)
     {
         _process = process;
-        _self = process.IsEnding
-            ? throw new RaftActorsException($"{process.Node} is stopping.")
-            : process.System.ActorOf(Props.Create<Receiver>(new Action<object>(reply => _onReply?.Invoke(reply))));
+        _self = process.RunningSystem.ActorOf(Props.Create<Receiver>(new Action<object>(reply => _onReply?.Invoke(reply))));
     }
 
-    private PersistenceExtension Plugins => Akka.Persistence.Persistence.Instance.Apply(_process.System);
+    private PersistenceExtension Plugins => Akka.Persistence.Persistence.Instance.Apply(_process.RunningSystem);
 
     /// <summary>Sends one batch of atomic writes, and returns the sequence numbers that are rejected.</summary>
     public async Task<long[]> WriteAsync(string id, string writer, Dossier.Event[][] batch)

@@ -23,12 +23,12 @@ internal sealed class Projection : IDisposable
     {
         (_cluster, _dossier) = (cluster, dossier);
         _process = NodeProcess.Of(cluster.AnyNode());
-        if (_process.IsEnding)
+        if (_process.Machine.IsFrozen)
         {
-            throw new RaftActorsException($"{_process.Node} is stopping.");
+            throw new RaftActorsException($"Akka.Streams could not start the query while {_process.Node} is frozen.");
         }
 
-        RaftReadJournal journal = _process.System.ReadJournalFor<RaftReadJournal>(RaftReadJournal.Identifier);
+        RaftReadJournal journal = _process.RunningSystem.ReadJournalFor<RaftReadJournal>(RaftReadJournal.Identifier);
         _tag = cluster.OneOf(null, cluster.OneOf(dossier.Tags));
         Source<EventEnvelope, NotUsed> source =
             _tag is null ? journal.EventsByPersistenceId(dossier.Id, 0, long.MaxValue) : journal.EventsByTag(_tag);
