@@ -81,7 +81,16 @@ internal sealed class BadCommands(Cluster cluster, Clients clients)
         Task twin = hasTwin ? Cluster.TryAsync(clients.Tallies.FailAsync) : Task.CompletedTask;
         try
         {
-            await (isTimer ? SetTimersAsync(cluster.AnyNode(), name) : SendAsync(cluster.AnyNode(), name));
+            ServiceNode node = cluster.AnyNode();
+            CommandKind kind = cluster.IsOnDisk && cluster.Random.Next(10) == 0 ? CommandKind.EndlessSql : CommandKind.Fail;
+
+            // A good command in the same batch must not be undone with the bad one.
+            if (kind == CommandKind.EndlessSql || cluster.Random.Next(4) == 0)
+            {
+                twin = Task.WhenAll(twin, Cluster.TryAsync(() => clients.ProposeAsync(node, name, CommandKind.Plain)));
+            }
+
+            await (isTimer ? SetTimersAsync(node, name) : SendAsync(node, name, kind: kind));
         }
         catch (Exception e) when (Cluster.IsOrdinary(e))
         {

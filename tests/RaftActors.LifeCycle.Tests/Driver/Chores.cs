@@ -34,6 +34,14 @@ internal sealed class Chores(Cluster cluster, Repairs repairs)
             return streams;
         });
 
+    /// <summary>Does nothing if the node has no member of that stream. A failure is ignored.</summary>
+    public static Task OnMemberAsync(ServiceNode node, string stream, Func<RaftStream, Task> act) => Cluster.TryAsync(
+        () => OnStreamsAsync(node, [.. node.Streams.Links.Where(link => link.Definition.Name == stream).Select(link => link.Id)], act));
+
+    /// <summary>The operator frees space on a node that may lack its states. That must cost no reader a command.</summary>
+    public static Task TruncateAsync(ServiceNode node) => Cluster.TryAsync(() => OnStreamsAsync(
+        node, node.Streams.Streams, async member => await member.TruncateLogAsync((await member.GetStatusAsync()).SnapshotIndex.Next)));
+
     private Task MoveLeaderAsync() => OnMembersAsync("moves the leader", member => cluster.Random.Next(3) switch
     {
         0 => member.TransferLeadershipAsync(new NodeId(cluster.OneOf(0u, cluster.AnyNode().Id))),

@@ -37,6 +37,7 @@ internal sealed class DiskDamage(Cluster cluster, Tool tool, NodeChanges nodes, 
                 image.WriteTo(Path.Combine(folder, "store"));
             }
         });
+        await Chores.TruncateAsync(node);
 
         static string NameOf(string folder) => Path.GetFileName(folder);
 
@@ -61,8 +62,10 @@ internal sealed class DiskDamage(Cluster cluster, Tool tool, NodeChanges nodes, 
         ServiceNode node = cluster.Nodes[pick % cluster.Nodes.Count], behind = cluster.Nodes[(pick + 1) % cluster.Nodes.Count];
         if (pick < 60)
         {
+            await EventLoop.DelayAsync(3);
             await OnStreamsAsync(stream => stream.TakeSnapshotAsync());
             await node.RestartAsync(kill: true, whileDown: () => DamageSnapshots(node));
+            await Chores.TruncateAsync(node);
             return;
         }
 

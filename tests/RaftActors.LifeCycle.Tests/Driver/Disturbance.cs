@@ -56,4 +56,7 @@ internal enum Disturbance
 
     /// <summary>A few kinds of messages and continuations are held back; see <see cref="NarrowWindows"/>.</summary>
     Delays = 1 << 24,
+
+    /// <summary>See <see cref="Doubts"/>.</summary>
+    Doubt = 1 << 25,
 }

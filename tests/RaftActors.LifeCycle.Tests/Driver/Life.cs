@@ -44,8 +44,8 @@ internal sealed class Life
         _moments = new MomentRestores(cluster, _tool, _deployments, _repairs, _clients, _outbox, _inspector);
         Callers callers = new(cluster, _clients);
         _mistakes = new Mistakes(cluster, _tool, _nodes, _clients, _badCommands, callers);
-        _faults = new MachineFaults(cluster);
-        _tenants = new Tenants(cluster);
+        _faults = new MachineFaults(cluster, _clients);
+        _tenants = new Tenants(cluster, _clients);
         _storm = new Storm(
             cluster,
             _faults,

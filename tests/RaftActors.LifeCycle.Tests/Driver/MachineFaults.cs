@@ -4,13 +4,14 @@ using RaftActors.Tests.Shared.Virtual;
 namespace RaftActors.LifeCycle.Tests.Driver;
 
 /// <summary>The faults of machines and links. Each task ends with its fault.</summary>
-internal sealed class MachineFaults(Cluster cluster)
+internal sealed class MachineFaults(Cluster cluster, Clients clients)
 {
     private static readonly TimeSpan SlowSync = TimeSpan.FromSeconds(0.8);
     private static readonly TimeSpan SlowHop = TimeSpan.FromSeconds(0.15);
 
     // How many faults of each kind a machine has. The kind ends with the last of them.
     private readonly Dictionary<(Machine, Disturbance), int> _lasting = [];
+    private readonly Doubts _doubts = new(cluster, clients);
     private int _outages;
 
     // Only one node's stores are ever damaged, so that there is another to copy from.
@@ -50,12 +51,13 @@ internal sealed class MachineFaults(Cluster cluster)
         {
             Disturbance.Crash => nodes[0].RestartAsync(kill: true, seconds),
             Disturbance.Stop => nodes[0].RestartAsync(kill: false, seconds),
+            Disturbance.Doubt => _doubts.InjectAsync(nodes[0]),
             Disturbance.CrashTwice => CrashTwiceAsync(nodes[0], seconds),
             Disturbance.PowerLoss => LosePowerAsync(cluster.Random.Next(2) == 0 ? nodes : nodes[..1], seconds),
             Disturbance.FolderFault => cluster.Folder!.FailAsync(cluster.Random.Next(2) == 0 ? nodes : nodes[..1], 3 * seconds),
             Disturbance.Cut => Task.WhenAll(
-                CutAsync(nodes[0], nodes[^1], seconds),
-                cluster.Random.Next(2) == 0 ? CutAsync(nodes[^1], nodes[0], seconds) : Task.CompletedTask),
+                nodes[0].CutOffFromAsync(nodes[^1], seconds),
+                cluster.Random.Next(2) == 0 ? nodes[^1].CutOffFromAsync(nodes[0], seconds) : Task.CompletedTask),
             Disturbance.SlowDisk or Disturbance.SlowLink => ImpairAsync(fault, nodes[..1], 2 * seconds),
             _ => ImpairAsync(fault, nodes[..1], seconds),
         });
@@ -110,16 +112,6 @@ internal sealed class MachineFaults(Cluster cluster)
             set(false);
         }
     }));
-
-    public async Task CutAsync(ServiceNode from, ServiceNode to, double seconds)
-    {
-        (Machine sender, Machine receiver) = (from.Machine!, to.Machine!);
-        cluster.Trace.Note($"  {from} does not reach {to} for {seconds:0.0} s");
-        sender.CutOffFrom.Add(receiver);
-        cluster.Incidents.HasLostContact = true;
-        await EventLoop.DelayAsync(seconds);
-        sender.CutOffFrom.Remove(receiver);
-    }
 
     /// <summary>The running nodes, the victim first. That is often one which has just changed its state, or leads some stream.</summary>
     private async Task<ServiceNode[]> AimAsync()

@@ -34,12 +34,16 @@ internal sealed class Migrations(Cluster cluster, Deployments deployments, Clien
         IQuery<int> usual = clients.Query;
         clients.Query = cluster.IsOnDisk ? new RowCount() : usual;
         bool isSlow = true;
-        Build next = await DeployAsync(stalls => stalls.Block(TimeSpan.FromSeconds(!isSlow ? 0 : cluster.Turmoil is null ? 20 : 3)));
+        Build next = await DeployAsync(
+            stalls => stalls.Block(TimeSpan.FromSeconds(!isSlow ? 0 : cluster.Turmoil is null ? 20 : UnequalTime())));
         await (cluster.Turmoil is { } turmoil ? Task.WhenAll(turmoil, EventLoop.DelayAsync(5)) : WitnessAsync());
         (isSlow, clients.Query) = (false, usual);
         await Cluster.UntilAsync("the migration does not end", async () =>
             await OrdersAsync(cluster.Nodes[0]) is var orders && orders.EffectiveVersion < next.Version ? orders.HealthReason ?? "" : null);
         deployments.OnRestored(next);
+
+        // One member may still migrate when the others have gone on.
+        double UnequalTime() => cluster.OneOf(0, 1, 3, 6);
     }
 
     private static async Task<StreamStatus> OrdersAsync(ServiceNode node) =>

@@ -1,20 +1,23 @@
+using System.Globalization;
+using System.Text.RegularExpressions;
 using RaftActors.LifeCycle.Tests.Application;
 using static RaftActors.LifeCycle.Tests.Model.ViolationException;
 
 namespace RaftActors.LifeCycle.Tests.Driver;
 
 /// <summary>A purge under load. The checks after each step show that it has cost no write, and no reader a command.</summary>
-internal sealed class Purges(Cluster cluster, Tool tool, Clients clients, Deployments deployments, Inspector inspector)
+internal sealed partial class Purges(Cluster cluster, Tool tool, Clients clients, Deployments deployments, Inspector inspector)
 {
-    private long? _secret;
+    // The numbers of the command that has written the secret, and of the one that has deleted it.
+    private (long Written, long Deleted) _secret;
 
     /// <summary>Before the step: writes data, deletes it, and lets the readers pass it, unless they are away.</summary>
     public async Task DeleteSecretAsync()
     {
-        long secret = await clients.WriteAsync(IAppClient.Orders, CommandKind.Secret);
-        await clients.WriteAsync(IAppClient.Orders, CommandKind.MediumResult);
+        _secret.Written = await clients.WriteAsync(IAppClient.Orders, CommandKind.Secret);
+        _secret.Deleted = await clients.WriteAsync(IAppClient.Orders, CommandKind.MediumResult);
         await inspector.UseAsync();
-        _secret = cluster.Broker.IsAway ? null : secret;
+        await EventLoop.DelayAsync(2);
     }
 
     public async Task PurgeAsync()
@@ -38,17 +41,22 @@ internal sealed class Purges(Cluster cluster, Tool tool, Clients clients, Deploy
             () => result.Output);
         await Task.WhenAll(
             from node in cluster.Running from id in written select Cluster.TryAsync(() => VerifyLogAsync(node, id, result.Output)));
-        if (_secret is { } number && IsOnlyHeldByOutbox(result.Output))
+        if (!NamesPlaceOf(cluster.Bookings.Of(_secret.Deleted)!, result.Output))
         {
-            string[] places = [.. cluster.Running.Where(node => !node.Machine!.IsKilled).SelectMany(node => PlacesOf(number, node))];
+            string[] places = [.. cluster.Nodes.SelectMany(node => PlacesOf(_secret.Written, node))];
             ThrowUnless(places is [], "a purge leaves deleted data", () => $"{string.Join(", ", places)}: {result.Output}");
         }
     }
 
-    /// <summary>The outbox is past the secret.</summary>
-    private static bool IsOnlyHeldByOutbox(string output) => output.Split('\n').All(line =>
-        !line.StartsWith("  node ", StringComparison.Ordinal) || line.Contains("reader 'outbox'", StringComparison.Ordinal)
-        || line.Contains("stored results", StringComparison.Ordinal) || line.Contains("backup", StringComparison.Ordinal));
+    [GeneratedRegex(@"reader '\w+' holds the commands after index (\d+)")]
+    private static partial Regex HeldAfter();
+
+    /// <summary>Whether the purge names a place that may have the command, such as the log of a reader that has not passed it.</summary>
+    private static bool NamesPlaceOf(Booking deletion, string output) => output.Split('\n').Any(line =>
+        line.StartsWith("  node ", StringComparison.Ordinal) && (HeldAfter().Match(line) is { Success: true } held
+            ? line.Contains($"stream {IAppClient.Orders}:", StringComparison.Ordinal)
+                && long.Parse(held.Groups[1].Value, CultureInfo.InvariantCulture) < deletion.Id.Index.Value
+            : !line.Contains("stored results", StringComparison.Ordinal) && !line.Contains("backup", StringComparison.Ordinal)));
 
     private static IEnumerable<string> PlacesOf(long secret, ServiceNode node)
     {

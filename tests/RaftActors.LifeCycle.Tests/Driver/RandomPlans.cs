@@ -114,7 +114,7 @@ internal static class RandomPlans
 
         // These scripts must know which writes the survivors have, or why the members have stopped.
         Procedure.Recover or Procedure.LoseTwoNodes or Procedure.Skip or Procedure.DeployBrokenBuild =>
-            ~(Disturbance.Storm | Disturbance.Rollout | Disturbance.StoreError | Disturbance.Churn | Mistakes),
+            ~(Disturbance.Storm | Disturbance.Rollout | Disturbance.StoreError | Disturbance.Churn | Disturbance.Doubt | Mistakes),
 
         // These reason about a fixed set of tenants, and most of them also choose the build.
         Procedure.Restore or Procedure.FinishDeployment or Procedure.FailMigration or Procedure.RollBackTooLate =>
@@ -122,7 +122,8 @@ internal static class RandomPlans
         Procedure.CorrectSql => ~Disturbance.Churn,
 
         // The model of the restored service is known only within bounds, until it has been checked. Its moment may lie in a storm.
-        Procedure.RestoreMoment => ~(Disturbance.Storm | Disturbance.Churn | Disturbance.Rollout | Disturbance.FatalCommand),
+        Procedure.RestoreMoment =>
+            ~(Disturbance.Storm | Disturbance.Churn | Disturbance.Rollout | Disturbance.FatalCommand | Disturbance.Doubt),
 
         // These choose the build themselves.
         (>= Procedure.Deploy and <= Procedure.RollBack) or Procedure.DeployMove or Procedure.AddStream or Procedure.SlowMigration =>
@@ -163,7 +164,7 @@ internal static class RandomPlans
 
     private static int RarityOf(Disturbance disturbance, Plan plan) => disturbance switch
     {
-        Disturbance.Storm or Disturbance.Delays or Disturbance.PowerLoss => 2,
+        Disturbance.Storm or Disturbance.Delays or Disturbance.Doubt or Disturbance.PowerLoss => 2,
         Disturbance.StoreError => plan.IsOnDisk ? 3 : 30,
         Disturbance.SaveError => plan.IsOnDisk ? 30 : 4,
         Disturbance.Outage => plan.IsSharded ? 2 : 8,

@@ -28,7 +28,7 @@ internal sealed class Requests(Cluster cluster, Clients clients)
     private Func<Task>[] OfJournal => [clients.Actors.QueryAsync, () => ManyAsync(3, clients.Wallets.UseReplicatedAsync)];
 
     // A state on disk defers the names of its keys from 100 a second.
-    private Func<Task>[] OfKeys => [() => ManyAsync(140, RepeatKeyLaterAsync)];
+    private Func<Task>[] OfKeys => [.. Enumerable.Repeat(() => ManyAsync(140, RepeatKeyLaterAsync), 2)];
 
     private Func<Task>[] OfLog => [() => ManyAsync(3, () => clients.Wallets.UseLocalAsync(cluster.AnyNode()))];
 

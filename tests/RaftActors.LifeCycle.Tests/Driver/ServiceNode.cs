@@ -105,6 +105,18 @@ internal sealed class ServiceNode(Cluster cluster, uint id, string address, Buil
         }
     });
 
+    /// <summary>Its packets to the other node are delayed for so long.</summary>
+    public async Task CutOffFromAsync(ServiceNode other, double seconds)
+    {
+        (Machine sender, Machine receiver) = (Machine!, other.Machine!);
+        cluster.Trace.Note($"  {this} does not reach {other} for {seconds:0.0} s");
+        sender.CutOffFrom.Add(receiver);
+        cluster.Past.OnFault(seconds);
+        cluster.Incidents.HasLostContact = true;
+        await EventLoop.DelayAsync(seconds);
+        sender.CutOffFrom.Remove(receiver);
+    }
+
     public override string ToString() => $"node {id}";
 
     // The first seed may found a second cluster.

@@ -62,7 +62,7 @@ internal sealed class ShardFailover(Cluster cluster, NodeChanges nodes, Shards s
     }
 
     private Task SeparateAsync(ServiceNode one, ServiceNode other, double seconds) =>
-        Task.WhenAll(faults.CutAsync(one, other, seconds), faults.CutAsync(other, one, seconds));
+        Task.WhenAll(one.CutOffFromAsync(other, seconds), other.CutOffFromAsync(one, seconds));
 
     /// <summary>All leases are lost, and the actors restart where they were.</summary>
     private async Task SeparateAllAsync()

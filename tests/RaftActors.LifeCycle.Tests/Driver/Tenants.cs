@@ -5,7 +5,7 @@ using static RaftActors.LifeCycle.Tests.Model.ViolationException;
 namespace RaftActors.LifeCycle.Tests.Driver;
 
 /// <summary>Creates and deletes the streams of the catalog, through any node.</summary>
-internal sealed class Tenants(Cluster cluster)
+internal sealed class Tenants(Cluster cluster, Clients clients)
 {
     // By name: the latest stream, and the history in which it was created.
     private readonly Dictionary<string, (StreamId Id, int History)> _latest = [];
@@ -38,6 +38,7 @@ internal sealed class Tenants(Cluster cluster)
         ThrowUnless(ids[0] == ids[1] && isNew, "a tenant has the wrong ID", () => $"{name}: {ids[0]} and {ids[1]} after {before.Id}");
         _latest[name] = (ids[0], cluster.History);
         cluster.Model.Created(ids[0], name);
+        await (cluster.Random.Next(2) == 0 ? UseAtOnceAsync(name) : Task.CompletedTask);
         ThrowUnless(await IsListedAsync(name), "lost tenant", () => $"{name} is not listed after its creation");
 
         async Task<StreamId> CreateOnceAsync()
@@ -47,6 +48,13 @@ internal sealed class Tenants(Cluster cluster)
                 "a tenant cannot be created", async () => id = await cluster.AnyNode().CallAsync(client => client.CreateAsync(name)));
             return id;
         }
+    }
+
+    /// <summary>Its first commands are compacted as early as possible, which may be before its readers have started.</summary>
+    private async Task UseAtOnceAsync(string name)
+    {
+        await Task.WhenAll(Enumerable.Range(0, 2).Select(_ => clients.WriteAsync(name)));
+        await Task.WhenAll(cluster.Running.Select(node => Chores.OnMemberAsync(node, IAppClient.FullNameOf(name), Chores.CompactAsync)));
     }
 
     private async Task DeleteAsync(StreamModel tenant)

@@ -14,6 +14,9 @@ internal sealed class Alarms(Plan plan)
     private bool HasBadStorage => Has(Procedure.LoseStores, Procedure.DamageSnapshots, Procedure.DamageLog)
         || Has(Disturbance.StoreError | Disturbance.DiskError);
 
+    // A store that was never synced, or that a restore has not written.
+    private bool MayLackStore => Has(Procedure.Restore, Procedure.RestoreMoment) || Has(Disturbance.PowerLoss | Disturbance.CrashTwice);
+
     private bool HasLostDisk => Has(Procedure.LoseDisk, Procedure.HealDisk, Procedure.DamageLog);
 
     public void OnLogged(int eventId, string line)
@@ -22,6 +25,7 @@ internal sealed class Alarms(Plan plan)
         {
             98 or 99 => ("a divergence", HasBadState),
             25 or 109 or 542 or 580 or 772 => ("a damaged state", HasBadStorage || HasBadState),
+            541 => ("a damaged state", HasBadStorage || HasBadState || MayLackStore),
             30 or 31 or 32 or 1030 => ("a lost log", HasLostDisk),
             602 or 770 or 820 or 822 => ("a reader's loss", HasBadStorage),
             600 or 601 => ("a wrong clock", Has(Disturbance.ClockJump)),

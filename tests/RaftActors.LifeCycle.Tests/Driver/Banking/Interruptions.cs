@@ -46,9 +46,7 @@ internal sealed class Interruptions(Cluster cluster, Receipts receipts, Func<lon
         _cutsLeft--;
         Bank.Transfer transfer = bank.Add(new Bank.Transfer { Number = nextNumber() }).Entity;
         bank.Database.SetCommandTimeout(1);
-        cluster.Past.OnFault(CutSeconds);
-        MachineFaults faults = new(cluster);
-        Task cut = Task.WhenAll(cluster.Running.Where(other => other != node).Select(other => faults.CutAsync(other, node, CutSeconds)));
+        Task cut = Task.WhenAll(cluster.Running.Where(other => other != node).Select(other => other.CutOffFromAsync(node, CutSeconds)));
         try
         {
             await Receipts.SendAsync(model, transfer.Number, () => bank.SaveChangesAsync(token));
