@@ -198,7 +198,11 @@ internal abstract class Book(Build build, MemoryFault fault, Stalls stalls, Data
     {
         SetTimers(Poison, 1, timer, context);
         context.Cancel(Booking.SharedTimer);
-        Database?.CountTo(hasEndlessSql ? -1 : 1);
+        if (hasEndlessSql)
+        {
+            Database?.WriteForever();
+        }
+
         throw new KeyNotFoundException("This handler has a bug.");
     }
 

@@ -37,7 +37,10 @@ internal sealed class Database : SqliteStateMachine
 
     public long[] Numbers() => [.. Connection.Query<long>("SELECT number FROM entries ORDER BY place")];
 
-    /// <summary>Never ends if the limit is negative.</summary>
+    /// <summary>SQLite rolls back the whole transaction when it interrupts a write.</summary>
+    public void WriteForever() => Connection.Execute(
+        "INSERT INTO notes WITH RECURSIVE n (i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n) SELECT i FROM n WHERE i < 0");
+
     public void CountTo(int limit) => Connection.ExecuteScalar<int>(
         "WITH RECURSIVE n (i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n LIMIT @limit) SELECT max(i) FROM n", new { limit });
 

@@ -136,6 +136,7 @@ internal sealed class Life
             Procedure.Rebuild => _repairs.DamageAsync(step.Pick),
             Procedure.Restore when !_repairs.HasBackup => TakeAsync(new Step(Procedure.Backup, step.Pick, Disturbance.None)),
             Procedure.Purge => _purges.DeleteSecretAsync(),
+            Procedure.DeployOtherResults => _nodes.GrowAndSettleAsync(3),
             Procedure.RollBack when !_deployments.IsUnfinished => _deployments.BeginAsync(step.Pick),
             _ => Task.CompletedTask,
         });

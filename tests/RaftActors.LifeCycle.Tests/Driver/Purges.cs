@@ -48,6 +48,9 @@ internal sealed partial class Purges(Cluster cluster, Tool tool, Clients clients
         }
     }
 
+    [GeneratedRegex(@"stream \S+: reader '")]
+    private static partial Regex NamedReader();
+
     [GeneratedRegex(@"reader '\w+' holds the commands after index (\d+)")]
     private static partial Regex HeldAfter();
 
@@ -99,7 +102,7 @@ internal sealed partial class Purges(Cluster cluster, Tool tool, Clients clients
     [
         .. result.Output.Split('\n').Where(line => line.StartsWith("raftactors:", StringComparison.Ordinal)
             || (line.StartsWith("  node ", StringComparison.Ordinal)
-                && !line.Contains(": reader '", StringComparison.Ordinal)
+                && !NamedReader().IsMatch(line)
                 && !line.Contains(", stored results: ", StringComparison.Ordinal)
                 && !(deployments.MayDeferSnapshots && line.Contains("until the deployment is finalized", StringComparison.Ordinal))
                 && !line.Contains(", the backup folder ", StringComparison.Ordinal)

@@ -39,7 +39,10 @@ internal static class RandomPlans
         Random random = RandomOf(seed);
         bool isLong = random.Next(100) == 0;
         Procedure first = Rotation[(uint)seed % Rotation.Length];
-        Plan plan = Enumerable.InfiniteSequence(0, 1).Select(_ => DrawService()).First(service => Fits(first, service));
+
+        // A state on disk has no replay that could be wrong.
+        Plan plan = Enumerable.InfiniteSequence(0, 1).Select(_ => DrawService())
+            .First(service => Fits(first, service) && !(first == Procedure.WrongReplay && service.IsOnDisk));
         Disturbance[] own =
         [
             Disturbance.None,

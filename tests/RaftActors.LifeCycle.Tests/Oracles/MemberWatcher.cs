@@ -38,6 +38,7 @@ internal sealed class MemberWatcher(StreamMirror mirror, NodeId id, string persi
         Effect.Persist[] inDoubt = [.. mirror.Members.GetValueOrDefault(id)?._unconfirmed ?? []];
         _image.MirrorRecovered(core, isNewDisk: !isSameDisk);
         mirror.Members[id] = this;
+        mirror.Inherited ??= core.LastEntry.Index;
         _unconfirmed.Clear();
         _reads.Clear();
         if (isSameDisk)
@@ -90,7 +91,8 @@ internal sealed class MemberWatcher(StreamMirror mirror, NodeId id, string persi
 
     public void OnSession(in LogEntry entry, SessionVerdict verdict)
     {
-        if (IsRunning && mirror.Members.GetValueOrDefault(id) == this)
+        bool repeatsUnseen = verdict.Decision == SessionDecision.Duplicate && verdict.Result!.Id.Index <= mirror.Inherited;
+        if (IsRunning && mirror.Members.GetValueOrDefault(id) == this && !repeatsUnseen)
         {
             mirror.Check((_image, entry, verdict), static (cores, what) => cores.TellSession(what._image, what.entry, what.verdict));
         }

@@ -23,6 +23,9 @@ internal sealed class StreamMirror(string name)
 
     public LogIndex Committed => _cores.History.HighestIndex;
 
+    /// <summary>The end of the log with which its first member has started. It is not zero after a restore.</summary>
+    public LogIndex? Inherited { get; set; }
+
     /// <summary>Counts the inputs of all members, and so orders them.</summary>
     public long Inputs { get; set; }
 
