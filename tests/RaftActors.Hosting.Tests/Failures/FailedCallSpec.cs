@@ -61,6 +61,7 @@ public sealed class FailedCallSpec
         Assert.InRange(TimeProvider.System.GetElapsedTime(start).TotalSeconds, 1, 2.5);
         Assert.Equal(7, await stream.ProposeOnceAsync("passed", Bad));
         Assert.Contains("failed repeatedly", await FailsAsync(stream.ProposeAsync(Bad)), StringComparison.Ordinal);
+        Assert.True(stream.Stream.Link.Gate.Outcomes!.Writes.Current is null, "The refusal counts against the member's health.");
         await stream.ProposeAsync(new Move(2000));
         await Task.Delay(TimeSpan.FromSeconds(5));
         Assert.Equal(7, (await Task.WhenAll(stream.ProposeAsync(Bad), stream.ProposeAsync(Bad))).Min());

@@ -22,9 +22,7 @@ public class Course(Obstacles obstacles) : IStateMachine<Walk>, IApply<Walk, boo
     {
         public bool Save() => Obstacles.Pass("snapshot");
 
-        public void Load(bool state)
-        {
-        }
+        public void Load(bool state) => Obstacles.Pass("load");
     }
 
     public sealed class OnDisk(Obstacles obstacles) : Course(obstacles), IStateOnDisk

@@ -195,6 +195,24 @@ public sealed class ProgressSpec
     }
 
     [Fact]
+    public async Task Tenant_that_hangs_in_its_start_must_only_degrade_its_node()
+    {
+        await using ProgressCluster cluster = await StartAsync<Course.InMemory>(1, AddCatalog);
+        CatalogStream<Walk> tenant = await Catalog(cluster, 1).CreateAsync("a");
+        await tenant.ProposeAsync(new Walk());
+        Assert.IsType<SnapshotCompleted>(await tenant.Local!.Stream.TakeSnapshotAsync());
+        await cluster.Hosts.StopAsync(1);
+
+        cluster.Obstacles.Hang("load");
+        await cluster.Hosts.StartAsync(1);
+        await DelayAsync(35);
+
+        await cluster.ExpectAsync(1, Degraded, "loading a snapshot");
+        Assert.True(await (await Catalog(cluster, 1).CreateAsync("b")).ProposeAsync(new Walk()));
+        await cluster.RecoverAsync(25);
+    }
+
+    [Fact]
     public async Task Query_that_hangs_a_tenant_must_leave_the_node_live()
     {
         await using ProgressCluster cluster = await StartAsync<Course.InMemory>(1, AddCatalog);

@@ -102,6 +102,24 @@ public sealed class EmptyDiskSpec
     }
 
     [Fact]
+    public async Task Member_that_has_caught_up_must_stay_unready_until_it_votes_again()
+    {
+        await using VirtualHosts cluster = await StartAsync(3);
+        await EmptyAsync(cluster, 3);
+        RaftStream healed = cluster.System(3).GetRaftStream(Stream);
+
+        // Poll might miss the short time between its last entry and its promotion.
+        using CancellationTokenSource limit = new(Poll.Limit);
+        StreamStatus status;
+        while (!(status = await healed.GetStatusAsync()).IsReady)
+        {
+            await Task.Delay(TimeSpan.FromMilliseconds(5), limit.Token);
+        }
+
+        Assert.Equal("voters 1,2,3", $"{status.Membership}");
+    }
+
+    [Fact]
     public async Task Successor_of_a_node_that_dies_while_it_is_healed_must_be_a_voter()
     {
         await using VirtualHosts cluster = await StartAsync(3);

@@ -8,8 +8,7 @@ internal sealed class NamedTestProcess(string folder, string project) : IDisposa
 {
     private TestProcess? _process;
 
-    /// <summary>Returns the verdict, which starts with <see cref="NamedTestHost.Passed"/>, <see cref="NamedTestHost.Failed"/> or a reason
-    /// why the test has not run.</summary>
+    /// <summary>Returns <see cref="NamedTestHost.Passed"/>, <see cref="NamedTestHost.Failed"/> and why, or why nothing has run.</summary>
     public async Task<string> RunAsync(string test, params IEnumerable<string> mutants)
     {
         try

@@ -5,6 +5,7 @@ using Akka.Cluster;
 using Akka.Cluster.Hosting;
 using Akka.Cluster.Sharding;
 using Akka.Hosting;
+using RaftActors.Coordination;
 using RaftActors.Tests.Shared;
 
 namespace RaftActors.Persistence.Tests.Sharding;
@@ -20,6 +21,36 @@ public sealed class LeasedActorsSpec
     [Fact]
     public Task Nor_must_it_when_its_node_is_cut_off() =>
         RunAsync((hosts, oldest) => hosts.Cut([oldest], [.. hosts.Founders.Except([oldest])]));
+
+    [Fact]
+    public async Task A_downed_node_must_release_the_lease_that_its_stopped_singleton_manager_has_kept()
+    {
+        ConcurrentQueue<int> changes = new();
+        await using ShardedHosts hosts = new(voters: 1)
+        {
+            UsesOneCall = true,
+            AreVotersOutside = true,
+            Settings = ShardedHosts.QuickStop + "\nakka.coordination.lease.raft.heartbeat-timeout = 5m",
+            Finish = (node, akka) => akka.WithSingleton<Deaf>("deaf", Props.Create(() => new Deaf(node, changes))),
+        };
+        await hosts.StartNodesAsync(1);
+        await hosts.ServeAsync(2);
+        await Poll.UntilAsync(() => !changes.IsEmpty);
+        RaftLocks locks = RaftLocks.Get(hosts.System(1));
+        string lease = $"{hosts.Name}-singleton-akka://{hosts.Name}/user/deaf";
+        Assert.Null(await locks.TryAcquireAsync(lease));
+
+        // Whether a downed manager releases its lease depends on its state. One that is stopped never does.
+        IActorRef manager = await hosts.System(2).ActorSelection("/user/deaf").ResolveOne(Poll.Limit);
+        hosts.System(2).Stop(manager);
+        await manager.WatchAsync();
+        Cluster cluster = Cluster.Get(hosts.System(2));
+        cluster.Down(cluster.SelfAddress);
+        await Poll.UntilAsync(() => hosts.HasEnded(2));
+
+        using CancellationTokenSource longBeforeExpiry = new(TimeSpan.FromSeconds(10));
+        await using RaftLock successor = await locks.AcquireAsync(lease, longBeforeExpiry.Token);
+    }
 
     [Fact]
     public async Task An_entity_that_ignores_its_hand_off_must_stop_when_the_lease_is_lost()

@@ -25,6 +25,7 @@ public sealed class StopOrderSpec
         (long Number, StreamId[] Running) late = (0, []);
         CoordinatedShutdown.Get(system).AddTask(CoordinatedShutdown.PhaseClusterExiting, "write", async () =>
         {
+            Assert.NotEmpty(streams.Streams);
             late = (await diary.Ask<long>("last words", Poll.Limit), [.. streams.Streams]);
             await RaftPersistence.Get(system).Client.Connection.PauseAfterAsync("a normal stop", CancellationToken.None);
             return Done.Instance;

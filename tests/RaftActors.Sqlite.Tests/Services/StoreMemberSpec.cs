@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Diagnostics.Metrics;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
+using RaftActors.Sqlite.Tests.Members;
 using RaftActors.Tests.Shared;
 
 namespace RaftActors.Sqlite.Tests.Services;
@@ -9,6 +10,20 @@ namespace RaftActors.Sqlite.Tests.Services;
 [Trait("Tier", "Quick")]
 public sealed class StoreMemberSpec
 {
+    [Fact]
+    public async Task Deletion_of_a_members_data_must_leave_no_folder_of_its_state()
+    {
+        await using LedgerCluster cluster = await LedgerCluster.StartedAsync(1);
+        (RaftStreams streams, StreamId id) = (RaftStreams.Get(cluster.System(1)), cluster.Member(1).Id);
+        string states = Path.Combine(cluster.DataOf(1), "state");
+        await streams.StopStreamAsync(id);
+        Assert.Single(Directory.GetDirectories(states));
+
+        await streams.DeleteDataAsync(id, new NodeId(1));
+
+        Assert.Empty(Directory.GetDirectories(states));
+    }
+
     [Fact]
     public async Task Subscriptions_must_leave_out_rejected_commands_after_a_restart_and_after_a_copy()
     {

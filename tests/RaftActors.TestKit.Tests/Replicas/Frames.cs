@@ -1,4 +1,7 @@
 using System.Buffers.Binary;
+using RaftActors.Features.Messaging;
+using RaftActors.Features.Rebuilds;
+using RaftActors.Internal.Network.Frames;
 using RaftActors.Protocol;
 using RaftActors.Remoting;
 
@@ -22,6 +25,9 @@ internal static class Frames
         (PeerFrameType)frame.Bytes.Span[1] == PeerFrameType.Replica && frame.Bytes.Span[PeerFrameHeader.Size] == 6
             ? WithEnd(frame, [.. BitConverter.GetBytes(cost.Ticks), .. frame.Bytes.Span[^(6 * sizeof(long))..]])
             : frame;
+
+    public static bool AsksForStateBlock(PeerFrame frame) => (PeerFrameType)frame.Bytes.Span[1] == PeerFrameType.Replica
+        && ReplicaBody.TryDecode(frame.Bytes[PeerFrameHeader.Size..], out ReplicaMessage? message) && message is StateBlockWanted;
 
     private static PeerFrame WithEnd(PeerFrame frame, byte[] end)
     {

@@ -182,6 +182,7 @@ public sealed class SnapshotSpec
 
         // Long enough for the newer one to be recorded and the older ones to be deleted.
         cluster.Advance(TimeSpan.FromMilliseconds(300));
+        Assert.Contains(first, HeadersOf(cluster, late));
         gate.SetResult();
 
         cluster.Converged();

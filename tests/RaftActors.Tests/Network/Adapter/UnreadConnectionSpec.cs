@@ -32,7 +32,8 @@ public sealed class UnreadConnectionSpec
         adapter.Associations.RecordSystemMessage(unread.Origin!);
         unread.Notify(new InboundPayload(new WireEnvelope { Recipient = "/user/a"u8, Message = WireMessage.OfBytes([1]) }.ToPdu()));
 
-        await Poll.UntilAsync(() => unread.IsClosed);
+        // That is due after three seconds.
+        await Poll.UntilAsync(() => unread.IsClosed, TimeSpan.FromSeconds(30));
         Assert.False(read.IsClosed);
     }
 }
