@@ -44,8 +44,8 @@ internal sealed class Life
         _moments = new MomentRestores(cluster, _tool, _deployments, _repairs, _clients, _outbox, _inspector);
         Callers callers = new(cluster, _clients);
         _mistakes = new Mistakes(cluster, _tool, _nodes, _clients, _badCommands, callers);
-        _faults = new MachineFaults(cluster);
-        _tenants = new Tenants(cluster);
+        _faults = new MachineFaults(cluster, _clients);
+        _tenants = new Tenants(cluster, _clients);
         _storm = new Storm(
             cluster,
             _faults,
@@ -136,6 +136,7 @@ internal sealed class Life
             Procedure.Rebuild => _repairs.DamageAsync(step.Pick),
             Procedure.Restore when !_repairs.HasBackup => TakeAsync(new Step(Procedure.Backup, step.Pick, Disturbance.None)),
             Procedure.Purge => _purges.DeleteSecretAsync(),
+            Procedure.DeployOtherResults => _nodes.GrowAndSettleAsync(3),
             Procedure.RollBack when !_deployments.IsUnfinished => _deployments.BeginAsync(step.Pick),
             _ => Task.CompletedTask,
         });

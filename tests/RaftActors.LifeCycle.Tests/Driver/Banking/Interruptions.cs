@@ -49,9 +49,7 @@ internal sealed class Interruptions(Cluster cluster, Receipts receipts, Func<lon
 
         _cutsLeft--;
         bank.Database.SetCommandTimeout(1);
-        cluster.Past.OnFault(CutSeconds);
-        MachineFaults faults = new(cluster);
-        Task cut = Task.WhenAll(cluster.Running.Where(other => other != node).Select(other => faults.CutAsync(other, node, CutSeconds)));
+        Task cut = Task.WhenAll(cluster.Running.Where(other => other != node).Select(other => other.CutOffFromAsync(node, CutSeconds)));
         try
         {
             await Receipts.SendAsync(
