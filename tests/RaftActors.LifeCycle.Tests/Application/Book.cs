@@ -36,7 +36,7 @@ internal abstract class Book(Build build, MemoryFault fault, Stalls stalls, Data
     /// <summary>The number in the changes of commands that never complete. No list and no event may have it.</summary>
     public const long Poison = 700_000_000;
 
-    public static readonly TimeSpan LongestTimer = TimeSpan.FromSeconds(8);
+    private const long HalfSecond = TimeSpan.TicksPerSecond / 2;
 
     private readonly IDbConnection _connection = database.Sql;
 
@@ -114,7 +114,7 @@ internal abstract class Book(Build build, MemoryFault fault, Stalls stalls, Data
 
     protected void BeforeSave() => stalls.OnSave?.Invoke();
 
-    protected IStateStore OpenDatabase(string directory) => new FaultyStore((Database = database).Open(directory), directory, stalls);
+    protected IStateStore OpenDatabase(string directory) => new FaultyStore((Database = database).Open(directory), stalls);
 
     protected int Add(long number, IApplyContext context, (string, DateTimeOffset)? timer = null, bool cancelsSharedTimer = false)
     {
@@ -170,10 +170,10 @@ internal abstract class Book(Build build, MemoryFault fault, Stalls stalls, Data
     /// <param name="number">The timer's command carries its negative.</param>
     protected int SetReminder(long number, object command, IApplyContext context)
     {
-        // Many are due at the same time, and some at once.
-        DateTimeOffset due = context.Now + (number % 11 == 0 ? LongestTimer : TimeSpan.FromMilliseconds(number % 7 * 500));
-        due = due.AddTicks(-due.Ticks % (TimeSpan.TicksPerSecond / 2));
-        (string key, bool cancels) = (number % 3 == 0 ? Booking.SharedTimer : $"{number}", number % 6 == 1);
+        // Neighbours often share their key, and are due at once or at the same time.
+        (string key, bool cancels) = (number / 4 % 2 == 0 ? Booking.SharedTimer : $"{number}", number % 8 == 4);
+        long halfSeconds = number / 8 % 3 == 0 ? 0 : number % 11 == 0 ? 16 : number / 2 % 7;
+        DateTimeOffset due = context.Now.AddTicks((halfSeconds * HalfSecond) - (context.Now.Ticks % HalfSecond));
         context.Schedule(key, command, due.AddSeconds(-1));
         context.Schedule($"{number}/cancelled", command, TimeSpan.Zero);
         context.Cancel($"{number}/cancelled");

@@ -2,10 +2,9 @@ using RaftActors.Internal.Members.FsmCaller.Stores;
 
 namespace RaftActors.LifeCycle.Tests.Application;
 
-/// <summary>The SQLite store of a <see cref="Book"/>, on a disk that can fail and lose what is not synced.</summary>
-internal sealed class FaultyStore(IStateStore engine, string directory, Stalls stalls) : IStateStore, IStoreWrapper
+/// <summary>The SQLite store of a <see cref="Book"/>, on a disk that can fail.</summary>
+internal sealed class FaultyStore(IStateStore engine, Stalls stalls) : IStateStore, IStoreWrapper
 {
-    private const string Synced = "synced";
     private const int NoSpaceError = 28;
 
     private readonly int _damagesBefore = stalls.StoreDamages;
@@ -15,18 +14,6 @@ internal sealed class FaultyStore(IStateStore engine, string directory, Stalls s
     public ulong Digest => engine.Digest;
 
     public Exception? Failure => engine.Failure;
-
-    /// <summary>Takes the stores below this folder back to their latest sync, each if <paramref name="isLost"/> says so.</summary>
-    public static void LoseUnsynced(string? states, Func<bool> isLost)
-    {
-        string[] images = Directory.Exists(states) ? Directory.GetDirectories(states, Synced, SearchOption.AllDirectories) : [];
-        foreach (string image in images.Where(_ => isLost()))
-        {
-            string store = Path.GetDirectoryName(image)!;
-            Array.ForEach(Directory.GetFiles(store), File.Delete);
-            Drive.CopyFiles(image, store, SearchOption.TopDirectoryOnly);
-        }
-    }
 
     public void BeginBatch() => engine.BeginBatch();
 
@@ -52,18 +39,7 @@ internal sealed class FaultyStore(IStateStore engine, string directory, Stalls s
         engine.CommitBatch();
     }
 
-    public async Task SyncAsync()
-    {
-        RequireSpace();
-        await engine.SyncAsync();
-        if (stalls.MayLosePower && Directory.Exists(directory))
-        {
-            // Within the store's folder, the copy is moved and deleted with it.
-            DirectoryInfo image = Directory.CreateDirectory(Path.Combine(directory, Synced));
-            Array.ForEach(image.GetFiles(), file => file.Delete());
-            Drive.CopyFiles(directory, image.FullName, SearchOption.TopDirectoryOnly);
-        }
-    }
+    public Task SyncAsync() => stalls.AreStoresFull ? Task.FromException(NoSpace()) : engine.SyncAsync();
 
     public byte[]? Get(ReadOnlySpan<byte> key) => engine.Get(key);
 
@@ -84,11 +60,13 @@ internal sealed class FaultyStore(IStateStore engine, string directory, Stalls s
 
     public void Dispose() => engine.Dispose();
 
+    private static IOException NoSpace() => new("No space left on device", NoSpaceError);
+
     private void RequireSpace()
     {
         if (stalls.AreStoresFull)
         {
-            throw new IOException("No space left on device", NoSpaceError);
+            throw NoSpace();
         }
     }
 }

@@ -27,9 +27,6 @@ internal sealed class Stalls
     /// <summary>How often the stores that were open have been damaged.</summary>
     public int StoreDamages { get; set; }
 
-    /// <summary>Only then is it worth keeping a copy of each store at its latest sync.</summary>
-    public bool MayLosePower { get; set; }
-
     /// <summary>Stops the member, as every exception does with <c>stop-on-exception</c>. Other bad commands are skipped.</summary>
     public static Exception Fatal(string message) => new InvalidOperationException(message, new CallAbandonedException());
 

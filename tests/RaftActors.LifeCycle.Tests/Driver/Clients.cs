@@ -179,12 +179,12 @@ internal sealed class Clients(Cluster cluster)
     {
         (ServiceNode node, StreamModel model) = (cluster.AnyNode(), cluster.Model.Orders);
         long[] numbers = [.. Enumerable.Range(0, 3).Select(_ => ++Last)];
+        (CommandKind kind, double gap) = (cluster.OneOf(CommandKind.Plain, CommandKind.Remind), cluster.OneOf(0.01, 0.3));
         List<Task> calls = [];
         foreach (long number in numbers)
         {
-            calls.Add(Cluster.TryAsync(
-                () => node.CallAsync(client => CallOnceAsync(client, IAppClient.Orders, CommandKind.Plain, number, way: 0, default))));
-            await (cluster.Random.Next(2) == 0 ? EventLoop.DelayAsync(cluster.UpTo(0.3)) : Task.CompletedTask);
+            calls.Add(Cluster.TryAsync(() => node.CallAsync(app => CallOnceAsync(app, IAppClient.Orders, kind, number, way: 0, default))));
+            await (cluster.Random.Next(4) > 0 ? EventLoop.DelayAsync(cluster.UpTo(gap)) : Task.CompletedTask);
         }
 
         await Task.WhenAll(calls);

@@ -5,7 +5,7 @@ using RaftActors.TestKit.Local;
 namespace RaftActors.LifeCycle.Tests.Driver;
 
 /// <summary>Damage to a node's files.</summary>
-internal sealed class DiskDamage(Cluster cluster, Tool tool, NodeChanges nodes, Deployments deployments)
+internal sealed class DiskDamage(Cluster cluster, Tool tool, NodeChanges nodes, Deployments deployments, Outbox outbox)
 {
     private static readonly string[] StrayFiles = ["notes.txt", "copy.snap", "copy-1.snap", "1-copy.snap"];
 
@@ -64,6 +64,7 @@ internal sealed class DiskDamage(Cluster cluster, Tool tool, NodeChanges nodes, 
         {
             await EventLoop.DelayAsync(3);
             await OnStreamsAsync(stream => stream.TakeSnapshotAsync());
+            await outbox.OnDamagedSnapshotsAsync(node);
             await node.RestartAsync(kill: true, whileDown: () => DamageSnapshots(node));
             await Chores.TruncateAsync(node);
             return;
@@ -73,6 +74,7 @@ internal sealed class DiskDamage(Cluster cluster, Tool tool, NodeChanges nodes, 
         await OnStreamsAsync(stream => stream.TransferLeadershipAsync(new NodeId(node.Id)));
         await EventLoop.DelayAsync(2);
         await OnStreamsAsync(Chores.CompactAsync);
+        await outbox.OnDamagedSnapshotsAsync(node);
         DamageSnapshots(node);
         await behind.StartAsync();
 

@@ -27,7 +27,10 @@ internal sealed partial class Incidents
     public bool HasFailedStores { get; set; }
 
     /// <summary>This step has sent a command that hangs or kills the process, without a script for it.</summary>
-    public bool HasFatalCommand { get; set; }
+    public bool HasFatalCommand { get; set => (field, HasHadFatalCommand) = (value, HasHadFatalCommand || value); }
+
+    /// <summary>A new member that gets the log in small pieces may reach that command before the decision to skip it.</summary>
+    public bool HasHadFatalCommand { get; private set; }
 
     /// <summary>In this step, running nodes have not reached each other.</summary>
     public bool HasLostContact { get; set; }

@@ -55,7 +55,7 @@ internal sealed class Life
         _additions = new Additions(cluster, _tool, _deployments, _nodes, _clients);
         _migrations = new Migrations(cluster, _deployments, _clients);
         _purges = new Purges(cluster, _tool, _clients, _deployments, _inspector);
-        _damage = new DiskDamage(cluster, _tool, _nodes, _deployments);
+        _damage = new DiskDamage(cluster, _tool, _nodes, _deployments, _outbox);
         _telemetry = cluster.Plan.Setup.HasFlag(Setup.Traced) ? new Telemetry() : null;
     }
 
@@ -72,6 +72,7 @@ internal sealed class Life
                 QueryProfile.ForgetAll();
                 StatusWatch.EndAll();
                 BankStart.ForgetServices();
+                SqliteSyncs.Watch(plan.Steps.Any(step => step.Has(Disturbance.PowerLoss | Disturbance.CrashTwice)));
                 return new Life(new Cluster(plan, trace)).RunAsync();
             });
         }

@@ -155,7 +155,7 @@ internal sealed class MachineFaults(Cluster cluster, Clients clients)
     {
         cluster.Trace.Note($"  {node} loses power");
         node.Machine!.Kill(losesPower: true);
-        FaultyStore.LoseUnsynced(node.Disk.States, () => cluster.Random.Next(4) > 0);
+        SqliteSyncs.LoseUnsynced(node.Disk.States, () => cluster.Random.Next(4) > 0);
         return node.RestartAsync(kill: true, seconds);
     }
 

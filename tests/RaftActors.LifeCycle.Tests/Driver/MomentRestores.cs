@@ -123,7 +123,9 @@ internal sealed partial class MomentRestores(
 
         // The queries of the journal rightly fail at a record that the operator has not repaired yet.
         (DateTimeOffset from, DateTimeOffset until) = (moment - Past.ClockError - MaxLoss, moment + Past.ClockError);
-        return Past.HistoryAt(moment).Has(Procedure.RepairJournal, from, until) ? null : moment;
+        Past.History history = Past.HistoryAt(moment);
+        bool isAmbiguous = moment < history.From + Past.FirstBackups && Past.HasEarlyFault(history);
+        return history.Has(Procedure.RepairJournal, from, until) || isAmbiguous ? null : moment;
     }
 
     /// <summary>When the commands were committed that the folder lists as skipped.</summary>

@@ -51,7 +51,7 @@ internal sealed partial class OnCall(Cluster cluster)
     private async Task VisitAsync(ServiceNode node)
     {
         Machine machine = node.Machine!;
-        if (machine.IsKilled ? Incidents.HasFatalCommand : node.HasHadDiskError && !(await Callers.HealthOfAsync(node)).IsLive)
+        if (machine.IsKilled ? Incidents.HasHadFatalCommand : node.HasHadDiskError && !(await Callers.HealthOfAsync(node)).IsLive)
         {
             await (node.Machine == machine ? node.RestartAsync(kill: true) : Task.CompletedTask);
         }

@@ -22,7 +22,10 @@ internal sealed class Outbox(Cluster cluster)
 
     public LogIndex Position => _position;
 
-    public Task HoldAsync() => Cluster.RetryAsync("the log cannot be held", () => cluster.AnyNode().Client.HoldAsync(_position));
+    private bool Exists => !cluster.Plan.Setup.HasFlag(Setup.Unheld);
+
+    public Task HoldAsync() =>
+        !Exists ? Task.CompletedTask : Cluster.RetryAsync("the log cannot be held", () => cluster.AnyNode().Client.HoldAsync(_position));
 
     /// <param name="kept">The new history has the old one up to this index.</param>
     /// <param name="lastNumber">Commands with higher numbers belong to the new history.</param>
@@ -32,12 +35,16 @@ internal sealed class Outbox(Cluster cluster)
         _atNewHistory = (lastNumber, _highest);
     }
 
+    /// <summary>A member that has got the held commands within a snapshot loses them with its file.</summary>
+    public Task OnDamagedSnapshotsAsync(ServiceNode node) => Chores.OnMemberAsync(node, IAppClient.Orders, async member =>
+        _mayBeLost |= await member.ReadCommittedAsync(_position.Next) is not CommittedEntryFound);
+
     /// <summary>Reads up to the end of the checked list, through every node, because each must have the held log.</summary>
     public async Task CatchUpAsync()
     {
         long[] expected = cluster.Model.Orders.Verified;
         (List<long> before, LogIndex from) = (_received, _position);
-        foreach (ServiceNode node in cluster.Nodes)
+        foreach (ServiceNode node in cluster.Nodes.Where(_ => Exists))
         {
             (_received, _position) = ([.. before], from);
             try

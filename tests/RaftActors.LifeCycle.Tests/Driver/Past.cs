@@ -6,6 +6,9 @@ namespace RaftActors.LifeCycle.Tests.Driver;
 /// <summary>What a restore to an earlier moment has to know about a life: its histories, builds and faults, by the true date.</summary>
 internal sealed class Past
 {
+    /// <summary>After this time, each node has named all its streams in its backup folder.</summary>
+    public static readonly TimeSpan FirstBackups = TimeSpan.FromSeconds(10);
+
     private readonly List<(DateTimeOffset From, DateTimeOffset Until)> _faults = [];
     private readonly List<(DateTimeOffset From, DateTimeOffset Until)> _folderFaults = [];
 
@@ -35,6 +38,9 @@ internal sealed class Past
     public History HistoryAt(DateTimeOffset time) => Histories.FindLast(history => history.From <= time) ?? Histories[0];
 
     public bool HasFault(DateTimeOffset from, DateTimeOffset until) => _faults.Exists(f => f.From <= until && f.Until >= from);
+
+    /// <summary>The folder of a node that stops within seconds of its first backup may look like another cluster's.</summary>
+    public bool HasEarlyFault(History history) => HasFault(history.From, history.From + FirstBackups);
 
     public bool HasFolderFault(DateTimeOffset from, DateTimeOffset until) => _folderFaults.Exists(f => f.From <= until && f.Until >= from);
 

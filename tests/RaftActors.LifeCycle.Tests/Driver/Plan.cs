@@ -85,7 +85,7 @@ internal sealed record Plan(int Seed, int Nodes, bool IsManual, int SnapshotEver
             .Where(plan => plan.Misfit is null),
         .. Steps.SelectMany((step, i) => step.Disturbances.Select(
             one => this with { Steps = Steps.SetItem(i, step with { Disturbance = step.Disturbance & ~one }) })),
-        .. Setups.Except([Setup.Disk, Setup.Brief, Setup.Unsynced, Setup.Idle, Setup.Sharded, Setup.Bare, Setup.Seeds])
+        .. Setups.Except([Setup.Disk, Setup.Brief, Setup.Unsynced, Setup.Idle, Setup.Sharded, Setup.Bare, Setup.Seeds, Setup.Unheld])
             .Select(one => this with { Setup = Setup & ~one }).Where(plan => plan.Misfit is null),
     ];
 

@@ -11,6 +11,8 @@ internal sealed partial class Purges(Cluster cluster, Tool tool, Clients clients
     // The numbers of the command that has written the secret, and of the one that has deleted it.
     private (long Written, long Deleted) _secret;
 
+    private bool MayHaveForeignBackups => cluster.History > 0 || cluster.Past.HasEarlyFault(cluster.Past.Histories[0]);
+
     /// <summary>Before the step: writes data, deletes it, and lets the readers pass it, unless they are away.</summary>
     public async Task DeleteSecretAsync()
     {
@@ -106,7 +108,7 @@ internal sealed partial class Purges(Cluster cluster, Tool tool, Clients clients
                 && !line.Contains(", stored results: ", StringComparison.Ordinal)
                 && !(deployments.MayDeferSnapshots && line.Contains("until the deployment is finalized", StringComparison.Ordinal))
                 && !line.Contains(", the backup folder ", StringComparison.Ordinal)
-                && !(cluster.History > 0 && line.Contains("backups of an earlier or another cluster", StringComparison.Ordinal))
+                && !(MayHaveForeignBackups && line.Contains("backups of an earlier or another cluster", StringComparison.Ordinal))
                 && !line.Contains("it is no member", StringComparison.Ordinal)
                 && !line.Contains("their bytes are up to", StringComparison.Ordinal))),
     ];

@@ -83,7 +83,7 @@ internal static class RandomPlans
         Plan DrawService()
         {
             Setup setup = OneIn(2, Setup.Disk) | (OneIn(3, Setup.Wal) ^ Setup.Wal) | OneIn(2, Setup.Tiny) | OneIn(4, Setup.Idle)
-                | OneIn(14, Setup.Sharded) | OneIn(4, Setup.Traced) | OneIn(4, Setup.Bytes);
+                | OneIn(14, Setup.Sharded) | OneIn(4, Setup.Traced) | OneIn(4, Setup.Bytes) | OneIn(2, Setup.Unheld);
             setup |= setup.HasFlag(Setup.Sharded) ? OneIn(3, Setup.Seeds) : Setup.None;
             setup |= setup.HasFlag(Setup.Disk) ? Setup.None : OneIn(2, OneOf(Setup.Bare, Setup.Streamed));
             int nodes = OneOf(3, 3, 3, 4, 4, 5);
@@ -143,6 +143,7 @@ internal static class RandomPlans
     public static bool Fits(Procedure procedure, Plan plan) => procedure switch
     {
         Procedure.LoseShards => plan.IsSharded,
+        Procedure.Purge or Procedure.ReaderLeaves when plan.Setup.HasFlag(Setup.Unheld) => false,
         Procedure.RestoreMoment => plan.HasBackups,
         Procedure.SeedAtStart => plan.Setup.HasFlag(Setup.OneCall) && !plan.IsSharded,
 

@@ -162,7 +162,6 @@ internal sealed class ServiceNode(Cluster cluster, uint id, string address, Buil
         IHost host = AppHost.Create(builder, cluster.Plan.App, Build, Platform, OnLeading, Publish);
         Stalls stalls = host.Services.GetRequiredService<Stalls>();
         stalls.Witness = cluster.Bookings.WitnessOn(this, machine);
-        stalls.MayLosePower = cluster.Plan.Steps.Any(step => step.Has(Disturbance.PowerLoss | Disturbance.CrashTwice));
         stalls.KillProcess = () =>
         {
             cluster.Trace.Note($"  {this} dies in a command");

@@ -62,4 +62,7 @@ internal enum Setup
 
     /// <summary>The service also has a database of <c>AddRaftDatabase</c>, and with it the start-up lock.</summary>
     OneCall = 1 << 18,
+
+    /// <summary>No <see cref="Outbox"/> holds the log of the declared stream, so a member that lags soon needs a snapshot.</summary>
+    Unheld = 1 << 19,
 }

@@ -57,7 +57,9 @@ internal sealed class Tellers(Cluster cluster, Calm calm, Func<long> nextNumber)
         {
             await CallAsync(node, async (bank, _, token) => ThrowUnless(
                 !(await bank.Database.GetPendingMigrationsAsync(token)).Any(), "a migration is lost", node.ToString));
-            await CallAsync(node, TransactAsync);
+
+            // An update that is tried meanwhile has to wait for the lock, and then finds other data.
+            await Task.WhenAll(CallAsync(node, TransactAsync), CallAsync(node, NotifyAsync));
         })));
         if (!calm.HasFault && cluster.Random.Next(16) == 0)
         {

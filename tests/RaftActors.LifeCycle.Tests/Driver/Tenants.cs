@@ -38,6 +38,8 @@ internal sealed class Tenants(Cluster cluster, Clients clients)
         ThrowUnless(ids[0] == ids[1] && isNew, "a tenant has the wrong ID", () => $"{name}: {ids[0]} and {ids[1]} after {before.Id}");
         _latest[name] = (ids[0], cluster.History);
         cluster.Model.Created(ids[0], name);
+        await Task.WhenAll(cluster.Running.Where(node => !node.Joins).Select(node => Cluster.TryAsync(async () =>
+            ThrowUnless(await node.CallAsync(client => client.FindAsync(name)) is not null, "lost tenant", () => $"{name} on {node}"))));
         await (cluster.Random.Next(2) == 0 ? UseAtOnceAsync(name) : Task.CompletedTask);
         ThrowUnless(await IsListedAsync(name), "lost tenant", () => $"{name} is not listed after its creation");
 

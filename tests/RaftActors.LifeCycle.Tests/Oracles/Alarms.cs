@@ -30,7 +30,8 @@ internal sealed class Alarms(Plan plan)
             602 or 770 or 820 or 822 => ("a reader's loss", HasBadStorage),
             600 or 601 => ("a wrong clock", Has(Disturbance.ClockJump)),
             509 or 757 => ("damaged backups", HasLostDisk),
-            9 or 16 or 48 or 590 or 644 => ("a defect", false),
+            16 => ("a bad frame", Has(Procedure.MoveNode, Procedure.Restore, Procedure.RestoreMoment)),
+            9 or 48 or 590 or 644 => ("a defect", false),
             _ => null,
         };
         ViolationException.ThrowUnless(alarm is not { HasCause: false }, $"{alarm?.What} without a cause", () => line);

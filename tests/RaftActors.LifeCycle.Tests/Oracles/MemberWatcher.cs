@@ -38,7 +38,7 @@ internal sealed class MemberWatcher(StreamMirror mirror, NodeId id, string persi
         Effect.Persist[] inDoubt = [.. mirror.Members.GetValueOrDefault(id)?._unconfirmed ?? []];
         _image.MirrorRecovered(core, isNewDisk: !isSameDisk);
         mirror.Members[id] = this;
-        mirror.Inherited ??= core.LastEntry.Index;
+        mirror.Inherited = mirror.Committed == LogIndex.Zero ? LogIndex.Max(mirror.Inherited, core.LastEntry.Index) : mirror.Inherited;
         _unconfirmed.Clear();
         _reads.Clear();
         if (isSameDisk)

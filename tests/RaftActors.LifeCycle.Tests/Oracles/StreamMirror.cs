@@ -23,8 +23,8 @@ internal sealed class StreamMirror(string name)
 
     public LogIndex Committed => _cores.History.HighestIndex;
 
-    /// <summary>The end of the log with which its first member has started. It is not zero after a restore.</summary>
-    public LogIndex? Inherited { get; set; }
+    /// <summary>The end of the log that a restore has written. What happened to its sessions before that is not known.</summary>
+    public LogIndex Inherited { get; set; }
 
     /// <summary>Counts the inputs of all members, and so orders them.</summary>
     public long Inputs { get; set; }
