@@ -1,10 +1,11 @@
-using System.Security.Cryptography;
+using System.Runtime.InteropServices;
 using RaftActors.Tests.Shared;
+using RaftActors.Tests.Shared.Builds;
 using RaftActors.Tests.Shared.Processes;
 
 namespace RaftActors.FaultInjection.Tests.Upgrades;
 
-/// <summary>Programs as they were in an earlier version, built once from the history of this repository.</summary>
+/// <summary>Programs as they were in an earlier version, built from the history of this repository and kept in the cache.</summary>
 /// <param name="commit">A full commit ID, because git fetches no abbreviated one.</param>
 internal sealed class EarlierVersion(string commit)
 {
@@ -20,6 +21,11 @@ internal sealed class EarlierVersion(string commit)
           </ItemGroup>
         </Project>
         """;
+
+    private static readonly string[] BuildOptions =
+        ["-c", "Release", "-v", "quiet", "-nologo", "-p:RunAnalyzers=false", "-p:TreatWarningsAsErrors=false"];
+
+    private static readonly Lazy<Task<string[]>> Toolchain = new(DescribeToolchainAsync);
 
     /// <summary>The last release before the current formats of typed streams.</summary>
     public static EarlierVersion Release020 { get; } = new("7a8afc2b5c71e11f21d3d3b372a2cddff4cf1f6a");
@@ -48,41 +54,21 @@ internal sealed class EarlierVersion(string commit)
 
     /// <summary>Builds an example, unless an earlier run has.</summary>
     /// <returns>Its assembly.</returns>
-    public async Task<string> BuildAsync(string example = "examples/KvServer")
-    {
-        await ExtractAsync();
-        return await BuildAsync(example, Path.GetFileName(example));
-    }
+    public Task<string> BuildAsync(string example = "examples/KvServer") => BuildAsync(example, files: []);
 
     /// <summary>Builds one of today's projects against this version's libraries, unless an earlier run has built the same files.</summary>
     /// <returns>Its assembly.</returns>
-    public async Task<string> BuildTodaysAsync(string project)
+    public Task<string> BuildTodaysAsync(string project)
     {
-        await ExtractAsync();
-        string name = Path.GetFileName(project);
-        string folder = Directory.CreateDirectory(Path.Combine(Source, project)).FullName;
-        foreach (string file in Directory.GetFiles(Path.Combine(Repository.Root, project)))
-        {
-            string copy = Path.Combine(folder, Path.GetFileName(file));
-            string text = await File.ReadAllTextAsync(file);
-            if (!File.Exists(copy) || await File.ReadAllTextAsync(copy) != text)
-            {
-                File.Delete(BuiltMarkOf(name));
-                await File.WriteAllTextAsync(copy, text);
-            }
-        }
-
-        return await BuildAsync(project, name);
+        IEnumerable<string> files = Directory.GetFiles(Path.Combine(Repository.Root, project)).Order(StringComparer.Ordinal);
+        return BuildAsync(project, [.. files.Select(file => (Path.GetFileName(file), File.ReadAllText(file)))]);
     }
 
     /// <summary>Builds the template's application, unless an earlier run has.</summary>
     /// <returns>Its RaftApp.dll, and a copy of that file beside today's libraries.</returns>
     public async Task<(string Earlier, string Today)> BuildTemplateAsync()
     {
-        await ExtractAsync();
-        string project = Directory.CreateDirectory(Path.Combine(Source, "RaftApp")).FullName;
-        await File.WriteAllTextAsync(Path.Combine(project, "RaftApp.csproj"), TemplateProject);
-        string earlier = await BuildAsync("RaftApp", "RaftApp");
+        string earlier = await BuildAsync("RaftApp", [("RaftApp.csproj", TemplateProject)]);
 
         string today = Directory.CreateDirectory(Path.Combine(Folder, "RaftApp-today")).FullName;
         string libraries = OutputOf("RaftActors.Hosting");
@@ -98,17 +84,26 @@ internal sealed class EarlierVersion(string commit)
         return (earlier, Path.Combine(today, "RaftApp.dll"));
     }
 
-    /// <summary>The build names what it has precompiled by the hash of the original, so this replaces only identical libraries.</summary>
+    /// <summary>The runner names what it has precompiled by the hash of the original, so this replaces only identical libraries.</summary>
     private static void UsePrecompiled(string library)
     {
-        string hash = Convert.ToHexString(SHA256.HashData(File.ReadAllBytes(library)));
+        string hash = BuildCache.HashOfFile(library);
         if (Path.Combine(Repository.Root, "artifacts", "precompiled", $"{hash}.dll") is var compiled && File.Exists(compiled))
         {
             File.Copy(compiled, library, overwrite: true);
         }
     }
 
-    private string BuiltMarkOf(string name) => Path.Combine(Folder, $"{name}.built");
+    /// <summary>What a build depends on beside its sources.</summary>
+    private static async Task<string[]> DescribeToolchainAsync()
+    {
+        ProcessResult sdk = await new TestProgram(TestProgram.DotnetHost, "--version").In(Repository.Root).RunAsync();
+
+        // Floating versions may resolve to other packages tomorrow.
+        bool hasNewestPackages = Environment.GetEnvironmentVariable("RAFT_NEWEST_PACKAGES") is { Length: > 0 };
+        string packages = hasNewestPackages ? $"newest of {DateTime.UtcNow:yyyy-MM-dd}" : "lowest";
+        return [sdk.MustBe(0).Output.Trim(), RuntimeInformation.FrameworkDescription, RuntimeInformation.RuntimeIdentifier, packages];
+    }
 
     private async Task ExtractAsync()
     {
@@ -118,31 +113,37 @@ internal sealed class EarlierVersion(string commit)
             return;
         }
 
-        if (Directory.Exists(Folder))
-        {
-            Directory.Delete(Folder, recursive: true); // A run that was interrupted.
-        }
-
+        Folders.Delete(Source); // A run that was interrupted.
         await GitHistory.ExportAsync(Repository.Root, Commit, Source);
         await File.WriteAllTextAsync(extracted, "");
     }
 
-    private async Task<string> BuildAsync(string project, string name)
+    /// <param name="files">The project's files, if they are not those of the commit.</param>
+    private async Task<string> BuildAsync(string project, (string Name, string Text)[] files)
     {
+        string name = Path.GetFileName(project);
+        string[] inputs = [commit, project, .. files.Select(file => $"{file}"), .. BuildOptions, .. await Toolchain.Value];
+        string entry = await BuildCache.OfUser.GetAsync($"{name}-{commit[..7]}", inputs, folder => CompileAsync(project, files, folder));
+
         string output = Path.Combine(Folder, name);
-        string built = BuiltMarkOf(name);
-        if (!File.Exists(built))
+        Folders.Mirror(entry, output);
+        Array.ForEach(Directory.GetFiles(output, "*.dll"), UsePrecompiled);
+        return Path.Combine(output, $"{name}.dll");
+    }
+
+    /// <summary>The programs of a version share one copy of its sources, so its libraries are compiled once.</summary>
+    private async Task CompileAsync(string project, (string Name, string Text)[] files, string output)
+    {
+        await ExtractAsync();
+        string folder = Path.Combine(Source, project);
+        if (files.Length > 0)
         {
-            string[] build =
-            [
-                "build", project, "-c", "Release", "-o", output, "-v", "quiet", "-nologo",
-                "-p:RunAnalyzers=false", "-p:TreatWarningsAsErrors=false",
-            ];
-            (await new TestProgram([TestProgram.DotnetHost, .. build]).In(Source).AsBuild().RunAsync()).MustBe(0);
-            Array.ForEach(Directory.GetFiles(output, "*.dll"), UsePrecompiled);
-            await File.WriteAllTextAsync(built, "");
+            Folders.Delete(folder);
+            Directory.CreateDirectory(folder);
+            await Task.WhenAll(files.Select(file => File.WriteAllTextAsync(Path.Combine(folder, file.Name), file.Text)));
         }
 
-        return Path.Combine(output, $"{name}.dll");
+        TestProgram build = new([TestProgram.DotnetHost, "build", project, "-o", output, .. BuildOptions]);
+        (await build.In(Source).AsBuild().RunAsync()).MustBe(0);
     }
 }
