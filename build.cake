@@ -1,7 +1,5 @@
 // The build of RaftActors. Run it through ./build.sh, which lists the targets and restores Cake.
 using System.Diagnostics;
-using System.Security.Cryptography;
-using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
 
 var target = Argument("target", "Build");
@@ -47,67 +45,23 @@ int Dotnet(string arguments, bool mayFail = false)
     return (process.ExitCode, output);
 }
 
-Task("Build").Does(() => Dotnet($"build {Solution} -c {configuration} -v quiet -nologo -clp:NoSummary"));
+Task("Build").WithCriteria(!HasArgument("no-build"))
+    .Does(() => Dotnet($"build {Solution} -c {configuration} -v quiet -nologo -clp:NoSummary"));
 
-// The full tier starts hundreds of processes, and each would JIT-compile the same libraries. ReadyToRun does that once.
-// The next build copies the original files back.
-Task("Precompile").IsDependentOn("Build").WithCriteria(all || rest || extended).Does(() =>
-{
-    // Not every library: the compiler does not finish LanguageExt.Core, and what few processes load costs less in the JIT.
-    var wanted = new Regex(@"^(RaftActors|KvServer|Akka|DotNetty|Google\.Protobuf|Newtonsoft|linq2db|Microsoft\.Data\.Sqlite|Spectre"
-        + @"|SQLitePCLRaw|System\.(CommandLine|Configuration))(?!.*(Tests|Bench|Analyzers|Dcf|DistributedData|Sharding|TCK))");
-    var folder = System.IO.Path.GetFullPath("artifacts/precompiled");
-    CleanDirectory(folder);
-    var sdk = Capture("dotnet", "msbuild", "src/RaftActors.Protocol", "-restore", "-t:ResolveFrameworkReferences;ResolveReadyToRunCompilers",
-        "-p:UseCurrentRuntimeIdentifier=true", "-p:PublishReadyToRun=true", $"-p:ArtifactsPath={folder}", "-getItem:Crossgen2Tool");
-    if (sdk.ExitCode != 0)
-    {
-        Console.WriteLine("The ReadyToRun compiler could not be restored. All tests run without it, but take longer.");
-        return;
-    }
-    var compiler = (string)JsonNode.Parse(sdk.Output)!["Items"]!["Crossgen2Tool"]![0]!["FullPath"]!;
-    var libraries = GetFiles($"{{src,tests,examples}}/**/bin/{configuration}/net10.0/*.runtimeconfig.json")
-        .Select(program => program.GetDirectory().FullPath).Distinct()
-
-        // The simulation loads a second copy of each library, for which .NET would use the precompiled generics of the first.
-        .Where(bin => !System.IO.File.Exists($"{bin}/RaftActors.Determinism.dll"))
-        .SelectMany(bin => System.IO.Directory.GetFiles(bin, "*.dll"))
-        .Where(file => wanted.IsMatch(System.IO.Path.GetFileName(file)))
-        .GroupBy(file => Convert.ToHexString(SHA256.HashData(System.IO.File.ReadAllBytes(file))))
-        .ToList();
-    Console.WriteLine($"--- Precompiling {libraries.Count} libraries");
-    Parallel.ForEach(libraries, new ParallelOptions { MaxDegreeOfParallelism = 2 }, copies =>
-    {
-        var (library, compiled) = (copies.First(), System.IO.Path.Combine(folder, copies.Key + ".dll"));
-
-        // As Runtime.props publishes them: with the tasks and collections over our structs.
-        string[] generics = System.IO.Path.GetFileName(library) is var name && (name.StartsWith("RaftActors") || name == "Akka.dll")
-            ? ["--opt-cross-module:*", "--non-local-generics-module:*"]
-            : [];
-        var (exit, output) = Capture(compiler, [library, "-O", "-o", compiled, .. generics,
-            "-r", $"{runtime}/*.dll", "-r", $"{aspNetCore}/*.dll", "-r", $"{System.IO.Path.GetDirectoryName(library)}/*.dll"]);
-        if (exit != 0) throw new Exception($"Precompiling {library} failed with exit code {exit}.\n{output}");
-    });
-
-    // Only now, because the libraries are each other's references. The tests under Wine need the originals.
-    foreach (var copies in libraries)
-        foreach (var copy in copies)
-        {
-            System.IO.File.Move(copy, copy + ".il", overwrite: true);
-            System.IO.File.Copy(System.IO.Path.Combine(folder, copies.Key + ".dll"), copy);
-        }
-});
-
-Task("Test").IsDependentOn("Precompile").Does(() =>
+Task("Test").IsDependentOn("Build").Does(() =>
 {
     // What is asked for by name need not be quick.
     var tiers = all ? (extended ? "All" : "QuickAndFull")
         : rest ? (extended ? "FullAndExtended" : "Full")
         : extended ? "Extended"
         : filter != "" || project != "" ? "QuickAndFull" : "Quick";
-    var jobs = Argument("jobs", $"{System.Environment.ProcessorCount + 1}");
     var program = $"tests/Runner/bin/{configuration}/net10.0/Runner.dll";
-    using var runner = Process.Start("dotnet", [program, configuration, tiers, project, filter, jobs]);
+    if (!System.IO.File.Exists(program)) throw new Exception("Nothing has been built yet. Leave out --no-build.");
+    List<string> words = [program, $"--configuration={configuration}", $"--tiers={tiers}", $"--project={project}", $"--filter={filter}"];
+    words.AddRange(new[] { "jobs", "shard", "resume" }.Where(HasArgument).Select(name => $"--{name}={Argument(name, "true")}"));
+    words.AddRange(new[] { "record-times", "no-build" }.Where(HasArgument).Select(name => $"--{name}"));
+    if (all || rest || extended) words.Add("--precompile");
+    using var runner = Process.Start("dotnet", words);
     runner.WaitForExit();
     if (runner.ExitCode != 0) throw new Exception("The tests have not passed; the reason stands above.");
 });

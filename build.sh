@@ -14,6 +14,10 @@ targets() {
                       --extended (instead, long seed runs, other runtimes and older releases; with --all, everything)
                       --project=NAME (part of a project's name) --filter=EXPRESSION (as in dotnet test): not only quick tests
                       --jobs=N (projects at once; the default is one more than there are cores)
+                      --no-build (test what the last ./build.sh test has compiled) --shard=2/3 (one of three parts, by measured times)
+                      --resume (skip what has passed with the same sources) --resume=any-commit (or with others, and report which)
+                      --record-times (write this run's times to tests/Runner/Times.txt, which orders and shards the projects)
+                      RAFT_BUILD_CACHE moves the cache of precompiled libraries and earlier releases from ~/.cache/raftactors/builds
   ./build.sh demo     the main job: three processes, real input, kill -9 of the leader, nothing lost
                       --fresh=true (throw away the data of former runs)
   ./build.sh simulate simulated clusters under faults, 100,000 seeds from a fresh one on; a failure is shrunk and drawn
@@ -71,6 +75,8 @@ dotnet tool restore --verbosity quiet >/dev/null
 counts=artifacts/test-results/counts.txt
 rm -f "$counts"
 code=0
+# Cake compiles build.cake only when it has changed.
+export CAKE_SETTINGS_ENABLESCRIPTCACHE=true CAKE_PATHS_CACHE="$PWD/artifacts/cake"
 dotnet cake build.cake --target="$target" --verbosity=quiet "${args[@]+"${args[@]}"}" || code=$?
 # The counts close the output, behind Cake's own summary.
 if [ -s "$counts" ]; then cat "$counts"; fi

@@ -1,27 +1,45 @@
 using System.Collections.Concurrent;
-using System.Globalization;
 using System.Runtime.InteropServices;
 using RaftActors.Runner;
+using RaftActors.Runner.Precompiling;
+using RaftActors.Runner.Resuming;
+using RaftActors.Runner.Scheduling;
 
-if (args is not [string configuration, string tiers, string name, string filter, string jobsText])
+Options options;
+TimeTable times;
+try
 {
-    Console.Error.WriteLine("Run the tests with ./build.sh test.");
+    options = Options.Parse(args);
+    times = new TimeTable(File.ReadAllLines(TimeTable.File));
+}
+catch (FormatException e)
+{
+    Console.Error.WriteLine(e.Message);
     return 2;
 }
 
-if (!int.TryParse(jobsText, CultureInfo.InvariantCulture, out int jobs) || jobs < 1)
+TestProject[] known = TestProject.FindAll(options.Configuration);
+Dictionary<string, TestProject> selected = known
+    .Where(project => project.Name.Contains(options.Project, StringComparison.OrdinalIgnoreCase) && (project.Tiers & options.Tiers) != 0)
+    .ToDictionary(project => project.Name);
+if (selected.Count == 0)
 {
-    Console.Error.WriteLine($"--jobs={jobsText} is not allowed. It is the number of projects that run at once, 1 or more.");
+    string names = string.Join<TestProject>(", ", known);
+    Console.Error.WriteLine($"No project with '{options.Project}' in its name has such tests. There are: {names}.");
     return 2;
 }
 
-Selection selection = new(Enum.Parse<Tiers>(tiers), name, filter);
-TestProject[] known = TestProject.FindAll(configuration);
-TestProject[] projects = [.. known.Where(selection.Includes)];
-if (projects.Length == 0)
+Schedule schedule = new([.. selected.Values.Select(project => times.Of(project.Name, project.Tiers & options.Tiers))], options.Shard);
+if (schedule.Projects.Length == 0)
 {
-    Console.Error.WriteLine($"No project with '{name}' in its name has such tests. There are: {string.Join<TestProject>(", ", known)}.");
+    Console.Error.WriteLine($"This shard is empty: there are more shards than the {selected.Count} projects with such tests.");
     return 2;
+}
+
+string revision = await Revision.OfRunAsync(options);
+if (options.Precompiles)
+{
+    await Precompiler.RunAsync(options.Configuration, [.. schedule.Projects.Select(time => selected[time.Project])]);
 }
 
 // The projects run in sessions of their own, which the terminal's signals do not reach.
@@ -30,19 +48,37 @@ using PosixSignalRegistration interrupt = PosixSignalRegistration.Create(PosixSi
 using PosixSignalRegistration terminate = PosixSignalRegistration.Create(PosixSignal.SIGTERM, _ => stop.Cancel());
 using PosixSignalRegistration hangUp = PosixSignalRegistration.Create(PosixSignal.SIGHUP, _ => stop.Cancel());
 
-Report report = new(Path.GetFullPath("artifacts/test-results"), projects.Length);
-ConcurrentQueue<TestProject> computing = new(projects.Where(project => project.IsProcessorBound));
-ConcurrentQueue<TestProject> waiting = new(projects.Where(project => !project.IsProcessorBound));
+Report report = new(Path.GetFullPath("artifacts/test-results"), schedule.Projects.Length, revision);
+ConcurrentQueue<ProjectTime> queue = new(schedule.Projects);
+await Task.WhenAll(Enumerable.Range(0, options.Jobs).Select(_ => WorkAsync()));
+if (options.RecordsTimes)
+{
+    RecordTimes();
+}
 
-// One job computes while the others wait for elections, sockets and disks.
-await Task.WhenAll(Enumerable.Range(0, jobs).Select(job => job == 0 ? WorkAsync(computing, waiting) : WorkAsync(waiting, computing)));
 return report.Finish() ? 0 : 1;
 
-async Task WorkAsync(ConcurrentQueue<TestProject> preferred, ConcurrentQueue<TestProject> others)
+async Task WorkAsync()
 {
-    while (!stop.IsCancellationRequested && (preferred.TryDequeue(out TestProject? project) || others.TryDequeue(out project)))
+    while (!stop.IsCancellationRequested && queue.TryDequeue(out ProjectTime? next))
     {
+        TestProject project = selected[next.Project];
+        ProjectRecord record = ProjectRecord.Of(project.Name, options, revision);
+        ProjectRun run = new(project, options, record, report.Folder) { HasLowPriority = schedule.HasLowPriority(next) };
         report.Started(project);
-        report.Add(await project.RunAsync(selection, report.Folder, stop.Token));
+        report.Add(await run.RunAsync(stop.Token), record.Tests);
     }
+}
+
+// A project that has failed may have ended early, or waited for a timeout.
+void RecordTimes()
+{
+    foreach (ProjectResult result in report.Results.Where(result => result.Failed == 0))
+    {
+        double wall = result.Wall.TotalSeconds;
+        double processor = ProcessorUsage.IsMeasured ? result.Usage.Seconds : times.Of(result.Name, options.Tiers).Processor;
+        times.Record(options.Tiers, result.Name, wall, processor);
+    }
+
+    File.WriteAllText(TimeTable.File, string.Concat(times.Lines.Select(line => $"{line}\n")));
 }

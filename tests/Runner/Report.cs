@@ -1,4 +1,7 @@
 using System.Diagnostics;
+using RaftActors.Runner.Resuming;
+using RaftActors.Runner.TestLogger;
+using RaftActors.Tests.Shared.Builds;
 
 namespace RaftActors.Runner;
 
@@ -10,34 +13,39 @@ internal sealed class Report
 
     private readonly Stopwatch _clock = Stopwatch.StartNew();
     private readonly List<ProjectResult> _results = [];
+    private readonly RevisionReport _revisions;
     private readonly int _projects;
 
-    public Report(string folder, int projects)
+    public Report(string folder, int projects, string revision)
     {
-        if (Directory.Exists(folder))
-        {
-            Directory.Delete(folder, recursive: true);
-        }
-
+        Folders.Delete(folder);
         Folder = Directory.CreateDirectory(folder).FullName;
         _projects = projects;
+        _revisions = new RevisionReport(revision);
     }
 
     public string Folder { get; }
+
+    /// <summary>Read it only when no project is running.</summary>
+    public IReadOnlyList<ProjectResult> Results => _results;
 
     private string Now => $"[{(int)_clock.Elapsed.TotalMinutes,2}:{_clock.Elapsed.Seconds:00}]";
 
     public void Started(TestProject project) => Console.WriteLine($"{Now} {project} starts");
 
-    public void Add(ProjectResult result)
+    /// <param name="recorded">The same results, with their revisions.</param>
+    public void Add(ProjectResult result, RecordedTest[] recorded)
     {
         lock (_results)
         {
             _results.Add(result);
+            _revisions.Add(result.Name, recorded);
+            string[] resumed = result.Resumed.Length > 0 ? [$"    {result.Resumed.Length} of these results are from an earlier run"] : [];
             string processor = ProcessorUsage.IsMeasured ? $", {result.Usage.Seconds:F0} s of processor time" : "";
             Console.WriteLine(string.Join('\n', (string[])
             [
                 $"{Now} {result.Name} ({_results.Count} of {_projects}): {Counts(result)} in {result.Wall.TotalSeconds:F0} s{processor}",
+                .. resumed,
                 .. result.Tests.Where(test => !test.HasPassed).Select(test => test.Explain()),
                 .. result.ExitCode != 0 ? [result.Output] : Array.Empty<string>(),
             ]));
@@ -69,8 +77,12 @@ internal sealed class Report
             Console.WriteLine(failure.Explain());
         }
 
+        string commits = Path.Combine(Folder, "commits.txt");
+        File.WriteAllLines(commits, _revisions.Tests);
+        Console.WriteLine($"\n{string.Join('\n', _revisions.Summary)}\n{Path.GetRelativePath(".", commits)} has each test's commit.");
+
         // build.sh prints this file last.
-        File.WriteAllLines(Path.Combine(Folder, "counts.txt"), [Counts([.. _results])]);
+        File.WriteAllLines(Path.Combine(Folder, "counts.txt"), new[] { _revisions.Warning, Counts([.. _results]) }.OfType<string>());
         string[] failed = [.. _results.Where(result => result.Failed > 0).Select(result => result.Name)];
         string? problem = failed.Length > 0 ? $"Failing test projects: {string.Join(", ", failed)}"
             : _results.Count < _projects ? "The run was interrupted."

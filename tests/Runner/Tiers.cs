@@ -1,12 +1,14 @@
 namespace RaftActors.Runner;
 
-/// <summary>The tiers that one run can have. A test without the trait <c>Tier</c> is in the full tier.</summary>
+/// <summary>The tiers of a run. A test without the trait <c>Tier</c> is in the full tier; of several traits, the slowest counts.</summary>
+[Flags]
 internal enum Tiers
 {
-    Quick,
-    Full,
-    QuickAndFull,
-    Extended,
-    FullAndExtended,
-    All,
+    None = 0,
+    Quick = 1,
+    Full = 2,
+    Extended = 4,
+    QuickAndFull = Quick | Full,
+    FullAndExtended = Full | Extended,
+    All = Quick | Full | Extended,
 }

@@ -19,13 +19,13 @@ internal sealed record TestProgram(params string[] Words)
     public TimeSpan Limit { get; private init; } = TimeSpan.FromMinutes(5);
 
     /// <param name="assembly">A full path, or the name of a file beside the tests.</param>
-    public static TestProgram Dotnet(string assembly, params string[] arguments) => new([DotnetHost, Beside(assembly), .. arguments]);
+    public static TestProgram Dotnet(string assembly, params string[] arguments) => new([DotnetHost, Locate(assembly), .. arguments]);
 
     /// <summary>As <see cref="Dotnet"/>, and the program can load the types of this test project, such as state machines.</summary>
     public static TestProgram DotnetWithTestTypes(string assembly, params string[] arguments)
     {
         string dependencies = Path.ChangeExtension(typeof(TestProgram).Assembly.Location, "deps.json");
-        return new([DotnetHost, "exec", "--depsfile", dependencies, Beside(assembly), .. arguments]);
+        return new([DotnetHost, "exec", "--depsfile", dependencies, Locate(assembly), .. arguments]);
     }
 
     public TestProgram In(string folder) => this with { Folder = folder };
@@ -53,5 +53,13 @@ internal sealed record TestProgram(params string[] Words)
 
     public override string ToString() => string.Join(' ', Words);
 
-    private static string Beside(string file) => Path.Combine(AppContext.BaseDirectory, file);
+    /// <summary>Where the tests' own folder cannot be precompiled, programs start from a copy that the runner has made.</summary>
+    private static string Locate(string assembly)
+    {
+        string file = Path.Combine(AppContext.BaseDirectory, assembly);
+        string name = Path.GetFileName(file);
+        string? copy = Environment.GetEnvironmentVariable("RAFT_PRECOMPILED_PROGRAMS");
+        bool isBesideTests = file == Path.Combine(AppContext.BaseDirectory, name);
+        return isBesideTests && !string.IsNullOrEmpty(copy) ? Path.Combine(copy, name) : file;
+    }
 }
