@@ -17,19 +17,59 @@ concurrency:
   cancel-in-progress: ${{ github.event_name == 'pull_request' }}
 
 jobs:
-  test:
-    name: ${{ matrix.os }}
-    runs-on: ${{ matrix.os }}
+  # Each shard builds everything, and runs its part of the test projects. Every night it adds the extended tier.
+  linux:
+    name: Linux ${{ matrix.shard }}
+    runs-on: ubuntu-latest
     timeout-minutes: ${{ github.event_name == 'schedule' && 300 || 60 }}
     strategy:
       fail-fast: false
       matrix:
+        shard: [1, 2, 3]
+    env:
+      TIER: ${{ github.event_name == 'schedule' && 'extended' || 'full' }}
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          fetch-depth: 0 # The upgrade tests build earlier releases from the history.
+          persist-credentials: false
+      - id: dotnet
+        uses: actions/setup-dotnet@v5
+        with:
+          global-json-file: global.json
+      # Each entry is named by the hash of its own inputs, so this key only decides when the folder is saved again.
+      - uses: actions/cache@v4
+        with:
+          path: ${{ runner.temp }}/builds
+          key: >-
+            builds-${{ env.TIER }}-${{ matrix.shard }}-${{ steps.dotnet.outputs.dotnet-version }}-${{
+            hashFiles('Directory.Packages.props', 'tests/Runner/**', 'tests/Shared/MixedDatabase/*', 'tests/*/Upgrades/EarlierVersion.cs')
+            }}
+          restore-keys: builds-${{ env.TIER }}-${{ matrix.shard }}-${{ steps.dotnet.outputs.dotnet-version }}-
+      # As root, the script installs what some tests need, and they may create network namespaces.
+      - name: Test
+        run: >-
+          sudo --preserve-env env "PATH=$PATH" .ci/run --shard=${{ matrix.shard }}/${{ strategy.job-total }}
+          ${{ env.TIER == 'extended' && '--extended' || '' }}
+        env:
+          RAFT_BUILD_CACHE: ${{ runner.temp }}/builds
+      - if: failure()
+        uses: actions/upload-artifact@v4
+        with:
+          name: results-linux-${{ matrix.shard }}
+          path: |
+            artifacts/test-results
+            artifacts/simulation
+
+  # The quick tier: the full one needs Linux.
+  quick:
+    name: ${{ matrix.os }}
+    runs-on: ${{ matrix.os }}
+    timeout-minutes: 60
+    strategy:
+      fail-fast: false
+      matrix:
         include:
-          # As root, the script installs what some tests need, and they may create network namespaces.
-          # Every night it adds the extended tier.
-          - os: ubuntu-latest
-            command: sudo --preserve-env env "PATH=$PATH" .ci/run ${{ github.event_name == 'schedule' && '--extended' || '' }}
-          # The quick tier: the full one needs Linux.
           - os: macos-latest
             command: ./build.sh test
           - os: windows-latest
@@ -37,7 +77,7 @@ jobs:
     steps:
       - uses: actions/checkout@v5
         with:
-          fetch-depth: 0 # The upgrade tests build earlier releases from the history.
+          fetch-depth: 0
           persist-credentials: false
       - uses: actions/setup-dotnet@v5
         with:
