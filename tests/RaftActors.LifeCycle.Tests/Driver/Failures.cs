@@ -41,6 +41,10 @@ internal sealed class Failures(Cluster cluster, NodeChanges nodes, Clients clien
             MayFail = route => IsVictim(route.Node),
             Worst = node => IsVictim(node) ? HealthStatus.Unhealthy : HealthStatus.Degraded,
         };
+
+        // The guarantees name these waits for the default settings.
+        double longest = cluster.Plan.Setup.HasFlag(Setup.Tiny) ? double.MaxValue
+            : failure switch { Procedure.KillNode => 1, Procedure.FreezeNode => 3, _ => double.MaxValue };
         string terms = await TermsAsync();
         await callers.WitnessAsync(damage, async () =>
         {
@@ -49,7 +53,7 @@ internal sealed class Failures(Cluster cluster, NodeChanges nodes, Clients clien
             List<Task> calls = [];
             for (int call = 0; call < Burst; call++)
             {
-                calls.Add(CallAsync(healthy[call % healthy.Length], name, call, mustBeFast: false));
+                calls.Add(CallAsync(healthy[call % healthy.Length], name, call, longest));
                 await (call % 10 == 5 ? EventLoop.DelayAsync(0.001) : Task.CompletedTask);
             }
 
@@ -67,7 +71,7 @@ internal sealed class Failures(Cluster cluster, NodeChanges nodes, Clients clien
             double fastFrom = isEverywhere || failure == Procedure.SlowLink ? double.MaxValue : Now + Recovery;
             for (int call = 0; !lasting.IsCompleted && !calls.Exists(c => c.IsFaulted); call++)
             {
-                calls.Add(CallAsync(healthy[call % healthy.Length], name, call, mustBeFast: Now >= fastFrom));
+                calls.Add(CallAsync(healthy[call % healthy.Length], name, call, Now >= fastFrom ? Fast : longest));
                 await EventLoop.DelayAsync(0.1);
             }
 
@@ -87,7 +91,7 @@ internal sealed class Failures(Cluster cluster, NodeChanges nodes, Clients clien
             string.Join(", ", (await cluster.MembersAsync(IAppClient.FullNameOf(name))).Select(member => $"term {member.Status.Term}"));
     }
 
-    private async Task CallAsync(ServiceNode node, string name, int call, bool mustBeFast)
+    private async Task CallAsync(ServiceNode node, string name, int call, double longest)
     {
         (double began, CommandKind kind) = (Now, call % 17 == 10 ? CommandKind.LargeResult : CommandKind.MediumResult);
         try
@@ -99,6 +103,6 @@ internal sealed class Failures(Cluster cluster, NodeChanges nodes, Clients clien
             throw new ViolationException(CallerModel.InnocentFails, $"{kind} to {name} through {node} at {began:0.000} s: {e.Message}");
         }
 
-        ThrowUnless(!mustBeFast || Now - began < Fast, StaysSlow, () => $"{name} through {node} at {began:0.0} s: {Now - began:0.0} s");
+        ThrowUnless(Now - began < longest, StaysSlow, () => $"{name} through {node} at {began:0.0} s: {Now - began:0.0} s");
     }
 }

@@ -176,6 +176,21 @@ public sealed class SharedStateSpec
     }
 
     [Fact]
+    public void Member_that_still_migrates_must_not_answer_from_before_a_later_write()
+    {
+        using LocalCluster cluster = Paid(typeof(Saved));
+        RestartProcesses(cluster, version: 1, fails: false);
+        cluster.RunUntil(() => _books.Values.All(book => book.Balance == 600));
+        NodeId slow = cluster.Members.First(member => member != cluster.Leader);
+        cluster.DelayJournal(slow, TimeSpan.FromSeconds(2));
+        cluster.Pass(0.5);
+
+        cluster.Send(new Pay(1));
+
+        Assert.Equal(601, cluster.Query<long>(slow, "balance"));
+    }
+
+    [Fact]
     public void Member_that_is_known_not_to_repeat_its_results_must_keep_serving()
     {
         using LocalCluster cluster = Start(1, id => new Numbered(_books[id]), members: 1);
