@@ -35,7 +35,7 @@ internal static class AppHost
         Build build,
         string? platform,
         Action<LeaderContext, CancellationToken> onLeading,
-        Action<StreamId, Booked> send)
+        Func<StreamId, Booked, Task> send)
     {
         builder.Services.AddSingleton(build).AddSingleton<MemoryFault>().AddSingleton(onLeading).AddSingleton(send);
         Action<HostApplicationBuilder, AppKind, Build> add = (build.HasNewTypes, kind.State) switch
@@ -166,14 +166,11 @@ internal static class AppHost
     private static AkkaConfigurationBuilder LogToHost(AkkaConfigurationBuilder akka) =>
         akka.ConfigureLoggers(loggers => loggers.ClearLoggers().AddLoggerFactory());
 
-    private sealed class Publisher<TCommand>(Action<StreamId, Booked> send) : IRaftReader<TCommand>
+    private sealed class Publisher<TCommand>(Func<StreamId, Booked, Task> send) : IRaftReader<TCommand>
         where TCommand : notnull
     {
-        public Task ReadAsync(AppliedCommand<TCommand> applied, LeaderContext leader, CancellationToken cancellationToken)
-        {
+        public Task ReadAsync(AppliedCommand<TCommand> applied, LeaderContext leader, CancellationToken cancellationToken) =>
             send(leader.Stream.Id, applied.Events.OfType<Booked>().Single());
-            return Task.CompletedTask;
-        }
     }
 
     private sealed class Fenced(Action<LeaderContext, CancellationToken> onLeading) : ILeaderService

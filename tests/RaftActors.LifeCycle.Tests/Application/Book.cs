@@ -144,8 +144,12 @@ internal abstract class Book(Build build, MemoryFault fault, Stalls stalls, Data
         // A view that has come loose from its dictionary gives the caller a false answer.
         int place = Database?.Add(number, isDamaged ? 1000 : fee, context.Version) ?? Numbers.Count + Names.Count - Users.Count;
         context.Emit(new Booked(number, place));
-        stalls.Witness?.OnApplied(
-            new(number, place, context.Id, context.Version, context.Now) { Timer = timer, CancelsSharedTimer = cancelsSharedTimer });
+        stalls.Witness?.OnApplied(new(number, place, context.Id, context.Version, context.Now)
+        {
+            Timer = timer,
+            CancelsSharedTimer = cancelsSharedTimer,
+            Drawn = Database?.Drawn,
+        });
         return place;
     }
 
@@ -158,6 +162,7 @@ internal abstract class Book(Build build, MemoryFault fault, Stalls stalls, Data
             context.Schedule(Booking.SharedTimer, timer, TimeSpan.Zero);
             context.Emit(new Booked(Poison, 0));
             Database?.Add(Poison, 0, context.Version);
+            stalls.Witness?.OnApplied(new(number, Place: 0, context.Id, context.Version, context.Now));
             throw new CommandRejectedException("It is sold out.");
         }
 

@@ -10,4 +10,7 @@ internal sealed record Booking(long Number, int Place, EntryId Id, int Version, 
     public (string Key, DateTimeOffset Due)? Timer { get; init; }
 
     public bool CancelsSharedTimer { get; init; }
+
+    /// <summary>The time and the random number that a state on disk has got from SQL.</summary>
+    public string? Drawn { get; init; }
 }

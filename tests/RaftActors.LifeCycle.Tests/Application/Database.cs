@@ -9,6 +9,9 @@ internal sealed class Database : SqliteStateMachine
 {
     public IDbConnection Sql => Connection;
 
+    /// <summary>By the latest <see cref="Add"/>.</summary>
+    public string? Drawn { get; private set; }
+
     protected override long MaxCommandSteps => 2_000_000;
 
     public IStateStore Open(string directory) => ((IStateOnDisk)this).OpenStore(directory);
@@ -28,8 +31,17 @@ internal sealed class Database : SqliteStateMachine
         }
     }
 
-    public int Add(long number, int fee, int version) => Connection.ExecuteScalar<int>(
-        $"INSERT INTO entries (number, fee{version}) VALUES (@number, @fee) RETURNING place", new { number, fee });
+    public int Add(long number, int fee, int version)
+    {
+        (int place, string drawn) = Connection.QuerySingle<(int, string)>(
+            $"""
+            INSERT INTO entries (number, fee{version}) VALUES (@number, @fee)
+            RETURNING place, datetime('now', 'subsec') || ' ' || random()
+            """,
+            new { number, fee });
+        Drawn = drawn;
+        return place;
+    }
 
     public void Remove(long number) => Connection.Execute("DELETE FROM entries WHERE number = @number", new { number });
 

@@ -9,13 +9,14 @@ using static RaftActors.LifeCycle.Tests.Model.ViolationException;
 namespace RaftActors.LifeCycle.Tests.Driver;
 
 /// <summary>What a second operator does in a <see cref="Storm"/>, whatever procedure the first one is in the middle of.</summary>
-internal sealed class Chores(Cluster cluster, Repairs repairs)
+internal sealed class Chores(Cluster cluster, Clients clients, Repairs repairs)
 {
     private readonly Tool _tool = new(cluster);
 
     public IEnumerable<Func<Task>> All =>
     [
         MoveLeaderAsync, () => OnMembersAsync("compacts the log", CompactAsync), RestrainAsync, UseToolAsync, ProbeAsync, RebuildAsync,
+        SkipGoodEntryAsync,
         .. cluster.Plan.Setup.HasFlag(Setup.Wal) ? [InspectLogAsync] : Array.Empty<Func<Task>>(),
     ];
 
@@ -67,6 +68,19 @@ internal sealed class Chores(Cluster cluster, Repairs repairs)
         cluster.Trace.Note($"  on {node}, the operator rebuilds {member.Definition.Name}");
         cluster.Incidents.OnLeadersLost([member.Definition.Name!]);
         return node.CallAsync(_ => member.RebuildAsync(TimeSpan.FromSeconds(5)));
+    }
+
+    /// <summary>The operator names the wrong entry, one whose caller has its result.</summary>
+    private async Task SkipGoodEntryAsync()
+    {
+        (long number, int history) = (clients.NextNumber(), cluster.History);
+        await clients.CallOnceAsync(cluster.AnyNode(), IAppClient.Orders, CommandKind.Plain, number);
+        LogIndex index = cluster.Bookings.Of(number)!.Id.Index;
+        await Task.WhenAll(cluster.Running.Select(node => OnMemberAsync(node, IAppClient.Orders, async member =>
+        {
+            RepairAnswer answer = await member.SkipEntryAsync(index, confirm: true);
+            ThrowUnless(answer.Outcome != RepairOutcome.Done || history != cluster.History, "a good command is skipped", answer.ToString);
+        })));
     }
 
     private Task ProbeAsync() => Task.WhenAll(cluster.Running.Select(Callers.HealthOfAsync));

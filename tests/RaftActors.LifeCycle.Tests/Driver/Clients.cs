@@ -64,7 +64,7 @@ internal sealed class Clients(Cluster cluster)
                 RunAsync(),
                 RunAsync(),
                 RepeatAsync(isOn: true, () => cluster.Random.Next(2) == 0 ? Repetitions.CallAsync() : CallInOrderAsync()),
-                RepeatAsync(isOn: true, () => _subscribers.FollowAsync(pause)),
+                RepeatAsync(isOn: true, () => Query is EntryCount ? _subscribers.FollowAsync(pause) : Task.CompletedTask),
                 RepeatAsync(cluster.Plan.HasJournal, () => Actors.WriteAsync(++Last)),
                 RepeatAsync(cluster.Plan.HasJournal, Archivists.WorkAsync),
                 RepeatAsync(isOn: true, Rivals.UseAsync),
@@ -257,6 +257,9 @@ internal sealed class Clients(Cluster cluster)
         catch (Exception e) when (IsNotApplied(e))
         {
             Refuse(model, number, kind, e);
+
+            // The key has stored the rejection, so the handler must not run again.
+            await (key is not null && e is CommandRejectedException ? cluster.AnyNode().CallAsync(ProposeAgainAsync) : Task.CompletedTask);
             return;
         }
         catch (Exception e) when (key is not null && Cluster.IsOrdinary(e))

@@ -53,6 +53,9 @@ internal sealed class Doubts(Cluster cluster, Clients clients)
     {
         await OnOthersAsync(member => cluster.Random.Next(3) > 0 ? member.StepDownAsync() : Task.CompletedTask);
         await Task.WhenAll(others.Select(other => Cluster.TryAsync(() => clients.CallOnceAsync(other, name, CommandKind.Plain))));
+
+        // The durable reader holds the log until it saves its position.
+        await EventLoop.DelayAsync(1.3);
         await OnOthersAsync(Chores.CompactAsync);
 
         Task OnOthersAsync(Func<RaftStream, Task> act) =>

@@ -105,6 +105,7 @@ internal sealed class Inspector(Cluster cluster, Clients clients, Outbox outbox)
             [
                 .. node.Disk.Events.Where(e => e.Value.Count > 0).Select(e => e.Key)
                     .Concat(node.Disk.StateFolders.Select(folder => Path.GetFileName(folder)))
+                    .Concat(SnapshotOwnersOn(node.Disk.Drive))
                     .Select(PersistenceIds.StreamOf)
                     .Except(streams.Select(s => s.Stream)),
             ];
@@ -117,6 +118,12 @@ internal sealed class Inspector(Cluster cluster, Clients clients, Outbox outbox)
 
         return null;
     }
+
+    /// <summary>The names of the folders that have snapshot files. Each begins with its persistence ID.</summary>
+    private static IEnumerable<string> SnapshotOwnersOn(Drive? drive) =>
+        drive is not null && new DirectoryInfo(Path.Combine(drive.Folder, "snapshots")) is { Exists: true } root
+            ? root.GetDirectories("raft-stream-*").Where(folder => folder.GetFiles("0*.snap").Length > 0).Select(folder => folder.Name)
+            : [];
 
     /// <summary>Through any node, also one without a replica of the stream.</summary>
     private Task WatchAsync() => Cluster.RetryAsync("a stream cannot be watched", async () =>

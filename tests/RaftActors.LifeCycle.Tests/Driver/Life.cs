@@ -50,7 +50,7 @@ internal sealed class Life
             cluster,
             _faults,
             _badCommands,
-            [.. new Requests(cluster, _clients).All, .. new Chores(cluster, _repairs).All, _clients.Rivals.ContendAsync]);
+            [.. new Requests(cluster, _clients).All, .. new Chores(cluster, _clients, _repairs).All, _clients.Rivals.ContendAsync]);
         _failures = new Failures(cluster, _nodes, _clients, callers, _faults);
         _additions = new Additions(cluster, _tool, _deployments, _nodes, _clients);
         _migrations = new Migrations(cluster, _deployments, _clients);
@@ -170,7 +170,7 @@ internal sealed class Life
         return Task.WhenAll(
             faults,
             step.Has(Disturbance.Delays) ? _cluster.Windows.HoldBackAsync(faults) : Task.CompletedTask,
-            step.Has(Disturbance.Churn) ? _tenants.ChurnAsync(step.HasStorm ? 5 : 0.15) : Task.CompletedTask,
+            step.Has(Disturbance.Churn) ? _tenants.ChurnAsync(step.HasStorm ? 5 : _cluster.OneOf(0.15, 3)) : Task.CompletedTask,
             step.Has(Disturbance.FatalCommand) ? _badCommands.SendFatalAsync() : Task.CompletedTask,
             step.Has(Disturbance.Rollout) ? _deployments.DeployAsync(Procedure.Deploy, step.Pick / 3) : Task.CompletedTask);
     }

@@ -168,7 +168,7 @@ internal static class RandomPlans
 
     private static int RarityOf(Disturbance disturbance, Plan plan) => disturbance switch
     {
-        Disturbance.Storm or Disturbance.Delays or Disturbance.Doubt or Disturbance.PowerLoss => 2,
+        Disturbance.Storm or Disturbance.Delays or Disturbance.Doubt or Disturbance.Churn or Disturbance.PowerLoss => 2,
         Disturbance.StoreError => plan.IsOnDisk ? 3 : 30,
         Disturbance.SaveError => plan.IsOnDisk ? 30 : 4,
         Disturbance.Outage => plan.IsSharded ? 2 : 8,

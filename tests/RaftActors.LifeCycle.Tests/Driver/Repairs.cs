@@ -26,6 +26,7 @@ internal sealed partial class Repairs(
         if (await run($"backup --node {node.Address} --all-streams --out {backup.File}") is { ExitCode: 0 } result)
         {
             await tool.DoAsync($"backup --verify {backup.File}");
+            await VerifyDamagedCopyAsync(backup.File);
             long last = result.Output.Split('\n').Where(line => line.StartsWith('{')).Select(line => JsonNode.Parse(line)!)
                 .Single(line => (string?)line["stream"] == IAppClient.Orders)["last_index"]!.GetValue<long>();
             _ofStep.Add(backup with { LastOrder = new LogIndex(last) });
@@ -46,6 +47,12 @@ internal sealed partial class Repairs(
         Backup backup = _backups[^(1 + (pick / 8 % _backups.Count))];
         await Task.WhenAll(cluster.Nodes.ToArray().Select(n => n.StopAsync(kill: true)));
         await clients.PauseAsync();
+        if (cluster.Turmoil is null)
+        {
+            Tool.Result overwriting = await tool.RunAsync(["restore", "--from", backup.File], offline: cluster.Nodes[0]);
+            ViolationException.ThrowUnless(overwriting.ExitCode != 0, "a restore overwrites data", () => overwriting.Output);
+        }
+
         cluster.ReplaceNodes(pick, backup.Build);
         outbox.OnNewHistory(backup.History == cluster.History ? backup.LastOrder : LogIndex.Zero, clients.Last);
         cluster.BeginHistory(backup.Model.Copy());
@@ -93,6 +100,7 @@ internal sealed partial class Repairs(
             cluster.Model.Deleted(lost);
         }
 
+        await (cluster.Plan.IsSharded ? Task.CompletedTask : ReturnBrieflyAsync(cluster.OneOf(dead)));
         await (cluster.Plan.IsSharded ? survivor.RestartAsync(kill: true) : Task.CompletedTask);
     }
 
@@ -209,6 +217,11 @@ internal sealed partial class Repairs(
         string change = cluster.NewFile("change"), query = cluster.NewFile("query");
         File.WriteAllText(change, $"UPDATE entries SET fee1 = {7000 + pick} WHERE place = (SELECT min(place) FROM entries); ANALYZE");
         File.WriteAllText(query, "SELECT fee1 FROM entries ORDER BY place LIMIT 1");
+        string before = (await tool.DoAsync($"{sql} --file {query}")).Output;
+        string preview = (await tool.RunAsync($"{sql} --file {change}".Split(' '))).Output;
+        bool isUnchanged = (await tool.DoAsync($"{sql} --file {query}")).Output.Contains($"{7000 + pick}", StringComparison.Ordinal)
+            == before.Contains($"{7000 + pick}", StringComparison.Ordinal);
+        ViolationException.ThrowUnless(isUnchanged, "a preview changes data", () => preview);
         await tool.DoAsync($"{sql} --file {change}", confirms: true);
         string found = (await tool.DoAsync($"{sql} --file {query}")).Output;
         ViolationException.ThrowUnless(found.Contains($"{7000 + pick}", StringComparison.Ordinal), "a correction is lost", () => found);
@@ -216,6 +229,26 @@ internal sealed partial class Repairs(
 
     [GeneratedRegex(@"entr(?:y|ies) (\d+)")]
     private static partial Regex FailedEntry();
+
+    private async Task VerifyDamagedCopyAsync(string file)
+    {
+        (byte[] bytes, string copy) = (File.ReadAllBytes(file), cluster.NewFile("backup"));
+        int at = cluster.Random.Next(bytes.Length);
+        bytes[at] ^= 16;
+        File.WriteAllBytes(copy, cluster.Random.Next(3) == 0 ? bytes[..at] : bytes);
+        int code = await tool.RunOnFilesAsync(["backup", "--verify", copy]);
+        ViolationException.ThrowUnless(code != 0, "damage is not found", () => $"at byte {at} of {bytes.Length} of a backup");
+    }
+
+    /// <summary>A node that was given up comes back with the lost history. It must not serve, and must not affect the survivor.</summary>
+    private async Task ReturnBrieflyAsync(ServiceNode lost)
+    {
+        await lost.TryStartAsync();
+        await EventLoop.DelayAsync(3);
+        await Cluster.TryAsync(async () => ViolationException.ThrowUnless(
+            !(await lost.StatusAsync()).Any(status => status.IsReady), "a lost history is served", lost.ToString));
+        await lost.StopAsync(kill: true);
+    }
 
     private async Task SkipFailedAsync(string stream, string options)
     {

@@ -159,7 +159,7 @@ internal sealed class ServiceNode(Cluster cluster, uint id, string address, Buil
         }
 
         builder.Services.AddSingleton<Action<ActorSystem>>(system => cluster.Mirrors.Watch(system, machine));
-        IHost host = AppHost.Create(builder, cluster.Plan.App, Build, Platform, OnLeading, Publish);
+        IHost host = AppHost.Create(builder, cluster.Plan.App, Build, Platform, OnLeading, PublishAsync);
         Stalls stalls = host.Services.GetRequiredService<Stalls>();
         stalls.Witness = cluster.Bookings.WitnessOn(this, machine);
         stalls.KillProcess = () =>
@@ -209,8 +209,13 @@ internal sealed class ServiceNode(Cluster cluster, uint id, string address, Buil
             }
         }
 
-        void Publish(StreamId stream, Booked booked) =>
-            cluster.Broker.Take(stream, machine.IsKilled ? throw new IOException("The process has ended.") : booked);
+        // During faults the broker is slow, and now and then fails, so a reader is often in the middle of its page.
+        async Task PublishAsync(StreamId stream, Booked booked)
+        {
+            int trouble = cluster.Turmoil is { IsCompleted: false } ? cluster.Random.Next(12) : -1;
+            await (trouble == 0 ? EventLoop.DelayAsync(cluster.UpTo(2)) : Task.CompletedTask);
+            cluster.Broker.Take(stream, machine.IsKilled || trouble == 1 ? throw new IOException("The broker does not answer.") : booked);
+        }
     }
 
     private async Task StopNowAsync(bool kill)

@@ -9,21 +9,20 @@ internal sealed class Tenants(Cluster cluster, Clients clients)
 {
     // By name: the latest stream, and the history in which it was created.
     private readonly Dictionary<string, (StreamId Id, int History)> _latest = [];
+    private int _names;
 
-    public Task CreateMissingAsync()
-    {
-        int count = cluster.Plan.Setup.HasFlag(Setup.Brief) ? 2 : 5;
-        return Task.WhenAll(
-            [.. Enumerable.Range(1, count).Select(n => $"t{n}").Except(cluster.Model.Tenants.Select(t => t.Name)).Select(CreateAsync)]);
-    }
+    private int Missing => Math.Max(0, (cluster.Plan.Setup.HasFlag(Setup.Brief) ? 2 : 5) - cluster.Model.Tenants.Count());
 
-    /// <summary>Deletes one, and creates it again.</summary>
+    public Task CreateMissingAsync() => Task.WhenAll([.. Enumerable.Range(0, Missing).Select(_ => CreateAsync($"t{++_names}"))]);
+
+    /// <summary>Deletes one. Its successor has the same name, or one that no node knows.</summary>
     public async Task ChurnAsync(double withinSeconds)
     {
         await EventLoop.DelayAsync(cluster.Random.NextDouble() * withinSeconds);
-        if (cluster.Model.Tenants.ToArray() is [_, ..] tenants)
+        if (cluster.Model.Tenants.ToArray() is [_, ..] tenants && cluster.OneOf(tenants) is var tenant)
         {
-            await DeleteAsync(cluster.OneOf(tenants));
+            await DeleteAsync(tenant);
+            await (cluster.Random.Next(2) == 0 ? CreateAsync(tenant.Name) : Task.CompletedTask);
         }
 
         await CreateMissingAsync();
@@ -63,7 +62,7 @@ internal sealed class Tenants(Cluster cluster, Clients clients)
     {
         (string name, StreamId id) = (tenant.Name, cluster.Model.IdOf(tenant));
         (int acknowledged, bool isForced) = (tenant.MinCount, cluster.Broker.IsAway);
-        cluster.Trace.Note($"  {name} is deleted and created again");
+        cluster.Trace.Note($"  {name} is deleted");
         cluster.Model.Changing(name);
         await Cluster.RetryAsync(
             "a tenant cannot be deleted", () => cluster.AnyNode().CallAsync(client => client.DeleteAsync(name, isForced)));
