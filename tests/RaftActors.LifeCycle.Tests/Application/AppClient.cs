@@ -10,10 +10,11 @@ namespace RaftActors.LifeCycle.Tests.Application;
 internal abstract class AppClient<TCommand>(IServiceProvider services) : IAppClient, IAppStream
     where TCommand : class
 {
-    private Task<RaftSession<TCommand, object?>>? _session;
+    // Some callers wait through a long fault, in which their member may have to find out what has become of their command.
+    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
 
-    // Every second one uses a stream client, which has sessions of its own.
-    private int _callsInSession;
+    private Task<RaftSession<TCommand, object?>>? _session;
+    private int _calls;
 
     public StreamId Id => RaftStreamOptions.IdOf(IAppClient.Orders);
 
@@ -103,10 +104,12 @@ internal abstract class AppClient<TCommand>(IServiceProvider services) : IAppCli
     {
         if (key is not null || !inSession)
         {
-            return await (key is null ? Orders.ProposeAsync(command, null, token) : Orders.ProposeOnceAsync(key, command, null, token));
+            TimeSpan? timeout = ++_calls % 3 == 0 ? Patience : null;
+            return await (key is null ? Orders.ProposeAsync(command, timeout, token) : Orders.ProposeOnceAsync(key, command, null, token));
         }
 
-        if (++_callsInSession % 2 == 0)
+        // A stream client has sessions of its own.
+        if (++_calls % 2 == 0)
         {
             return await services.GetRequiredService<ActorRegistry>().Get<TCommand>().ProposeAsync(command, token);
         }

@@ -83,7 +83,8 @@ internal abstract class Book(Build build, MemoryFault fault, Stalls stalls, Data
         }
     }
 
-    public void OnVersionRaised(int previous, int current)
+    /// <summary>Not every kind of state has a migration, which would hide the other conditions of a finalization.</summary>
+    protected void Migrate(int previous, int current)
     {
         Database?.OnVersionRaised(previous, current);
         if (build.Migration is var (version, run) && version == current && Answer(new EntryCount()) > 0)

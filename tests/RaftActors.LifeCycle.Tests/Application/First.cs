@@ -42,7 +42,13 @@ internal static class First
         public int Apply(Hang command, IApplyContext context) => ChangeAndHang(command.IsDeadly, new Append(Poison), context);
     }
 
-    internal class Ledger(Build build, MemoryFault fault, Stalls stalls) : Handlers(build, fault, stalls), ISnapshotOf<State>
+    internal abstract class Migrating(Build build, MemoryFault fault, Stalls stalls)
+        : Handlers(build, fault, stalls), IStateMachine<ILedgerCommand>
+    {
+        public void OnVersionRaised(int previous, int current) => Migrate(previous, current);
+    }
+
+    internal class Ledger(Build build, MemoryFault fault, Stalls stalls) : Migrating(build, fault, stalls), ISnapshotOf<State>
     {
         public State Save()
         {
@@ -65,7 +71,7 @@ internal static class First
         public ulong StateHash() => Hash();
     }
 
-    internal class LedgerOnDisk(Build build, MemoryFault fault, Stalls stalls) : Handlers(build, fault, stalls), IStateOnDisk
+    internal class LedgerOnDisk(Build build, MemoryFault fault, Stalls stalls) : Migrating(build, fault, stalls), IStateOnDisk
     {
         public IStateStore OpenStore(string directory) => OpenDatabase(directory);
     }

@@ -64,7 +64,13 @@ internal static class Second
         }
     }
 
-    internal class Ledger(Build build, MemoryFault fault, Stalls stalls) : Handlers(build, fault, stalls), ISnapshotOf<State>
+    internal abstract class Migrating(Build build, MemoryFault fault, Stalls stalls)
+        : Handlers(build, fault, stalls), IStateMachine<ILedgerCommand>
+    {
+        public void OnVersionRaised(int previous, int current) => Migrate(previous, current);
+    }
+
+    internal class Ledger(Build build, MemoryFault fault, Stalls stalls) : Migrating(build, fault, stalls), ISnapshotOf<State>
     {
         public State Save()
         {
@@ -88,12 +94,12 @@ internal static class Second
         public ulong StateHash() => Hash();
     }
 
-    internal class LedgerOnDisk(Build build, MemoryFault fault, Stalls stalls) : Handlers(build, fault, stalls), IStateOnDisk
+    internal class LedgerOnDisk(Build build, MemoryFault fault, Stalls stalls) : Migrating(build, fault, stalls), IStateOnDisk
     {
         public IStateStore OpenStore(string directory) => OpenDatabase(directory);
     }
 
-    internal class MovedLedger(Build build, MemoryFault fault, Stalls stalls) : Handlers(build, fault, stalls), IMovedFrom<Ledger>
+    internal class MovedLedger(Build build, MemoryFault fault, Stalls stalls) : Migrating(build, fault, stalls), IMovedFrom<Ledger>
     {
         private readonly (Build Build, MemoryFault Fault, Stalls Stalls) _old =
             (build with { Version = build.MovesAfter!.Value }, fault, stalls);

@@ -276,7 +276,7 @@ internal sealed class Cluster(Plan plan, Trace trace) : IAsyncDisposable
         {
             raft["Nodes"]![$"{node.Id}"] = node.Address;
             (raft["NodeId"], raft["Join"], raft["WaitForAllFounders"]) = (node.Id, node.Joins, true);
-            raft["HealEmptyDisks"] = plan.Steps.Any(step => step.Procedure == Procedure.HealDisk);
+            raft["HealEmptyDisks"] = plan.HealsEmptyDisks;
         }
 
         if (guest is not null)

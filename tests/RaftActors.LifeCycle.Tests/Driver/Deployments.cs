@@ -25,6 +25,9 @@ internal sealed class Deployments(Cluster cluster, Tool tool, Clients clients, I
     public static bool IsLedger(StreamStatus status) =>
         status.Name is IAppClient.Orders || status.Name!.Contains('/', StringComparison.Ordinal);
 
+    /// <summary>One of the three kinds of ordinary deployment.</summary>
+    public static Procedure KindOf(int pick) => Procedure.Deploy + (pick % 3);
+
     /// <summary>A node that joins must not be the only one with the previous build: the others may have finalized without it.</summary>
     public Build ForNodeBeside(IEnumerable<ServiceNode> others) =>
         _candidate is { } next && (_isRolling || others.All(n => n.Build == next)) ? next : Finalized;
@@ -46,6 +49,10 @@ internal sealed class Deployments(Cluster cluster, Tool tool, Clients clients, I
         _isRolling = true;
         await RollAsync(old.Take(pick >= 60 ? old.Length : 1 + (pick % cluster.Nodes.Count)), _candidate);
         _isRolling = false;
+        if (cluster.Random.Next(3) > 0 && cluster.Nodes.Exists(node => node.Build != _candidate))
+        {
+            await LeadWithAsync(old[0]);
+        }
     }
 
     /// <summary>A deployment that is not finalized, and whose build has written commands and snapshots.</summary>
@@ -53,8 +60,7 @@ internal sealed class Deployments(Cluster cluster, Tool tool, Clients clients, I
     {
         if (cluster.Plan.IsManual || cluster.Nodes.Count > 1)
         {
-            Procedure kind = pick / 2 % 2 == 0 ? Procedure.Deploy : Procedure.DeployTypesOnly;
-            await DeployAsync(kind, cluster.Plan.IsManual ? 60 : cluster.Nodes.Count - 2);
+            await DeployAsync(KindOf(pick / 2), cluster.Plan.IsManual ? 60 : cluster.Nodes.Count - 2);
             await SnapshotAsync();
         }
     }
@@ -184,6 +190,14 @@ internal sealed class Deployments(Cluster cluster, Tool tool, Clients clients, I
         IRaftEvent[] expected = leader.Node.Build == _candidate ? [new Signed<Second.Clerk>(null)] : [];
         return events.Skip(1).SequenceEqual(expected) ? null : $"{number} of {name} has {string.Join(", ", events)} through {reader}";
     });
+
+    /// <summary>A node that restarts in order gives up its leaderships, so the new build would seldom lead beside the old one.</summary>
+    private async Task LeadWithAsync(ServiceNode upgraded)
+    {
+        await Cluster.TryAsync(() => Chores.OnStreamsAsync(
+            upgraded, upgraded.Streams.Streams, member => member.TransferLeadershipAsync(new NodeId(upgraded.Id))));
+        await EventLoop.DelayAsync(3);
+    }
 
     private async Task AwaitFinalizationAsync()
     {

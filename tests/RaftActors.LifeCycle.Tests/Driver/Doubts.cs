@@ -26,7 +26,7 @@ internal sealed class Doubts(Cluster cluster, Clients clients)
         // The cut outlasts what the accident needs: the host's stop-timeout, an election, a session, or the retries of a client.
         (double seconds, Func<Task> accident) = cluster.OneOf<(double, Func<Task>)>(
             (4.5, () => node.RestartAsync(kill: false)),
-            (3, () => GoOnWithoutAsync(others, name)),
+            (5, () => GoOnWithoutAsync(others, name)),
             (cluster.OneOf(0.5, 2.5, 7, 7, 12), () => Task.CompletedTask));
         bool isInbound = cluster.Random.Next(5) > 0;
         Task calls = Task.WhenAll(Enumerable.Range(0, cluster.OneOf(6, 12, 24)).Select(async _ =>
@@ -51,7 +51,7 @@ internal sealed class Doubts(Cluster cluster, Clients clients)
     /// <summary>The node will get a snapshot in place of the entries, perhaps from another leader.</summary>
     private async Task GoOnWithoutAsync(ServiceNode[] others, string name)
     {
-        await OnOthersAsync(member => cluster.Random.Next(3) > 0 ? member.StepDownAsync() : Task.CompletedTask);
+        await (cluster.Random.Next(4) > 0 ? OnOthersAsync(member => member.StepDownAsync()) : Task.CompletedTask);
         await Task.WhenAll(others.Select(other => Cluster.TryAsync(() => clients.CallOnceAsync(other, name, CommandKind.Plain))));
 
         // The durable reader holds the log until it saves its position.

@@ -172,7 +172,7 @@ internal sealed class Life
             step.Has(Disturbance.Delays) ? _cluster.Windows.HoldBackAsync(faults) : Task.CompletedTask,
             step.Has(Disturbance.Churn) ? _tenants.ChurnAsync(step.HasStorm ? 5 : _cluster.OneOf(0.15, 3)) : Task.CompletedTask,
             step.Has(Disturbance.FatalCommand) ? _badCommands.SendFatalAsync() : Task.CompletedTask,
-            step.Has(Disturbance.Rollout) ? _deployments.DeployAsync(Procedure.Deploy, step.Pick / 3) : Task.CompletedTask);
+            step.Has(Disturbance.Rollout) ? _deployments.DeployAsync(Deployments.KindOf(step.Pick), step.Pick / 3) : Task.CompletedTask);
     }
 
     private Task Do(Procedure procedure, int pick)

@@ -1,5 +1,5 @@
 using RaftActors.LifeCycle.Tests.Application;
-using RaftActors.LifeCycle.Tests.Model;
+using RaftActors.LifeCycle.Tests.Oracles;
 using RaftActors.Tests.Shared.Virtual;
 
 namespace RaftActors.LifeCycle.Tests.Driver;
@@ -107,25 +107,15 @@ internal sealed class MachineFaults(Cluster cluster, Clients clients)
 
         string size = fault == Disturbance.ClockJump ? $" by {machine.ClockOffset.TotalSeconds} s" : "";
         cluster.Trace.Note($"  {fault} of {node}{size} for {seconds:0.0} s");
-        await EventLoop.DelayAsync(seconds);
-        if (fault == Disturbance.Partition && seconds > 5 && !machine.IsKilled && node.IsRunning && cluster.Nodes.Count >= 3)
-        {
-            await Task.WhenAny(Cluster.TryAsync(() => VerifyUnreadyAsync(node, machine)), EventLoop.DelayAsync(0.1));
-        }
 
+        // A violation ends the life by itself.
+        _ = fault == Disturbance.Partition ? new CutOffNode(node).WatchAsync(seconds) : null;
+        await EventLoop.DelayAsync(seconds);
         if (--_lasting[(machine, fault)] == 0)
         {
             set(false);
         }
     }));
-
-    private static async Task VerifyUnreadyAsync(ServiceNode node, Machine machine)
-    {
-        StreamStatus? ready = Array.Find(
-            await node.StatusAsync(), status => status is { Name: IAppClient.Orders, IsReady: true, Membership.Voters.Length: > 1 });
-        ViolationException.ThrowUnless(
-            ready is null || !machine.IsPartitioned || machine.WasFrozen, CallerModel.TooGood, () => $"{node} is cut off, and ready");
-    }
 
     /// <summary>The running nodes, the victim first. That is often one which has just changed its state, or leads some stream.</summary>
     private async Task<ServiceNode[]> AimAsync()

@@ -54,7 +54,7 @@ internal sealed class NodeChanges(Cluster cluster, Tool tool, Deployments deploy
         await GrowAndSettleAsync(3);
         ServiceNode node = cluster.Nodes[pick % cluster.Nodes.Count];
         await node.StopAsync(kill: true);
-        if (pick / 60 == 1)
+        if (pick / 60 == 1 && !cluster.Plan.HealsEmptyDisks)
         {
             // Its supervisor restarts it before the operator notices.
             node.Disk = new MemoryDisk();

@@ -18,6 +18,8 @@ internal sealed record Plan(int Seed, int Nodes, bool IsManual, int SnapshotEver
 
     public bool HasBackups => Setup.HasFlag(Setup.Backups);
 
+    public bool HealsEmptyDisks => Steps.Any(step => step.Procedure == Procedure.HealDisk);
+
     public AppKind App => new(
         IsOnDisk ? StateKind.OnDisk
             : Setup.HasFlag(Setup.Bare) ? StateKind.Bare

@@ -152,7 +152,10 @@ internal static class RandomPlans
 
         // These compare, move or erase a state, which needs its snapshots.
         Procedure.Rebuild or Procedure.Purge or Procedure.DeployOtherResults when plan.App.State == StateKind.Bare => false,
-        Procedure.DeployMove or Procedure.SlowMigration when plan.App.State is StateKind.Bare or StateKind.Streamed => false,
+
+        // Those states have no migration.
+        Procedure.DeployMove or Procedure.SlowMigration or Procedure.FailMigration
+            when plan.App.State is StateKind.Bare or StateKind.Streamed => false,
         Procedure.LoseStores or Procedure.CorrectSql => plan.IsOnDisk,
         Procedure.RepairJournal => plan.HasJournal,
         Procedure.MoveJournal => plan is { IsOnDisk: true, IsSharded: false },
@@ -172,7 +175,8 @@ internal static class RandomPlans
         Disturbance.StoreError => plan.IsOnDisk ? 3 : 30,
         Disturbance.SaveError => plan.IsOnDisk ? 30 : 4,
         Disturbance.Outage => plan.IsSharded ? 2 : 8,
-        Disturbance.FatalCommand or Disturbance.CrashTwice or Disturbance.Rollout => 6,
+        Disturbance.FatalCommand or Disturbance.CrashTwice => 6,
+        Disturbance.Rollout => 4,
         _ => 3,
     };
 }

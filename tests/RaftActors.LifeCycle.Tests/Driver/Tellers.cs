@@ -50,7 +50,7 @@ internal sealed class Tellers(Cluster cluster, Calm calm, Func<long> nextNumber)
 
     public Task ReadAsync() => CallAsync(cluster.AnyNode(), AuditAsync);
 
-    /// <summary>All nodes have the migrations of their builds, and run a transaction at the same time. Rarely, one hangs.</summary>
+    /// <summary>All nodes have the migrations of their builds, and run a transaction at once. One may hang, or meet an operator.</summary>
     public async Task CheckAsync()
     {
         await Task.WhenAll(cluster.Nodes.ToArray().Select(node => Cluster.RetryAsync("the database takes no write", async () =>
@@ -61,10 +61,11 @@ internal sealed class Tellers(Cluster cluster, Calm calm, Func<long> nextNumber)
             // An update that is tried meanwhile has to wait for the lock, and then finds other data.
             await Task.WhenAll(CallAsync(node, TransactAsync), CallAsync(node, NotifyAsync));
         })));
-        if (!calm.HasFault && cluster.Random.Next(16) == 0)
+        if (!calm.HasFault && cluster.Random.Next(16) is < 6 and var drawn)
         {
             ServiceNode node = cluster.AnyNode();
-            await Cluster.TryAsync(() => CallAsync(node, new Isolation(cluster, calm, node, nextNumber).HangAsync));
+            Isolation isolation = new(cluster, calm, node, nextNumber);
+            await Cluster.TryAsync(() => CallAsync(node, drawn == 0 ? isolation.HangAsync : isolation.MeetOperatorAsync));
         }
 
         await Cluster.RetryAsync("the database answers no query", ReadAsync);

@@ -47,6 +47,17 @@ internal sealed class Isolation(Cluster cluster, Calm calm, ServiceNode node, Fu
         await ExpectNoCommitAsync(transaction, model, number);
     }
 
+    /// <summary>An operator's change does not wait for the lock, and ends the transaction, whose reads it may have made wrong.</summary>
+    public async Task MeetOperatorAsync(Bank bank, StreamModel model, CancellationToken token)
+    {
+        await using IDbContextTransaction transaction = await bank.Database.BeginTransactionAsync(token);
+        (long number, string change) = (await AddAsync(bank, token), cluster.NewFile("change"));
+        File.WriteAllText(change, "UPDATE Accounts SET Balance = Balance WHERE Id = 2");
+        string[] words = ["sql", "--node", node.Address, "--stream", Bank.Name, "--file", change];
+        Tool.Result result = await new Tool(cluster).RunConfirmedAsync(words);
+        await (result.ExitCode == 0 ? ExpectNoCommitAsync(transaction, model, number) : Task.CompletedTask);
+    }
+
     private static DbConnection Connect(ServiceNode to) => new RaftDataSource(Bank.Name, to.Get<IServiceProvider>()).CreateConnection();
 
     private static async Task ExpectNoCommitAsync(IDbContextTransaction transaction, StreamModel model, long number)
