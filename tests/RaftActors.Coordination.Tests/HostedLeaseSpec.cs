@@ -163,7 +163,7 @@ public sealed class HostedLeaseSpec : IAsyncLifetime
 
         foreach (Task waiting in (Task[])[before, node.Locks.AcquireAsync("invoices")])
         {
-            LeaseException e = await Assert.ThrowsAsync<LeaseException>(() => waiting.WaitAsync(Poll.Limit));
+            LeaseException e = await Assert.ThrowsAsync<LeaseException>(() => waiting.WaitAsync(TimeSpan.FromSeconds(20)));
             Assert.Contains("host is stopping", e.Message, StringComparison.Ordinal);
         }
 

@@ -55,7 +55,7 @@ public sealed class MutantSpec(ITestOutputHelper output) : IDisposable
         foreach (ulong seed in SeedsFor(mutant))
         {
             if (Simulator.Run(SimulationSchedule.Of(seed, WorldOf(mutant))).Failure is { } failure
-                && failure.Invariant == OfFeatures.GetValueOrDefault(mutant, OfMistakes.GetValueOrDefault(mutant, failure.Invariant)))
+                && failure.Invariant == (InvariantOf(mutant) ?? failure.Invariant))
             {
                 output.WriteLine($"{mutant}: seed {seed}, {failure.Invariant}: {failure.Message}");
                 return;
@@ -64,6 +64,12 @@ public sealed class MutantSpec(ITestOutputHelper output) : IDisposable
 
         Assert.Fail($"{mutant} survived {Seeds} seeds");
     }
+
+    /// <summary>The invariant that has to catch the mutant, or this class's test if any invariant may.</summary>
+    internal static string OracleOf(Mutant mutant) =>
+        InvariantOf(mutant) ?? $"{nameof(MutantSpec)}.{nameof(The_simulator_catches_it_within_500_seeds)}";
+
+    private static string? InvariantOf(Mutant mutant) => OfFeatures.GetValueOrDefault(mutant) ?? OfMistakes.GetValueOrDefault(mutant);
 
     /// <summary>All seeds, but first the one that is known to catch a rare mutant. An outdated hint only costs time.</summary>
     private static IEnumerable<ulong> SeedsFor(Mutant mutant)

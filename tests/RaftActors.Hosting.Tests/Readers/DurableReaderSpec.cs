@@ -47,6 +47,26 @@ public sealed class DurableReaderSpec
     }
 
     [Fact]
+    public async Task Reader_must_store_its_position_at_most_once_a_second()
+    {
+        const int Commands = 20;
+        await using VirtualHosts cluster = await StartAsync<Outbox>(1);
+        await WriteAsync(cluster, 1, 1);
+        await Task.Delay(TimeSpan.FromSeconds(3));
+        (_, LogIndex before) = await cluster.Notes(1).QueryWithIndexAsync(new NoteCount());
+
+        for (int i = 0; i < Commands; i++)
+        {
+            await WriteAsync(cluster, 1, 1);
+            await Task.Delay(TimeSpan.FromSeconds(0.1));
+        }
+
+        (_, LogIndex after) = await cluster.Notes(1).QueryWithIndexAsync(new NoteCount());
+        long positions = after - before - Commands;
+        Assert.InRange(positions, 1, 3);
+    }
+
+    [Fact]
     public async Task Reader_of_a_catalog_must_read_each_stream_on_its_own()
     {
         await using VirtualHosts cluster = new(1, builder => builder.Services.AddSingleton(_broker)

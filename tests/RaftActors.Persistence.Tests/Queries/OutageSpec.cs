@@ -34,7 +34,8 @@ public sealed class OutageSpec
             failing.WriteAsync("a failure, not a rejection"), failing.LoadAsync(), new Incarnation(client).RecoverAsync(),
             .. Enumerable.Range(0, 500).Select(_ => readers.AllAsync(readers.Journal.CurrentPersistenceIds())),
         ];
-        await Task.WhenAll(calls.Select(call => Assert.ThrowsAnyAsync<RaftActorsException>(() => call)));
+        Task allFail = Task.WhenAll(calls.Select(call => Assert.ThrowsAnyAsync<RaftActorsException>(() => call)));
+        await allFail.WaitAsync(TimeSpan.FromSeconds(30));
         PersistenceExtension plugins = Akka.Persistence.Persistence.Instance.Apply(client);
         Assert.Equal(PersistenceHealthStatus.Unhealthy, (await plugins.CheckJournalHealthAsync("")).Status);
 

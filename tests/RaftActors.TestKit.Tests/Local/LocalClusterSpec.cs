@@ -255,6 +255,25 @@ public sealed class LocalClusterSpec
     }
 
     [Fact]
+    public void A_lost_write_must_be_found()
+    {
+        using LocalCluster cluster = new(new LocalClusterOptions { Seed = 18, StateMachine = _ => new ForgetfulStateMachine(false) });
+        cluster.WaitForLeader();
+        DiskCopy[] copies = [.. cluster.Members.Select(cluster.CopyDisk)];
+        Assert.IsType<ProposalCommitted>(cluster.Propose(Two, "x"));
+
+        Assert.Throws<LocalClusterException>(() =>
+        {
+            Array.ForEach(copies, cluster.PutBackDisk);
+            cluster.Members.ToList().ForEach(cluster.Restart);
+            cluster.WaitForLeader();
+            cluster.Propose(Two, "y");
+        });
+
+        Assert.NotNull(cluster.BrokenInvariant);
+    }
+
+    [Fact]
     public void States_that_differ_must_be_found()
     {
         using LocalCluster cluster = new(new LocalClusterOptions { Seed = 18, StateMachine = member => new ForgetfulStateMachine(member == One) });

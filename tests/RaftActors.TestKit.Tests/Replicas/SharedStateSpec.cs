@@ -179,7 +179,7 @@ public sealed class SharedStateSpec
     public void Member_that_still_migrates_must_not_answer_from_before_a_later_write()
     {
         using LocalCluster cluster = Paid(typeof(Saved));
-        RestartProcesses(cluster, version: 1, fails: false);
+        RestartProcesses(cluster, version: 1);
         cluster.RunUntil(() => _books.Values.All(book => book.Balance == 600));
         NodeId slow = cluster.Members.First(member => member != cluster.Leader);
         cluster.DelayJournal(slow, TimeSpan.FromSeconds(2));
