@@ -81,6 +81,15 @@ public sealed class CatalogSpec
     }
 
     [Fact]
+    public async Task Node_without_a_quorum_must_not_say_that_a_stream_does_not_exist()
+    {
+        await using VirtualHosts cluster = Accounts.VirtualCluster(3, options => options.Timeout = TimeSpan.FromMilliseconds(100));
+        await cluster.StartAsync(1);
+
+        await Assert.ThrowsAsync<TimeoutException>(() => cluster.Catalog(1).FindAsync("ann"));
+    }
+
+    [Fact]
     public async Task Call_without_a_quorum_must_time_out_and_say_why()
     {
         await using VirtualHosts cluster = Accounts.VirtualCluster(3, options => options.Timeout = TimeSpan.FromMilliseconds(100));

@@ -180,7 +180,7 @@ public sealed class ClusterSetupSpec : IAsyncLifetime
 
         cluster.Down(cluster.SelfAddress);
 
-        await Poll.UntilAsync(() => stopping.IsCancellationRequested);
+        await Poll.UntilAsync(() => stopping.IsCancellationRequested, TimeSpan.FromSeconds(20));
     }
 
     [Fact]

@@ -181,12 +181,14 @@ public sealed class SharedStateSpec
         using LocalCluster cluster = Paid(typeof(Saved));
         RestartProcesses(cluster, version: 1);
         cluster.RunUntil(() => _books.Values.All(book => book.Balance == 600));
-        NodeId slow = cluster.Members.First(member => member != cluster.Leader);
+        NodeId leader = cluster.WaitForLeader();
+        NodeId slow = cluster.Members.First(member => member != leader);
         cluster.DelayJournal(slow, TimeSpan.FromSeconds(2));
         cluster.Pass(0.5);
 
-        cluster.Send(new Pay(1));
+        cluster.Propose<long>(leader, new Pay(1));
 
+        Assert.Equal(0, cluster.Status(slow).EffectiveVersion);
         Assert.Equal(601, cluster.Query<long>(slow, "balance"));
     }
 
