@@ -83,8 +83,10 @@ public sealed class CatalogSpec
     [Fact]
     public async Task Node_without_a_quorum_must_not_say_that_a_stream_does_not_exist()
     {
-        await using VirtualHosts cluster = Accounts.VirtualCluster(3, options => options.Timeout = TimeSpan.FromMilliseconds(100));
-        await cluster.StartAsync(1);
+        await using VirtualHosts cluster = await Accounts.StartVirtualAsync(3);
+        await cluster.ReadyAsync();
+        await cluster.StopAsync(2);
+        await cluster.StopAsync(3);
 
         await Assert.ThrowsAsync<TimeoutException>(() => cluster.Catalog(1).FindAsync("ann"));
     }

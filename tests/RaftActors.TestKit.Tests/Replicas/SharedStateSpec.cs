@@ -178,9 +178,11 @@ public sealed class SharedStateSpec
     [Fact]
     public void Member_that_still_migrates_must_not_answer_from_before_a_later_write()
     {
-        using LocalCluster cluster = Paid(typeof(Saved));
+        using LocalCluster cluster = Start(1, member => new Unshared(_books[member].Version));
+        cluster.Send(new Pay(300));
         RestartProcesses(cluster, version: 1);
-        cluster.RunUntil(() => _books.Values.All(book => book.Balance == 600));
+        cluster.UntilAll(status => status.AppliedIndex > LogIndex.Zero);
+        cluster.RunUntil(() => cluster.Members.All(member => cluster.TypedStateMachine<Unshared>(member).Save() == 600));
         NodeId leader = cluster.WaitForLeader();
         NodeId slow = cluster.Members.First(member => member != leader);
         cluster.DelayJournal(slow, TimeSpan.FromSeconds(2));

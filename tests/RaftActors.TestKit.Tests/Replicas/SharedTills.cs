@@ -93,6 +93,24 @@ internal static class SharedTills
         public void Load(long state) => Book.Balance = state;
     }
 
+    /// <summary>Keeps its balance in its own field, so a second instance can answer reads during its migration.</summary>
+    internal sealed class Unshared(int version) : IStateMachine<Pay, long>, ISnapshotOf<long>
+    {
+        private long _balance;
+
+        public int StateMachineVersion => version;
+
+        public long Apply(Pay command) => _balance += command.Amount;
+
+        public object? Query(object query) => _balance;
+
+        public void OnVersionRaised(int previous, int current) => _balance *= 2;
+
+        public long Save() => _balance;
+
+        public void Load(long state) => _balance = state;
+    }
+
     internal sealed class Resetting : Saved
     {
         public Resetting(Book book)
