@@ -178,15 +178,19 @@ public sealed class SharedStateSpec
     [Fact]
     public void Member_that_still_migrates_must_not_answer_from_before_a_later_write()
     {
-        using LocalCluster cluster = Paid(typeof(Saved));
-        RestartProcesses(cluster, version: 1, fails: false);
-        cluster.RunUntil(() => _books.Values.All(book => book.Balance == 600));
-        NodeId slow = cluster.Members.First(member => member != cluster.Leader);
+        using LocalCluster cluster = Start(1, member => new Unshared(_books[member].Version));
+        cluster.Send(new Pay(300));
+        RestartProcesses(cluster, version: 1);
+        cluster.UntilAll(status => status.AppliedIndex > LogIndex.Zero);
+        cluster.RunUntil(() => cluster.Members.All(member => cluster.TypedStateMachine<Unshared>(member).Save() == 600));
+        NodeId leader = cluster.WaitForLeader();
+        NodeId slow = cluster.Members.First(member => member != leader);
         cluster.DelayJournal(slow, TimeSpan.FromSeconds(2));
         cluster.Pass(0.5);
 
-        cluster.Send(new Pay(1));
+        cluster.Propose<long>(leader, new Pay(1));
 
+        Assert.Equal(0, cluster.Status(slow).EffectiveVersion);
         Assert.Equal(601, cluster.Query<long>(slow, "balance"));
     }
 
