@@ -35,6 +35,10 @@ internal sealed class Chores(Cluster cluster, Clients clients, Repairs repairs)
             return streams;
         });
 
+    /// <summary>Only a leader can hand over, so every node is asked.</summary>
+    public static Task MoveLeadersAsync(Cluster cluster, ServiceNode to) => Task.WhenAll(cluster.Running.Select(node =>
+        Cluster.TryAsync(() => OnStreamsAsync(node, node.Streams.Streams, member => member.TransferLeadershipAsync(new NodeId(to.Id))))));
+
     /// <summary>Does nothing if the node has no member of that stream. A failure is ignored.</summary>
     public static Task OnMemberAsync(ServiceNode node, string stream, Func<RaftStream, Task> act) => Cluster.TryAsync(
         () => OnStreamsAsync(node, [.. node.Streams.Links.Where(link => link.Definition.Name == stream).Select(link => link.Id)], act));

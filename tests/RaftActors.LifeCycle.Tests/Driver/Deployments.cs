@@ -194,8 +194,7 @@ internal sealed class Deployments(Cluster cluster, Tool tool, Clients clients, I
     /// <summary>A node that restarts in order gives up its leaderships, so the new build would seldom lead beside the old one.</summary>
     private async Task LeadWithAsync(ServiceNode upgraded)
     {
-        await Cluster.TryAsync(() => Chores.OnStreamsAsync(
-            upgraded, upgraded.Streams.Streams, member => member.TransferLeadershipAsync(new NodeId(upgraded.Id))));
+        await Chores.MoveLeadersAsync(cluster, upgraded);
         await EventLoop.DelayAsync(3);
     }
 

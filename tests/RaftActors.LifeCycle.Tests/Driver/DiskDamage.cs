@@ -71,7 +71,7 @@ internal sealed class DiskDamage(Cluster cluster, Tool tool, NodeChanges nodes, 
         }
 
         await behind.StopAsync(kill: true);
-        await OnStreamsAsync(stream => stream.TransferLeadershipAsync(new NodeId(node.Id)));
+        await Chores.MoveLeadersAsync(cluster, node);
         await EventLoop.DelayAsync(2);
         await OnStreamsAsync(Chores.CompactAsync);
         await outbox.OnDamagedSnapshotsAsync(node);

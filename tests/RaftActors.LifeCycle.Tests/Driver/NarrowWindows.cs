@@ -49,7 +49,7 @@ internal sealed class NarrowWindows(Cluster cluster)
         return change.Task;
     }
 
-    /// <summary>Holds back a new choice of kinds for some seconds and while the faults last. Returns when nothing is held any more.</summary>
+    /// <summary>Holds back a new choice of kinds for some seconds and while the faults last. Ends when nothing is held.</summary>
     public async Task HoldBackAsync(Task faults)
     {
         (_choice, cluster.Incidents.HasLostContact) = (cluster.Random.Next(), true);

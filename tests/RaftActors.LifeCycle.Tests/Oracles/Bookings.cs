@@ -56,7 +56,8 @@ internal sealed class Bookings(Cluster cluster)
     private void Acknowledge(StreamId stream, long number, int place)
     {
         Booking? booking = Of(number);
-        ThrowUnless(booking is not null && (booking.Place == place || _placesMayDiffer), "false answer", () => $"{booking} is told {place}");
+        ThrowUnless(booking is not null, "false answer", () => $"{number} is acknowledged, and no member has applied it");
+        ThrowUnless(booking.Place == place || _placesMayDiffer, "false answer", () => $"{booking} is told {place}");
         ThrowUnless(cluster.Mirrors.IsOnQuorum(stream, booking.Id.Index), "acknowledged without a quorum", booking.ToString);
     }
 
