@@ -83,7 +83,9 @@ internal sealed class MachineFaults(Cluster cluster, Clients clients)
             Disturbance.StoreError when MayDamage(node) => isOn => stalls.StoreDamages += isOn ? 1 : 0,
             Disturbance.StoreError => isOn => stalls.AreStoresFull = isOn,
             Disturbance.DiskError => isOn => machine.IsDiskBroken = isOn,
-            Disturbance.NoSpace when machine.Disk.Drive is { } drive => isOn => (drive.FreeBytes, drive.RefusesWrites) = isOn
+
+            // The drive of a dead process is its successor's, and a log that takes no write at all does not open.
+            Disturbance.NoSpace when machine is { Disk.Drive: { } drive, IsKilled: false } => isOn => (drive.FreeBytes, drive.RefusesWrites) = isOn
                 ? cluster.OneOf((0, false), (0, true), (100 << 20, false), (Drive.UsualFreeBytes, true))
                 : (Drive.UsualFreeBytes, false),
             Disturbance.NoSpace => isOn => node.FreeBytes = isOn ? cluster.OneOf(0, 100 << 20) : ServiceNode.DiskSize,
