@@ -37,7 +37,7 @@ internal sealed class Callers(Cluster cluster, Clients clients)
     /// <summary>Calls the declared stream, the first tenant and the last one for as long as the mistake lasts.</summary>
     public async Task WitnessAsync(Damage damage, Func<Task> mistake)
     {
-        CallerModel model = new(damage);
+        (CallerModel model, TimeSpan timeout) = (new(damage), damage.SlowsAll ? 2 * Timeout : Timeout);
         string[] names = [.. cluster.Model.Streams.Take(2).Append(cluster.Model.Streams.Last()).Select(s => s.Name).Distinct()];
         Task lasting = mistake();
         List<Task> open = [lasting];
@@ -45,8 +45,8 @@ internal sealed class Callers(Cluster cluster, Clients clients)
         {
             foreach (ServiceNode node in cluster.Nodes.Where(n => n.IsRunning && !damage.IsGone(n.Id)))
             {
-                open.AddRange(names.Select(name => CallAsync(model, node, new Route(node.Id, name, IsWrite: true))));
-                open.AddRange(names.Select(name => CallAsync(model, node, new Route(node.Id, name, IsWrite: false))));
+                open.AddRange(names.Select(name => CallAsync(model, node, new Route(node.Id, name, IsWrite: true), timeout)));
+                open.AddRange(names.Select(name => CallAsync(model, node, new Route(node.Id, name, IsWrite: false), timeout)));
                 open.Add(ProbeAsync(model, node));
             }
 
@@ -83,13 +83,13 @@ internal sealed class Callers(Cluster cluster, Clients clients)
         }));
     }
 
-    private async Task CallAsync(CallerModel model, ServiceNode node, Route route)
+    private async Task CallAsync(CallerModel model, ServiceNode node, Route route, TimeSpan timeout)
     {
         await EventLoop.DelayAsync(cluster.Random.Next(4) * 0.25);
         try
         {
             await clients.CallOnceAsync(node, route.Stream, route.IsWrite ? CommandKind.Plain : null)
-                .WaitAsync(Timeout);
+                .WaitAsync(timeout);
             model.Succeeded(route, Now);
         }
         catch (Exception e) when (Cluster.IsOrdinary(e))

@@ -79,7 +79,7 @@ internal sealed class Chores(Cluster cluster, Clients clients, Repairs repairs)
     {
         (long number, int history) = (clients.NextNumber(), cluster.History);
         await clients.CallOnceAsync(cluster.AnyNode(), IAppClient.Orders, CommandKind.Plain, number);
-        LogIndex index = cluster.Bookings.Of(number)!.Id.Index;
+        LogIndex index = cluster.Bookings.Of(number)?.Id.Index ?? throw new RaftActorsException("Its node has died.");
         await Task.WhenAll(cluster.Running.Select(node => OnMemberAsync(node, IAppClient.Orders, async member =>
         {
             RepairAnswer answer = await member.SkipEntryAsync(index, confirm: true);

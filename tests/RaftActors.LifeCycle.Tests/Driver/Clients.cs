@@ -188,7 +188,7 @@ internal sealed class Clients(Cluster cluster)
         }
 
         await Task.WhenAll(calls);
-        LogIndex[] indexes = [.. numbers.Where(model.Demands).Select(number => cluster.Bookings.Of(number)!.Id.Index)];
+        LogIndex[] indexes = [.. numbers.Where(model.Demands).Select(cluster.Bookings.Of).OfType<Booking>().Select(one => one.Id.Index)];
         ViolationException.ThrowUnless(indexes.Order().SequenceEqual(indexes), "calls are out of order", () => string.Join(", ", numbers));
     }
 

@@ -39,6 +39,7 @@ internal sealed class Failures(Cluster cluster, NodeChanges nodes, Clients clien
         {
             IsGone = node => IsVictim(node) && failure is Procedure.KillNode or Procedure.FreezeNode,
             MayFail = route => IsVictim(route.Node),
+            SlowsAll = isEverywhere,
             Worst = node => IsVictim(node) ? HealthStatus.Unhealthy : HealthStatus.Degraded,
         };
 

@@ -122,6 +122,10 @@ internal sealed class Life
 
         _cluster.Trace.Note("End");
         await _nodes.GrowAndSettleAsync(3);
+
+        // A tenant of the new history must outrank its predecessor.
+        await (_cluster.History > 0 ? _tenants.ChurnAsync(withinSeconds: 0) : Task.CompletedTask);
+        await _nodes.GrowAndSettleAsync(3);
         await _inspector.CheckEndAsync();
         await (_cluster.Folder?.VerifyAsync() ?? Task.CompletedTask);
         _telemetry?.Verify();

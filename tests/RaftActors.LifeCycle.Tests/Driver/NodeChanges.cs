@@ -90,6 +90,7 @@ internal sealed class NodeChanges(Cluster cluster, Tool tool, Deployments deploy
         NodeId member = new(cluster.Nodes[pick % cluster.Nodes.Count].Id);
         StreamId stream = cluster.OneOf([.. cluster.AnyNode().Streams.Links
             .Where(link => !link.Definition.Name!.Contains('/', StringComparison.Ordinal)).Select(link => link.Id).Order()]);
+        await Cluster.TryAsync(() => LoseChangeAsync(stream, member));
         foreach (MemberKind kind in (MemberKind[])[MemberKind.Learner, MemberKind.Voter])
         {
             await Cluster.UntilAsync("a member cannot be changed", async () =>
@@ -154,6 +155,20 @@ internal sealed class NodeChanges(Cluster cluster, Tool tool, Deployments deploy
     {
         await GrowToAsync(size);
         await Cluster.UntilAsync("the cluster does not settle", inspector.WhyUnsettledAsync);
+    }
+
+    /// <summary>A leader that is cut off appends the change. Its successor replaces that entry, and then all must agree again.</summary>
+    private async Task LoseChangeAsync(StreamId stream, NodeId member)
+    {
+        string name = cluster.AnyNode().Streams.GetStream(stream).Definition.Name!;
+        ServiceNode leader = (await cluster.MembersAsync(name)).MaxBy(one => one.Status.Role == Role.Leader).Node;
+        Task change = Chores.OnMemberAsync(leader, name, own => own.ChangeMemberAsync(member, MemberKind.Learner));
+        await Task.WhenAll(
+            cluster.Running.Where(other => other != leader).Select(other => leader.CutOffFromAsync(other, seconds: 4)).Append(change));
+        await Cluster.UntilAsync("members disagree on the membership", async () =>
+            (await cluster.MembersAsync(name)).Select(one => $"{one.Status.Membership}").Distinct().ToArray() is [_, _, ..] views
+                ? string.Join(" and ", views)
+                : null);
     }
 
     /// <summary>Takes a node off the operator's list. From 60 on, the pick also says that the node is dead.</summary>

@@ -25,7 +25,7 @@ internal static class RandomPlans
     private static readonly Procedure[] Procedures =
     [
         .. Common, .. Common.Where(procedure => procedure is > Procedure.Wait and < Procedure.Storm),
-        Procedure.FailMigration, Procedure.SlowMigration, Procedure.DeployMove, Procedure.LoseShards,
+        Procedure.FailMigration, Procedure.SlowMigration, Procedure.DeployMove, Procedure.LoseShards, Procedure.Demote, Procedure.Demote,
     ];
 
     // Consecutive seeds take their first procedures from here in turn, so that a run of a few minutes misses none.

@@ -56,7 +56,7 @@ internal sealed class Subscribers(Cluster cluster)
     {
         ThrowUnless(booked.Place == position.Count + 1, "subscription has a gap", () => $"{booked} at {index} follows {position}");
         Booking? booking = cluster.Bookings.Of(booked.Number);
-        bool isAsApplied = position.History != cluster.History || (booking?.Id.Index == index && booking.Now == time);
+        bool isAsApplied = position.History != cluster.History || booking is null || (booking.Id.Index == index && booking.Now == time);
         ThrowUnless(isAsApplied, "wrong events", () => $"{booking} is delivered with {index} and {time:O}");
     }
 

@@ -21,6 +21,9 @@ internal sealed record Damage
     /// <summary>The leadership may be transferred once. A probe that meets that moment says Degraded.</summary>
     public bool MovesLeader { get; init; }
 
+    /// <summary>Every write is slow, and a call that opens a session takes two.</summary>
+    public bool SlowsAll { get; init; }
+
     /// <summary>Only these nodes may fail their liveness check.</summary>
     public Func<uint, bool> RestartHelps { get; init; } = _ => false;
 }

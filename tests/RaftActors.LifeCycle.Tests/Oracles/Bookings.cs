@@ -24,6 +24,7 @@ internal sealed class Bookings(Cluster cluster)
     /// <summary>The dates of a majority of some stream's voters may have been ahead. That cannot be undone.</summary>
     public bool MayBeAhead { get; set; }
 
+    /// <summary>Null also if only a process has applied it that was killed already.</summary>
     public Booking? Of(long number) => _known.GetValueOrDefault(number).Booking;
 
     public IWitness WitnessOn(ServiceNode node, Machine machine) => new Witness(this, $"{node}", machine);
