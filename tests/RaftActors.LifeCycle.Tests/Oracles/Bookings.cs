@@ -49,7 +49,9 @@ internal sealed class Bookings(Cluster cluster)
 
     private void VerifyTime(Booking booking)
     {
-        bool isEarly = cluster.Past.ClockError == TimeSpan.Zero && booking.Now + ClockTolerance < _sent.GetValueOrDefault(booking.Number);
+        // A date that was long on its way to the leader is behind, and counts for up to a minute.
+        bool isEarly = booking.Now + ClockTolerance < _sent.GetValueOrDefault(booking.Number) && cluster.Past.ClockError == TimeSpan.Zero
+            && !cluster.Past.HasFault(booking.Now.AddMinutes(-1), DateTimeOffset.UtcNow);
         bool isLate = !MayBeAhead && booking.Now > DateTimeOffset.UtcNow + ClockTolerance;
         ThrowUnless(!isEarly && !isLate, "wrong replicated time", () => $"{booking} is applied at {DateTimeOffset.UtcNow:O}");
     }
