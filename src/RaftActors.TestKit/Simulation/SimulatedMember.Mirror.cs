@@ -10,15 +10,6 @@ public sealed partial class SimulatedMember
         Core = core;
     }
 
-    /// <summary>For a member whose disk is known only by what its core has recovered from it.</summary>
-    internal void MirrorRecovered(RaftCore core, bool isNewDisk)
-    {
-        _former.Add(Journal);
-        Journal = SimulatedJournal.RecoveredBy(core);
-        Incarnation += isNewDisk ? 1 : 0;
-        MirrorStart(core);
-    }
-
     internal void MirrorEnd() => Core = null;
 
     internal void MirrorDurable(RaftEvent fact)

@@ -36,7 +36,9 @@ internal sealed class MemberWatcher(StreamMirror mirror, NodeId id, string persi
         bool isSameDisk = _image.Core?.Incarnation == core.Incarnation;
         SimulatedJournal before = _image.Journal;
         Effect.Persist[] inDoubt = [.. mirror.Members.GetValueOrDefault(id)?._unconfirmed ?? []];
-        _image.MirrorRecovered(core, isNewDisk: !isSameDisk);
+        _image.MirrorEnd();
+        _image.PutBack(SimulatedJournal.RecoveredBy(core));
+        _image.MirrorStart(core);
         mirror.Members[id] = this;
         mirror.Inherited = mirror.Committed == LogIndex.Zero ? LogIndex.Max(mirror.Inherited, core.LastEntry.Index) : mirror.Inherited;
         _unconfirmed.Clear();
@@ -128,6 +130,11 @@ internal sealed class MemberWatcher(StreamMirror mirror, NodeId id, string persi
             ThrowUnless(false, NotSynced, () => $"{Name} drops its log for {file}");
         }
 
+        // The image takes each start for another disk, and so forgets the votes before it.
+        TermState stored = _image.Journal.DurableTerm;
+        bool votesAgain = fact is TermState state && (state.Generation, state.Term) == (stored.Generation, stored.Term)
+            && !stored.VotedFor.IsNone && state.VotedFor != stored.VotedFor;
+        ThrowUnless(!votesAgain, nameof(VotesAreDurableAndUnique), () => $"{Name} has stored {stored}, and writes {fact}");
         if (fact is TermState { VotedFor.IsNone: false } vote && _input is RaftInput.Received { Message: RequestVote request } received
             && received.From == vote.VotedFor)
         {
