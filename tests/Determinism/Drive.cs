@@ -33,7 +33,7 @@ public sealed class Drive
     /// <summary>Writes fail for lack of space, also within what a file has reserved, as with copy-on-write.</summary>
     public bool RefusesWrites { get; set; }
 
-    /// <summary>If false, a sync does not read and keep its file, and a loss of power leaves nothing intact.</summary>
+    /// <summary>If false, writes and syncs allocate nothing and are not refused, and a loss of power leaves nothing intact.</summary>
     public bool RemembersSyncs { get; init; } = true;
 
     /// <summary>Runs within each sync of a file. It blocks for as long as the sync takes, and returns whether that succeeds.</summary>
@@ -115,6 +115,8 @@ public sealed class Drive
 
     internal static bool IsFull(SafeFileHandle handle) => Open.TryGetValue(handle, out Inode? file) && file.Drive.FreeBytes == 0;
 
+    internal static bool RemembersSyncsOf(SafeFileHandle handle) => Open.TryGetValue(handle, out Inode? file) && file.Drive.RemembersSyncs;
+
     /// <summary>Finds the file of a handle that native code has opened on Linux.</summary>
     internal static void Adopt(SafeFileHandle handle)
     {
@@ -127,7 +129,7 @@ public sealed class Drive
     /// <summary>Returns how many of the bytes are written.</summary>
     internal static int BeginWrite(SafeFileHandle handle, long offset, int length)
     {
-        if (!Open.TryGetValue(handle, out Inode? file) || length == 0)
+        if (!Open.TryGetValue(handle, out Inode? file) || !file.Drive.RemembersSyncs || length == 0)
         {
             return length;
         }
@@ -149,8 +151,13 @@ public sealed class Drive
             return true;
         }
 
+        if (!file.Drive.RemembersSyncs)
+        {
+            return file.Drive.WhileSyncing();
+        }
+
         // A sync need not cover what is written while it runs.
-        byte[] content = file.Drive.RemembersSyncs ? Read(handle) : [];
+        byte[] content = Read(handle);
         long[] written = [.. file.Written];
         file.Written.Clear();
         if (!file.Drive.WhileSyncing())

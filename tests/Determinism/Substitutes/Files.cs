@@ -63,6 +63,12 @@ public static class Files
 
     public static void Write(SafeFileHandle file, IReadOnlyList<ReadOnlyMemory<byte>> pieces, long offset)
     {
+        if (!Drive.RemembersSyncsOf(file))
+        {
+            RandomAccess.Write(file, pieces, offset);
+            return;
+        }
+
         ArrayBufferWriter<byte> joined = new();
         foreach (ReadOnlyMemory<byte> piece in pieces)
         {
