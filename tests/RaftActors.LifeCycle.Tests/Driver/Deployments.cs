@@ -19,7 +19,7 @@ internal sealed class Deployments(Cluster cluster, Tool tool, Clients clients, I
 
     /// <summary>A state that writes its snapshots itself takes none while a deployment is unfinished.</summary>
     public bool MayDeferSnapshots =>
-        cluster.Plan.App.State == StateKind.Streamed && (IsUnfinished || cluster.Plan.Steps.Any(step => step.Has(Disturbance.Rollout)));
+        cluster.Plan.App.State == StateKind.Streamed && (IsUnfinished || cluster.Plan.Has(Disturbance.Rollout));
 
     /// <summary>The declared stream or a tenant.</summary>
     public static bool IsLedger(StreamStatus status) =>

@@ -72,7 +72,7 @@ internal sealed class Life
                 QueryProfile.ForgetAll();
                 StatusWatch.EndAll();
                 BankStart.ForgetServices();
-                SqliteSyncs.Watch(plan.Steps.Any(step => step.Has(Disturbance.PowerLoss | Disturbance.CrashTwice)));
+                SqliteSyncs.Watch(plan.Has(Disturbance.PowerLoss | Disturbance.CrashTwice));
                 return new Life(new Cluster(plan, trace)).RunAsync();
             });
         }

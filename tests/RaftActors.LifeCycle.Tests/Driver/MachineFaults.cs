@@ -85,9 +85,10 @@ internal sealed class MachineFaults(Cluster cluster, Clients clients)
             Disturbance.DiskError => isOn => machine.IsDiskBroken = isOn,
 
             // The drive of a dead process is its successor's, and a log that takes no write at all does not open.
-            Disturbance.NoSpace when machine is { Disk.Drive: { } drive, IsKilled: false } => isOn => (drive.FreeBytes, drive.RefusesWrites) = isOn
-                ? cluster.OneOf((0, false), (0, true), (100 << 20, false), (Drive.UsualFreeBytes, true))
-                : (Drive.UsualFreeBytes, false),
+            Disturbance.NoSpace when machine is { Disk.Drive: { } drive, IsKilled: false } =>
+                isOn => (drive.FreeBytes, drive.RefusesWrites) = isOn
+                    ? cluster.OneOf((0, false), (0, true), (100 << 20, false), (Drive.UsualFreeBytes, true))
+                    : (Drive.UsualFreeBytes, false),
             Disturbance.NoSpace => isOn => node.FreeBytes = isOn ? cluster.OneOf(0, 100 << 20) : ServiceNode.DiskSize,
             _ => throw new ArgumentOutOfRangeException(nameof(fault)),
         };

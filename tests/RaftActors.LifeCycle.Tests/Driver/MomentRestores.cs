@@ -234,7 +234,7 @@ internal sealed partial class MomentRestores(
     /// <summary>What the operator had done after the moment, and has to do again.</summary>
     private async Task RepeatRemediesAsync(Point point, Build build)
     {
-        if (cluster.Plan.Steps.Any(step => step.Procedure == Procedure.Skip))
+        if (cluster.Plan.Has(Procedure.Skip))
         {
             await EventLoop.DelayAsync(10);
             foreach (Cut stream in point.Streams)

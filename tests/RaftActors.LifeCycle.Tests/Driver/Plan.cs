@@ -18,7 +18,7 @@ internal sealed record Plan(int Seed, int Nodes, bool IsManual, int SnapshotEver
 
     public bool HasBackups => Setup.HasFlag(Setup.Backups);
 
-    public bool HealsEmptyDisks => Steps.Any(step => step.Procedure == Procedure.HealDisk);
+    public bool HealsEmptyDisks => Has(Procedure.HealDisk);
 
     public AppKind App => new(
         IsOnDisk ? StateKind.OnDisk
@@ -39,8 +39,8 @@ internal sealed record Plan(int Seed, int Nodes, bool IsManual, int SnapshotEver
     {
         get
         {
-            Plan moved = Steps.Any(step => step.Procedure == Procedure.DeployMove) ? this with { Setup = Setup | Setup.Disk } : this;
-            if (!HasBackups && ((Setup & (Setup.Unshared | Setup.Expiring)) != 0 || Steps.Any(step => step.Has(Disturbance.FolderFault))))
+            Plan moved = Has(Procedure.DeployMove) ? this with { Setup = Setup | Setup.Disk } : this;
+            if (!HasBackups && ((Setup & (Setup.Unshared | Setup.Expiring)) != 0 || Has(Disturbance.FolderFault)))
             {
                 return "'unshared', 'expiring' and FolderFault need 'backups'.";
             }
@@ -51,6 +51,10 @@ internal sealed record Plan(int Seed, int Nodes, bool IsManual, int SnapshotEver
                 .FirstOrDefault();
         }
     }
+
+    public bool Has(params Procedure[] any) => Steps.Any(step => any.Contains(step.Procedure));
+
+    public bool Has(Disturbance any) => Steps.Any(step => step.Has(any));
 
     /// <exception cref="FormatException">The message shows the syntax.</exception>
     public static Plan Parse(string text)

@@ -59,7 +59,7 @@ internal static class RandomPlans
         plan = plan with { Steps = [.. drawn] };
         plan = BankRemainders.Contains((uint)seed % BankDivisor) ? plan with { Setup = plan.Setup | Setup.EfCore } : plan;
         plan = PartsRemainders.Contains((uint)seed % BankDivisor) ? plan with { Setup = plan.Setup | Setup.Parts } : plan;
-        bool isImmutable = seed % 2 == 0 && plan.Steps.Any(step => step.Has(Disturbance.BadCommands));
+        bool isImmutable = seed % 2 == 0 && plan.Has(Disturbance.BadCommands);
         plan = isImmutable ? plan with { Setup = plan.Setup | Setup.Immutable } : plan;
         plan = BackupRemainders.Contains((uint)seed % BackupDivisor) ? WithBackups() : plan;
         return OneCallRemainders.Contains((uint)seed % BankDivisor) && !plan.IsSharded

@@ -9,15 +9,17 @@ namespace RaftActors.LifeCycle.Tests.Oracles;
 /// </summary>
 internal sealed class Alarms(Plan plan)
 {
-    private bool HasBadState => Has(Procedure.Rebuild, Procedure.DeployOtherResults, Procedure.WrongReplay, Procedure.DeployBrokenBuild);
+    private bool HasBadState =>
+        plan.Has(Procedure.Rebuild, Procedure.DeployOtherResults, Procedure.WrongReplay, Procedure.DeployBrokenBuild);
 
-    private bool HasBadStorage => Has(Procedure.LoseStores, Procedure.DamageSnapshots, Procedure.DamageLog)
-        || Has(Disturbance.StoreError | Disturbance.DiskError);
+    private bool HasBadStorage => plan.Has(Procedure.LoseStores, Procedure.DamageSnapshots, Procedure.DamageLog)
+        || plan.Has(Disturbance.StoreError | Disturbance.DiskError);
 
     // A store that was never synced, or that a restore has not written.
-    private bool MayLackStore => Has(Procedure.Restore, Procedure.RestoreMoment) || Has(Disturbance.PowerLoss | Disturbance.CrashTwice);
+    private bool MayLackStore =>
+        plan.Has(Procedure.Restore, Procedure.RestoreMoment) || plan.Has(Disturbance.PowerLoss | Disturbance.CrashTwice);
 
-    private bool HasLostDisk => Has(Procedure.LoseDisk, Procedure.HealDisk, Procedure.DamageLog);
+    private bool HasLostDisk => plan.Has(Procedure.LoseDisk, Procedure.HealDisk, Procedure.DamageLog);
 
     public void OnLogged(int eventId, string line)
     {
@@ -28,16 +30,12 @@ internal sealed class Alarms(Plan plan)
             541 => ("a damaged state", HasBadStorage || HasBadState || MayLackStore),
             30 or 31 or 32 or 1030 => ("a lost log", HasLostDisk),
             602 or 770 or 820 or 822 => ("a reader's loss", HasBadStorage),
-            600 or 601 => ("a wrong clock", Has(Disturbance.ClockJump)),
+            600 or 601 => ("a wrong clock", plan.Has(Disturbance.ClockJump)),
             509 or 757 => ("damaged backups", HasLostDisk),
-            16 => ("a bad frame", Has(Procedure.MoveNode, Procedure.Restore, Procedure.RestoreMoment)),
+            16 => ("a bad frame", plan.Has(Procedure.MoveNode, Procedure.Restore, Procedure.RestoreMoment)),
             9 or 48 or 590 or 644 => ("a defect", false),
             _ => null,
         };
         ViolationException.ThrowUnless(alarm is not { HasCause: false }, $"{alarm?.What} without a cause", () => line);
     }
-
-    private bool Has(params Procedure[] any) => plan.Steps.Any(step => any.Contains(step.Procedure));
-
-    private bool Has(Disturbance any) => plan.Steps.Any(step => step.Has(any));
 }

@@ -18,8 +18,7 @@ internal sealed class Bookings(Cluster cluster)
     private readonly Dictionary<long, DateTimeOffset> _sent = [];
 
     // In these, the application makes members differ, or the operator tries commands on a state that lacks an earlier one.
-    private readonly bool _placesMayDiffer = cluster.Plan.Steps.Any(
-        step => step.Procedure is Procedure.WrongReplay or Procedure.Skip or Procedure.DeployBrokenBuild);
+    private readonly bool _placesMayDiffer = cluster.Plan.Has(Procedure.WrongReplay, Procedure.Skip, Procedure.DeployBrokenBuild);
 
     /// <summary>The dates of a majority of some stream's voters may have been ahead. That cannot be undone.</summary>
     public bool MayBeAhead { get; set; }

@@ -16,7 +16,7 @@ internal sealed class Interruptions(Cluster cluster, Receipts receipts, Func<lon
 
     /// <summary>Links are cut only during the faults of a life that has such faults anyway.</summary>
     private bool MayCut => _cutsLeft > 0 && cluster is { Turmoil.IsCompleted: false, AtStart: null }
-        && cluster.Plan.Steps.Any(step => step.Has(Disturbance.Cut | Disturbance.Partition));
+        && cluster.Plan.Has(Disturbance.Cut | Disturbance.Partition);
 
     public Tellers.Call Through(ServiceNode node) =>
         MayCut ? (bank, model, token) => LoseAnswerAsync(node, bank, model, token) : CancelAsync;
