@@ -1,103 +1,124 @@
 using System.Diagnostics;
+using RaftActors.Tests.Shared;
 
 namespace RaftActors.Mutants.Tests.Runtime;
 
 /// <summary>
-/// Runs drawn lives until each mutant is caught, or has been switched on for ten minutes. Most lives pass, so each runs once with all
-/// remaining mutants. If it fails, it is repeated with halves of them. A mutant is caught if the life fails with it alone.
+/// Runs drawn lives until each mutant is caught, or has survived ten minutes of them. Most lives pass, so each runs with all remaining
+/// mutants. If it fails, it is repeated with fewer until one fails it alone. That one is caught, and the others get the same seed again.
 /// </summary>
-/// <param name="report">Gets one line for each mutant, as soon as it is caught or given up.</param>
-internal sealed class Hunt(MutatedProduct product, IEnumerable<string> mutants, Action<string> report)
+public sealed class Hunt : IDisposable
 {
     private static readonly TimeSpan Limit = TimeSpan.FromMinutes(10);
 
-    private readonly List<Target> _remaining = [.. mutants.Select(name => new Target(name))];
+    private readonly MutatedProduct _product;
+    private readonly List<RuntimeMutant> _remaining = [.. Targets];
+    private readonly Dictionary<string, Verdict> _verdicts = [];
+    private readonly int _firstSeed = TestSeed.Fresh();
 
-    public List<string> Survivors { get; } = [];
+    // xUnit shows a test's output only at its end.
+    private readonly StreamWriter _progress;
+
+    // The lives that all remaining mutants have survived. Running one of them alone would have taken the same time.
+    private int _lives;
+    private TimeSpan _spent;
+
+    public Hunt(MutatedProduct product)
+    {
+        _product = product;
+        _progress = new(Path.Combine(MutatedLibraries.Folder, "hunt.txt")) { AutoFlush = true };
+    }
+
+    internal static IEnumerable<RuntimeMutant> Targets =>
+        RuntimeMutant.Selected.Where(mutant => mutant.Kind == RuntimeMutant.Safety || RuntimeMutant.OwnFile is not null);
 
     /// <summary>The lives that fail without any mutant. They catch nothing.</summary>
-    public List<LifeFailure> Defects { get; } = [];
+    internal List<LifeFailure> Defects { get; } = [];
 
-    public async Task RunAsync(int firstSeed)
+    private int Seed => _firstSeed + _lives;
+
+    public void Dispose()
     {
-        for (int seed = firstSeed; _remaining.Count > 0; seed++)
+        int caught = _verdicts.Values.Count(verdict => verdict.IsCaught);
+        _progress.WriteLine($"{caught} of {_verdicts.Count} mutants are caught by the seeds from {_firstSeed} on.");
+        _progress.Dispose();
+    }
+
+    /// <summary>Continues the hunt until this mutant is caught or given up.</summary>
+    internal async Task<Verdict> VerdictOnAsync(string mutant)
+    {
+        while (!_verdicts.ContainsKey(mutant))
         {
-            await TryAsync(seed);
-            foreach (Target survivor in _remaining.FindAll(target => target.Spent >= Limit))
+            await TrySeedAsync();
+            if (_spent >= Limit)
             {
-                Survivors.Add(survivor.Name);
-                Finish(survivor, "SURVIVES");
+                _remaining.ToList().ForEach(survivor => Finish(survivor, isCaught: false, "SURVIVES"));
             }
         }
+
+        return _verdicts[mutant];
     }
 
-    private async Task TryAsync(int seed)
+    private async Task TrySeedAsync()
     {
         // Mutants may hide each other, so each seed has other halves.
-        Target[] all = [.. _remaining];
-        new Random(seed).Shuffle(all);
-        _remaining.ForEach(target => target.Seeds++);
-        if (await LiveAsync(seed, all) is null)
+        RuntimeMutant[] suspects = [.. _remaining];
+        new Random(Seed).Shuffle(suspects);
+        long start = Stopwatch.GetTimestamp();
+        LifeFailure? failure = await LiveAsync(suspects);
+        TimeSpan took = Stopwatch.GetElapsedTime(start);
+        if (failure is not null)
         {
-            return;
+            if (await LiveAsync([]) is { } defect)
+            {
+                Defects.Add(defect);
+                await _progress.WriteLineAsync($"Without a mutant: {defect}");
+            }
+            else if (await TryCatchAsync(suspects, failure))
+            {
+                return;
+            }
         }
 
-        if (await product.LiveAsync($"{seed}") is { } defect)
-        {
-            Defects.Add(defect);
-            return;
-        }
-
-        await NarrowAsync(seed, all);
+        _lives++;
+        _spent += took;
     }
 
-    private async Task NarrowAsync(int seed, Target[] suspects)
+    /// <summary>False if the life fails only with several of the suspects together.</summary>
+    private async Task<bool> TryCatchAsync(RuntimeMutant[] suspects, LifeFailure failure)
     {
         if (suspects is [var only])
         {
-            if (await LiveAsync(seed, suspects) is { } failure)
+            Finish(only, isCaught: true, $"is caught by seed {Seed} with '{failure.Rule}'");
+            return true;
+        }
+
+        // Those that are known to break this rule are tried first. That only saves time.
+        RuntimeMutant[] first = Array.FindAll(suspects, mutant => mutant.Killer is Killer.Plan plan && plan.Rules.Any(failure.Breaks));
+        if (first.Length == 0 || first.Length == suspects.Length)
+        {
+            first = suspects[..(suspects.Length / 2)];
+        }
+
+        foreach (RuntimeMutant[] part in (RuntimeMutant[][])[first, [.. suspects.Except(first)]])
+        {
+            if (await LiveAsync(part) is { } again && await TryCatchAsync(part, again))
             {
-                Finish(only, $"is caught by seed {seed} with '{failure.Rule}'");
+                return true;
             }
-
-            return;
         }
 
-        (Target[] first, Target[] second) = (suspects[..(suspects.Length / 2)], suspects[(suspects.Length / 2)..]);
-        bool isInFirst = await LiveAsync(seed, first) is not null;
-        if (isInFirst)
-        {
-            await NarrowAsync(seed, first);
-        }
-
-        if (!isInFirst || await LiveAsync(seed, second) is not null)
-        {
-            await NarrowAsync(seed, second);
-        }
+        return false;
     }
 
-    private async Task<LifeFailure?> LiveAsync(int seed, Target[] targets)
+    private Task<LifeFailure?> LiveAsync(RuntimeMutant[] mutants) => _product.LiveAsync($"{Seed}", mutants.Select(mutant => mutant.Name));
+
+    private void Finish(RuntimeMutant mutant, bool isCaught, string outcome)
     {
-        long start = Stopwatch.GetTimestamp();
-        LifeFailure? failure = await product.LiveAsync($"{seed}", targets.Select(target => target.Name));
-        TimeSpan took = Stopwatch.GetElapsedTime(start);
-        Array.ForEach(targets, target => target.Spent += took);
-        return failure;
+        _remaining.Remove(mutant);
+        _verdicts[mutant.Name] = new(isCaught, $"{mutant.Name} {outcome} after {_lives} lives that passed in {_spent.TotalSeconds:0} s");
+        _progress.WriteLine(_verdicts[mutant.Name].Text);
     }
 
-    private void Finish(Target target, string outcome)
-    {
-        _remaining.Remove(target);
-        report($"{target.Name} {outcome} after {target.Seeds} lives and {target.Spent.TotalSeconds:0} s");
-    }
-
-    private sealed class Target(string name)
-    {
-        public string Name => name;
-
-        public int Seeds { get; set; }
-
-        /// <summary>The time of all lives in which it was switched on.</summary>
-        public TimeSpan Spent { get; set; }
-    }
+    internal sealed record Verdict(bool IsCaught, string Text);
 }

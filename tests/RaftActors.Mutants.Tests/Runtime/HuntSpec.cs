@@ -1,4 +1,3 @@
-using RaftActors.Tests.Shared;
 using Xunit.Abstractions;
 
 namespace RaftActors.Mutants.Tests.Runtime;
@@ -6,32 +5,21 @@ namespace RaftActors.Mutants.Tests.Runtime;
 /// <summary>Shows that the life-cycle test finds mistakes by itself, without a plan that was written for them.</summary>
 [Collection(Mutated.Name)]
 [Trait("Tier", "Extended")]
-public sealed class HuntSpec(MutatedProduct product, ITestOutputHelper output)
+public sealed class HuntSpec(Hunt hunt, ITestOutputHelper output) : IClassFixture<Hunt>
 {
-    [Fact]
-    public async Task Fresh_lives_catch_each_safety_mutant_within_ten_minutes()
+    public static TheoryData<string> Mutants => [.. Hunt.Targets.Select(mutant => mutant.Name)];
+
+    [Theory]
+    [MemberData(nameof(Mutants))]
+    public async Task Fresh_lives_catch_it_within_ten_minutes(string mutant)
     {
-        string[] mutants =
-        [
-            .. RuntimeMutant.Selected.Where(mutant => mutant.Kind == RuntimeMutant.Safety || RuntimeMutant.OwnFile is not null)
-                .Select(mutant => mutant.Name),
-        ];
+        int earlierDefects = hunt.Defects.Count;
 
-        // xUnit shows a test's output only at its end.
-        await using StreamWriter progress = new(Path.Combine(MutatedLibraries.Folder, "hunt.txt")) { AutoFlush = true };
-        Hunt hunt = new(product, mutants, Report);
-        int firstSeed = TestSeed.Fresh();
+        Hunt.Verdict verdict = await hunt.VerdictOnAsync(mutant);
 
-        await hunt.RunAsync(firstSeed);
-
-        Report($"{mutants.Length - hunt.Survivors.Count} of {mutants.Length} mutants are caught by the seeds from {firstSeed} on.");
-        Assert.True(hunt.Defects.Count == 0, $"These lives fail without a mutant:\n{string.Join('\n', hunt.Defects)}");
-        Assert.True(hunt.Survivors.Count == 0, $"These mutants survive: {string.Join(", ", hunt.Survivors)}");
-
-        void Report(string line)
-        {
-            output.WriteLine(line);
-            progress.WriteLine(line);
-        }
+        output.WriteLine(verdict.Text);
+        LifeFailure[] defects = [.. hunt.Defects.Skip(earlierDefects)];
+        Assert.True(defects.Length == 0, $"These lives fail without a mutant:\n{string.Join<LifeFailure>('\n', defects)}");
+        Assert.True(verdict.IsCaught, verdict.Text);
     }
 }
