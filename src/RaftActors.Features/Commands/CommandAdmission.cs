@@ -27,6 +27,13 @@ internal sealed class CommandAdmission(FeatureContext member)
     /// <summary>What holds for an entry that is appended now.</summary>
     public LogRules Rules => member.Rules.AtEnd;
 
+    /// <summary>
+    /// The rules for which commands are converted. A follower that lacks those of its stream, as while a tenant is founded, takes the
+    /// cluster's. It cannot leave the conversion to its leader, whose build may be too old to read the command.
+    /// </summary>
+    public LogRules RulesForConversion =>
+        Rules.Format == 0 && !member.Leads && _leader.IsCurrent && member.Build.RulesInCluster is { Format: > 0 } known ? known : Rules;
+
     /// <summary>All proposals wait, on every member, because the state is being migrated.</summary>
     public bool AwaitsMigration => _migration.HoldsCommands;
 
@@ -58,9 +65,12 @@ internal sealed class CommandAdmission(FeatureContext member)
         }
 
         bool isLoading = member.Failure is null && member.Raft.AppliedIndex < member.Raft.LogBase.Index;
-        return isLoading || (!member.Leads && _leader.AwaitSign(heardAt(member.Raft.Leader))) ? Intake.Wait
-            : member.Leads || !_leader.IsCurrent ? Intake.Convert
-            : Intake.Pass;
+        if (isLoading || (!member.Leads && _leader.AwaitSign(heardAt(member.Raft.Leader))))
+        {
+            return Intake.Wait;
+        }
+
+        return member.Leads || !_leader.IsCurrent || RulesForConversion.Format > 0 ? Intake.Convert : Intake.Pass;
     }
 
     /// <summary>On the leader: true if the command needs the replicated time, and has to wait until that is known.</summary>
@@ -154,7 +164,7 @@ internal enum Intake
     /// <summary>They stay queued, in order, until the rules are known or a migration has ended.</summary>
     Wait,
 
-    /// <summary>They have to be rewritten for the rules at the end of the log.</summary>
+    /// <summary>They have to be rewritten for <see cref="CommandAdmission.RulesForConversion"/>.</summary>
     Convert,
 }
 

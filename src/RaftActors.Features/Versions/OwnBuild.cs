@@ -44,6 +44,9 @@ internal sealed class OwnBuild
     /// <summary>What the cluster has finalized for this state machine; null if this node knows no stream that says.</summary>
     public FinalizedBuild? InCluster => InCatalog ?? _known.OfSiblings(Key);
 
+    /// <summary>The rules of <see cref="InCluster"/>. Null for a catalog's own stream, because they describe its tenants.</summary>
+    public LogRules? RulesInCluster => !StandsForTenants && InCluster is { } finalized ? RulesFor(finalized) : null;
+
     /// <summary>Null for a catalog without a record.</summary>
     public FinalizedBuild? FinalizedIn(LogRules rules) =>
         (StandsForTenants ? LogRules.Decode(rules.Schema.AsSpan()) : rules) is { } own

@@ -68,6 +68,55 @@ public sealed class CatalogDeploymentSpec
         }
     }
 
+    [Fact]
+    public async Task Tenant_that_is_founded_while_a_node_is_down_must_get_its_first_command_in_the_finalized_form()
+    {
+        bool isUpgraded = false;
+        await using VirtualHosts cluster = new(3, builder =>
+        {
+            _ = isUpgraded && builder.Configuration["Raft:NodeId"] == "2"
+                ? builder.Services.AddRaftCatalog<NewTill, INewTillCommand>("tills")
+                : builder.Services.AddRaftCatalog<OldTill, ITillCommand>("tills");
+        });
+        await cluster.StartAllAsync();
+        await cluster.ReadyAsync();
+        isUpgraded = true;
+        await cluster.StopAsync(2);
+        await cluster.StartAsync(2);
+        await cluster.ReadyAsync();
+        await cluster.StopAsync(3);
+        RaftCatalog<INewTillCommand> tills = cluster[2].GetRequiredService<RaftCatalog<INewTillCommand>>();
+
+        // The catalog chooses each tenant's first leader, so some of these have one of the previous build.
+        foreach (string name in (string[])["a", "b", "c", "d", "e", "f"])
+        {
+            CatalogStream<INewTillCommand> till = await tills.CreateAsync(name, [new(1), new(2), new(3)]);
+            Assert.Equal(7, await till.ProposeAsync(new PayIn(7)));
+        }
+
+        await Poll.UntilAsync(
+            () => RaftStreams.Get(cluster.System(1)).GetStatusAsync(), all => all.All(status => status.AppliedIndex == status.CommitIndex));
+    }
+
+    public interface ITillCommand;
+
+    public interface INewTillCommand;
+
+    public sealed record Pay(int Amount) : ITillCommand, ICommand<int>;
+
+    [FormerName("Pay")]
+    public sealed record PayIn(int Amount) : INewTillCommand, ICommand<int>;
+
+    public sealed class OldTill : IStateMachine<ITillCommand>, IApply<Pay, int>
+    {
+        public int Apply(Pay command) => command.Amount;
+    }
+
+    public sealed class NewTill : IStateMachine<INewTillCommand>, IApply<PayIn, int>
+    {
+        public int Apply(PayIn command) => command.Amount;
+    }
+
     public sealed record Deployed(int Version);
 
     /// <summary>Answers with the version under which it applies a command.</summary>

@@ -41,7 +41,7 @@ internal sealed class CommandGate(INode node, FeatureHost features, MachineView 
         IsHolding = intake == Intake.Wait;
         if (!IsHolding && machine.Typed is not null)
         {
-            Forms.Begin(features.Admission.Rules);
+            Forms.Begin(features.Admission.RulesForConversion);
             if (intake == Intake.Convert)
             {
                 open.SweepArrived(Converter);
