@@ -166,6 +166,30 @@ public sealed class PointInTimeSpec
     }
 
     [Fact]
+    public async Task The_generation_before_a_forced_recovery_must_not_count_as_complete_after_it()
+    {
+        await using BackedUpBank bank = await new BackedUpBank().StartAsync();
+        await bank.DepositAsync(30);
+        await WaitAsync(10);
+        await bank.Hosts.StopAsync(2, 3);
+        await WaitAsync(10);
+        string recover = $"recover --stream {Main} --survivor 1={bank.Hosts.Address(1)} --system {HostCluster.SystemName}";
+        (_, string preview) = await bank.Hosts.RunToolAsync(recover.Split(' '));
+        string confirmation = Regex.Match(preview, "--confirm \"(.+?)\"").Groups[1].Value;
+        DateTimeOffset recoveredAfter = bank.Now;
+        Expect(await bank.Hosts.RunToolAsync([.. recover.Split(' '), "--confirm", confirmation]), 0);
+        (_, string moment) = await bank.DepositAsync(3);
+        await WaitAsync(20);
+
+        // The new generation has no whole backup of that moment yet.
+        (int code, string output) = await bank.TryRestoreAsync("--stream", Main, "--until", moment);
+
+        Expect((code, output), 0);
+        DateTimeOffset completeUntil = DateTimeOffset.Parse(Regex.Match(output, "\"taken_at\":\"(.+?)\"").Groups[1].Value, null);
+        Assert.InRange(completeUntil, DateTimeOffset.MinValue, recoveredAfter);
+    }
+
+    [Fact]
     public async Task A_command_that_has_thrown_must_stay_out_although_its_decision_is_after_the_cut()
     {
         await using BackedUpBank bank = await new BackedUpBank().StartAsync();

@@ -5,6 +5,7 @@ using RaftActors.Internal.Client.Published;
 using RaftActors.Internal.Configuration;
 using RaftActors.Internal.Diagnostics;
 using RaftActors.Internal.Diagnostics.LogLines;
+using RaftActors.Internal.Members;
 using RaftActors.Internal.Operations.BackupFolder;
 using RaftActors.Threads;
 
@@ -157,7 +158,8 @@ internal sealed class ContinuousBackup
     {
         while (_added.TryDequeue(out RaftStream? stream))
         {
-            _all.Add(new StreamBackups(stream, _node.Environment.Catalogs.Named(stream.Definition.Catalog)?.Key, _settings, _log));
+            CatalogKey? catalog = _node.Environment.Catalogs.Named(stream.Definition.Catalog)?.Key;
+            _all.Add(new StreamBackups(stream, catalog, _settings, _dormant, _log));
         }
 
         _wholes.Collect();

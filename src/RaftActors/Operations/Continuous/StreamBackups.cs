@@ -13,7 +13,8 @@ using RaftActors.Internal.Operations.BackupFolder;
 namespace RaftActors.Internal.Operations.Continuous;
 
 /// <summary>What the backup folder holds of one member's stream, and what this node has to add. Only for the loop of the writer.</summary>
-internal sealed class StreamBackups(RaftStream stream, CatalogKey? catalog, BackupSettings settings, ILoggingAdapter log)
+internal sealed class StreamBackups(
+    RaftStream stream, CatalogKey? catalog, BackupSettings settings, DormantStreams dormant, ILoggingAdapter log)
 {
     private const int RunBytes = 1 << 20;
 
@@ -109,6 +110,12 @@ internal sealed class StreamBackups(RaftStream stream, CatalogKey? catalog, Back
 
         if (KeyOf(position) != Key)
         {
+            // After a forced recovery, the last row of the former generation must no longer say that nothing has been committed since.
+            if (_written is { } former)
+            {
+                dormant.Add(former);
+            }
+
             Forget();
         }
 
