@@ -115,7 +115,7 @@ public sealed class Drive
 
     internal static bool IsFull(SafeFileHandle handle) => Open.TryGetValue(handle, out Inode? file) && file.Drive.FreeBytes == 0;
 
-    internal static bool RemembersSyncsOf(SafeFileHandle handle) => Open.TryGetValue(handle, out Inode? file) && file.Drive.RemembersSyncs;
+    internal static bool RemembersSyncsOf(SafeFileHandle handle) => TrackedFileOf(handle) is not null;
 
     /// <summary>Finds the file of a handle that native code has opened on Linux.</summary>
     internal static void Adopt(SafeFileHandle handle)
@@ -129,7 +129,7 @@ public sealed class Drive
     /// <summary>Returns how many of the bytes are written.</summary>
     internal static int BeginWrite(SafeFileHandle handle, long offset, int length)
     {
-        if (!Open.TryGetValue(handle, out Inode? file) || !file.Drive.RemembersSyncs || length == 0)
+        if (TrackedFileOf(handle) is not { } file || length == 0)
         {
             return length;
         }
@@ -201,6 +201,9 @@ public sealed class Drive
             _names[to!] = file;
         }
     }
+
+    private static Inode? TrackedFileOf(SafeFileHandle handle) =>
+        Open.TryGetValue(handle, out Inode? file) && file.Drive.RemembersSyncs ? file : null;
 
     private static List<KeyValuePair<string, Inode>> In(string folder, SortedDictionary<string, Inode> names) =>
         [.. names.Where(name => Path.GetDirectoryName(name.Key.AsSpan()).SequenceEqual(folder))];

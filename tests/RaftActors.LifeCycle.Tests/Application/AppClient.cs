@@ -96,6 +96,7 @@ internal abstract class AppClient<TCommand>(IServiceProvider services) : IAppCli
             int attached = kind switch { CommandKind.LargeCommand => 140_000, CommandKind.Secret => 2000, _ => 0 };
             Receipt receipt = await buy(MakeBuy(number, bytes, Receipt.TextOf(number, attached)));
             ViolationException.ThrowUnless(receipt.Text.SequenceEqual(Receipt.TextOf(number, bytes)), "false answer", () => $"to {number}");
+            ViolationException.ThrowUnless($"{receipt.Terms}" == $"{Terms.Of(number)}", "a value is changed", () => $"in {number}");
             return receipt.Place;
         }
     }

@@ -38,7 +38,8 @@ internal static class AppHost
         Func<StreamId, Booked, Task> send)
     {
         builder.Services.AddSingleton(build).AddSingleton<MemoryFault>().AddSingleton(onLeading).AddSingleton(send);
-        Action<HostApplicationBuilder, AppKind, Build> add = (build.HasNewTypes, kind.State) switch
+        StateKind state = build.HasWrongClass ? StateKind.OnDisk : kind.State;
+        Action<HostApplicationBuilder, AppKind, Build> add = (build.HasNewTypes, state) switch
         {
             _ when build.MovesAfter is not null => Add<Second.MovedLedger, Second.ILedgerCommand, Second.Client>,
             (false, StateKind.Saved) => Add<First.Ledger, First.ILedgerCommand, First.Client>,

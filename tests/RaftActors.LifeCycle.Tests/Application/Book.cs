@@ -14,7 +14,7 @@ internal sealed record RowCount : IQuery<int>;
 internal sealed record Report(int Seconds) : IQuery<int>;
 
 /// <summary>A result of any size. Members compare its numbers, its enum and its code.</summary>
-internal sealed record Receipt(int Place, byte[] Text, DayOfWeek Due = DayOfWeek.Friday, string Code = "paid", double Price = 0.5)
+internal sealed record Receipt(int Place, byte[] Text, Terms Terms, DayOfWeek Due = DayOfWeek.Friday, string Code = "paid")
 {
     public static byte[] TextOf(long number, int bytes)
     {
@@ -169,7 +169,7 @@ internal abstract class Book(Build build, MemoryFault fault, Stalls stalls, Data
 
         bool isIntact = attachment.SequenceEqual(Receipt.TextOf(number, attachment.Length));
         Database?.ReplaceNote(attachment.Length < 10_000 ? attachment : []);
-        return new(Add(isIntact ? number : Poison, context), Receipt.TextOf(number, bytes));
+        return new(Add(isIntact ? number : Poison, context), Receipt.TextOf(number, bytes), Terms.Of(number));
     }
 
     /// <summary>Its number decides the delay, and whether it replaces or cancels the timer of another command.</summary>

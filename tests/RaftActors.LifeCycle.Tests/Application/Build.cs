@@ -21,6 +21,9 @@ internal sealed record Build(bool HasNewTypes, int Version, bool IsBroken = fals
     /// <summary>The last version in memory, if this build moves the state to disk.</summary>
     public int? MovesAfter { get; init; }
 
+    /// <summary>It has a class on disk in place of the one in memory, and lacks the move.</summary>
+    public bool HasWrongClass { get; init; }
+
     public override string ToString() => $"{(HasNewTypes ? "new" : "old")} types, version {Version}{(IsBroken ? ", broken" : "")}"
-        + (MovesAfter is { } last ? $", on disk after version {last}" : "");
+        + (MovesAfter is { } last ? $", on disk after version {last}" : "") + (HasWrongClass ? ", on disk without a move" : "");
 }

@@ -43,6 +43,10 @@ internal sealed class Database : SqliteStateMachine
         return place;
     }
 
+    /// <summary>It names no columns, and so fits only the schema of this version.</summary>
+    public void Import(long number, int version) =>
+        Connection.Execute($"INSERT INTO entries VALUES (NULL, @number{string.Concat(Enumerable.Repeat(", 0", version))})", new { number });
+
     public void Remove(long number) => Connection.Execute("DELETE FROM entries WHERE number = @number", new { number });
 
     public void ReplaceNote(byte[] text) => Connection.Execute("DELETE FROM notes; INSERT INTO notes VALUES (@text)", new { text });

@@ -109,7 +109,7 @@ internal static class Second
         public Ledger CreateInMemory() => new(_old.Build, _old.Fault, _old.Stalls);
 
         public void Import(Ledger machine) =>
-            Array.ForEach(machine.Answer(new Entries()), number => Database!.Add(number, 0, _old.Build.Version + 1));
+            Array.ForEach(machine.Answer(new Entries()), number => Database!.Import(number, _old.Build.Version + 1));
     }
 
     internal sealed class Client(IServiceProvider services) : AppClient<ILedgerCommand>(services)

@@ -24,6 +24,9 @@ internal sealed class Stalls
     /// <summary>The writes and syncs of each <see cref="FaultyStore"/> fail.</summary>
     public bool AreStoresFull { get; set; }
 
+    /// <summary>The <see cref="Tape"/> throws at its next entry.</summary>
+    public bool FailsTapeOnce { get; set; }
+
     /// <summary>How often the stores that were open have been damaged.</summary>
     public int StoreDamages { get; set; }
 

@@ -17,6 +17,12 @@ internal sealed class Tape(Stalls stalls) : IStateMachine
     {
         foreach (CommittedEntry entry in entries)
         {
+            if (stalls.FailsTapeOnce)
+            {
+                stalls.FailsTapeOnce = false;
+                throw new IOException("A file of this node cannot be read.");
+            }
+
             _numbers.Add(BitConverter.ToInt64(entry.Data.Span));
             entry.Reply(BitConverter.GetBytes(_numbers.Count));
         }

@@ -92,6 +92,7 @@ internal sealed class Additions(Cluster cluster, Tool tool, Deployments deployme
         await deployments.FinishAsync();
         await deployments.CheckAsync();
         ServiceNode node = cluster.Nodes[pick % cluster.Nodes.Count];
+        node.IsOutdated = true;
         await node.RestartAsync(kill: pick >= 60, next: previous);
         await Cluster.UntilAsync("an outdated build does not say so", async () =>
             (await node.StatusAsync()).Single(status => status.Name == IAppClient.Orders) is { Health: not StreamHealth.NeedsUpgrade } other
@@ -99,6 +100,23 @@ internal sealed class Additions(Cluster cluster, Tool tool, Deployments deployme
                 : null);
         await EventLoop.DelayAsync(cluster.UpTo(5));
         await node.RestartAsync(kill: false, next: deployments.Finalized);
+        node.IsOutdated = false;
+    }
+
+    /// <summary>One node gets a class on disk without <c>IMovedFrom</c>. It must apply nothing, and serve again after a rollback.</summary>
+    public async Task DeployWrongClassAsync(int pick)
+    {
+        await deployments.RollBackAsync(1);
+        await clients.WriteAsync(IAppClient.Orders);
+        ServiceNode node = cluster.Nodes[pick % cluster.Nodes.Count];
+        Build wrong = deployments.Finalized with { Version = deployments.Finalized.Version + 1, HasWrongClass = true };
+        await node.RestartAsync(kill: false, next: wrong);
+        await Cluster.UntilAsync("a wrong class is not refused", async () =>
+            (await node.StatusAsync()).Single(status => status.Name == IAppClient.Orders) is var orders
+            && orders.HealthReason?.Contains("IMovedFrom", StringComparison.Ordinal) == true
+                ? null
+                : $"{node} is {orders.Health}: {orders.HealthReason}");
+        await deployments.RollBackAsync(1);
     }
 
     /// <summary>The last node is forgotten, and then down for a while.</summary>
@@ -116,6 +134,7 @@ internal sealed class Additions(Cluster cluster, Tool tool, Deployments deployme
             () => $"{orders.Health} ({orders.HealthReason}), blocked by [{string.Join(", ", orders.BlockingNodes)}]");
         await cluster.Nodes[^1].StopAsync(kill: true);
         await deployments.CheckNewTypesAsync();
+        await EventLoop.DelayAsync(5);
         await cluster.Nodes[^1].StartAsync();
     }
 

@@ -6,6 +6,8 @@ namespace RaftActors.LifeCycle.Tests.Driver;
 /// <summary>Sends commands and timers that throw. The models notice if one leaves a change, an event or a timer, now or later.</summary>
 internal sealed class BadCommands(Cluster cluster, Clients clients)
 {
+    private static readonly CommandKind[] Neighbours = [CommandKind.Plain, CommandKind.Plain, CommandKind.Rejected, CommandKind.Remind];
+
     public static bool HasThrown(Exception e) =>
         e is ProposalFailedException { Answer: ProposalRefused { Code: RefusalCode.CommandFailed } };
 
@@ -82,12 +84,14 @@ internal sealed class BadCommands(Cluster cluster, Clients clients)
         try
         {
             ServiceNode node = cluster.AnyNode();
-            CommandKind kind = cluster.IsOnDisk && cluster.Random.Next(10) == 0 ? CommandKind.EndlessSql : CommandKind.Fail;
+            CommandKind kind = cluster.IsOnDisk && cluster.Random.Next(5) == 0 ? CommandKind.EndlessSql : CommandKind.Fail;
 
-            // A good command in the same batch must not be undone with the bad one.
+            // The good commands of the same batch must not be undone with the bad one, and the rejected ones must stay undone.
             if (kind == CommandKind.EndlessSql || cluster.Random.Next(4) == 0)
             {
-                twin = Task.WhenAll(twin, Cluster.TryAsync(() => clients.ProposeAsync(node, name, CommandKind.Plain)));
+                IEnumerable<Task> before = cluster.Random.GetItems(Neighbours, 1 + cluster.Random.Next(4))
+                    .Select(neighbour => Cluster.TryAsync(() => clients.ProposeAsync(node, name, neighbour)));
+                twin = Task.WhenAll(before.Append(twin));
             }
 
             await (isTimer ? SetTimersAsync(node, name) : SendAsync(node, name, kind: kind));

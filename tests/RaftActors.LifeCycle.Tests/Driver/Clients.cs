@@ -259,7 +259,7 @@ internal sealed class Clients(Cluster cluster)
             Refuse(model, number, kind, e);
 
             // The key has stored the rejection, so the handler must not run again.
-            await (key is not null && e is CommandRejectedException ? cluster.AnyNode().CallAsync(ProposeAgainAsync) : Task.CompletedTask);
+            await (key is not null && e is CommandRejectedException ? ProposeAgainAsync() : Task.CompletedTask);
             return;
         }
         catch (Exception e) when (key is not null && Cluster.IsOrdinary(e))
@@ -268,16 +268,13 @@ internal sealed class Clients(Cluster cluster)
         }
 
         if (key is not null && Repetitions.IsRepeatable(kind) && cluster.History == history
-            && await cluster.AnyNode().CallAsync(ProposeAgainAsync) is { } second)
+            && await ProposeAgainAsync() is { } second)
         {
             ViolationException.ThrowUnless(second == (place ?? second), "false answer", () => $"{key} got {place}, then {second}");
             model.Acknowledge(number, second);
             Repetitions.OnAcknowledged(stream.Id, model.Name, kind, number, second);
         }
 
-        async Task<int?> ProposeAgainAsync(IAppClient client) =>
-            await client.FindAsync(model.Name) is { } again && again.Id == stream.Id
-                ? await again.ProposeAsync(kind, number, key, inSession: false)
-                : null;
+        Task<int?> ProposeAgainAsync() => Repetitions.ProposeAsync(stream.Id, model.Name, kind, number, key!);
     }
 }

@@ -41,8 +41,10 @@ internal sealed class Deployments(Cluster cluster, Tool tool, Clients clients, I
         {
             Procedure.DeployTypesOnly when !Finalized.HasNewTypes => Finalized with { HasNewTypes = true },
             Procedure.DeployLogicOnly => Finalized with { Version = Finalized.Version + 1 },
+
+            // A later build may bring the move together with the next change of the schema.
             Procedure.DeployMove when !cluster.IsOnDisk =>
-                Finalized with { HasNewTypes = true, Version = Finalized.Version + 1, MovesAfter = Finalized.Version },
+                Finalized with { HasNewTypes = true, Version = Finalized.Version + cluster.OneOf(1, 2, 2, 2), MovesAfter = Finalized.Version },
             _ => Finalized with { HasNewTypes = true, Version = Finalized.Version + 1 },
         };
         ServiceNode[] old = [.. cluster.Nodes.Where(n => n.Build != _candidate)];
@@ -113,6 +115,12 @@ internal sealed class Deployments(Cluster cluster, Tool tool, Clients clients, I
         }
 
         await EventLoop.DelayAsync(15);
+
+        // Members that have stopped throw no more. After half a minute without an exception, only their state prevents the finalization.
+        bool hasStopped = false;
+        await Cluster.TryAsync(async () =>
+            hasStopped = (await cluster.MembersAsync(IAppClient.Orders)).All(member => member.Status.Health == StreamHealth.Failed));
+        await EventLoop.DelayAsync(hasStopped && !cluster.IsOnDisk ? 25 : 0);
         await RollBackAsync(0);
 
         // A single node with no entries to replay skips every command, because no other member applies it.

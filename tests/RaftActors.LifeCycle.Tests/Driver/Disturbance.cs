@@ -59,4 +59,7 @@ internal enum Disturbance
 
     /// <summary>See <see cref="Doubts"/>.</summary>
     Doubt = 1 << 25,
+
+    /// <summary>Some of the frames for one node are lost, repeated or overtaken, as the contract of a transport allows.</summary>
+    LateFrames = 1 << 26,
 }

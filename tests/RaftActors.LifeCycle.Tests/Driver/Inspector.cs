@@ -58,6 +58,7 @@ internal sealed class Inspector(Cluster cluster, Clients clients, Outbox outbox)
             await Cluster.UntilAsync("the cluster does not settle", WhyUnsettledAsync);
         }
 
+        await (cluster.Plan.App.HasTape && cluster.Random.Next(2) == 0 ? clients.Tapes.FailOnceAsync() : Task.CompletedTask);
         outbox.IsAway = false;
         await CheckAsync();
         await clients.PauseAsync();
@@ -139,39 +140,52 @@ internal sealed class Inspector(Cluster cluster, Clients clients, Outbox outbox)
         ViolationException.ThrowUnless(next.Place == before + 1, "subscription has a gap", () => $"{name}: {next} follows {before}");
     });
 
-    private async Task VerifyStreamsAsync()
+    /// <summary>Returns the commands whose timers are still pending.</summary>
+    private async Task<Booking[]> VerifyStreamsAsync()
     {
         await Cluster.RetryAsync("no list of tenants", async () => cluster.Model.VerifyTenants(await cluster.AnyNode().Client.ListAsync()));
-        await Task.WhenAll(cluster.Model.Streams.Select(VerifyAsync));
+        return [.. (await Task.WhenAll(cluster.Model.Streams.Select(VerifyAsync))).SelectMany(pending => pending)];
     }
 
-    private Task VerifyAsync(StreamModel model) => Cluster.RetryAsync("a stream answers no query", async () =>
+    private async Task<Booking[]> VerifyAsync(StreamModel model)
     {
-        IAppStream stream = await cluster.AnyNode().Client.FindAsync(model.Name) ?? throw new ViolationException("lost tenant", model.Name);
-        int least = model.MinCount;
-        model.Verify(await stream.QueryAsync(new Entries()), least);
-        PendingTimersOf(model);
-    });
+        await Cluster.RetryAsync("a stream answers no query", async () =>
+        {
+            IAppStream stream =
+                await cluster.AnyNode().Client.FindAsync(model.Name) ?? throw new ViolationException("lost tenant", model.Name);
+            int least = model.MinCount;
+            model.Verify(await stream.QueryAsync(new Entries()), least);
+        });
+        return Timetable.Verify(model.Verified.Select(number => cluster.Bookings.Of(number)!), cluster.ThrownByBrokenBuild);
+    }
 
-    private Booking[] PendingTimersOf(StreamModel model) =>
-        Timetable.Verify(model.Verified.Select(number => cluster.Bookings.Of(number)!), cluster.ThrownByBrokenBuild);
-
-    /// <summary>Timers fire on time although no request wakes their stream, and soon after a restart of its leader or all nodes.</summary>
+    /// <summary>Timers fire on time although no request wakes their stream, and soon after a restart or a blackout.</summary>
     private async Task AwaitTimersAsync()
     {
         await Task.WhenAll(cluster.Model.Streams.Select(stream => clients.WriteAsync(stream.Name, CommandKind.Remind)));
-        await VerifyStreamsAsync();
-        Booking[] pending = [.. cluster.Model.Streams.SelectMany(PendingTimersOf)];
+        Booking[] pending = await VerifyStreamsAsync();
         Task due = EventLoop.DelayAsync(pending.Select(set => (set.Timer!.Value.Due - set.Now).TotalSeconds).Append(0).Max());
-        ServiceNode[] killed = cluster.OneOf<ServiceNode[]>([], [], [await cluster.MemberAsync(IAppClient.Orders, 0)], [.. cluster.Nodes]);
-        await Task.WhenAll(killed.Select(node => node.RestartAsync(kill: true)).Append(due));
-        for (double left = killed is [] ? 1 : 10; Array.Find(pending, IsUnfired) is { } late; left -= 0.25)
+        Task waiters = Task.CompletedTask;
+        int outage = cluster.Random.Next(cluster.Plan.IsSharded ? 4 : 6);
+        if (outage >= 4)
+        {
+            waiters = await new Blackout(cluster, clients).InjectAsync(isTotal: cluster.Random.Next(3) > 0);
+        }
+        else if (outage >= 2)
+        {
+            ServiceNode[] killed = outage == 2 ? [await cluster.MemberAsync(IAppClient.Orders, 0)] : [.. cluster.Nodes];
+            await Task.WhenAll(killed.Select(node => node.RestartAsync(kill: true)));
+        }
+
+        await due;
+        for (double left = outage < 2 ? 1 : 10; Array.Find(pending, IsUnfired) is { } late; left -= 0.25)
         {
             ViolationException.ThrowUnless(left > 0, "a timer does not fire", late.ToString);
             await EventLoop.DelayAsync(0.25);
         }
 
         await VerifyStreamsAsync();
+        await waiters;
 
         bool IsUnfired(Booking set) => cluster.Bookings.Of(-set.Number) is null;
     }

@@ -53,7 +53,7 @@ internal sealed class Life
             [.. new Requests(cluster, _clients).All, .. new Chores(cluster, _clients, _repairs).All, _clients.Rivals.ContendAsync]);
         _failures = new Failures(cluster, _nodes, _clients, callers, _faults);
         _additions = new Additions(cluster, _tool, _deployments, _nodes, _clients);
-        _migrations = new Migrations(cluster, _deployments, _clients);
+        _migrations = new Migrations(cluster, _deployments, _clients, _faults);
         _purges = new Purges(cluster, _tool, _clients, _deployments, _inspector);
         _damage = new DiskDamage(cluster, _tool, _nodes, _deployments, _outbox);
         _telemetry = cluster.Plan.Setup.HasFlag(Setup.Traced) ? new Telemetry() : null;
@@ -122,10 +122,13 @@ internal sealed class Life
 
         _cluster.Trace.Note("End");
         await _nodes.GrowAndSettleAsync(3);
+        if (_cluster.History > 0)
+        {
+            // A tenant of the new history must outrank its predecessor.
+            await _tenants.ChurnAsync(withinSeconds: 0);
+            await _nodes.GrowAndSettleAsync(3);
+        }
 
-        // A tenant of the new history must outrank its predecessor.
-        await (_cluster.History > 0 ? _tenants.ChurnAsync(withinSeconds: 0) : Task.CompletedTask);
-        await _nodes.GrowAndSettleAsync(3);
         await _inspector.CheckEndAsync();
         await (_cluster.Folder?.VerifyAsync() ?? Task.CompletedTask);
         _telemetry?.Verify();
@@ -160,6 +163,7 @@ internal sealed class Life
         // A write gets through only when the operator has dealt with all that is before it in the log.
         await Task.WhenAll(_cluster.Model.Streams.Select(stream => _clients.WriteAsync(stream.Name)));
         await _inspector.CheckAsync();
+        await (_cluster.Turmoil is null ? Task.CompletedTask : new MemberBackups(_cluster).CheckAsync());
         (_cluster.Turmoil, _tool.KillsNext) = (null, false);
         _cluster.Incidents.OnStepEnded();
         await _deployments.CheckAsync();
@@ -179,6 +183,20 @@ internal sealed class Life
             step.Has(Disturbance.Rollout) ? _deployments.DeployAsync(Deployments.KindOf(step.Pick), step.Pick / 3) : Task.CompletedTask);
     }
 
+    /// <summary>Without the steady load, which would open sessions on every node and take the time of the step.</summary>
+    private async Task LoseAnswersAsync(int pick)
+    {
+        await _nodes.GrowAndSettleAsync(3);
+        await _clients.PauseAsync();
+        await (_cluster.Turmoil = _faults.Doubts.InjectEachAsync(rounds: 2 + (pick % 2)));
+    }
+
+    private async Task MisconfigureAsync(int pick)
+    {
+        await new WrongSettings(_cluster, _nodes).DeployAsync(pick);
+        await (_cluster.IsOnDisk ? Task.CompletedTask : _additions.DeployWrongClassAsync(pick));
+    }
+
     private Task Do(Procedure procedure, int pick)
     {
         _outbox.IsAway = procedure == Procedure.ReaderLeaves || (_outbox.IsAway && procedure != Procedure.ReaderReturns);
@@ -190,7 +208,7 @@ internal sealed class Life
             Procedure.FinishDeployment => _deployments.FinishAsync(),
             Procedure.RollBack => _deployments.RollBackAsync(pick),
             Procedure.RollBackTooLate => _additions.RollBackTooLateAsync(pick),
-            Procedure.Misconfigure => new WrongSettings(_cluster, _nodes).DeployAsync(pick),
+            Procedure.Misconfigure => MisconfigureAsync(pick),
             Procedure.MoveJournal => new SqlMoves(_cluster, _tool, _clients).MoveAsync(),
             Procedure.DeployBrokenBuild => _deployments.DeployBrokenAsync(),
             Procedure.Snapshot => _deployments.SnapshotAsync(),
@@ -198,6 +216,7 @@ internal sealed class Life
             Procedure.Restore => _repairs.RestoreAsync(pick),
             Procedure.RestoreMoment => _moments.RestoreAsync(pick),
             Procedure.SeedAtStart => new Seedings(_cluster, _nodes).RestartAllAsync(pick),
+            Procedure.LoseAnswers => LoseAnswersAsync(pick),
             Procedure.Add => _nodes.GrowToAsync(_cluster.Nodes.Count + 1),
             Procedure.Drain => _nodes.DrainAsync(pick),
             Procedure.Replace => _nodes.ReplaceAsync(pick),

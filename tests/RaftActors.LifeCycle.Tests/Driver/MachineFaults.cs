@@ -12,7 +12,6 @@ internal sealed class MachineFaults(Cluster cluster, Clients clients)
 
     // How many faults of each kind a machine has. The kind ends with the last of them.
     private readonly Dictionary<(Machine, Disturbance), int> _lasting = [];
-    private readonly Doubts _doubts = new(cluster, clients);
     private int _outages;
 
     // Only one node's stores are ever damaged, so that there is another to copy from.
@@ -20,6 +19,8 @@ internal sealed class MachineFaults(Cluster cluster, Clients clients)
 
     // The first node whose date was ahead.
     private ServiceNode? _withFastClock;
+
+    public Doubts Doubts { get; } = new(cluster, clients);
 
     public int Count { get; private set; }
 
@@ -52,7 +53,7 @@ internal sealed class MachineFaults(Cluster cluster, Clients clients)
         {
             Disturbance.Crash => nodes[0].RestartAsync(kill: true, seconds),
             Disturbance.Stop => nodes[0].RestartAsync(kill: false, seconds),
-            Disturbance.Doubt => _doubts.InjectAsync(nodes[0]),
+            Disturbance.Doubt => Doubts.InjectAsync(nodes[0]),
             Disturbance.CrashTwice => CrashTwiceAsync(nodes[0], seconds),
             Disturbance.PowerLoss => LosePowerAsync(cluster.Random.Next(2) == 0 ? nodes : nodes[..1], seconds),
             Disturbance.FolderFault => cluster.Folder!.FailAsync(cluster.Random.Next(2) == 0 ? nodes : nodes[..1], 3 * seconds),
@@ -77,6 +78,7 @@ internal sealed class MachineFaults(Cluster cluster, Clients clients)
             Disturbance.HungDisk => isOn => machine.DiskDelay = isOn ? TimeSpan.MaxValue : default,
             Disturbance.SlowDisk => isOn => machine.DiskDelay = isOn ? sync : default,
             Disturbance.SlowLink => isOn => machine.LinkDelay = isOn ? SlowHop : default,
+            Disturbance.LateFrames => isOn => machine.FrameDeliveries = isOn ? DrawDeliveries : null,
             Disturbance.ClockJump => isOn => machine.ClockOffset = TimeSpan.FromSeconds(isOn ? cluster.Random.Next(-90, 90) : 0),
             Disturbance.Reset => _ => cluster.Network.Reset(machine),
             Disturbance.SaveError => isOn => stalls.OnSave = isOn ? () => throw new InvalidOperationException("No save.") : null,
@@ -93,7 +95,7 @@ internal sealed class MachineFaults(Cluster cluster, Clients clients)
             _ => throw new ArgumentOutOfRangeException(nameof(fault)),
         };
         cluster.Resource.HasSeenWrongClock |= fault == Disturbance.ClockJump;
-        cluster.Incidents.HasLostContact |= fault is Disturbance.Partition or Disturbance.Freeze;
+        cluster.Incidents.HasLostContact |= fault is Disturbance.Partition or Disturbance.Freeze or Disturbance.LateFrames;
         cluster.Incidents.HasFailedStores |= fault == Disturbance.StoreError
             || (fault == Disturbance.NoSpace && machine.Disk.Drive is not null);
         node.HasHadDiskError |= fault == Disturbance.DiskError
@@ -141,6 +143,18 @@ internal sealed class MachineFaults(Cluster cluster, Clients clients)
             _ => null,
         };
         return [.. nodes.OrderBy(node => node != victim)];
+    }
+
+    private TimeSpan[] DrawDeliveries()
+    {
+        TimeSpan late = TimeSpan.FromSeconds(cluster.OneOf(0.01, 1, 3) * cluster.Random.NextDouble());
+        return cluster.Random.Next(20) switch
+        {
+            0 => [],
+            1 => [TimeSpan.Zero, late],
+            2 or 3 or 4 => [late],
+            _ => [TimeSpan.Zero],
+        };
     }
 
     private bool MayDamage(ServiceNode node) => cluster.Nodes.Count >= 3 && (_withDamage ??= node) == node;

@@ -5,7 +5,7 @@ using static RaftActors.LifeCycle.Tests.Model.ViolationException;
 namespace RaftActors.LifeCycle.Tests.Driver;
 
 /// <summary>Deployments whose migration fails or is slow in every stream that has data. They need automatic finalization.</summary>
-internal sealed class Migrations(Cluster cluster, Deployments deployments, Clients clients)
+internal sealed class Migrations(Cluster cluster, Deployments deployments, Clients clients, MachineFaults faults)
 {
     private const string Error = "The data does not fit.";
 
@@ -37,6 +37,7 @@ internal sealed class Migrations(Cluster cluster, Deployments deployments, Clien
         Build next = await DeployAsync(
             stalls => stalls.Block(TimeSpan.FromSeconds(!isSlow ? 0 : cluster.Turmoil is null ? 20 : UnequalTime())));
         await (cluster.Turmoil is { } turmoil ? Task.WhenAll(turmoil, EventLoop.DelayAsync(5)) : WitnessAsync());
+        await ReadBehindRaiseAsync(next);
         (isSlow, clients.Query) = (false, usual);
         await Cluster.UntilAsync("the migration does not end", async () =>
             await OrdersAsync(cluster.Nodes[0]) is var orders && orders.EffectiveVersion < next.Version ? orders.HealthReason ?? "" : null);
@@ -55,6 +56,28 @@ internal sealed class Migrations(Cluster cluster, Deployments deployments, Clien
         for (int second = 0; second < 12; second++)
         {
             await Task.WhenAll(cluster.Nodes.Select(ReadAsync).Append(EventLoop.DelayAsync(1)));
+        }
+    }
+
+    /// <summary>A follower with a slow disk learns of the raise late. Its state from before the migration must then answer no read.</summary>
+    private async Task ReadBehindRaiseAsync(Build next)
+    {
+        (ServiceNode Node, StreamStatus Status)[] members = await cluster.MembersAsync(IAppClient.Orders);
+        if (members.Length < 3 || members.Any(member => member.Status.EffectiveVersion == next.Version))
+        {
+            return;
+        }
+
+        ServiceNode[] nodes = [.. members.OrderBy(member => member.Status.Role == Role.Leader).Select(member => member.Node)];
+        Task slowness = faults.ImpairAsync(Disturbance.SlowDisk, nodes[..1], seconds: 10);
+        while (!slowness.IsCompleted)
+        {
+            await Cluster.TryAsync(async () =>
+            {
+                await clients.ProposeAsync(nodes[^1], IAppClient.Orders, CommandKind.Plain);
+                await clients.CallOnceAsync(nodes[0], IAppClient.Orders, kind: null);
+            });
+            await EventLoop.DelayAsync(0.1);
         }
     }
 

@@ -34,6 +34,9 @@ internal sealed partial class MomentRestores(
     private readonly HashSet<string> _restoredTimes = [];
     private DateTimeOffset _killedAt;
 
+    // The indexes of the commands that the folder has listed as skipped for this restore.
+    private long[] _skipped = [];
+
     private static DateTimeOffset Now => DateTimeOffset.UtcNow;
 
     private Past Past => cluster.Past;
@@ -47,6 +50,9 @@ internal sealed partial class MomentRestores(
     {
         (Past.History latest, bool expires) = (Past.Histories[^1], cluster.Plan.Setup.HasFlag(Setup.Expiring));
         DateTimeOffset until = Later(latest.Steps[0].Until + FollowerDelay, expires ? latest.From + (2 * Folder.Retention) : default);
+
+        // Without a first whole backup, the folder covers no moment at all.
+        until = Past.HasFolderFault(latest.From, latest.From + Past.FirstBackups) ? Later(until, Now + Recovery) : until;
         return EventLoop.DelayAsync(Math.Max(0, (until - Now).TotalSeconds));
     }
 
@@ -54,6 +60,7 @@ internal sealed partial class MomentRestores(
     public async Task RestoreAsync(int pick)
     {
         await EventLoop.DelayAsync(cluster.Random.NextDouble() * 5);
+        _skipped = [];
         DateTimeOffset? moment = pick >= 96 ? null : await DrawMomentAsync();
         _killedAt = Now;
         await Task.WhenAll(cluster.Nodes.ToArray().Select(node => node.StopAsync(kill: true)));
@@ -83,7 +90,10 @@ internal sealed partial class MomentRestores(
                 isDone: result => Task.FromResult(result.Output.Contains("is not empty", StringComparison.Ordinal))));
         }
 
+        cluster.Bookings.Skipped.UnionWith(point.History == Past.Histories[^2] ? _skipped : []);
         await Task.WhenAll(cluster.Nodes.Select(node => node.StartAsync()));
+        await EventLoop.DelayAsync(_skipped is [] ? 0 : 3);
+        cluster.Bookings.Skipped.Clear();
         await RepeatRemediesAsync(point, build);
     }
 
@@ -135,11 +145,9 @@ internal sealed partial class MomentRestores(
         Tool.Result list = await _reader.RunAsync(
             ["backup", "--list", Folder.Root, "--around", Text(from + half), "--seconds", $"{(int)half.TotalSeconds + 1}", "--json"]);
         ThrowUnless(list.ExitCode == 0 || HasWrongDates || Past.HasFolderFault(from, Now), "backup fails", () => list.Output);
-        return
-        [
-            .. LinesOf(list).Where(line => ((string)line["command"]!).StartsWith("(skipped)", StringComparison.Ordinal))
-                .Select(line => Parse((string?)line["time"])).Where(time => time >= from && time <= Now),
-        ];
+        JsonNode[] lines = [.. LinesOf(list).Where(line => ((string)line["command"]!).StartsWith("(skipped)", StringComparison.Ordinal))];
+        _skipped = [.. lines.Select(line => (long)line["index"]!)];
+        return [.. lines.Select(line => Parse((string?)line["time"])).Where(time => time >= from && time <= Now)];
     }
 
     private DateTimeOffset EndOf(Past.History history) =>

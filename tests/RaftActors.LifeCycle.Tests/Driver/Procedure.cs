@@ -39,6 +39,7 @@ internal enum Procedure
     MoveJournal,
     RestoreMoment,
     SeedAtStart,
+    LoseAnswers,
     Storm,
 
     // From here on, the mistakes of an application.

@@ -19,7 +19,7 @@ internal static class RandomPlans
     private static readonly uint[] OneCallRemainders = [19, 30];
 
     private static readonly Procedure[] Common =
-        [.. Enum.GetValues<Procedure>().Except([Procedure.RestoreMoment, Procedure.SeedAtStart])];
+        [.. Enum.GetValues<Procedure>().Except([Procedure.RestoreMoment, Procedure.SeedAtStart, Procedure.LoseAnswers])];
 
     // The operator's procedures come more often than the long scripts of mistakes and failures.
     private static readonly Procedure[] Procedures =
@@ -54,6 +54,12 @@ internal static class RandomPlans
         if (!drawn.Exists(step => step.HasStorm) && random.Next(4) > 0)
         {
             drawn.Insert(random.Next(drawn.Count + 1), DrawStep(Procedure.Storm));
+        }
+
+        // The callers of the other scripts do not allow tiny limits.
+        if (drawn.TrueForAll(step => step.Procedure <= Procedure.Storm) && OneOf(SpecialtiesOf(plan)) is { } extra && Fits(extra, plan))
+        {
+            drawn.Insert(0, new Step(extra, 60 + random.Next(60), Disturbance.None));
         }
 
         plan = plan with { Steps = [.. drawn] };
@@ -135,8 +141,8 @@ internal static class RandomPlans
         // These check that innocent callers succeed, which a second fault would excuse. Storms have their mistakes and faults together.
         > Procedure.Storm => Disturbance.None,
 
-        // It has its own fault, which strikes the node whose turn it is.
-        Procedure.SeedAtStart => Disturbance.None,
+        // These have their own faults, which are aimed at one node.
+        Procedure.SeedAtStart or Procedure.LoseAnswers => Disturbance.None,
         _ => ~Disturbance.None,
     };
 
@@ -146,6 +152,7 @@ internal static class RandomPlans
         Procedure.Purge or Procedure.ReaderLeaves when plan.Setup.HasFlag(Setup.Unheld) => false,
         Procedure.RestoreMoment => plan.HasBackups,
         Procedure.SeedAtStart => plan.Setup.HasFlag(Setup.OneCall) && !plan.IsSharded,
+        Procedure.LoseAnswers => plan.Setup.HasFlag(Setup.Tiny) && !plan.IsSharded,
 
         // The other scripts expect a health that does not depend on Akka.Cluster.
         > Procedure.Storm when plan.IsSharded => false,
@@ -167,6 +174,15 @@ internal static class RandomPlans
         // These demand a rate of writes that tiny windows do not allow.
         Procedure.SlowDisk or Procedure.SlowLink => !plan.Setup.HasFlag(Setup.Tiny),
         _ => true,
+    };
+
+    /// <summary>Some procedures reach their hardest case with one kind of service only. Such a service often begins with one.</summary>
+    private static Procedure?[] SpecialtiesOf(Plan plan) => plan.App.State switch
+    {
+        // Without snapshots and migrations, nothing else stops a wrong build.
+        StateKind.Bare => [Procedure.DeployBrokenBuild, Procedure.Misconfigure],
+        StateKind.Saved when !plan.IsManual => [Procedure.LoseAnswers, Procedure.DeployMove, null],
+        _ => [Procedure.LoseAnswers, null],
     };
 
     private static int RarityOf(Disturbance disturbance, Plan plan) => disturbance switch

@@ -35,11 +35,17 @@ internal sealed class Repetitions(Cluster cluster, Func<long> nextNumber)
         _ => CallInSessionAsync(),
     };
 
+    /// <summary>Sends a command with this key through any node, and returns its place. Null if the tenant is gone.</summary>
+    public Task<int?> ProposeAsync(StreamId id, string name, CommandKind kind, long number, string key) =>
+        cluster.AnyNode().CallAsync<int?>(async client => await client.FindAsync(name) is { } stream && stream.Id == id
+            ? await stream.ProposeAsync(kind, number, key, inSession: false)
+            : null);
+
     private bool IsKept(Keyed sent) => cluster.Model.Demands(sent.Stream, sent.Number);
 
     private async Task RepeatAsync(Keyed sent)
     {
-        int? place = await ProposeAsync(sent, sent.Number);
+        int? place = await ProposeAsync(sent.Stream, sent.Name, sent.Kind, sent.Number, KeyOf(sent.Number));
         ThrowUnless(place is null || place == sent.Place, "applied twice", () => $"{sent} has now got {place}");
     }
 
@@ -48,7 +54,7 @@ internal sealed class Repetitions(Cluster cluster, Func<long> nextNumber)
     {
         try
         {
-            int? place = await ProposeAsync(sent, nextNumber());
+            int? place = await ProposeAsync(sent.Stream, sent.Name, sent.Kind, nextNumber(), KeyOf(sent.Number));
             ThrowUnless(place is null, "false answer", () => $"another command with the key of {sent} has got {place}");
         }
         catch (ProposalFailedException e) when (e.Answer is ProposalRefused { Code: RefusalCode.IdempotencyKeyReused })
@@ -56,12 +62,6 @@ internal sealed class Repetitions(Cluster cluster, Func<long> nextNumber)
             cluster.Trace.Note($"    the key of {sent.Number} is refused for another command");
         }
     }
-
-    /// <summary>Null if the tenant is gone.</summary>
-    private Task<int?> ProposeAsync(Keyed sent, long number) => cluster.AnyNode().CallAsync<int?>(async client =>
-        await client.FindAsync(sent.Name) is { } stream && stream.Id == sent.Stream
-            ? await stream.ProposeAsync(sent.Kind, number, KeyOf(sent.Number), inSession: false)
-            : null);
 
     private async Task CallInSessionAsync()
     {

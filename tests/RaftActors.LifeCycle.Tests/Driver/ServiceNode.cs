@@ -35,6 +35,9 @@ internal sealed class ServiceNode(Cluster cluster, uint id, string address, Buil
 
     public bool Joins { get; set; }
 
+    /// <summary>It runs a build from before the finalized one, and so cannot read every command and event.</summary>
+    public bool IsOutdated { get; set; }
+
     /// <summary>Cut off from the network, also across restarts.</summary>
     public bool IsIsolated
     {
@@ -74,7 +77,15 @@ internal sealed class ServiceNode(Cluster cluster, uint id, string address, Buil
     public async Task<T> CallAsync<T>(Func<IAppClient, Task<T>> call)
     {
         (Task ended, Task<T> answer) = (_ended.Task, call(Client));
-        return await Task.WhenAny(answer, ended) == answer ? await answer : throw new RaftActorsException($"Node {id} has ended.");
+        bool isOutdated = IsOutdated;
+        try
+        {
+            return await Task.WhenAny(answer, ended) == answer ? await answer : throw new RaftActorsException($"Node {id} has ended.");
+        }
+        catch (RaftSerializationException e) when (isOutdated)
+        {
+            throw new RaftActorsException($"Node {id} lacks the finalized types.", e);
+        }
     }
 
     public Task<StreamStatus[]> StatusAsync() =>

@@ -46,6 +46,22 @@ internal sealed class Tapes(Cluster cluster, Func<long> nextNumber)
         });
     });
 
+    /// <summary>One member throws on an entry that the others apply. It must stop there, and be right after a restart.</summary>
+    public async Task FailOnceAsync()
+    {
+        ServiceNode node = cluster.AnyNode();
+        Stalls stalls = node.Get<Stalls>();
+        stalls.FailsTapeOnce = true;
+        await Cluster.UntilAsync("a member goes on after an exception", async () =>
+        {
+            await Cluster.TryAsync(WriteAsync);
+            StreamStatus status = await node.Get<ActorSystem>().GetRaftStream(Tape.Name).GetStatusAsync();
+            return status.Health == StreamHealth.Failed ? null : $"the tape of {node} is {status.Health}";
+        });
+        await node.RestartAsync(kill: false);
+        await CheckAsync();
+    }
+
     private static async Task<ProposalAnswer> ProposeInSessionAsync(RaftStream tape, byte[] data)
     {
         await using RaftSession session = await tape.OpenSessionAsync();

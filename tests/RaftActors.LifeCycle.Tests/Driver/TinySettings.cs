@@ -12,11 +12,14 @@ internal static class TinySettings
     [
         "max-batch-entries = 2", "max-append-bytes = 1KiB", "max-in-flight-appends = 1", "in-memory-tail-entries = 2",
         "in-memory-tail-spare = 0", "apply-window-entries = 1", "max-journal-reads = 1", "snapshot-block-bytes = 4KiB",
-        "max-snapshot-transfers = 1", "snapshot-reserved-entries = 0", "snapshot-reserved-for-peers = 0", Margin,
+        "max-snapshot-transfers = 1", Margin,
         "state-check-interval = 1s", "quiesce-after = 2s", "compression = lz4, compression-threshold = 64", "lease-reads.enabled = on",
         "apply-before-own-disk = on", "spare-appends-from-rate = 1", "snapshot-by-time = on, snapshot-interval = 7s",
         "snapshot-bytes-per-second = 512KiB", "snapshot-every-bytes = 100KiB",
     ];
+
+    // A member that lags at all needs a snapshot.
+    private static readonly string[] NoReserve = ["snapshot-reserved-entries = 0", "snapshot-reserved-for-peers = 0"];
 
     // These refuse or delay innocent requests, so they are only for lives without the callers of a mistake or a failed node.
     private static readonly string[] Limits =
@@ -42,7 +45,8 @@ internal static class TinySettings
     {
         Random random = RandomPlans.RandomOf(~plan.Seed);
         string[] unfit = plan.Steps.Any(step => step.Procedure > Procedure.Storm) ? [Margin, .. Limits, .. Timeouts] : [];
-        IEnumerable<string> drawn = All.Concat(Limits).Where(_ => random.Next(2) == 0).Except(unfit);
+        string[] needed = plan.Has(Procedure.LoseAnswers) ? [.. Limits, .. NoReserve] : [];
+        IEnumerable<string> drawn = All.Concat(NoReserve).Concat(Limits).Where(_ => random.Next(2) == 0).Union(needed).Except(unfit);
         string[] lines =
         [
             $"raft-actors.stream-defaults {{ {string.Join(", ", drawn)} }}",

@@ -64,10 +64,10 @@ internal sealed class StreamModel(string name)
         Verified = Verified,
     };
 
-    /// <summary>An earlier state. It demands what clients had seen up to one time, and permits what they had sent up to another.</summary>
+    /// <summary>An earlier state. It demands what clients had seen before one time, and permits what they had sent up to another.</summary>
     public StreamModel Between(DateTimeOffset seen, DateTimeOffset sent)
     {
-        StreamModel model = new(name) { _reminders = [.. _reminders], _counts = _counts.FindAll(count => count.Since <= seen) };
+        StreamModel model = new(name) { _reminders = [.. _reminders], _counts = _counts.FindAll(count => count.Since < seen) };
         model.Verified = [.. Verified.Take(model.MinCount)];
         model._begun = _begun.Where(command => command.Value <= sent).ToDictionary();
         model._outcomes = model._begun.Keys.ToDictionary(n => n, n => _outcomes[n] <= model.MinCount ? _outcomes[n] : Unknown);
@@ -101,7 +101,11 @@ internal sealed class StreamModel(string name)
     public void VerifyPrefix(long[] list, int minCount)
     {
         ThrowUnless(list.Length >= minCount, "lost write", () => $"{name} has {list.Length} entries, not {minCount}");
-        ThrowUnless(list.StartsWith(Verified) || Verified.StartsWith(list), "history changed", () => $"{name} had other entries");
+        int same = list.CommonPrefixLength(Verified);
+        ThrowUnless(
+            same == Math.Min(list.Length, Verified.Length),
+            "history changed",
+            () => $"{name} had {Verified[same]} at place {same + 1} of {Verified.Length}, and now has {list[same]}");
         HashSet<long> seen = [];
         foreach (long number in list)
         {

@@ -15,9 +15,9 @@ internal sealed class Alarms(Plan plan)
     private bool HasBadStorage => plan.Has(Procedure.LoseStores, Procedure.DamageSnapshots, Procedure.DamageLog)
         || plan.Has(Disturbance.StoreError | Disturbance.DiskError);
 
-    // A store that was never synced, or that a restore has not written.
-    private bool MayLackStore =>
-        plan.Has(Procedure.Restore, Procedure.RestoreMoment) || plan.Has(Disturbance.PowerLoss | Disturbance.CrashTwice);
+    // A store that was never synced, that a restore has not written, or that only a wrong class expects.
+    private bool MayLackStore => plan.Has(Procedure.Restore, Procedure.RestoreMoment, Procedure.Misconfigure)
+        || plan.Has(Disturbance.PowerLoss | Disturbance.CrashTwice);
 
     private bool HasLostDisk => plan.Has(Procedure.LoseDisk, Procedure.HealDisk, Procedure.DamageLog);
 

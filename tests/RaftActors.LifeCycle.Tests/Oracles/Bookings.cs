@@ -23,6 +23,9 @@ internal sealed class Bookings(Cluster cluster)
     /// <summary>The dates of a majority of some stream's voters may have been ahead. That cannot be undone.</summary>
     public bool MayBeAhead { get; set; }
 
+    /// <summary>While a restored service starts: the indexes of the bad commands that its backups list as skipped.</summary>
+    public HashSet<long> Skipped { get; } = [];
+
     /// <summary>Null also if only a process has applied it that was killed already.</summary>
     public Booking? Of(long number) => _known.GetValueOrDefault(number).Booking;
 
@@ -69,7 +72,17 @@ internal sealed class Bookings(Cluster cluster)
 
         public void OnApplied(Booking booking)
         {
-            if (!machine.IsKilled && booking.Number != Book.Poison)
+            if (machine.IsKilled)
+            {
+                return;
+            }
+
+            if (booking.Number == Book.Poison)
+            {
+                bool isSkipped = bookings.Skipped.Contains(booking.Id.Index.Value);
+                ThrowUnless(!isSkipped, "a skipped command is restored", () => $"{node} runs entry {booking.Id}");
+            }
+            else
             {
                 bookings.Add(booking, node);
             }

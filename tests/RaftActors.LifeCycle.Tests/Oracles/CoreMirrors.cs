@@ -28,6 +28,11 @@ internal sealed class CoreMirrors
     /// <summary><see cref="CommitsAreDurableAtAQuorum"/> has checked the disks for every entry of which this is true.</summary>
     public bool IsOnQuorum(StreamId stream, LogIndex index) => _streams.GetValueOrDefault(stream)?.Committed >= index;
 
+    public bool IsCommitted(StreamId stream, EntryId entry) => _streams[stream].IsCommitted(entry);
+
+    /// <summary>Whether a leader has replaced entries of this member since the last call.</summary>
+    public bool HasReplacedEntries(StreamId stream, NodeId member) => _streams.GetValueOrDefault(stream)?.Truncated.Remove(member) == true;
+
     private StreamMirror MirrorOf(StreamLink link) =>
         _streams.GetValueOrDefault(link.Id) ?? (_streams[link.Id] = new StreamMirror(link.Definition.Name!));
 }

@@ -125,6 +125,11 @@ internal sealed class MemberWatcher(StreamMirror mirror, NodeId id, string persi
 
     private void VerifyWrite(RaftCore core, RaftEvent fact)
     {
+        if (fact is EntriesAppended appended && appended.Batch.FirstIndex <= _image.Journal.DurableIndex)
+        {
+            mirror.Truncated.Add(id);
+        }
+
         if (fact is LogCompacted compacted && files.UnsyncedPartOf(persistenceId, compacted.Snapshot.Last.Index) is { } file)
         {
             ThrowUnless(false, NotSynced, () => $"{Name} drops its log for {file}");

@@ -29,6 +29,13 @@ internal sealed class StreamMirror(string name)
     /// <summary>Counts the inputs of all members, and so orders them.</summary>
     public long Inputs { get; set; }
 
+    /// <summary>The members whose entries a leader has replaced.</summary>
+    public HashSet<NodeId> Truncated { get; } = [];
+
+    /// <summary>What precedes a restore counts as committed.</summary>
+    public bool IsCommitted(EntryId entry) =>
+        entry.Index <= Inherited || (entry.Index <= Committed && _cores.History.TermAt(entry.Index) == entry.Term);
+
     public SimulatedMember ImageOf(NodeId member) => _cores[member.Value];
 
     /// <summary>What members of an earlier generation do is not part of the stream's history.</summary>

@@ -1,6 +1,7 @@
 using Akka.Actor;
 using Akka.Configuration;
 using Akka.Dispatch;
+using RaftActors.Remoting;
 
 namespace RaftActors.Tests.Shared.Virtual;
 
@@ -20,6 +21,17 @@ internal sealed class LoopDispatcher : MessageDispatcherConfigurator
         private readonly Dictionary<IRunnable, TimeSpan> _heldUntil = [];
 
         public override void Dispatch(ActorCell cell, Envelope envelope)
+        {
+            if (envelope.Message is not PeerFrame || machine.FrameDeliveries?.Invoke() is not { } delays || delays is [{ Ticks: 0 }])
+            {
+                Deliver(cell, envelope);
+                return;
+            }
+
+            Array.ForEach(delays, delay => EventLoop.Current.After(delay, () => Deliver(cell, envelope)));
+        }
+
+        private void Deliver(ActorCell cell, Envelope envelope)
         {
             if (machine.OnMessage?.Invoke(envelope.Message) is { Ticks: > 0 } delay && cell.Mailbox is { } mailbox)
             {

@@ -62,6 +62,9 @@ internal sealed class Machine
     /// <summary>Gets each message to an actor, and all other work of a dispatcher. Returns how long that is held back.</summary>
     public Func<object, TimeSpan>? OnMessage { get; set; }
 
+    /// <summary>While it is set, it gives the delay of each delivery of a peer's frame. So a frame may be lost, repeated or overtaken.</summary>
+    public Func<TimeSpan[]>? FrameDeliveries { get; set; }
+
     /// <summary>Called when it is killed, which may happen more than once.</summary>
     public Action? OnKill { get; set; }
 

@@ -37,6 +37,17 @@ internal sealed class Archivists(Cluster cluster, Calm calm)
         });
     });
 
+    /// <summary>Replaces the live query by one that has yet to read its first page.</summary>
+    public void FollowAnew()
+    {
+        if (_case is { } open)
+        {
+            _projection?.Dispose();
+            _projection = null;
+            _projection = new Projection(cluster, open.Dossier);
+        }
+    }
+
     /// <summary>Begins a new dossier if the content of the last is no longer known, or is large.</summary>
     private async Task<Case> OpenAsync()
     {
@@ -116,13 +127,11 @@ internal sealed class Archivists(Cluster cluster, Calm calm)
     {
         if (_projection is not { HasEnded: false } || cluster.Random.Next(30) == 0)
         {
-            _projection?.Dispose();
-            _projection = null;
-            _projection = new Projection(cluster, open.Dossier);
+            FollowAnew();
         }
 
         TimeSpan began = EventLoop.Current.Now;
-        _projection.Check();
+        _projection!.Check();
         for (int look = 0; _projection.Next is { } next && calm.HasLastedSince(began); look++)
         {
             ViolationException.ThrowUnless(look < 10, "a live query is not woken", () => $"{_projection} lacks event {next.SequenceNr}");
