@@ -67,6 +67,8 @@ internal sealed class ClientSession(ulong id, TimeSpan timeout, int maxResults, 
     {
         if (!result.IsRemembered)
         {
+            // Later commands of the same batch have pushed it out, but a repetition before those is still to be answered with it.
+            result.Result = bytes.ToArray();
             return;
         }
 

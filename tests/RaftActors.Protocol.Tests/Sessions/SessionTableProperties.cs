@@ -46,6 +46,21 @@ public sealed class SessionTableProperties
     });
 
     [Fact]
+    public void A_repetition_has_its_result_although_later_commands_of_its_group_push_that_out() => ForEverySeed((_, history) =>
+    {
+        SessionTable table = new();
+        SessionVerdict[] verdicts =
+            [.. history.Select((entry, i) => entry.Control is { } control ? table.Control(new(i + 1), control) : Begin(table, history, i))];
+
+        foreach (SessionVerdict verdict in verdicts.Where(verdict => verdict.Result is not null))
+        {
+            Complete(table, history, verdict);
+            RememberedResult first = verdict.Result!;
+            Assert.True(first.IsForgotten || first.Result.Span.SequenceEqual(history[(int)first.Id.Index.Value - 1].Result));
+        }
+    });
+
+    [Fact]
     public void No_serial_is_applied_twice_and_bounds_hold() => ForEverySeed((random, history) =>
     {
         SessionTable table = new();
