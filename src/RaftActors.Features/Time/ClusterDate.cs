@@ -44,9 +44,7 @@ internal sealed class ClusterDate(FeatureContext member)
     {
         if (!_offsets.IsWaiting && (!IsKnown || member.Now - _agreedAt >= RefreshAfter))
         {
-            _offsets.Begin(++_round, new DatePoll(_round));
-            _offsets.Take(member.Self, _round, _ownAtPoll = OwnOffset);
-            _offsets.RepeatUntil(IsSettled, Agree);
+            Poll();
         }
 
         return IsKnown && member.Now - _agreedAt < MaxAge;
@@ -56,11 +54,29 @@ internal sealed class ClusterDate(FeatureContext member)
     public void OnReport(NodeId from, DateReport report)
     {
         bool isLate = !_offsets.IsWaiting;
+        if (report.Poll == _round && _offsets.Age > member.Options.ElectionTimeoutMax)
+        {
+            // It may have been on its way for all that time, as during a partition, and would then set the date back by as much.
+            if (!isLate)
+            {
+                Poll();
+            }
+
+            return;
+        }
+
         if (!_offsets.Reports.ContainsKey(from) && _offsets.Take(from, report.Poll, report.Ticks - member.Now.Ticks) && isLate
             && IsSettled())
         {
             Agree();
         }
+    }
+
+    private void Poll()
+    {
+        _offsets.Begin(++_round, new DatePoll(_round));
+        _offsets.Take(member.Self, _round, _ownAtPoll = OwnOffset);
+        _offsets.RepeatUntil(IsSettled, Agree);
     }
 
     private bool IsSettled()

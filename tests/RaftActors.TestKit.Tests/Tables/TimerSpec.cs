@@ -1,4 +1,5 @@
 using RaftActors.Protocol;
+using RaftActors.Remoting;
 using RaftActors.TestKit.Tests.Replicas;
 using static RaftActors.TestKit.Tests.Replicas.Clusters;
 using static RaftActors.TestKit.Tests.Tables.Diaries;
@@ -46,6 +47,31 @@ public sealed class TimerSpec
         LogIndex last = cluster.Status(One).LastEntry.Index;
         cluster.Pass(5);
         Assert.Equal(last, cluster.Status(One).LastEntry.Index);
+    }
+
+    [Fact]
+    public void Dates_that_were_long_on_their_way_must_not_delay_a_timer()
+    {
+        using LocalCluster cluster = Open(1, "quiesce-after = 2s");
+        DateTimeOffset due = cluster.Remind("late", 100);
+        NodeId leader = cluster.Serving();
+
+        // The leader polls after a minute, and its followers' first answers take 20 s.
+        cluster.Pass(59);
+        Dictionary<NodeId, PeerFrame> held = [];
+        cluster.Network.Rewrite = (from, _, frame) => from == leader ? frame : Hold(from, frame);
+        cluster.Pass(21);
+        Assert.Equal(2, held.Count);
+        cluster.Network.Rewrite = (from, _, frame) => held.Remove(from, out PeerFrame? late) ? late : frame;
+
+        cluster.RunUntil(() => cluster.Diary(leader).Written.Count == 1, Seconds(60));
+        Assert.InRange(cluster.Date, due, due + Seconds(0.2));
+
+        PeerFrame? Hold(NodeId from, PeerFrame frame)
+        {
+            held.TryAdd(from, frame);
+            return null;
+        }
     }
 
     [Fact]
