@@ -2,6 +2,7 @@ using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
 using Microsoft.Extensions.DependencyInjection;
 using RaftActors.Hosting.Tests.Catalog;
+using RaftActors.Internal.Client.Published;
 using RaftActors.Protocol;
 using RaftActors.Tests.Shared;
 using RaftActors.Tests.Shared.Virtual;
@@ -163,6 +164,30 @@ public sealed class PointInTimeSpec
         Expect(await bank.TryRestoreAsync("--stream", "nobody"), 5, "has the streams .*accounts/anna");
         await bank.RestoreAsync("--stream", "accounts/anna", "--until-index", $"{wrong - 1}");
         Assert.Equal((0, "anna=4"), (await bank.BalanceAsync(), await bank.TenantsAsync()));
+    }
+
+    [Fact]
+    public async Task A_follower_that_returns_must_not_speak_for_the_stream_before_it_has_the_entries()
+    {
+        await using BackedUpBank bank = await new BackedUpBank(snapshotEvery: 1000).StartAsync();
+        await bank.DepositAsync(3);
+        RaftStream[] members = [.. bank.Hosts.Founders.Select(node => bank.Hosts.System(node).GetRaftStream(Main))];
+        int away = (await members[2].GetStatusAsync()).Role == Role.Leader ? 2 : 3;
+        (Machine machine, BackupTail tail) = (bank.Hosts.MachineOf(away), members[away - 1].Link.BackupTail!);
+        machine.IsPartitioned = true;
+        await bank.DepositAsync(50);
+        LogIndex committed = (await members[0].GetStatusAsync()).CommitIndex;
+
+        machine.Network.Reset(machine);
+        (machine.LinkDelay, machine.IsPartitioned) = (TimeSpan.FromSeconds(0.1), false);
+
+        // With a term, its next row would say that nothing else has been committed.
+        while (tail.Position!.Value.Term == Term.Zero)
+        {
+            await WaitAsync(0.005);
+        }
+
+        Assert.InRange(tail.Marked.Value, committed.Value, long.MaxValue);
     }
 
     [Fact]

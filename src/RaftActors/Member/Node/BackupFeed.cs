@@ -25,7 +25,9 @@ internal sealed class BackupFeed(INode node, RaftClock clock, MemberHealth healt
         }
 
         RaftCore core = node.Core;
-        bool isUpToDate = health.IsUpToDate;
+
+        // A follower that was cut off has a leader before it has the entries. Its row must not say that none were committed meanwhile.
+        bool isUpToDate = health.IsUpToDate && health.HasJoinedLeader;
         tail.Recovered ??= core.LastEntry.Index;
         BackupPosition position = new()
         {

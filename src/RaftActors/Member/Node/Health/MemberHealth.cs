@@ -54,6 +54,10 @@ internal sealed class MemberHealth(INode node, Applying applying, DiskWatch disk
     /// <summary>It has a leader, and applies what that has committed.</summary>
     public bool IsUpToDate => !node.Core.Leader.IsNone && _hasCaughtUp && !IsFarBehind && applying.Failure is null;
 
+    /// <summary>It leads, or has committed an entry of its leader's term, and all that the leader had at their first contact.</summary>
+    public bool HasJoinedLeader => node.Core.Role == Role.Leader
+        || (_leaderMet && node.Core.CommitIndex >= _leaderHad && node.Core.TermAt(node.Core.CommitIndex) == node.Core.Term);
+
     private bool IsFarBehind =>
         node.Core.Role != Role.Leader && (node.Core.IsJoining || _leaderHad - node.Core.AppliedIndex > node.Link.Settings.CatchUpMargin);
 
