@@ -56,6 +56,9 @@ internal abstract class Book(Build build, MemoryFault fault, Stalls stalls, Data
     /// <summary>A view of <see cref="Users"/> that is part of the state. It has to follow them after every snapshot and copy.</summary>
     protected ICollection<long> Names { get => field ??= Users.Keys; set; }
 
+    /// <summary>A reminder with this number is due in eight seconds.</summary>
+    public static bool HasLongTimer(long number) => number % 11 == 0 && number / 8 % 3 != 0;
+
     public long[] Answer(Entries query) => Database?.Numbers() ?? [.. Numbers];
 
     public int Answer(EntryCount query) => Database?.Count() ?? Numbers.Count;
@@ -178,7 +181,7 @@ internal abstract class Book(Build build, MemoryFault fault, Stalls stalls, Data
     {
         // Neighbours often share their key, and are due at once or at the same time.
         (string key, bool cancels) = (number / 4 % 2 == 0 ? Booking.SharedTimer : $"{number}", number % 8 == 4);
-        long halfSeconds = number / 8 % 3 == 0 ? 0 : number % 11 == 0 ? 16 : number / 2 % 7;
+        long halfSeconds = HasLongTimer(number) ? 16 : number / 8 % 3 == 0 ? 0 : number / 2 % 7;
         DateTimeOffset due = context.Now.AddTicks((halfSeconds * HalfSecond) - (context.Now.Ticks % HalfSecond));
         context.Schedule(key, command, due.AddSeconds(-1));
         context.Schedule($"{number}/cancelled", command, TimeSpan.Zero);

@@ -46,7 +46,9 @@ internal static class Second
         public Receipt Apply(Buy command, IApplyContext context) =>
             Sell(command.Id, command.Bytes, command.Attachment, new Post(Poison), context);
 
-        public int Apply(Remind command, IApplyContext context) => SetReminder(command.Id, new Post(-command.Id), context);
+        // The previous build cannot read the note.
+        public int Apply(Remind command, IApplyContext context) =>
+            SetReminder(command.Id, new Post(-command.Id, HasLongTimer(command.Id) ? "noted" : null), context);
 
         public int Apply(PlantBugs command, IApplyContext context) =>
             SetTimers(command.Id, command.Count, command.IsFatal ? new Explode() : new Fail(command.Id), context);

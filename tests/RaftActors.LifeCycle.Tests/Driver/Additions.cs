@@ -8,6 +8,8 @@ namespace RaftActors.LifeCycle.Tests.Driver;
 /// <summary>What a team does that knows only one rule: replace a node, and wait for its readiness.</summary>
 internal sealed class Additions(Cluster cluster, Tool tool, Deployments deployments, NodeChanges nodes, Clients clients)
 {
+    private const double ReturnsRetention = 15;
+
     /// <summary>The stream stays for the rest of the life.</summary>
     public async Task AddStreamAsync()
     {
@@ -25,7 +27,7 @@ internal sealed class Additions(Cluster cluster, Tool tool, Deployments deployme
     }
 
     /// <summary>The added stream has room for over 200 of these keys. They arrive faster than they expire.</summary>
-    public async Task FillKeysAsync()
+    public async Task FillKeysAsync(bool hasOlderKeys)
     {
         if (!deployments.Finalized.HasReturns)
         {
@@ -34,10 +36,14 @@ internal sealed class Additions(Cluster cluster, Tool tool, Deployments deployme
         }
 
         ServiceNode node = cluster.AnyNode();
-        for (int key = 1; key <= 130; key++)
+        if (hasOlderKeys)
         {
-            await Task.WhenAll(node.Client.ReturnAsync(clients.NextNumber(), $"{key:d200}"), EventLoop.DelayAsync(0.05));
+            // These expire, so the table grows while its first slots are free. The pause lowers the rate, so the warning comes later.
+            await SendKeysAsync(node, count: 1 + cluster.Random.Next(7));
+            await EventLoop.DelayAsync(ReturnsRetention + 1);
         }
+
+        await SendKeysAsync(node, count: hasOlderKeys ? 195 : 130);
 
         // With tiny windows a follower may catch up from a snapshot, and not see the keys arrive. Then the leader must warn.
         foreach (ServiceNode other in cluster.Nodes.Where(_ => cluster.Plan.Setup.HasFlag(Setup.Tiny)))
@@ -50,6 +56,8 @@ internal sealed class Additions(Cluster cluster, Tool tool, Deployments deployme
             health == HealthStatus.Degraded && reason.Contains("shorten idempotency-key-retention", StringComparison.Ordinal),
             "no warning of a full table of keys",
             () => $"{node} is {health}: {reason}");
+        await EventLoop.DelayAsync(ReturnsRetention - 3);
+        await SendKeysAsync(node, count: 3);
     }
 
     /// <summary>The rollout has to stop at the first node, and end with its rollback. Only for a state in memory.</summary>
@@ -158,5 +166,25 @@ internal sealed class Additions(Cluster cluster, Tool tool, Deployments deployme
         cluster.Model.Deleted(tenant.Name);
         int published = cluster.Broker.HighestOf(id);
         ThrowUnless(published >= acknowledged, "an event is not published", () => $"{published} of {acknowledged} in {tenant.Name}");
+    }
+
+    /// <summary>Twenty a second. Then the first and the last are repeated, and must get their results again.</summary>
+    private async Task SendKeysAsync(ServiceNode node, int count)
+    {
+        List<(long Number, int Place)> sent = [];
+        while (sent.Count < count)
+        {
+            (long number, Task pause) = (clients.NextNumber(), EventLoop.DelayAsync(0.05));
+            sent.Add((number, await SendAsync(number)));
+            await pause;
+        }
+
+        foreach ((long number, int place) in new[] { sent[0], sent[^1] })
+        {
+            int again = await SendAsync(number);
+            ThrowUnless(again == place, "applied twice", () => $"key {number} got {place}, then {again}");
+        }
+
+        Task<int> SendAsync(long number) => node.Client.ReturnAsync(number, $"{number:d200}");
     }
 }

@@ -68,11 +68,13 @@ internal sealed class BackupFolder(Cluster cluster)
         }
     }
 
-    /// <summary>None of the faults harms a file, so none may be missing or damaged.</summary>
+    /// <summary>No fault harms a file. Only a date that is wrong by more than the retention lets some expire early.</summary>
     public async Task<Tool.Result> VerifyAsync()
     {
         Tool.Result result = await new Tool(cluster).RunAsync(["backup", "--verify", Root]);
-        ViolationException.ThrowUnless(result.ExitCode == 0, "the backup folder is not intact", () => result.Output);
+        bool hasExpiredEarly = cluster.Past.ClockError > Retention && result.Output.Contains(" is missing.", StringComparison.Ordinal)
+            && !result.Output.Contains("damaged", StringComparison.Ordinal);
+        ViolationException.ThrowUnless(result.ExitCode == 0 || hasExpiredEarly, "the backup folder is not intact", () => result.Output);
         return result;
     }
 

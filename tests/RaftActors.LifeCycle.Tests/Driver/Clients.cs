@@ -102,6 +102,17 @@ internal sealed class Clients(Cluster cluster)
         return number;
     }
 
+    /// <summary>Sets a timer that outlasts the next few seconds.</summary>
+    public Task SetLongTimerAsync(string name)
+    {
+        while (!Book.HasLongTimer(Last + 1))
+        {
+            Last++;
+        }
+
+        return WriteAsync(name, CommandKind.Remind);
+    }
+
     public long NextNumber() => ++Last;
 
     /// <summary>One read, or one command in any of the three ways. It is not repeated, and a failure is thrown.</summary>

@@ -57,14 +57,16 @@ internal sealed class Deployments(Cluster cluster, Tool tool, Clients clients, I
         }
     }
 
-    /// <summary>A deployment that is not finalized, and whose build has written commands and snapshots.</summary>
-    public async Task BeginAsync(int pick)
+    /// <summary>Begins a deployment, unless one is unfinished. Its build then writes commands, a timer and snapshots.</summary>
+    public async Task PrepareRollBackAsync(int pick)
     {
-        if (cluster.Plan.IsManual || cluster.Nodes.Count > 1)
+        if (!IsUnfinished && (cluster.Plan.IsManual || cluster.Nodes.Count > 1))
         {
             await DeployAsync(KindOf(pick / 2), cluster.Plan.IsManual ? 60 : cluster.Nodes.Count - 2);
-            await SnapshotAsync();
         }
+
+        await clients.SetLongTimerAsync(IAppClient.Orders);
+        await SnapshotAsync();
     }
 
     public async Task FinishAsync()

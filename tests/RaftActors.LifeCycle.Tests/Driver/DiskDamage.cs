@@ -1,3 +1,5 @@
+using Microsoft.Win32.SafeHandles;
+using RaftActors.Determinism.Substitutes;
 using RaftActors.Journal;
 using RaftActors.LifeCycle.Tests.Model;
 using RaftActors.TestKit.Local;
@@ -108,7 +110,13 @@ internal sealed class DiskDamage(Cluster cluster, Tool tool, NodeChanges nodes, 
             await tool.RunOnFilesAsync(["journal", verb, FolderOfLog(), .. options]) == 0;
     }
 
-    private static void Change(string file, Func<byte[], byte[]> change) => File.WriteAllBytes(file, change(File.ReadAllBytes(file)));
+    /// <summary>The damage is on the disk, and not a write that waits for its sync.</summary>
+    private static void Change(string file, Func<byte[], byte[]> change)
+    {
+        File.WriteAllBytes(file, change(File.ReadAllBytes(file)));
+        using SafeFileHandle handle = File.OpenHandle(file, FileMode.Open, FileAccess.Write, FileShare.ReadWrite | FileShare.Delete);
+        Files.TrySync(handle, metadata: true);
+    }
 
     private static byte[] Flip(byte[] bytes, long at)
     {

@@ -24,6 +24,9 @@ internal sealed class Doubts(Cluster cluster, Clients clients)
         /// <summary>The node has just started, and has no sessions yet. With tiny settings, it has no room for all the repetitions.</summary>
         Overload,
 
+        /// <summary>The commands are held up on their way, and reach their leader when it has been elected again.</summary>
+        NewTerm,
+
         /// <summary>The node leads, and reaches no other. Its successor replaces the last few entries of its log.</summary>
         Election,
     }
@@ -69,24 +72,26 @@ internal sealed class Doubts(Cluster cluster, Clients clients)
             Accident.Compaction => cluster.OneOf(3.5, 6),
             Accident.Expiry => cluster.OneOf(7, 12),
             Accident.Overload or Accident.Election => cluster.OneOf(4, 7),
+            Accident.NewTerm => 1.5,
             _ => cluster.OneOf(0.5, 2.5),
         };
-        bool isInbound = accident != Accident.Election && cluster.Random.Next(8) > 0;
+        bool isHeldUp = accident is Accident.NewTerm or Accident.Election;
+        bool isInbound = !isHeldUp && cluster.Random.Next(8) > 0;
         int count = accident == Accident.Election ? cluster.OneOf(1, 1, 2) : cluster.OneOf(6, 12, 24, 24);
         Task calls = Task.WhenAll(Enumerable.Range(0, count).Select(async _ =>
         {
             await (cluster.Random.Next(4) == 0 ? EventLoop.DelayAsync(cluster.UpTo(0.02)) : Task.CompletedTask);
-            await Cluster.TryAsync(() => accident is Accident.Compaction or Accident.Overload or Accident.Election
+            await Cluster.TryAsync(() => isHeldUp || accident is Accident.Compaction or Accident.Overload
                 ? clients.ProposeAsync(node, name, CommandKind.Plain)
                 : clients.CallOnceAsync(node, name, CommandKind.Plain));
         }));
-        await (accident == Accident.Election ? Task.CompletedTask : EventLoop.DelayAsync(cluster.UpTo(0.004)));
+        await (isHeldUp ? Task.CompletedTask : EventLoop.DelayAsync(cluster.UpTo(0.004)));
         Task cut = Task.WhenAll(
             others.Select(other => isInbound ? other.CutOffFromAsync(node, seconds) : node.CutOffFromAsync(other, seconds)));
         await EventLoop.DelayAsync(0.03 + cluster.UpTo(0.3));
 
         // What a cut has held back arrives late, unless the connections break first.
-        if (accident is Accident.Compaction or Accident.Election || cluster.Random.Next(3) > 0)
+        if (accident is Accident.Compaction or Accident.Election || (!isHeldUp && cluster.Random.Next(3) > 0))
         {
             cluster.Network.Reset(node.Machine!);
         }
@@ -95,7 +100,18 @@ internal sealed class Doubts(Cluster cluster, Clients clients)
         {
             Accident.Stop => node.RestartAsync(kill: false),
             Accident.Compaction => GoOnWithoutAsync(others, name),
+            Accident.NewTerm => Cluster.TryAsync(() => ElectAgainAsync(name)),
             _ => Task.CompletedTask,
+        });
+    }
+
+    private async Task ElectAgainAsync(string name)
+    {
+        ServiceNode leader = await cluster.MemberAsync(name, pick: 0);
+        await Chores.OnMemberAsync(leader, IAppClient.FullNameOf(name), async member =>
+        {
+            await member.StepDownAsync();
+            await member.TriggerElectionAsync();
         });
     }
 

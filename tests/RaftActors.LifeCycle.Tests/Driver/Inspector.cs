@@ -45,6 +45,7 @@ internal sealed class Inspector(Cluster cluster, Clients clients, Outbox outbox)
 
     public async Task CheckEndAsync()
     {
+        await (cluster.Plan.HasLargeSegments ? clients.WriteAsync(cluster.AnyStream(), CommandKind.LargeCommand) : Task.CompletedTask);
         if (cluster.Random.Next(4) == 0)
         {
             await Task.WhenAll(cluster.Nodes.Select(node => node.RestartAsync(kill: true)));

@@ -145,7 +145,7 @@ internal sealed class Life
             Procedure.Restore when !_repairs.HasBackup => TakeAsync(new Step(Procedure.Backup, step.Pick, Disturbance.None)),
             Procedure.Purge => _purges.DeleteSecretAsync(),
             Procedure.DeployOtherResults => _nodes.GrowAndSettleAsync(3),
-            Procedure.RollBack when !_deployments.IsUnfinished => _deployments.BeginAsync(step.Pick),
+            Procedure.RollBack => _deployments.PrepareRollBackAsync(step.Pick),
             _ => Task.CompletedTask,
         });
         await (step.Procedure == Procedure.RestoreMoment ? _moments.AgeAsync() : Task.CompletedTask);
@@ -239,7 +239,7 @@ internal sealed class Life
             Procedure.DeployOtherResults when _cluster.IsOnDisk => Task.CompletedTask,
             Procedure.DeployOtherResults => _additions.DeployOtherResultsAsync(isKilled: pick % 2 == 1),
             Procedure.DeleteTenant => _additions.DeleteTenantAsync(),
-            Procedure.FillKeys => _additions.FillKeysAsync(),
+            Procedure.FillKeys => _additions.FillKeysAsync(hasOlderKeys: pick >= 60),
             Procedure.CorrectSql => _repairs.CorrectAsync(pick),
             Procedure.RepairJournal => new JournalRepairs(_cluster, _tool, _clients).RepairAsync(pick),
             Procedure.FailMigration => _migrations.FailAsync(isDeadly: pick >= 80),

@@ -69,7 +69,16 @@ internal sealed class NodeChanges(Cluster cluster, Tool tool, Deployments deploy
     public async Task ReplaceDiskAsync(ServiceNode node)
     {
         cluster.Nodes.Remove(node);
-        await tool.DoAsync((await _advice.AskAsync("members remove .*--all-streams|nodes drain", [node]))!);
+        Tool.Result result;
+        do
+        {
+            // While a fault keeps the tenants from reporting, the advice cannot know that a drain would leave too few nodes.
+            bool mayBeMisled = cluster.Turmoil is { IsCompleted: false };
+            result = await tool.DoAsync(
+                (await _advice.AskAsync("members remove .*--all-streams|nodes drain", [node]))!,
+                isDone: refusal => Task.FromResult(mayBeMisled && refusal.Output.Contains("would remain", StringComparison.Ordinal)));
+        }
+        while (result.ExitCode != 0);
         await node.StopAsync(kill: false);
         await AddAsync(cluster.NewNode(node.Id, deployments.ForNodeBeside(cluster.Nodes), node.Address));
     }
@@ -88,17 +97,24 @@ internal sealed class NodeChanges(Cluster cluster, Tool tool, Deployments deploy
     {
         await GrowAndSettleAsync(3);
         NodeId member = new(cluster.Nodes[pick % cluster.Nodes.Count].Id);
-        StreamId stream = cluster.OneOf([.. cluster.AnyNode().Streams.Links
-            .Where(link => !link.Definition.Name!.Contains('/', StringComparison.Ordinal)).Select(link => link.Id).Order()]);
-        await Cluster.TryAsync(() => LoseChangeAsync(stream, member));
+        (StreamId stream, string name) = cluster.OneOf([.. cluster.AnyNode().Streams.Links
+            .Select(link => (link.Id, Name: link.Definition.Name!)).Where(one => !one.Name.Contains('/', StringComparison.Ordinal))
+            .OrderBy(one => one.Id)]);
+        await Cluster.TryAsync(() => LoseChangeAsync(name, member));
         foreach (MemberKind kind in (MemberKind[])[MemberKind.Learner, MemberKind.Voter])
         {
             await Cluster.UntilAsync("a member cannot be changed", async () =>
             {
                 ServiceNode node = cluster.AnyNode();
+                Task snapshots = Task.WhenAll(cluster.Running.Select(other => SnapshotSoonAsync(other, stream)));
                 MembershipAnswer answer = await node.CallAsync(_ => node.Streams.GetStream(stream).ChangeMemberAsync(member, kind));
+                await snapshots;
                 return answer is MembershipCommitted ? null : $"{answer}";
             });
+
+            // The change is often in the log between a snapshot's entry and its completion. A restart must find it there.
+            await cluster.OneOf([.. cluster.Nodes]).RestartAsync(kill: true);
+            await AwaitAgreementAsync(name);
             await EventLoop.DelayAsync(cluster.UpTo(5));
         }
     }
@@ -158,17 +174,24 @@ internal sealed class NodeChanges(Cluster cluster, Tool tool, Deployments deploy
     }
 
     /// <summary>A leader that is cut off appends the change. Its successor replaces that entry, and then all must agree again.</summary>
-    private async Task LoseChangeAsync(StreamId stream, NodeId member)
+    private async Task LoseChangeAsync(string name, NodeId member)
     {
-        string name = cluster.AnyNode().Streams.GetStream(stream).Definition.Name!;
         ServiceNode leader = (await cluster.MembersAsync(name)).MaxBy(one => one.Status.Role == Role.Leader).Node;
         Task change = Chores.OnMemberAsync(leader, name, own => own.ChangeMemberAsync(member, MemberKind.Learner));
         await Task.WhenAll(
             cluster.Running.Where(other => other != leader).Select(other => leader.CutOffFromAsync(other, seconds: 4)).Append(change));
-        await Cluster.UntilAsync("members disagree on the membership", async () =>
-            (await cluster.MembersAsync(name)).Select(one => $"{one.Status.Membership}").Distinct().ToArray() is [_, _, ..] views
-                ? string.Join(" and ", views)
-                : null);
+        await AwaitAgreementAsync(name);
+    }
+
+    private Task AwaitAgreementAsync(string name) => Cluster.UntilAsync("members disagree on the membership", async () =>
+        (await cluster.MembersAsync(name)).Select(one => $"{one.Status.Membership}").Distinct().ToArray() is [_, _, ..] views
+            ? string.Join(" and ", views)
+            : null);
+
+    private async Task SnapshotSoonAsync(ServiceNode node, StreamId stream)
+    {
+        await EventLoop.DelayAsync(cluster.UpTo(0.004));
+        await Cluster.TryAsync(() => Chores.OnStreamsAsync(node, [stream], member => member.TakeSnapshotAsync()));
     }
 
     /// <summary>Takes a node off the operator's list. From 60 on, the pick also says that the node is dead.</summary>

@@ -12,6 +12,9 @@ internal sealed record Plan(int Seed, int Nodes, bool IsManual, int SnapshotEver
 
     public bool IsOnDisk => Setup.HasFlag(Setup.Disk);
 
+    /// <summary>Otherwise the largest commands do not fit into a segment of the write-ahead log.</summary>
+    public bool HasLargeSegments => Seed % 3 == 0;
+
     public bool IsSharded => Setup.HasFlag(Setup.Sharded);
 
     public bool HasJournal => IsOnDisk || IsSharded;

@@ -182,6 +182,7 @@ internal static class RandomPlans
         // Without snapshots and migrations, nothing else stops a wrong build.
         StateKind.Bare => [Procedure.DeployBrokenBuild, Procedure.Misconfigure],
         StateKind.Saved when !plan.IsManual => [Procedure.LoseAnswers, Procedure.DeployMove, null],
+        StateKind.Streamed => [Procedure.LoseAnswers, Procedure.FillKeys, null],
         _ => [Procedure.LoseAnswers, null],
     };
 

@@ -65,7 +65,7 @@ internal sealed class Tellers(Cluster cluster, Calm calm, Func<long> nextNumber)
         {
             ServiceNode node = cluster.AnyNode();
             Isolation isolation = new(cluster, calm, node, nextNumber);
-            await Cluster.TryAsync(() => CallAsync(node, drawn == 0 ? isolation.HangAsync : isolation.MeetOperatorAsync));
+            await Cluster.TryAsync(() => CallAsync(node, drawn < 2 ? isolation.HangAsync : isolation.MeetOperatorAsync));
         }
 
         await Cluster.RetryAsync("the database answers no query", ReadAsync);

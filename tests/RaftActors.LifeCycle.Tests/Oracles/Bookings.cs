@@ -14,6 +14,9 @@ internal sealed class Bookings(Cluster cluster)
     /// <summary>The promised second, and the time of a round trip.</summary>
     private static readonly TimeSpan ClockTolerance = TimeSpan.FromSeconds(1.5);
 
+    /// <summary>The leader takes no later answer to its poll for the date.</summary>
+    private static readonly TimeSpan LongestPoll = TimeSpan.FromSeconds(2);
+
     private readonly Dictionary<long, (Booking Booking, int History)> _known = [];
     private readonly Dictionary<long, DateTimeOffset> _sent = [];
 
@@ -51,9 +54,10 @@ internal sealed class Bookings(Cluster cluster)
 
     private void VerifyTime(Booking booking)
     {
-        // A date that was long on its way to the leader is behind, and counts for up to a minute.
-        bool isEarly = booking.Now + ClockTolerance < _sent.GetValueOrDefault(booking.Number) && cluster.Past.ClockError == TimeSpan.Zero
-            && !cluster.Past.HasFault(booking.Now.AddMinutes(-1), DateTimeOffset.UtcNow);
+        // A date is behind by its time on the way to the leader, and counts for up to a minute.
+        TimeSpan lag = cluster.Past.HasFault(booking.Now.AddMinutes(-1), DateTimeOffset.UtcNow) ? LongestPoll : TimeSpan.Zero;
+        bool isEarly = booking.Now + ClockTolerance + lag < _sent.GetValueOrDefault(booking.Number)
+            && cluster.Past.ClockError == TimeSpan.Zero;
         bool isLate = !MayBeAhead && booking.Now > DateTimeOffset.UtcNow + ClockTolerance;
         ThrowUnless(!isEarly && !isLate, "wrong replicated time", () => $"{booking} is applied at {DateTimeOffset.UtcNow:O}");
     }

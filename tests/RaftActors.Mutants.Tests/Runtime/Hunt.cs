@@ -14,10 +14,11 @@ public sealed class Hunt : IDisposable
     private readonly MutatedProduct _product;
     private readonly List<RuntimeMutant> _remaining = [.. Targets];
     private readonly Dictionary<string, Verdict> _verdicts = [];
-    private readonly int _firstSeed = TestSeed.Fresh();
 
     // xUnit shows a test's output only at its end.
     private readonly StreamWriter _progress;
+
+    private int? _firstSeed;
 
     // The lives that all remaining mutants have survived. Running one of them alone would have taken the same time.
     private int _lives;
@@ -35,7 +36,8 @@ public sealed class Hunt : IDisposable
     /// <summary>The lives that fail without any mutant. They catch nothing.</summary>
     internal List<LifeFailure> Defects { get; } = [];
 
-    private int Seed => _firstSeed + _lives;
+    // Only a running test can ask for a seed.
+    private int Seed => (_firstSeed ??= TestSeed.Fresh()) + _lives;
 
     public void Dispose()
     {

@@ -9,20 +9,20 @@ namespace RaftActors.TestKit.Simulation;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class CommitsAreDurableAtAQuorum : IClusterInvariant
 {
-    private readonly Dictionary<NodeId, (int Run, LogIndex Commit)> _seen = [];
+    private readonly Dictionary<NodeId, (int Run, LogIndex Commit, LogIndex Membership)> _seen = [];
     private CoreCluster? _cluster;
 
     /// <inheritdoc/>
     public void OnStepped(SimulatedMember member)
     {
         RaftCore core = member.Core!;
-        (int run, LogIndex seen) = _seen.GetValueOrDefault(member.Id);
+        (int run, LogIndex seen, LogIndex change) = _seen.GetValueOrDefault(member.Id);
+        _seen[member.Id] = (member.Run, core.CommitIndex, core.MembershipIndex);
         if (run == member.Run && core.CommitIndex == seen)
         {
             return;
         }
 
-        _seen[member.Id] = (member.Run, core.CommitIndex);
         if (!member.IsLeader || core.CommitIndex == LogIndex.Zero)
         {
             return;
@@ -38,18 +38,25 @@ public sealed class CommitsAreDurableAtAQuorum : IClusterInvariant
         // The step that committed may also have appended the next membership; the commit was one of the former.
         StreamMembership now = core.Membership;
         StreamMembership before = core.MembershipAt(core.MembershipIndex.Previous);
-        if (!IsHeldByQuorum(now) && !(core.MembershipIndex > core.CommitIndex && IsHeldByQuorum(before)))
+        if (!IsHeldByQuorum(now, core.CommitIndex) && !(core.MembershipIndex > core.CommitIndex && IsHeldByQuorum(before, core.CommitIndex)))
         {
             throw new InvariantBrokenException($"leader {member.Id} committed {term}:{core.CommitIndex}; no quorum of {string.Join(',', now.Voters)} / {string.Join(',', now.OutgoingVoters)} has it on disk");
         }
 
-        bool IsHeldByQuorum(StreamMembership membership) =>
-            Holds(membership.Members, membership.Quorum) && (!membership.IsJoint || Holds(membership.Outgoing, membership.OutgoingQuorum));
+        // The next membership may be appended only because its predecessor is committed, so its quorum does not count for that.
+        bool hasCommittedChange = run == member.Run && seen < change && change <= core.CommitIndex && core.TermAt(change) == term;
+        if (hasCommittedChange && !IsHeldByQuorum(core.MembershipAt(change), change))
+        {
+            throw new InvariantBrokenException($"leader {member.Id} committed the membership {term}:{change} without a quorum of it");
+        }
 
-        bool Holds(IEnumerable<Member> members, QuorumRule rule)
+        bool IsHeldByQuorum(StreamMembership membership, LogIndex index) => Holds(membership.Members, membership.Quorum, index)
+            && (!membership.IsJoint || Holds(membership.Outgoing, membership.OutgoingQuorum, index));
+
+        bool Holds(IEnumerable<Member> members, QuorumRule rule, LogIndex index)
         {
             Member[] voters = [.. members.Where(m => m.Kind != MemberKind.Learner)];
-            Member[] holders = [.. voters.Where(m => _cluster[m.Id.Value].HoldsOrHeld(core.CommitIndex, term))];
+            Member[] holders = [.. voters.Where(m => _cluster[m.Id.Value].HoldsOrHeld(index, term))];
             int needed = rule.Commit == 0 ? (voters.Length / 2) + 1 : rule.Commit;
             return holders.Length >= needed && rule.RequiredGroups.All(group => holders.Any(m => m.Group == group));
         }
