@@ -3,6 +3,7 @@ using Akka.Actor;
 using Akka.Persistence;
 using RaftActors.Configuration;
 using RaftActors.Features.Comparison;
+using RaftActors.Internal.Client.Requests;
 using RaftActors.Internal.Configuration;
 using RaftActors.Internal.Diagnostics;
 using RaftActors.Internal.Diagnostics.Resources;
@@ -46,17 +47,20 @@ internal sealed class SnapshotStorage(
     /// <summary>Blocks may take less space than their length.</summary>
     public bool Compresses => compression is { Compression: not CompressionAlgorithm.Off };
 
+    private Func<bool>? HasMemberEnded { get; init; }
+
     // An id of its own, because old snapshots are deleted by range. Akka's local store finds files by the beginning of the id.
     private string VerdictId => $"verdict-of-{persistenceId}";
 
     /// <summary>The snapshots of a member. The store is looked up when it is needed: a stream without snapshots needs none.</summary>
-    public static Lazy<SnapshotStorage> Of(StreamContext member, NodeEnvironment environment, ActorSystem system) => new(() =>
+    public static Lazy<SnapshotStorage> Of(StreamLink member, NodeEnvironment environment, ActorSystem system) => new(() =>
     {
         IActorRef store = Akka.Persistence.Persistence.Instance.Apply(system).SnapshotStoreFor(environment.SnapshotPlugin);
         string id = IdOf(PersistenceIds.Of(member.Id, member.Self));
         return new SnapshotStorage(store, id, member.Settings.SnapshotTimeout, environment.AskSnapshotStore, member.Settings)
         {
             Disk = environment.Resources.Snapshots,
+            HasMemberEnded = () => member.Gate.Ended,
         };
     });
 
@@ -318,8 +322,23 @@ internal sealed class SnapshotStorage(
         };
     }
 
-    private Task DeleteOneAsync((string Id, long Number) place, string what = "an unfinished snapshot") =>
-        DeleteAsync(new DeleteSnapshot(new SnapshotMetadata(place.Id, place.Number, DateTime.MinValue)), what);
+    private async Task DeleteOneAsync((string Id, long Number) place, string what = "an unfinished snapshot")
+    {
+        RequireMember(place.Id);
+        await DeleteAsync(new DeleteSnapshot(new SnapshotMetadata(place.Id, place.Number, DateTime.MinValue)), what).ConfigureAwait(false);
+    }
+
+    /// <summary>
+    /// A snapshot may still be under way when its member stops. It must end there, because the member's data may then be deleted, or a
+    /// successor may write the same places. A verdict is completed, because half of its replacement would lose it.
+    /// </summary>
+    private void RequireMember(string id)
+    {
+        if (id != VerdictId && HasMemberEnded?.Invoke() == true)
+        {
+            throw new SnapshotUnusableException("the stream has stopped");
+        }
+    }
 
     private async Task DeleteAsync(object request, string what)
     {
@@ -332,6 +351,7 @@ internal sealed class SnapshotStorage(
 
     private async Task SaveAsync((string Id, long Number) at, object data)
     {
+        RequireMember(at.Id);
         SnapshotMetadata place = new(at.Id, at.Number, DateTime.UtcNow);
         if (await AskAsync(new SaveSnapshot(place, data)).ConfigureAwait(false) is SaveSnapshotFailure failure)
         {
