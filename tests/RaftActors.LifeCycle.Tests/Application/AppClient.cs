@@ -76,7 +76,8 @@ internal abstract class AppClient<TCommand>(IServiceProvider services) : IAppCli
     private (Booked, LogIndex, DateTimeOffset?) Unpack(AppliedCommand<TCommand> applied)
     {
         long number = NumberOf(applied.Command);
-        return applied.Events.ToArray() is [Booked booked, .. var rest] && booked.Number == number && rest is [] or [Signed<Second.Clerk>]
+        return applied.Events.ToArray() is [Booked booked, .. var rest] && booked.Number == number
+            && rest is [] or [Signed<Second.Clerk> or Attached]
             ? (booked, applied.Index, applied.Time)
             : throw new ViolationException("wrong events", $"of {number} at {applied.Index}");
     }

@@ -26,6 +26,9 @@ internal sealed record Receipt(int Place, byte[] Text, Terms Terms, DayOfWeek Du
 
 internal sealed record Booked(long Number, int Place) : IRaftEvent;
 
+/// <summary>The event of a large command.</summary>
+internal sealed record Attached(byte[] Attachment) : IRaftEvent;
+
 /// <summary>Both builds are in this assembly, and so list all its events. Only a type argument can make one of them new.</summary>
 internal sealed record Signed<T>(T? By) : IRaftEvent;
 
@@ -36,6 +39,7 @@ internal abstract class Book(Build build, MemoryFault fault, Stalls stalls, Data
     /// <summary>The number in the changes of commands that never complete. No list and no event may have it.</summary>
     public const long Poison = 700_000_000;
 
+    private const int LargeAttachment = 10_000;
     private const long HalfSecond = TimeSpan.TicksPerSecond / 2;
 
     private readonly IDbConnection _connection = database.Sql;
@@ -171,8 +175,14 @@ internal abstract class Book(Build build, MemoryFault fault, Stalls stalls, Data
         }
 
         bool isIntact = attachment.SequenceEqual(Receipt.TextOf(number, attachment.Length));
-        Database?.ReplaceNote(attachment.Length < 10_000 ? attachment : []);
-        return new(Add(isIntact ? number : Poison, context), Receipt.TextOf(number, bytes), Terms.Of(number));
+        Database?.ReplaceNote(attachment.Length < LargeAttachment ? attachment : []);
+        int place = Add(isIntact ? number : Poison, context);
+        if (attachment.Length >= LargeAttachment)
+        {
+            context.Emit(new Attached(attachment));
+        }
+
+        return new(place, Receipt.TextOf(number, bytes), Terms.Of(number));
     }
 
     /// <summary>Its number decides the delay, and whether it replaces or cancels the timer of another command.</summary>

@@ -14,9 +14,12 @@ internal sealed class Blackout(Cluster cluster, Clients clients)
     /// <summary>Longer than the sessions of locks, and than the timeout of the journal.</summary>
     private const double Seconds = 24;
 
-    /// <summary>Returns when the network is back. The task that it returns ends when all who waited have their results.</summary>
+    /// <summary>Ends when all who have waited have their results.</summary>
+    public Task Waiters { get; private set; } = Task.CompletedTask;
+
+    /// <summary>Returns when the network is back.</summary>
     /// <param name="isTotal">No node reaches any other. Otherwise only the waiter's node is cut off.</param>
-    public async Task<Task> InjectAsync(bool isTotal)
+    public async Task InjectAsync(bool isTotal)
     {
         ServiceNode[] nodes = [.. cluster.Nodes];
         cluster.Random.Shuffle(nodes);
@@ -35,7 +38,7 @@ internal sealed class Blackout(Cluster cluster, Clients clients)
             node => Cluster.TryAsync(() => Chores.OnStreamsAsync(node, node.Streams.Streams, member => member.StepDownAsync()))));
         clients.Archivists.FollowAnew();
         await cuts;
-        return AwaitResultsAsync(first, second);
+        Waiters = AwaitResultsAsync(first, second);
     }
 
     private async Task AwaitResultsAsync(RaftLock first, Task<RaftLock> second)

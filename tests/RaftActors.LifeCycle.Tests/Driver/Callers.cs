@@ -34,10 +34,13 @@ internal sealed class Callers(Cluster cluster, Clients clients)
     public static bool IsOnlyBlocked(StreamStatus? status) =>
         status?.HealthReason?.StartsWith("the deployment has not been finalized", StringComparison.Ordinal) == true;
 
+    /// <summary>Opening a session is a second write, which counts when all disks or links are slow.</summary>
+    public static TimeSpan TimeoutFor(Damage damage) => damage.SlowsAll ? 2 * Timeout : Timeout;
+
     /// <summary>Calls the declared stream, the first tenant and the last one for as long as the mistake lasts.</summary>
     public async Task WitnessAsync(Damage damage, Func<Task> mistake)
     {
-        (CallerModel model, TimeSpan timeout) = (new(damage), damage.SlowsAll ? 2 * Timeout : Timeout);
+        (CallerModel model, TimeSpan timeout) = (new(damage), TimeoutFor(damage));
         string[] names = [.. cluster.Model.Streams.Take(2).Append(cluster.Model.Streams.Last()).Select(s => s.Name).Distinct()];
         Task lasting = mistake();
         List<Task> open = [lasting];

@@ -266,7 +266,7 @@ internal sealed class Cluster(Plan plan, Trace trace) : IAsyncDisposable
                 {{AkkaSettings.ThreadsKey}} = on
                 raft-actors.stream-defaults { snapshot-every-entries = {{every}}, snapshot-reserved-entries = 5 }
                 {{(plan.Setup.HasFlag(Setup.Brief) ? "raft-actors.stream-defaults.snapshot-block-bytes = 32KiB" : "")}}
-                raft-actors.journal.wal { segment-size = {{(plan.HasLargeSegments ? 256 : 64)}}k, spare-segments = 1 }
+                raft-actors.journal.wal { segment-size = {{(plan.HasLargeSegments ? 1024 : 64)}}k, spare-segments = 1 }
                 {{(plan.Setup.HasFlag(Setup.Unsynced) ? "raft-actors.journal.wal.fsync = off" : "")}}
                 {{(plan.Setup.HasFlag(Setup.Seeds) ? $"akka.cluster.seed-nodes = [{string.Join(", ", seeds)}]" : "")}}
                 {{_tinySettings}}
@@ -289,7 +289,9 @@ internal sealed class Cluster(Plan plan, Trace trace) : IAsyncDisposable
             raft["DataPath"] = drive.Folder;
         }
 
-        if (plan.IsManual)
+        // One node's hold is enough for all. So one lacks the setting, unless it might be left alone.
+        bool reliesOnOthers = node?.Id == 2 && plan.Nodes >= 3 && History == 0 && !plan.Has(Procedure.Recover);
+        if (plan.IsManual && !reliesOnOthers)
         {
             raft["Finalize"] = "Manual";
         }

@@ -1,3 +1,4 @@
+using RaftActors.Hosting;
 using RaftActors.LifeCycle.Tests.Application;
 using RaftActors.LifeCycle.Tests.Model;
 
@@ -57,7 +58,7 @@ internal sealed class Deployments(Cluster cluster, Tool tool, Clients clients, I
         }
     }
 
-    /// <summary>Begins a deployment, unless one is unfinished. Its build then writes commands, a timer and snapshots.</summary>
+    /// <summary>Begins a deployment, unless one is unfinished. Its build then writes commands, a timer, snapshots and a backup.</summary>
     public async Task PrepareRollBackAsync(int pick)
     {
         if (!IsUnfinished && (cluster.Plan.IsManual || cluster.Nodes.Count > 1))
@@ -67,6 +68,7 @@ internal sealed class Deployments(Cluster cluster, Tool tool, Clients clients, I
 
         await clients.SetLongTimerAsync(IAppClient.Orders);
         await SnapshotAsync();
+        await new MemberBackups(cluster).CheckAsync(cluster.Nodes[0], RaftStreamOptions.IdOf(IAppClient.Orders));
     }
 
     public async Task FinishAsync()

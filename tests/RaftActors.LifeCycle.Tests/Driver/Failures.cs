@@ -54,7 +54,7 @@ internal sealed class Failures(Cluster cluster, NodeChanges nodes, Clients clien
             List<Task> calls = [];
             for (int call = 0; call < Burst; call++)
             {
-                calls.Add(CallAsync(healthy[call % healthy.Length], name, call, longest));
+                calls.Add(CallAsync(healthy[call % healthy.Length], name, call, longest, damage));
                 await (call % 10 == 5 ? EventLoop.DelayAsync(0.001) : Task.CompletedTask);
             }
 
@@ -72,7 +72,7 @@ internal sealed class Failures(Cluster cluster, NodeChanges nodes, Clients clien
             double fastFrom = isEverywhere || failure == Procedure.SlowLink ? double.MaxValue : Now + Recovery;
             for (int call = 0; !lasting.IsCompleted && !calls.Exists(c => c.IsFaulted); call++)
             {
-                calls.Add(CallAsync(healthy[call % healthy.Length], name, call, Now >= fastFrom ? Fast : longest));
+                calls.Add(CallAsync(healthy[call % healthy.Length], name, call, Now >= fastFrom ? Fast : longest, damage));
                 await EventLoop.DelayAsync(0.1);
             }
 
@@ -92,12 +92,12 @@ internal sealed class Failures(Cluster cluster, NodeChanges nodes, Clients clien
             string.Join(", ", (await cluster.MembersAsync(IAppClient.FullNameOf(name))).Select(member => $"term {member.Status.Term}"));
     }
 
-    private async Task CallAsync(ServiceNode node, string name, int call, double longest)
+    private async Task CallAsync(ServiceNode node, string name, int call, double longest, Damage damage)
     {
         (double began, CommandKind kind) = (Now, call % 17 == 10 ? CommandKind.LargeResult : CommandKind.MediumResult);
         try
         {
-            await clients.ProposeAsync(node, name, kind).WaitAsync(Callers.Timeout);
+            await clients.ProposeAsync(node, name, kind).WaitAsync(Callers.TimeoutFor(damage));
         }
         catch (Exception e) when (Cluster.IsOrdinary(e))
         {

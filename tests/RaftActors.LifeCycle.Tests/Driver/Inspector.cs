@@ -45,7 +45,13 @@ internal sealed class Inspector(Cluster cluster, Clients clients, Outbox outbox)
 
     public async Task CheckEndAsync()
     {
-        await (cluster.Plan.HasLargeSegments ? clients.WriteAsync(cluster.AnyStream(), CommandKind.LargeCommand) : Task.CompletedTask);
+        if (cluster.Plan.HasLargeSegments)
+        {
+            // Together they exceed a page of events.
+            CommandKind[] kinds = [CommandKind.LargeCommand, CommandKind.LargeCommand, CommandKind.LargeCommand, CommandKind.Plain];
+            await Task.WhenAll(kinds.Select(kind => clients.WriteAsync(IAppClient.Orders, kind)));
+        }
+
         if (cluster.Random.Next(4) == 0)
         {
             await Task.WhenAll(cluster.Nodes.Select(node => node.RestartAsync(kill: true)));
@@ -163,32 +169,35 @@ internal sealed class Inspector(Cluster cluster, Clients clients, Outbox outbox)
     /// <summary>Timers fire on time although no request wakes their stream, and soon after a restart or a blackout.</summary>
     private async Task AwaitTimersAsync()
     {
+        await (cluster.Random.Next(2) == 0 ? clients.SetLongTimerAsync(cluster.AnyStream()) : Task.CompletedTask);
         await Task.WhenAll(cluster.Model.Streams.Select(stream => clients.WriteAsync(stream.Name, CommandKind.Remind)));
         Booking[] pending = await VerifyStreamsAsync();
-        Task due = EventLoop.DelayAsync(pending.Select(set => (set.Timer!.Value.Due - set.Now).TotalSeconds).Append(0).Max());
-        Task waiters = Task.CompletedTask;
         int outage = cluster.Random.Next(cluster.Plan.IsSharded ? 4 : 6);
-        if (outage >= 4)
+        Blackout blackout = new(cluster, clients);
+        Task outageEnded = outage switch
         {
-            waiters = await new Blackout(cluster, clients).InjectAsync(isTotal: cluster.Random.Next(3) > 0);
-        }
-        else if (outage >= 2)
-        {
-            ServiceNode[] killed = outage == 2 ? [await cluster.MemberAsync(IAppClient.Orders, 0)] : [.. cluster.Nodes];
-            await Task.WhenAll(killed.Select(node => node.RestartAsync(kill: true)));
-        }
+            < 2 => Task.CompletedTask,
+            2 => RestartAsync([await cluster.MemberAsync(IAppClient.Orders, 0)]),
+            3 => RestartAsync([.. cluster.Nodes]),
+            _ => blackout.InjectAsync(isTotal: cluster.Random.Next(3) > 0),
+        };
+        await Task.WhenAll(pending.Select(set => AwaitTimerAsync(set, outageEnded, seconds: outage < 2 ? 1 : 10)));
+        await outageEnded;
+        await blackout.Waiters;
+        await VerifyStreamsAsync();
 
-        await due;
-        for (double left = outage < 2 ? 1 : 10; Array.Find(pending, IsUnfired) is { } late; left -= 0.25)
+        static Task RestartAsync(ServiceNode[] nodes) => Task.WhenAll(nodes.Select(node => node.RestartAsync(kill: true)));
+    }
+
+    /// <summary>It must fire within so many seconds after it is due and the outage has ended.</summary>
+    private async Task AwaitTimerAsync(Booking set, Task outageEnded, double seconds)
+    {
+        await Task.WhenAll(outageEnded, EventLoop.DelayAsync(Math.Max(0, (set.Timer!.Value.Due - set.Now).TotalSeconds)));
+        for (double left = seconds; cluster.Bookings.Of(-set.Number) is null; left -= 0.25)
         {
-            ViolationException.ThrowUnless(left > 0, "a timer does not fire", late.ToString);
+            ViolationException.ThrowUnless(left > 0, "a timer does not fire", set.ToString);
             await EventLoop.DelayAsync(0.25);
         }
-
-        await VerifyStreamsAsync();
-        await waiters;
-
-        bool IsUnfired(Booking set) => cluster.Bookings.Of(-set.Number) is null;
     }
 
     private async Task TakeLockAsync()

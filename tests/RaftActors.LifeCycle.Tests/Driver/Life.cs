@@ -122,10 +122,10 @@ internal sealed class Life
 
         _cluster.Trace.Note("End");
         await _nodes.GrowAndSettleAsync(3);
-        if (_cluster.History > 0)
+        if (_cluster.History > 0 || _cluster.Plan.Has(Procedure.LoseTwoNodes))
         {
-            // A tenant of the new history must outrank its predecessor.
-            await _tenants.ChurnAsync(withinSeconds: 0);
+            // A new tenant must outrank a predecessor that was restored or recovered.
+            await _tenants.CreateAllAgainAsync();
             await _nodes.GrowAndSettleAsync(3);
         }
 

@@ -5,11 +5,12 @@ using RaftActors.LifeCycle.Tests.Model;
 namespace RaftActors.LifeCycle.Tests.Driver;
 
 /// <summary>
-/// After faults, a member's journal may hold entries that a later leader has replaced. Each member must still be able to back up its
-/// stream, and the file must have only committed entries.
+/// A member's backup has every acknowledged entry, and only committed ones. That also holds if its journal has entries that a later leader
+/// has replaced, and if it can take no snapshot.
 /// </summary>
 internal sealed class MemberBackups(Cluster cluster)
 {
+    /// <summary>Checks the members whose entries were replaced.</summary>
     public Task CheckAsync() => Task.WhenAll(
         from node in cluster.Nodes
         where node.IsRunning
@@ -17,8 +18,8 @@ internal sealed class MemberBackups(Cluster cluster)
         where cluster.Mirrors.HasReplacedEntries(stream, new NodeId(node.Id))
         select CheckAsync(node, stream));
 
-    // Two attempts, because a compaction may overtake the first. A later one could also remove the cause of a failure.
-    private async Task CheckAsync(ServiceNode node, StreamId stream)
+    /// <summary>It makes two attempts, because a compaction may overtake the first.</summary>
+    public async Task CheckAsync(ServiceNode node, StreamId stream)
     {
         string? failure = await TryAsync(node, stream) is null ? null : await TryAsync(node, stream);
         bool isCompacted = failure?.Contains("was compacted", StringComparison.Ordinal) == true;
@@ -28,10 +29,11 @@ internal sealed class MemberBackups(Cluster cluster)
     /// <summary>Returns why the backup has failed, or null.</summary>
     private async Task<string?> TryAsync(ServiceNode node, StreamId stream)
     {
-        string file = cluster.NewFile("backup");
+        (string file, LogIndex acknowledged) = (cluster.NewFile("backup"), cluster.Bookings.AcknowledgedIn(stream));
         try
         {
-            await node.CallAsync(_ => RaftBackup.WriteAsync(node.Get<ActorSystem>(), file, [stream]));
+            LogIndex last = (await node.CallAsync(_ => RaftBackup.WriteAsync(node.Get<ActorSystem>(), file, [stream])))[0].LastIndex;
+            ViolationException.ThrowUnless(last >= acknowledged, "lost write", () => $"a backup from {node} lacks entry {acknowledged}");
         }
         catch (Exception e) when (Cluster.IsOrdinary(e))
         {

@@ -214,7 +214,11 @@ internal sealed partial class MomentRestores(
             ? nearest is [var first] && first > time && Past.HasFault(history.From, settled)
             : time < history.Steps.FirstOrDefault(step => step.Until >= settled, history.Steps[^1]).Until + MaxLoss;
         bool isAtEnd = history != Past.Histories[^1] && time > EndOf(history) - MaxLoss;
+
+        // The last seconds may be lost. After a restart within them, the nodes may have saved a later state, and not the entries before it.
+        bool isAmongLastSeconds = nearest is [_, _] && time > _killedAt - MaxLoss && Past.HasFault(_killedAt - MaxLoss, time);
         return HasWrongDates
+            || isAmongLastSeconds
             || Past.HasFolderFault(time - Recovery, time + MaxLoss)
             || (moment is not null && (time < history.From + MaxLoss || isSlowStart || isAtEnd))
             || time < Now - Folder.Retention;

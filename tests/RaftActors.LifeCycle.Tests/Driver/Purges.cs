@@ -11,7 +11,9 @@ internal sealed partial class Purges(Cluster cluster, Tool tool, Clients clients
     // The numbers of the command that has written the secret, and of the one that has deleted it.
     private (long Written, long Deleted) _secret;
 
-    private bool MayHaveForeignBackups => cluster.History > 0 || cluster.Past.HasEarlyFault(cluster.Past.Histories[0]);
+    // The nodes recognize each other's folders only after their first files.
+    private bool MayHaveForeignBackups => cluster.History > 0 || cluster.Past.HasEarlyFault(cluster.Past.Histories[0])
+        || cluster.Trace.Elapsed < 2 * Past.FirstBackups;
 
     /// <summary>Before the step: writes data, deletes it, and lets the readers pass it, unless they are away.</summary>
     public async Task DeleteSecretAsync()

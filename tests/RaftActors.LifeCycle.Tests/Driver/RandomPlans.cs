@@ -56,6 +56,10 @@ internal static class RandomPlans
             drawn.Insert(random.Next(drawn.Count + 1), DrawStep(Procedure.Storm));
         }
 
+        // A procedure without faults costs little, and ten minutes of lives then have each one more often.
+        Procedure[] calm = random.GetItems([.. possible.Where(p => p is > Procedure.Wait and < Procedure.Storm)], plan.IsSharded ? 0 : 1);
+        drawn.InsertRange(0, calm.SelectMany(WithSequel).Select(procedure => new Step(procedure, random.Next(120), Disturbance.None)));
+
         // The callers of the other scripts do not allow tiny limits.
         if (drawn.TrueForAll(step => step.Procedure <= Procedure.Storm) && OneOf(SpecialtiesOf(plan)) is { } extra && Fits(extra, plan))
         {
@@ -96,12 +100,13 @@ internal static class RandomPlans
             return new(seed, nodes, random.Next(3) == 0, OneOf(7, 25, 60, 100_000, Plan.ByDefault), setup | (isLong ? 0 : Setup.Brief), []);
         }
 
-        // The same life with a folder, which it restores at its end. One in five goes on, and does that again.
+        // The same life with a folder, which it restores at its end. One in five skips a command before, and one in five restores twice.
         Plan WithBackups()
         {
             Step[] again = random.Next(5) == 0 ? [DrawStep(OneOf(possible)), DrawStep(Procedure.RestoreMoment)] : [];
             Disturbance fault = OneOf(Disturbance.None, Disturbance.FolderFault);
-            IEnumerable<Step> steps = [.. plan.Steps, DrawStep(Procedure.RestoreMoment), .. again];
+            Step[] skip = random.Next(5) == 0 ? [new Step(Procedure.Skip, random.Next(120), Disturbance.None)] : [];
+            IEnumerable<Step> steps = [.. plan.Steps, .. skip, DrawStep(Procedure.RestoreMoment), .. again];
             return plan with
             {
                 Setup = plan.Setup | Setup.Backups | OneIn(3, Setup.Unshared) | OneIn(3, Setup.Expiring),

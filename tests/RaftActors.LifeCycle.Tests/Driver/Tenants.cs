@@ -28,6 +28,17 @@ internal sealed class Tenants(Cluster cluster, Clients clients)
         await CreateMissingAsync();
     }
 
+    public async Task CreateAllAgainAsync()
+    {
+        foreach (StreamModel tenant in cluster.Model.Tenants.ToArray())
+        {
+            await DeleteAsync(tenant);
+            await CreateAsync(tenant.Name);
+        }
+
+        await CreateMissingAsync();
+    }
+
     /// <summary>Two nodes create it at once, and get the same stream.</summary>
     private async Task CreateAsync(string name)
     {

@@ -19,6 +19,7 @@ internal sealed class Bookings(Cluster cluster)
 
     private readonly Dictionary<long, (Booking Booking, int History)> _known = [];
     private readonly Dictionary<long, DateTimeOffset> _sent = [];
+    private readonly Dictionary<(StreamId, int History), LogIndex> _acknowledged = [];
 
     // In these, the application makes members differ, or the operator tries commands on a state that lacks an earlier one.
     private readonly bool _placesMayDiffer = cluster.Plan.Has(Procedure.WrongReplay, Procedure.Skip, Procedure.DeployBrokenBuild);
@@ -31,6 +32,9 @@ internal sealed class Bookings(Cluster cluster)
 
     /// <summary>Null also if only a process has applied it that was killed already.</summary>
     public Booking? Of(long number) => _known.GetValueOrDefault(number).Booking;
+
+    /// <summary>The last entry of that stream whose caller has its result, in the present history.</summary>
+    public LogIndex AcknowledgedIn(StreamId stream) => _acknowledged.GetValueOrDefault((stream, cluster.History));
 
     public IWitness WitnessOn(ServiceNode node, Machine machine) => new Witness(this, $"{node}", machine);
 
@@ -68,6 +72,7 @@ internal sealed class Bookings(Cluster cluster)
         ThrowUnless(booking is not null, "false answer", () => $"{number} is acknowledged, and no member has applied it");
         ThrowUnless(booking.Place == place || _placesMayDiffer, "false answer", () => $"{booking} is told {place}");
         ThrowUnless(cluster.Mirrors.IsOnQuorum(stream, booking.Id.Index), "acknowledged without a quorum", booking.ToString);
+        _acknowledged[(stream, cluster.History)] = LogIndex.Max(AcknowledgedIn(stream), booking.Id.Index);
     }
 
     private sealed class Witness(Bookings bookings, string node, Machine machine) : IWitness

@@ -39,6 +39,9 @@ internal sealed class MemberWatcher(StreamMirror mirror, NodeId id, string persi
         _image.MirrorEnd();
         _image.PutBack(SimulatedJournal.RecoveredBy(core));
         _image.MirrorStart(core);
+
+        // The answer of its previous process may still be on its way to the leader.
+        _heardAt = mirror.Members.GetValueOrDefault(id)?._heardAt ?? 0;
         mirror.Members[id] = this;
         mirror.Inherited = mirror.Committed == LogIndex.Zero ? LogIndex.Max(mirror.Inherited, core.LastEntry.Index) : mirror.Inherited;
         _unconfirmed.Clear();

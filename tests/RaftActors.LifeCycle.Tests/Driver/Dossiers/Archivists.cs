@@ -100,6 +100,7 @@ internal sealed class Archivists(Cluster cluster, Calm calm)
         open.IsUncertain = true;
         await ((open.Dossier.Present.Any() ? cluster.Random.Next(16) : 0) switch
         {
+            0 when cluster.Random.Next(6) == 0 => CallAsync(events.WriteManyAsync),
             < 5 => CallAsync(events.WriteAsync),
             < 7 => open.Queries.WriteDuringAsync(() => CallAsync(events.WriteAsync)),
             < 10 => CallAsync(events.DeleteAsync),

@@ -35,6 +35,20 @@ internal sealed class EventWork(Cluster cluster, Dossier dossier)
         Undecided = [];
     }
 
+    /// <summary>More batches than the journal indexes together, and then a recovery from each event.</summary>
+    public async Task WriteManyAsync(PluginCaller caller)
+    {
+        for (int batch = 0; batch < 34; batch++)
+        {
+            await WriteAsync(caller);
+        }
+
+        foreach (Dossier.Event first in dossier.Present.ToArray())
+        {
+            await ReplayAsync(caller, first.SequenceNr, long.MaxValue, max: 1);
+        }
+    }
+
     /// <summary>An incarnation that has missed the last event, or a superseded one whose rejections have carried it past that.</summary>
     public async Task WriteStaleAsync(PluginCaller caller)
     {

@@ -70,6 +70,9 @@ internal sealed class LockWatch(Cluster cluster, Calm calm)
         foreach (LockSession session in SessionsOf(table).Values.Where(s => s.Owner.StartsWith("akka", StringComparison.Ordinal)))
         {
             ThrowUnless(expiring.Contains(session.Id), "a lock expires late", () => $"the session of {session.Owner} outlasts the timeout");
+
+            // A waiter is passed over in a queue. It leaves that by a renewal, which shows that it is present.
+            ThrowUnless(!session.IsAbsent || session.Places.Count > 0, "a waiter is overtaken", () => $"{session.Owner} stays passed over");
             bool isOfOneEpoch = session.Locks.Values.All(hold => !Epochs.MayBeApart(new(hold.Token), new(session.RenewedAt)));
             ThrowUnless(isOfOneEpoch, "a lock outlives a restore", () => $"the session of {session.Owner} was renewed");
         }
