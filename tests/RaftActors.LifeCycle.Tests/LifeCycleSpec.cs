@@ -5,7 +5,7 @@ namespace RaftActors.LifeCycle.Tests;
 
 public sealed class LifeCycleSpec(LifeProcess lives) : IClassFixture<LifeProcess>
 {
-    // These take about three minutes of one core.
+    // These take about seven minutes of one core.
     private const int DrawnSeeds = 50;
 
     public static TheoryData<int> Seeds => [.. Enumerable.Range(1, DrawnSeeds)];

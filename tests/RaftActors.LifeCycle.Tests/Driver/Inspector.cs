@@ -163,7 +163,7 @@ internal sealed class Inspector(Cluster cluster, Clients clients, Outbox outbox)
             int least = model.MinCount;
             model.Verify(await stream.QueryAsync(new Entries()), least);
         });
-        return Timetable.Verify(model.Verified.Select(number => cluster.Bookings.Of(number)!), cluster.ThrownByBrokenBuild);
+        return Timetable.Verify(model.Verified.Select((number, i) => cluster.Bookings.At(number, i + 1)), cluster.ThrownByBrokenBuild);
     }
 
     /// <summary>Timers fire on time although no request wakes their stream, and soon after a restart or a blackout.</summary>

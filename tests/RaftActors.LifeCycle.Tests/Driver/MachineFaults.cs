@@ -70,7 +70,7 @@ internal sealed class MachineFaults(Cluster cluster, Clients clients)
         (Machine machine, Stalls stalls) = (node.Machine!, node.Get<Stalls>());
 
         // A write that begins a segment takes several syncs, and after 3 s a disk counts as hung. With all disks slow, it must not.
-        TimeSpan sync = nodes.Length > 1 && machine.Disk.Drive is not null ? SlowSync / 2 : SlowSync;
+        TimeSpan sync = nodes.Length > 1 && machine.Disk.Drive is not null ? SlowSync / 4 : SlowSync;
         Action<bool> set = fault switch
         {
             Disturbance.Partition => isOn => machine.IsPartitioned = isOn || node.IsIsolated,

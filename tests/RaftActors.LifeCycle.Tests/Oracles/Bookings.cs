@@ -18,6 +18,7 @@ internal sealed class Bookings(Cluster cluster)
     private static readonly TimeSpan LongestPoll = TimeSpan.FromSeconds(2);
 
     private readonly Dictionary<long, (Booking Booking, int History)> _known = [];
+    private readonly Dictionary<(long Number, int Place), Booking> _byPlace = [];
     private readonly Dictionary<long, DateTimeOffset> _sent = [];
     private readonly Dictionary<(StreamId, int History), LogIndex> _acknowledged = [];
 
@@ -32,6 +33,9 @@ internal sealed class Bookings(Cluster cluster)
 
     /// <summary>Null also if only a process has applied it that was killed already.</summary>
     public Booking? Of(long number) => _known.GetValueOrDefault(number).Booking;
+
+    /// <summary>A timer may fire at other places in two histories, and a restore may return to the earlier one.</summary>
+    public Booking At(long number, int place) => _byPlace.GetValueOrDefault((number, place)) ?? Of(number)!;
 
     /// <summary>The last entry of that stream whose caller has its result, in the present history.</summary>
     public LogIndex AcknowledgedIn(StreamId stream) => _acknowledged.GetValueOrDefault((stream, cluster.History));
@@ -52,6 +56,7 @@ internal sealed class Bookings(Cluster cluster)
         }
 
         _known[booking.Number] = (booking, cluster.History);
+        _byPlace[(booking.Number, booking.Place)] = booking;
 
         string Both() => $"{node} has {booking}, and another {first.Booking}";
     }
