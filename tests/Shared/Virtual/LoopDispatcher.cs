@@ -28,8 +28,12 @@ internal sealed class LoopDispatcher : MessageDispatcherConfigurator
                 return;
             }
 
-            Array.ForEach(delays, delay => EventLoop.Current.After(delay, () => Deliver(cell, envelope)));
+            DeliverLater(cell, envelope, delays);
         }
+
+        // A method of its own, because its closure would otherwise be allocated for every message, and count in the budgets.
+        private void DeliverLater(ActorCell cell, Envelope envelope, TimeSpan[] delays) =>
+            Array.ForEach(delays, delay => EventLoop.Current.After(delay, () => Deliver(cell, envelope)));
 
         private void Deliver(ActorCell cell, Envelope envelope)
         {
