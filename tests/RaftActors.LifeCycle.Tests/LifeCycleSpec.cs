@@ -200,7 +200,8 @@ public sealed class LifeCycleSpec(LifeProcess lives) : IClassFixture<LifeProcess
         Step[] steps = [.. Enumerable.Range(1, 1000).SelectMany(seed => Plan.Parse($"{RandomPlans.Draw(seed)}").Steps)];
         Disturbance[] all = Enum.GetValues<Disturbance>();
 
-        Assert.Equal(Enum.GetValues<Procedure>(), steps.Take(250).Select(step => step.Procedure).Distinct().Order());
+        IEnumerable<Step> ofHundredSeeds = Enumerable.Range(1, 100).SelectMany(seed => RandomPlans.Draw(seed).Steps);
+        Assert.Equal(Enum.GetValues<Procedure>(), ofHundredSeeds.Select(step => step.Procedure).Distinct().Order());
         Assert.All(from a in all from b in all select a | b, pair => Assert.Contains(steps, step => step.Disturbance.HasFlag(pair)));
     }
 

@@ -50,26 +50,28 @@ public sealed class TimerSpec
     }
 
     [Fact]
-    public void Dates_that_were_long_on_their_way_must_not_delay_a_timer()
+    public void Dates_that_were_long_on_their_way_must_not_set_the_time_back()
     {
-        using LocalCluster cluster = Open(1, "quiesce-after = 2s");
-        DateTimeOffset due = cluster.Remind("late", 100);
+        using LocalCluster cluster = Open(1, "state-check-interval = 0");
         NodeId leader = cluster.Serving();
+        DateTimeOffset arrival = cluster.Date + Seconds(3.5);
+        Dictionary<NodeId, PeerFrame> firstAnswers = [];
+        cluster.Network.Rewrite = (from, _, frame) =>
+            from != leader && FailoverCalls.TypeOf(frame) == PeerFrameType.Replica ? Delay(from, frame) : frame;
 
-        // The leader polls after a minute, and its followers' first answers take 20 s.
-        cluster.Pass(59);
-        Dictionary<NodeId, PeerFrame> held = [];
-        cluster.Network.Rewrite = (from, _, frame) => from == leader ? frame : Hold(from, frame);
-        cluster.Pass(21);
-        Assert.Equal(2, held.Count);
-        cluster.Network.Rewrite = (from, _, frame) => held.Remove(from, out PeerFrame? late) ? late : frame;
+        DateTimeOffset stamp = cluster.Remind("now", 0);
 
-        cluster.RunUntil(() => cluster.Diary(leader).Written.Count == 1, Seconds(60));
-        Assert.InRange(cluster.Date, due, due + Seconds(0.2));
+        Assert.InRange(stamp, arrival - Seconds(0.1), cluster.Date);
 
-        PeerFrame? Hold(NodeId from, PeerFrame frame)
+        // Each follower's first answer to the poll arrives late, and the others until then are lost.
+        PeerFrame? Delay(NodeId from, PeerFrame frame)
         {
-            held.TryAdd(from, frame);
+            if (cluster.Date >= arrival)
+            {
+                return firstAnswers.Remove(from, out PeerFrame? first) ? first : frame;
+            }
+
+            firstAnswers.TryAdd(from, frame);
             return null;
         }
     }
