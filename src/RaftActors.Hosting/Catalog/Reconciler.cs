@@ -64,8 +64,27 @@ internal sealed class Reconciler(CatalogLink catalog, LocalReplicas replicas, St
 
         if (catalog.View.State.Nodes[catalog.Self].Incarnation != incarnation)
         {
+            await EndDrainOfEarlierDiskAsync(stopping).ConfigureAwait(false);
             await catalog.WriteAsync(new CatalogCommand.Register(catalog.Self, incarnation), stopping).ConfigureAwait(false);
         }
+    }
+
+    /// <summary>
+    /// A drain ends when a survey lacks its node. If the node was removed and added again between two surveys, it would never get a replica.
+    /// So it reports its own absence, and the leader's next survey lists it again.
+    /// </summary>
+    private async Task EndDrainOfEarlierDiskAsync(CancellationToken stopping)
+    {
+        CatalogState state = catalog.View.State;
+        if (!state.Nodes[catalog.Self].IsDraining || state.RemainingOn(catalog.Self) > 0)
+        {
+            return;
+        }
+
+        IEnumerable<CatalogCommand.SurveyedNode> others = state.Nodes.Values
+            .Where(node => node.IsMember && node.Id != catalog.Self)
+            .Select(node => new CatalogCommand.SurveyedNode(node.Id, node.Address, node.IsAway));
+        await catalog.WriteAsync(new CatalogCommand.Survey(state.FirstId, state.Replicas, [.. others]), stopping).ConfigureAwait(false);
     }
 
     /// <summary>True while there is work left.</summary>

@@ -3,6 +3,7 @@ using System.Text.RegularExpressions;
 using Microsoft.Extensions.DependencyInjection;
 using RaftActors.Hosting.Tests.Catalog;
 using RaftActors.Internal.Client.Published;
+using RaftActors.Internal.Operations.PointInTime;
 using RaftActors.Protocol;
 using RaftActors.Tests.Shared;
 using RaftActors.Tests.Shared.Virtual;
@@ -188,6 +189,26 @@ public sealed class PointInTimeSpec
         }
 
         Assert.InRange(tail.Marked.Value, committed.Value, long.MaxValue);
+    }
+
+    [Fact]
+    public async Task A_follower_whose_actors_are_held_up_must_not_say_that_nothing_was_committed()
+    {
+        await using BackedUpBank bank = await new BackedUpBank(isShared: false).StartAsync();
+        await WaitAsync(10);
+        await bank.DepositAsync(3);
+        StreamStatus before = await bank.Hosts.System(3).GetRaftStream(Main).GetStatusAsync();
+        Machine follower = bank.Hosts.MachineOf(before.Role == Role.Leader ? 2 : 3);
+
+        follower.IsFrozen = true;
+        await bank.DepositAsync();
+        long depositedAt = bank.Now.ToUnixTimeMilliseconds();
+        await WaitAsync(10);
+
+        Timeline main = Assert.Single((await FolderIndex.ReadAsync([bank.Folder], false, null, default)).Histories)
+            .Timelines.Single(stream => stream.Label == Main);
+        follower.IsFrozen = false;
+        Assert.InRange(main.ConfirmedAt(before.CommitIndex.Value), 1, depositedAt);
     }
 
     [Fact]

@@ -124,6 +124,22 @@ public sealed class CatalogClusterSpec
     }
 
     [Fact]
+    public async Task Drained_node_that_is_added_again_at_once_must_get_replicas()
+    {
+        await using VirtualHosts cluster = await Accounts.StartVirtualAsync(3, options => options.Replicas = 1);
+        await cluster.ReadyAsync();
+        await cluster.FillAsync(3);
+        await cluster.Catalog(1).DrainAsync(new NodeId(3));
+        await Poll.UntilAsync(() => cluster.Replicas(3).Length == 0);
+
+        // The deletion of the replica has woken the leader, whose next survey would notice the removal.
+        await Task.Delay(TimeSpan.FromSeconds(1));
+        await ReplaceDiskOfNode3Async(cluster);
+
+        await Poll.UntilAsync(() => cluster.Replicas(3).Length == 1);
+    }
+
+    [Fact]
     public async Task Node_that_is_added_to_all_streams_must_get_only_its_share()
     {
         await using VirtualHosts cluster = await Accounts.StartVirtualAsync(3);

@@ -25,6 +25,9 @@ internal readonly record struct BackupPosition
     /// <summary>The term of the leader while this member is up to date with it; otherwise zero.</summary>
     public required Term Term { get; init; }
 
+    /// <summary>After this time on the node's clock, a follower no longer knows whether its leader has committed more.</summary>
+    public required TimeSpan KnownUntil { get; init; }
+
     public required bool Leads { get; init; }
 
     public required bool IsTyped { get; init; }

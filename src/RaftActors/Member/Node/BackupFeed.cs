@@ -27,7 +27,7 @@ internal sealed class BackupFeed(INode node, RaftClock clock, MemberHealth healt
         RaftCore core = node.Core;
 
         // A follower that was cut off has a leader before it has the entries. Its row must not say that none were committed meanwhile.
-        bool isUpToDate = health.IsUpToDate && health.HasJoinedLeader;
+        bool isUpToDate = health.IsUpToDate;
         tail.Recovered ??= core.LastEntry.Index;
         BackupPosition position = new()
         {
@@ -42,12 +42,24 @@ internal sealed class BackupFeed(INode node, RaftClock clock, MemberHealth healt
             Base = core.LogBase.Index,
             HasSnapshot = core.Snapshot is not null,
             Term = isUpToDate ? core.Term : Term.Zero,
+            KnownUntil = KnownUntil(),
             Leads = core.Role == Role.Leader,
             IsTyped = machine.Traits.IsTyped,
             Version = features.EffectiveVersion,
         };
         bool hasMoved = core.CommitIndex > tail.Marked;
         tail.Publish(position, hasMoved ? Mark(tail.Marked.Next, isUpToDate) : null, hasMoved ? node.Now : default);
+    }
+
+    /// <summary>The writer of the folder also runs while this actor is held up, and must not take its last position for the present.</summary>
+    private TimeSpan KnownUntil()
+    {
+        if (node.Core.LastEntry.Index > node.Core.CommitIndex)
+        {
+            return TimeSpan.MinValue;
+        }
+
+        return node.Core.IsQuiescent ? TimeSpan.MaxValue : node.Now + node.Link.Settings.ElectionTimeoutMin;
     }
 
     /// <summary>Only an entry's own leader knows when it was committed. A follower learns that within an election timeout.</summary>

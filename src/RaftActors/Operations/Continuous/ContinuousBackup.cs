@@ -214,7 +214,7 @@ internal sealed class ContinuousBackup
         foreach (StreamBackups stream in streams.Where(stream => stream.Update()).OrderBy(stream => stream.UnsavedSince))
         {
             long share = stream.Leads || stream.IsDue(now, isFinal) ? Math.Min(room - bytes, MaxStreamBytes) : 0;
-            if (await stream.NextRowAsync(share, beginsSeries, runs).ConfigureAwait(false) is { } row)
+            if (await stream.NextRowAsync(share, beginsSeries, Now, runs).ConfigureAwait(false) is { } row)
             {
                 rows.Add((stream, row));
                 bytes += row.Runs?.Sum(run => (long)run.Size) ?? 0;

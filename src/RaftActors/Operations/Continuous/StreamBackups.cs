@@ -219,8 +219,9 @@ internal sealed class StreamBackups(
     /// <summary>The row for the next file; null if it need not have one.</summary>
     /// <param name="maxBytes">About how many bytes of entries it may take.</param>
     /// <param name="isRequired">The file begins a series.</param>
+    /// <param name="now">The time on the node's clock.</param>
     /// <param name="runs">Gets the bytes of the row's runs.</param>
-    public async Task<StreamRow?> NextRowAsync(long maxBytes, bool isRequired, List<byte[]> runs)
+    public async Task<StreamRow?> NextRowAsync(long maxBytes, bool isRequired, TimeSpan now, List<byte[]> runs)
     {
         if (_chain is not { } chain)
         {
@@ -244,6 +245,9 @@ internal sealed class StreamBackups(
         bool follows = Term > 0 && !Leads;
         bool isBehind = !HoldsLocks
             && chain.End < (follows ? _tail.Marked : LogIndex.Max(_tail.Position!.Value.Last, _inherited)).Value;
+
+        // A row with a term that is not behind says that nothing else has been committed.
+        bool isInDoubt = follows && !isBehind && now > _position.KnownUntil;
         StreamRow row = new()
         {
             Key = Key,
@@ -256,7 +260,7 @@ internal sealed class StreamBackups(
             MaxSqlSteps = stream.Link.Status.MaxSqlSteps,
             Incarnation = _position.Incarnation,
             Durable = _position.Durable.Value,
-            Term = Term,
+            Term = isInDoubt ? 0 : Term,
             Slack = follows ? (int)stream.Link.Settings.ElectionTimeoutMin.TotalMilliseconds : 0,
             BehindSince = isBehind ? _tail.MarksOf(chain.End, chain.End + 1)[0].After : null,
             IsCopying = IsCopying,

@@ -52,10 +52,10 @@ internal sealed class MemberHealth(INode node, Applying applying, DiskWatch disk
     public Func<string?> Warnings { get; set; } = static () => null;
 
     /// <summary>It has a leader, and applies what that has committed.</summary>
-    public bool IsUpToDate => !node.Core.Leader.IsNone && _hasCaughtUp && !IsFarBehind && applying.Failure is null;
+    public bool IsUpToDate => !node.Core.Leader.IsNone && _hasCaughtUp && !IsFarBehind && applying.Failure is null && HasJoinedLeader;
 
     /// <summary>It leads, or has committed an entry of its leader's term, and all that the leader had at their first contact.</summary>
-    public bool HasJoinedLeader => node.Core.Role == Role.Leader
+    private bool HasJoinedLeader => node.Core.Role == Role.Leader
         || (_leaderMet && node.Core.CommitIndex >= _leaderHad && node.Core.TermAt(node.Core.CommitIndex) == node.Core.Term);
 
     private bool IsFarBehind =>
