@@ -48,6 +48,13 @@ public sealed class Drive
         }
     }
 
+    /// <summary>Changes a file on the medium itself, so that no sync is pending afterwards.</summary>
+    public static void Damage(string path, byte[] content)
+    {
+        File.WriteAllBytes(path, content);
+        At(path)?._names.GetValueOrDefault(path)?.Synced = [.. content];
+    }
+
     /// <summary>Whether a loss of power would leave these bytes in one of the files below a folder.</summary>
     public bool HasSynced(string folder, ReadOnlySpan<byte> bytes)
     {
@@ -157,8 +164,14 @@ public sealed class Drive
         }
 
         // A sync need not cover what is written while it runs.
-        byte[] content = Read(handle);
         long[] written = [.. file.Written];
+        int length = (int)RandomAccess.GetLength(handle);
+
+        // Most syncs are those of a log, which changes a few sectors of a large file.
+        bool isPartial = file.WasSyncedHere && written.Length > 0 && length == file.Synced.Length;
+        int start = isPartial ? (int)written.Min() * SectorBytes : 0;
+        int end = isPartial ? Math.Min(length, ((int)written.Max() + 1) * SectorBytes) : length;
+        byte[] content = Read(handle, start, end - start);
         file.Written.Clear();
         if (!file.Drive.WhileSyncing())
         {
@@ -166,14 +179,22 @@ public sealed class Drive
             return false;
         }
 
-        foreach (int at in file.Dropped.Select(sector => (int)sector * SectorBytes).Where(at => at < content.Length))
+        foreach (int at in file.Dropped.Select(sector => (int)sector * SectorBytes).Where(at => at >= start && at < end))
         {
-            Span<byte> sector = content.AsSpan(at, Math.Min(SectorBytes, content.Length - at));
+            Span<byte> sector = content.AsSpan(at - start, Math.Min(SectorBytes, end - at));
             sector.Clear();
             file.Synced.Skip(at).Take(sector.Length).ToArray().CopyTo(sector);
         }
 
-        file.Synced = content;
+        if (isPartial)
+        {
+            content.CopyTo(file.Synced, start);
+        }
+        else
+        {
+            (file.Synced, file.WasSyncedHere) = (content, true);
+        }
+
         return true;
     }
 
@@ -242,10 +263,12 @@ public sealed class Drive
         return Read(handle);
     }
 
-    private static byte[] Read(SafeFileHandle handle)
+    private static byte[] Read(SafeFileHandle handle) => Read(handle, 0, (int)RandomAccess.GetLength(handle));
+
+    private static byte[] Read(SafeFileHandle handle, int offset, int length)
     {
-        byte[] content = GC.AllocateUninitializedArray<byte>((int)RandomAccess.GetLength(handle));
-        return RandomAccess.Read(handle, content, 0) == content.Length ? content : throw new IOException("A read was incomplete.");
+        byte[] content = GC.AllocateUninitializedArray<byte>(length);
+        return RandomAccess.Read(handle, content, offset) == length ? content : throw new IOException("A read was incomplete.");
     }
 
     private static void Write(string path, byte[] content)
@@ -268,6 +291,9 @@ public sealed class Drive
         public string? Path { get; set; }
 
         public byte[] Synced { get; set; } = [];
+
+        /// <summary>False in a copy until its first sync, because <see cref="Written"/> lacks the writes of the previous process.</summary>
+        public bool WasSyncedHere { get; set; }
 
         /// <summary>The sectors that were written at an offset since the last sync began.</summary>
         public HashSet<long> Written { get; } = [];

@@ -17,6 +17,8 @@ internal sealed class BankMigrations(
     ICurrentDbContext current, IDbContextOptions options, IMigrationsIdGenerator ids, IDiagnosticsLogger<DbLoggerCategory.Migrations> log)
     : MigrationsAssembly(current, options, ids, log)
 {
+    public const string Memos = "CREATE TABLE Memos (Number INTEGER, Line INTEGER, Value, PRIMARY KEY (Number, Line))";
+
     private readonly Build _build = ((Bank)current.Context).Build;
 
     public override IReadOnlyDictionary<string, TypeInfo> Migrations =>
@@ -26,7 +28,7 @@ internal sealed class BankMigrations(
     [Migration("1_Create")]
     private sealed class Create : Migration
     {
-        protected override void Up(MigrationBuilder migrationBuilder) => migrationBuilder.Sql("""
+        protected override void Up(MigrationBuilder migrationBuilder) => migrationBuilder.Sql($"""
             CREATE TABLE Accounts (Id INTEGER PRIMARY KEY, Balance INTEGER NOT NULL DEFAULT 0, Notice INTEGER NOT NULL DEFAULT 0);
             CREATE TABLE Transfers (
                 Id INTEGER PRIMARY KEY AUTOINCREMENT, Number INTEGER NOT NULL, Amount INTEGER NOT NULL,
@@ -35,7 +37,7 @@ internal sealed class BankMigrations(
                 Id INTEGER PRIMARY KEY, TransferId INTEGER NOT NULL REFERENCES Transfers, AccountId INTEGER NOT NULL REFERENCES Accounts,
                 Amount INTEGER NOT NULL, Before INTEGER NOT NULL);
             CREATE INDEX IX_Postings_TransferId ON Postings (TransferId);
-            CREATE TABLE Memos (Number INTEGER, Line INTEGER, Value, PRIMARY KEY (Number, Line));
+            {Memos};
             CREATE TRIGGER Notices AFTER UPDATE OF Notice ON Accounts
             BEGIN INSERT INTO Transfers (Number, Amount) VALUES (new.Notice, 0); END;
             INSERT INTO Accounts (Id) VALUES (1), (2), (3), (4);

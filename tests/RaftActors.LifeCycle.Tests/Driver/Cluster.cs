@@ -154,6 +154,13 @@ internal sealed class Cluster(Plan plan, Trace trace) : IAsyncDisposable
 
     public T OneOf<T>(params T[] choices) => choices[Random.Next(choices.Length)];
 
+    public T[] Shuffled<T>(IEnumerable<T> items)
+    {
+        T[] shuffled = [.. items];
+        Random.Shuffle(shuffled);
+        return shuffled;
+    }
+
     /// <summary>A time that is often only milliseconds.</summary>
     public double UpTo(double seconds) => seconds * Math.Pow(Random.NextDouble(), 3);
 

@@ -1,5 +1,3 @@
-using Microsoft.Win32.SafeHandles;
-using RaftActors.Determinism.Substitutes;
 using RaftActors.Journal;
 using RaftActors.LifeCycle.Tests.Model;
 using RaftActors.TestKit.Local;
@@ -10,6 +8,16 @@ namespace RaftActors.LifeCycle.Tests.Driver;
 internal sealed class DiskDamage(Cluster cluster, Tool tool, NodeChanges nodes, Deployments deployments, Outbox outbox)
 {
     private static readonly string[] StrayFiles = ["notes.txt", "copy.snap", "copy-1.snap", "1-copy.snap"];
+
+    private enum LogDamage
+    {
+        Header,
+        EarlyRecord,
+        RecordInLastSegment,
+        CutSegment,
+        MissingSegment,
+        OverwrittenSegment,
+    }
 
     /// <summary>
     /// A node finds its stores missing, overwritten, outdated, or exchanged between its streams. The operator does nothing about it.
@@ -49,8 +57,8 @@ internal sealed class DiskDamage(Cluster cluster, Tool tool, NodeChanges nodes, 
     }
 
     /// <summary>
-    /// A node's snapshot files are damaged, cut, exchanged or missing. It finds that at its start, or from 60 on when it leads and a
-    /// follower needs a snapshot. The operator does nothing about it.
+    /// A node's snapshot files are damaged, cut, exchanged or missing. From 60 on, it first finds that when it leads and a follower needs
+    /// a snapshot. Then it finds the same at its start. The operator does nothing about it.
     /// </summary>
     public async Task DamageSnapshotsAsync(int pick)
     {
@@ -62,34 +70,46 @@ internal sealed class DiskDamage(Cluster cluster, Tool tool, NodeChanges nodes, 
 
         await nodes.GrowAndSettleAsync(3);
         ServiceNode node = cluster.Nodes[pick % cluster.Nodes.Count], behind = cluster.Nodes[(pick + 1) % cluster.Nodes.Count];
-        if (pick < 60)
+        if (pick >= 60)
         {
-            await EventLoop.DelayAsync(3);
-            await OnStreamsAsync(stream => stream.TakeSnapshotAsync());
+            await behind.StopAsync(kill: true);
+            await Chores.MoveLeadersAsync(cluster, node);
+            await EventLoop.DelayAsync(2);
+            await OnStreamsAsync(Chores.CompactAsync);
             await outbox.OnDamagedSnapshotsAsync(node);
-            await node.RestartAsync(kill: true, whileDown: () => DamageSnapshots(node));
-            await Chores.TruncateAsync(node);
-            return;
+            DamageSnapshots(node);
+            await behind.StartAsync();
+            await nodes.GrowAndSettleAsync(3);
         }
 
-        await behind.StopAsync(kill: true);
-        await Chores.MoveLeadersAsync(cluster, node);
-        await EventLoop.DelayAsync(2);
-        await OnStreamsAsync(Chores.CompactAsync);
+        await EventLoop.DelayAsync(3);
+        await OnStreamsAsync(stream => stream.TakeSnapshotAsync());
         await outbox.OnDamagedSnapshotsAsync(node);
-        DamageSnapshots(node);
-        await behind.StartAsync();
+        await node.RestartAsync(kill: true, whileDown: () => DamageSnapshots(node));
+        await Chores.TruncateAsync(node);
 
         Task OnStreamsAsync(Func<RaftStream, Task> act) => Cluster.TryAsync(() => Chores.OnStreamsAsync(node, node.Streams.Streams, act));
     }
 
-    /// <summary>A node's log has a wrong bit, or a cut, missing or overwritten segment. It must not serve, and is replaced.</summary>
+    /// <summary>A node's log gets several kinds of damage, one at a time. It must not serve with any of them, and is replaced.</summary>
     public async Task DamageLogAsync(int pick)
     {
         await nodes.GrowAndSettleAsync(3);
         ServiceNode node = cluster.Nodes[pick % cluster.Nodes.Count];
         await node.StopAsync(kill: true);
-        DamageLog(FolderOfLog());
+        Drive intact = node.Disk.Drive!;
+        foreach (LogDamage damage in cluster.Shuffled(Enum.GetValues<LogDamage>()).Take(4))
+        {
+            node.Disk.Drive = intact.CopyTo(cluster.NewFile("data"), losesPower: false);
+            DamageLog(FolderOfLog(node), damage);
+            await ExpectRefusalAsync(node);
+        }
+
+        await nodes.ReplaceDiskAsync(node);
+    }
+
+    private async Task ExpectRefusalAsync(ServiceNode node)
+    {
         await node.TryStartAsync();
         await EventLoop.DelayAsync(2);
         await Cluster.TryAsync(async () =>
@@ -97,26 +117,19 @@ internal sealed class DiskDamage(Cluster cluster, Tool tool, NodeChanges nodes, 
         await node.StopAsync(kill: true);
 
         ViolationException.ThrowUnless(!await SucceedsAsync("verify"), "damage is not found", node.ToString);
-        string[] files = Directory.GetFileSystemEntries(FolderOfLog());
+        string[] files = Directory.GetFileSystemEntries(FolderOfLog(node));
         bool isRight = await SucceedsAsync("repair", "--accept-loss")
             ? await SucceedsAsync("verify")
-            : files.SequenceEqual(Directory.GetFileSystemEntries(FolderOfLog()));
+            : files.SequenceEqual(Directory.GetFileSystemEntries(FolderOfLog(node)));
         ViolationException.ThrowUnless(isRight, "a repair's result is wrong", node.ToString);
-        await nodes.ReplaceDiskAsync(node);
-
-        string FolderOfLog() => Path.Combine(node.Disk.Drive!.Folder, "log");
 
         async Task<bool> SucceedsAsync(string verb, params string[] options) =>
-            await tool.RunOnFilesAsync(["journal", verb, FolderOfLog(), .. options]) == 0;
+            await tool.RunOnFilesAsync(["journal", verb, FolderOfLog(node), .. options]) == 0;
     }
 
-    /// <summary>The damage is on the disk, and not a write that waits for its sync.</summary>
-    private static void Change(string file, Func<byte[], byte[]> change)
-    {
-        File.WriteAllBytes(file, change(File.ReadAllBytes(file)));
-        using SafeFileHandle handle = File.OpenHandle(file, FileMode.Open, FileAccess.Write, FileShare.ReadWrite | FileShare.Delete);
-        Files.TrySync(handle, metadata: true);
-    }
+    private static string FolderOfLog(ServiceNode node) => Path.Combine(node.Disk.Drive!.Folder, "log");
+
+    private static void Change(string file, Func<byte[], byte[]> change) => Drive.Damage(file, change(File.ReadAllBytes(file)));
 
     private static byte[] Flip(byte[] bytes, long at)
     {
@@ -124,22 +137,32 @@ internal sealed class DiskDamage(Cluster cluster, Tool tool, NodeChanges nodes, 
         return bytes;
     }
 
-    private void DamageLog(string folder)
+    private void DamageLog(string folder, LogDamage damage)
     {
         List<JournalRecord> records = [];
         JournalTool.Dump(folder, records.Add);
-        string[] segments = [.. records.Select(record => Path.Combine(folder, record.File)).Distinct()];
-        int kind = cluster.Random.Next(segments.Length >= 3 ? 6 : 3);
-        cluster.Trace.Note($"  the log of {segments.Length} segments gets damage of kind {kind}");
-        Action damage = kind switch
+        JournalRecord[][] segments = [.. records.GroupBy(record => record.File).Select(segment => segment.ToArray())];
+
+        // Damage within the last write cannot be told from a write that was torn.
+        DateTime[] times = [.. segments[^1].Select(record => record.Timestamp).Where(time => time > DateTime.UnixEpoch)];
+        bool hasEarlierWrite = times is [var oldest, .., var newest] && newest - oldest > TimeSpan.FromSeconds(0.5);
+        JournalRecord first = segments[0][0];
+        JournalRecord middle = segments[Math.Max(0, segments.Length - 2)][0];
+        cluster.Trace.Note($"  the log of {segments.Length} segments gets damage: {damage}");
+        Action act = damage switch
         {
-            0 or 1 => () => Change(segments[0], bytes => Flip(bytes, (kind * records[0].Offset) + cluster.Random.Next(16))),
-            2 => () => Change(segments[0], bytes => bytes[..^4096]),
-            3 => () => File.Delete(segments[^2]),
-            4 => () => Change(segments[^2], _ => File.ReadAllBytes(segments[0])),
-            _ => () => Change(segments[^2], bytes => Flip(bytes, records[0].Offset + cluster.Random.Next(16))),
+            LogDamage.Header => () => Change(PathOf(first), bytes => Flip(bytes, cluster.Random.Next(16))),
+            LogDamage.CutSegment => () => Change(PathOf(first), bytes => bytes[..^4096]),
+            LogDamage.MissingSegment when middle != first => () => File.Delete(PathOf(middle)),
+            LogDamage.OverwrittenSegment when middle != first => () => Change(PathOf(middle), _ => File.ReadAllBytes(PathOf(first))),
+            LogDamage.RecordInLastSegment when hasEarlierWrite => () => FlipIn(segments[^1][0]),
+            _ => () => FlipIn(cluster.OneOf(first, middle)),
         };
-        damage();
+        act();
+
+        string PathOf(JournalRecord record) => Path.Combine(folder, record.File);
+
+        void FlipIn(JournalRecord record) => Change(PathOf(record), bytes => Flip(bytes, record.Offset + cluster.Random.Next(16)));
     }
 
     private void DamageSnapshots(ServiceNode node)

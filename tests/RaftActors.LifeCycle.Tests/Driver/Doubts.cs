@@ -1,4 +1,5 @@
 using RaftActors.LifeCycle.Tests.Application;
+using RaftActors.Tests.Shared.Virtual;
 
 namespace RaftActors.LifeCycle.Tests.Driver;
 
@@ -8,6 +9,18 @@ namespace RaftActors.LifeCycle.Tests.Driver;
 /// </summary>
 internal sealed class Doubts(Cluster cluster, Clients clients)
 {
+    // Each cut outlasts what its accident needs: the host's stop-timeout, an election, a session, or the retries of a client.
+    private static readonly Script[] Scripts =
+    [
+        new(Accident.None, CutSeconds: [0.5, 2.5]),
+        new(Accident.Stop, [4.5]),
+        new(Accident.Compaction, [3.5, 6]) { HasPlainCalls = true, ResetsLinks = true },
+        new(Accident.Expiry, [7, 12]),
+        new(Accident.Overload, [4, 7]) { HasPlainCalls = true },
+        new(Accident.NewTerm, [1.5]) { HasPlainCalls = true, HoldsCommands = true },
+        new(Accident.Election, [4, 7]) { HasPlainCalls = true, HoldsCommands = true, ResetsLinks = true, Calls = [1, 1, 2] },
+    ];
+
     private bool _isUnderWay;
 
     private enum Accident
@@ -37,7 +50,7 @@ internal sealed class Doubts(Cluster cluster, Clients clients)
         if (!_isUnderWay)
         {
             _isUnderWay = true;
-            await LoseAnswersAsync(node, cluster.AnyStream(), cluster.OneOf(Enum.GetValues<Accident>()));
+            await LoseAnswersAsync(node, cluster.AnyStream(), cluster.OneOf(Scripts));
             _isUnderWay = false;
         }
     }
@@ -47,56 +60,63 @@ internal sealed class Doubts(Cluster cluster, Clients clients)
     {
         for (int round = 0; round < rounds; round++)
         {
-            foreach (Accident accident in Enum.GetValues<Accident>())
+            await Cluster.TryAsync(DelayCommandsAsync);
+            foreach (Script script in Scripts)
             {
+                Accident accident = script.Accident;
+
                 // Only the calls to a tenant begin with keys in place of a session.
                 string name = cluster.VictimOf(accident == Accident.Overload ? 1 : round);
                 await clients.WriteAsync(name);
                 ServiceNode node = await cluster.MemberAsync(name, accident == Accident.Election ? 0 : cluster.OneOf(0, 2, 2, 2));
                 await (accident == Accident.Overload ? node.RestartAsync(kill: false) : Task.CompletedTask);
                 await Cluster.RetryAsync("a stream answers no query", () => clients.CallOnceAsync(node, name, kind: null));
-                await LoseAnswersAsync(node, name, accident);
+                await LoseAnswersAsync(node, name, script);
             }
         }
     }
 
-    private async Task LoseAnswersAsync(ServiceNode node, string name, Accident accident)
+    /// <summary>A follower's commands reach their leader only after it has asked for them, and has sent them again.</summary>
+    public async Task DelayCommandsAsync()
+    {
+        ServiceNode follower = await cluster.MemberAsync(IAppClient.Orders, pick: 2);
+        Machine leader = (await cluster.MemberAsync(IAppClient.Orders, pick: 0)).Machine!;
+        TimeSpan late = TimeSpan.FromSeconds(cluster.OneOf(1.5, 2.5));
+        cluster.Trace.Note($"  the commands from {follower} are {late.TotalSeconds} s late");
+        cluster.Past.OnFault(late.TotalSeconds);
+        Func<TimeSpan[]> deliveries = leader.FrameDeliveries = () => [late];
+        Task calls = Task.WhenAll(Enumerable.Range(0, 3).Select(
+            _ => Cluster.TryAsync(() => clients.ProposeAsync(follower, IAppClient.Orders, CommandKind.Plain))));
+        await EventLoop.DelayAsync(0.02);
+        leader.FrameDeliveries = leader.FrameDeliveries == deliveries ? null : leader.FrameDeliveries;
+        await Task.WhenAll(calls, Task.Delay(late));
+    }
+
+    private async Task LoseAnswersAsync(ServiceNode node, string name, Script script)
     {
         ServiceNode[] others = [.. cluster.Running.Where(other => other != node)];
-        cluster.Trace.Note($"  the callers of {name} on {node} lose their answers. The second accident: {accident}");
-
-        // The cut outlasts what the accident needs: the host's stop-timeout, an election, a session, or the retries of a client.
-        double seconds = accident switch
-        {
-            Accident.Stop => 4.5,
-            Accident.Compaction => cluster.OneOf(3.5, 6),
-            Accident.Expiry => cluster.OneOf(7, 12),
-            Accident.Overload or Accident.Election => cluster.OneOf(4, 7),
-            Accident.NewTerm => 1.5,
-            _ => cluster.OneOf(0.5, 2.5),
-        };
-        bool isHeldUp = accident is Accident.NewTerm or Accident.Election;
-        bool isInbound = !isHeldUp && cluster.Random.Next(8) > 0;
-        int count = accident == Accident.Election ? cluster.OneOf(1, 1, 2) : cluster.OneOf(6, 12, 24, 24);
-        Task calls = Task.WhenAll(Enumerable.Range(0, count).Select(async _ =>
+        cluster.Trace.Note($"  the callers of {name} on {node} lose their answers. The second accident: {script.Accident}");
+        double seconds = cluster.OneOf(script.CutSeconds);
+        bool isInbound = !script.HoldsCommands && cluster.Random.Next(8) > 0;
+        Task calls = Task.WhenAll(Enumerable.Range(0, cluster.OneOf(script.Calls)).Select(async _ =>
         {
             await (cluster.Random.Next(4) == 0 ? EventLoop.DelayAsync(cluster.UpTo(0.02)) : Task.CompletedTask);
-            await Cluster.TryAsync(() => isHeldUp || accident is Accident.Compaction or Accident.Overload
+            await Cluster.TryAsync(() => script.HasPlainCalls
                 ? clients.ProposeAsync(node, name, CommandKind.Plain)
                 : clients.CallOnceAsync(node, name, CommandKind.Plain));
         }));
-        await (isHeldUp ? Task.CompletedTask : EventLoop.DelayAsync(cluster.UpTo(0.004)));
+        await (script.HoldsCommands ? Task.CompletedTask : EventLoop.DelayAsync(cluster.UpTo(0.004)));
         Task cut = Task.WhenAll(
             others.Select(other => isInbound ? other.CutOffFromAsync(node, seconds) : node.CutOffFromAsync(other, seconds)));
         await EventLoop.DelayAsync(0.03 + cluster.UpTo(0.3));
 
         // What a cut has held back arrives late, unless the connections break first.
-        if (accident is Accident.Compaction or Accident.Election || (!isHeldUp && cluster.Random.Next(3) > 0))
+        if (script.ResetsLinks || (!script.HoldsCommands && cluster.Random.Next(3) > 0))
         {
             cluster.Network.Reset(node.Machine!);
         }
 
-        await Task.WhenAll(calls, cut, accident switch
+        await Task.WhenAll(calls, cut, script.Accident switch
         {
             Accident.Stop => node.RestartAsync(kill: false),
             Accident.Compaction => GoOnWithoutAsync(others, name),
@@ -126,5 +146,18 @@ internal sealed class Doubts(Cluster cluster, Clients clients)
 
         Task OnOthersAsync(Func<RaftStream, Task> act) =>
             Task.WhenAll(others.Select(other => Chores.OnMemberAsync(other, IAppClient.FullNameOf(name), act)));
+    }
+
+    private sealed record Script(Accident Accident, double[] CutSeconds)
+    {
+        public int[] Calls { get; init; } = [6, 12, 24, 24];
+
+        /// <summary>The callers use neither a key nor a session of their own.</summary>
+        public bool HasPlainCalls { get; init; }
+
+        /// <summary>The cut begins before the commands have left the node.</summary>
+        public bool HoldsCommands { get; init; }
+
+        public bool ResetsLinks { get; init; }
     }
 }

@@ -7,10 +7,11 @@ namespace RaftActors.LifeCycle.Tests.Driver;
 /// <summary>The operator's changes to the replicated journal.</summary>
 internal sealed class JournalRepairs(Cluster cluster, Tool tool, Clients clients)
 {
-    public Task RepairAsync(int pick)
+    public async Task RepairAsync(int pick)
     {
         string at = $"--node {cluster.Nodes[pick % cluster.Nodes.Count].Address}";
-        return pick < 24 ? RelabelAsync(at, pick) : RescueAsync(at, isSnapshot: pick % 2 == 1, removes: pick >= 72);
+        await RescueAsync(at, isSnapshot: false, removes: pick >= 60);
+        await (pick % 3 == 0 ? RelabelAsync(at, pick) : RescueAsync(at, isSnapshot: true, removes: pick % 2 == 0));
     }
 
     /// <summary>Writes three events and removes the last, so that the highest number has no event. Returns the persistence ID.</summary>

@@ -148,7 +148,7 @@ internal sealed class Life
             Procedure.RollBack => _deployments.PrepareRollBackAsync(step.Pick),
             _ => Task.CompletedTask,
         });
-        await (step.Procedure == Procedure.RestoreMoment ? _moments.AgeAsync() : Task.CompletedTask);
+        await (step.Procedure == Procedure.RestoreMoment ? AgeAsync() : Task.CompletedTask);
         _cluster.Trace.Note($"{step}");
         _procedures += (step.Procedure == Procedure.Storm ? 0 : 1) + (step.Has(Disturbance.Rollout) ? 1 : 0);
         Task disturbances = DisturbAsync(step);
@@ -170,6 +170,17 @@ internal sealed class Life
         _repairs.OnStepEnded();
         _cluster.Past.OnStepEnded(step.Procedure, _deployments.Finalized);
         await EventLoop.DelayAsync(_cluster.Plan.Setup.HasFlag(Setup.Brief) ? _cluster.UpTo(2) : 2);
+    }
+
+    /// <summary>A tenant may be deleted shortly before the restore. Earlier moments still need its files.</summary>
+    private async Task AgeAsync()
+    {
+        await _moments.AgeAsync();
+        if (_cluster.Random.Next(2) == 0)
+        {
+            await _tenants.ChurnAsync(withinSeconds: 0);
+            await EventLoop.DelayAsync(7);
+        }
     }
 
     private Task DisturbAsync(Step step)
@@ -216,6 +227,7 @@ internal sealed class Life
             Procedure.Restore => _repairs.RestoreAsync(pick),
             Procedure.RestoreMoment => _moments.RestoreAsync(pick),
             Procedure.SeedAtStart => new Seedings(_cluster, _nodes).RestartAllAsync(pick),
+            Procedure.Downtime => new Downtime(_cluster, _nodes, _clients).PassAsync(kill: pick >= 60),
             Procedure.LoseAnswers => LoseAnswersAsync(pick),
             Procedure.Add => _nodes.GrowToAsync(_cluster.Nodes.Count + 1),
             Procedure.Drain => _nodes.DrainAsync(pick),

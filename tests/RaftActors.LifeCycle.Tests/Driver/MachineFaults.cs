@@ -51,9 +51,11 @@ internal sealed class MachineFaults(Cluster cluster, Clients clients)
         cluster.Past.OnFault(2 * seconds);
         await (fault switch
         {
+            Disturbance.Crash when cluster.Random.Next(2) == 0 => InNextWriteAsync(nodes[0], () => KillAsync(nodes[0], seconds)),
             Disturbance.Crash => nodes[0].RestartAsync(kill: true, seconds),
             Disturbance.Stop => nodes[0].RestartAsync(kill: false, seconds),
             Disturbance.Doubt => Doubts.InjectAsync(nodes[0]),
+            Disturbance.LateFrames when cluster.Random.Next(3) == 0 => Cluster.TryAsync(Doubts.DelayCommandsAsync),
             Disturbance.CrashTwice => CrashTwiceAsync(nodes[0], seconds),
             Disturbance.PowerLoss => LosePowerAsync(cluster.Random.Next(2) == 0 ? nodes : nodes[..1], seconds),
             Disturbance.FolderFault => cluster.Folder!.FailAsync(cluster.Random.Next(2) == 0 ? nodes : nodes[..1], 3 * seconds),
@@ -122,13 +124,34 @@ internal sealed class MachineFaults(Cluster cluster, Clients clients)
         }
     }));
 
+    /// <summary>Strikes while the node's next write is not yet durable, if there is one soon.</summary>
+    private static async Task InNextWriteAsync(ServiceNode node, Func<Task> strike)
+    {
+        Task? struck = null;
+        node.Machine!.OnWrite += Strike;
+        await EventLoop.DelayAsync(0.5);
+        Strike();
+        await struck!;
+
+        void Strike() => struck ??= strike();
+    }
+
+    private static Task KillAsync(ServiceNode node, double seconds)
+    {
+        if (node.IsRunning)
+        {
+            node.Machine!.Kill();
+        }
+
+        return node.RestartAsync(kill: true, seconds);
+    }
+
     /// <summary>The running nodes, the victim first. That is often one which has just changed its state, or leads some stream.</summary>
     private async Task<ServiceNode[]> AimAsync()
     {
         Machine? changing = cluster.Random.Next(2) == 0 ? await cluster.Windows.NextChangeAsync(1.5) : null;
         await (changing is not null && cluster.Random.Next(2) == 0 ? EventLoop.DelayAsync(cluster.UpTo(0.01)) : Task.CompletedTask);
-        ServiceNode[] nodes = cluster.Running;
-        cluster.Random.Shuffle(nodes);
+        ServiceNode[] nodes = cluster.Shuffled(cluster.Running);
         ServiceNode[] leaders =
         [
             .. from node in nodes
@@ -180,16 +203,7 @@ internal sealed class MachineFaults(Cluster cluster, Clients clients)
         return node.RestartAsync(kill: true, seconds);
     }
 
-    // Strikes during the first node's next write, if there is one soon.
-    private async Task LosePowerAsync(ServiceNode[] nodes, double seconds)
-    {
-        Task? restarts = null;
-        nodes[0].Machine!.OnWrite += Strike;
-        await EventLoop.DelayAsync(0.5);
-        Strike();
-        await restarts!;
-
-        void Strike() => restarts ??=
-            Task.WhenAll(nodes.Where(node => node.IsRunning).Select(node => CutPowerAsync(node, seconds * cluster.Random.NextDouble())));
-    }
+    private Task LosePowerAsync(ServiceNode[] nodes, double seconds) => InNextWriteAsync(
+        nodes[0],
+        () => Task.WhenAll(nodes.Where(node => node.IsRunning).Select(node => CutPowerAsync(node, seconds * cluster.Random.NextDouble()))));
 }

@@ -126,7 +126,9 @@ internal sealed class NodeChanges(Cluster cluster, Tool tool, Deployments deploy
         // Once every replica has every write, the recoveries below lose nothing.
         await clients.PauseAsync();
         await EventLoop.DelayAsync(10);
-        ServiceNode[] dead = [await TakeOutAsync(60 + (pick % 5)), await TakeOutAsync(60 + (pick / 5 % 4))];
+        ServiceNode[] dead = await ChooseTwoAsync(shareTenant: pick % 4 > 0);
+        await Task.WhenAll(dead.Select(node => node.StopAsync(kill: true)));
+        cluster.Nodes.RemoveAll(dead.Contains);
         clients.Resume();
         await EventLoop.DelayAsync(5);
         Tool.Result first = await tool.RunAsync($"nodes drain --node {Any} --id {dead[0].Id}".Split(' '));
@@ -192,6 +194,15 @@ internal sealed class NodeChanges(Cluster cluster, Tool tool, Deployments deploy
     {
         await EventLoop.DelayAsync(cluster.UpTo(0.004));
         await Cluster.TryAsync(() => Chores.OnStreamsAsync(node, [stream], member => member.TakeSnapshotAsync()));
+    }
+
+    /// <summary>Two nodes that share a tenant are a majority of it.</summary>
+    private async Task<ServiceNode[]> ChooseTwoAsync(bool shareTenant)
+    {
+        Tenant[] tenants = [];
+        await Cluster.RetryAsync("no list of tenants", async () => tenants = await cluster.AnyNode().CallAsync(app => app.ListAsync()));
+        IReadOnlyList<NodeId> holders = shareTenant && tenants is [_, ..] ? cluster.OneOf(tenants).Nodes : [];
+        return [.. cluster.Shuffled(cluster.Nodes).OrderBy(node => !holders.Contains(new NodeId(node.Id))).Take(2)];
     }
 
     /// <summary>Takes a node off the operator's list. From 60 on, the pick also says that the node is dead.</summary>

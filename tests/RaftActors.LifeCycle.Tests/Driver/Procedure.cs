@@ -37,6 +37,7 @@ internal enum Procedure
     RollBackTooLate,
     Misconfigure,
     MoveJournal,
+    Downtime,
     RestoreMoment,
     SeedAtStart,
     LoseAnswers,

@@ -111,6 +111,7 @@ internal sealed partial class Purges(Cluster cluster, Tool tool, Clients clients
                 && !(deployments.MayDeferSnapshots && line.Contains("until the deployment is finalized", StringComparison.Ordinal))
                 && !line.Contains(", the backup folder ", StringComparison.Ordinal)
                 && !(MayHaveForeignBackups && line.Contains("backups of an earlier or another cluster", StringComparison.Ordinal))
+                && !(cluster.Plan.Has(Procedure.LoseStores) && line.Contains("it was set aside", StringComparison.Ordinal))
                 && !line.Contains("it is no member", StringComparison.Ordinal)
                 && !line.Contains("their bytes are up to", StringComparison.Ordinal))),
     ];

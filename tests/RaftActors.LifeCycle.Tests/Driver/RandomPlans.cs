@@ -16,7 +16,7 @@ internal static class RandomPlans
     private const int BankDivisor = 33;
     private static readonly uint[] BankRemainders = [0, 2, 7, 12, 16, 18, 24, 27, 30];
     private static readonly uint[] PartsRemainders = [2, 12, 24];
-    private static readonly uint[] OneCallRemainders = [19, 30];
+    private static readonly uint[] OneCallRemainders = [8, 19, 30];
 
     private static readonly Procedure[] Common =
         [.. Enum.GetValues<Procedure>().Except([Procedure.RestoreMoment, Procedure.SeedAtStart, Procedure.LoseAnswers])];
@@ -26,6 +26,13 @@ internal static class RandomPlans
     [
         .. Common, .. Common.Where(procedure => procedure is > Procedure.Wait and < Procedure.Storm),
         Procedure.FailMigration, Procedure.SlowMigration, Procedure.DeployMove, Procedure.LoseShards, Procedure.Demote, Procedure.Demote,
+    ];
+
+    // No other step reaches the code that these need, and most of them fit only some services. So each life has one.
+    private static readonly Procedure[] Repairs =
+    [
+        Procedure.DamageLog, Procedure.DamageSnapshots, Procedure.HealDisk, Procedure.LoseTwoNodes, Procedure.Purge,
+        Procedure.Downtime, Procedure.LoseStores, Procedure.RepairJournal, Procedure.CorrectSql,
     ];
 
     // Consecutive seeds take their first procedures from here in turn, so that a run of a few minutes misses none.
@@ -57,8 +64,12 @@ internal static class RandomPlans
         }
 
         // A procedure without faults costs little, and ten minutes of lives then have each one more often.
-        Procedure[] calm = random.GetItems([.. possible.Where(p => p is > Procedure.Wait and < Procedure.Storm)], plan.IsSharded ? 0 : 1);
-        drawn.InsertRange(0, calm.SelectMany(WithSequel).Select(procedure => new Step(procedure, random.Next(120), Disturbance.None)));
+        if (!plan.IsSharded)
+        {
+            Procedure any = OneOf([.. possible.Where(procedure => procedure is > Procedure.Wait and < Procedure.Storm)]);
+            Procedure repair = OneOf([.. Repairs.Where(procedure => Fits(procedure, plan))]);
+            drawn.InsertRange(0, WithSequel(any).Prepend(repair).Select(calm => new Step(calm, random.Next(120), Disturbance.None)));
+        }
 
         // The callers of the other scripts do not allow tiny limits.
         if (drawn.TrueForAll(step => step.Procedure <= Procedure.Storm) && OneOf(SpecialtiesOf(plan)) is { } extra && Fits(extra, plan))
@@ -146,8 +157,8 @@ internal static class RandomPlans
         // These check that innocent callers succeed, which a second fault would excuse. Storms have their mistakes and faults together.
         > Procedure.Storm => Disturbance.None,
 
-        // These have their own faults, which are aimed at one node.
-        Procedure.SeedAtStart or Procedure.LoseAnswers => Disturbance.None,
+        // These have their own faults.
+        Procedure.SeedAtStart or Procedure.LoseAnswers or Procedure.Downtime => Disturbance.None,
         _ => ~Disturbance.None,
     };
 
@@ -158,6 +169,9 @@ internal static class RandomPlans
         Procedure.RestoreMoment => plan.HasBackups,
         Procedure.SeedAtStart => plan.Setup.HasFlag(Setup.OneCall) && !plan.IsSharded,
         Procedure.LoseAnswers => plan.Setup.HasFlag(Setup.Tiny) && !plan.IsSharded,
+
+        // The guest would run on alone.
+        Procedure.Downtime => !plan.IsSharded,
 
         // The other scripts expect a health that does not depend on Akka.Cluster.
         > Procedure.Storm when plan.IsSharded => false,
@@ -186,7 +200,7 @@ internal static class RandomPlans
     {
         // Without snapshots and migrations, nothing else stops a wrong build.
         StateKind.Bare => [Procedure.DeployBrokenBuild, Procedure.Misconfigure],
-        StateKind.Saved when !plan.IsManual => [Procedure.LoseAnswers, Procedure.DeployMove, null],
+        StateKind.Saved when !plan.IsManual => [Procedure.LoseAnswers, Procedure.DeployMove, Procedure.DeployMove],
         StateKind.Streamed => [Procedure.LoseAnswers, Procedure.FillKeys, null],
         _ => [Procedure.LoseAnswers, null],
     };

@@ -7,6 +7,9 @@ namespace RaftActors.LifeCycle.Tests.Driver;
 /// <summary>Callers that send a command again through any node, long after its answer: with its key, or with its serial number.</summary>
 internal sealed class Repetitions(Cluster cluster, Func<long> nextNumber)
 {
+    // The product keeps a key for an hour.
+    private static readonly TimeSpan MaxAge = TimeSpan.FromMinutes(55);
+
     private readonly List<Keyed> _keyed = [];
     private Session? _session;
 
@@ -17,7 +20,7 @@ internal sealed class Repetitions(Cluster cluster, Func<long> nextNumber)
     public static bool IsRepeatable(CommandKind kind) => kind is CommandKind.Plain or CommandKind.Remind or CommandKind.MediumResult;
 
     public void OnAcknowledged(StreamId stream, string name, CommandKind kind, long number, int place) =>
-        _keyed.AddRange(IsRepeatable(kind) ? [new Keyed(stream, name, kind, number, place)] : []);
+        _keyed.AddRange(IsRepeatable(kind) ? [new Keyed(stream, name, kind, number, place, cluster.Trace.Elapsed)] : []);
 
     /// <summary>The first key of each stream must outlast all that has happened since, and so must the last and any other.</summary>
     public Task RepeatOldKeysAsync() => Task.WhenAll(
@@ -41,7 +44,7 @@ internal sealed class Repetitions(Cluster cluster, Func<long> nextNumber)
             ? await stream.ProposeAsync(kind, number, key, inSession: false)
             : null);
 
-    private bool IsKept(Keyed sent) => cluster.Model.Demands(sent.Stream, sent.Number);
+    private bool IsKept(Keyed sent) => cluster.Model.Demands(sent.Stream, sent.Number) && cluster.Trace.Elapsed - sent.At < MaxAge;
 
     private async Task RepeatAsync(Keyed sent)
     {
@@ -93,7 +96,7 @@ internal sealed class Repetitions(Cluster cluster, Func<long> nextNumber)
         }
     }
 
-    private sealed record Keyed(StreamId Stream, string Name, CommandKind Kind, long Number, int Place);
+    private sealed record Keyed(StreamId Stream, string Name, CommandKind Kind, long Number, int Place, TimeSpan At);
 
     private sealed record Session(int History, SessionGrant Grant)
     {

@@ -12,7 +12,7 @@ internal sealed class Seedings(Cluster cluster, NodeChanges changes)
 {
     private const string Count = "SELECT count(*) FROM Seeds WHERE Round = @Round";
 
-    private readonly object _round = new { Round = $"{EventLoop.Current.Now}" };
+    private object? _round;
     private Fault _fault;
 
     private enum Fault
@@ -24,11 +24,19 @@ internal sealed class Seedings(Cluster cluster, NodeChanges changes)
         Kill,
     }
 
+    /// <summary>The second start always has a partition, after which the code goes on although it has lost its turn.</summary>
     public async Task RestartAllAsync(int pick)
     {
+        await RestartAllAsync((Fault)(pick % 5), kill: pick >= 60);
+        await RestartAllAsync(Fault.Partition, kill: false);
+    }
+
+    private async Task RestartAllAsync(Fault fault, bool kill)
+    {
         await changes.GrowAndSettleAsync(3);
-        (_fault, cluster.AtStart) = ((Fault)(pick % 5), SeedAsync);
-        await Task.WhenAll(cluster.Nodes.Select(node => node.StopAsync(kill: pick >= 60)));
+        _round = new { Round = $"{EventLoop.Current.Now}" };
+        (_fault, cluster.AtStart) = (fault, SeedAsync);
+        await Task.WhenAll(cluster.Nodes.Select(node => node.StopAsync(kill)));
         await (cluster.Turmoil = Task.WhenAll(cluster.Nodes.Select(StartAsync)));
         cluster.AtStart = null;
 
@@ -56,6 +64,9 @@ internal sealed class Seedings(Cluster cluster, NodeChanges changes)
     {
         await using DbConnection database = source.CreateConnection();
         await database.ExecuteAsync("CREATE TABLE IF NOT EXISTS Seeds (Round TEXT)");
+
+        // After a pause, the next statement has to confirm the lock.
+        await EventLoop.DelayAsync(cluster.OneOf(0, 1, 1));
         if (await database.ExecuteScalarAsync<int>(Count, _round) == 0)
         {
             await StrikeAsync(node, Interlocked.Exchange(ref _fault, Fault.None));
@@ -70,7 +81,7 @@ internal sealed class Seedings(Cluster cluster, NodeChanges changes)
         {
             Fault.None => 1,
             Fault.Hang => 50 + cluster.UpTo(40),
-            _ => cluster.OneOf(2, 6, 6) + cluster.UpTo(20),
+            _ => cluster.OneOf(2, 6, 6, 12) + cluster.UpTo(20),
         };
         cluster.Trace.Note($"  {node} has found no row, and takes {seconds:0.0} s: {fault}");
         if (fault == Fault.Kill)

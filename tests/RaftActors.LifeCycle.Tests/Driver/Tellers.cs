@@ -43,8 +43,9 @@ internal sealed class Tellers(Cluster cluster, Calm calm, Func<long> nextNumber)
         Call clerk = new Clerks(cluster, _receipts, nextNumber).Any();
         Call isolated = new Isolation(cluster, calm, node, nextNumber).Any();
         Call cutShort = Interruptions.Through(node);
+        Call twin = new PlainTwin(cluster, nextNumber).CompareAsync;
         await CallAsync(
-            node, cluster.OneOf(SaveAsync, SaveAsync, TransactAsync, TransactAsync, NotifyAsync, clerk, clerk, isolated, cutShort));
+            node, cluster.OneOf(SaveAsync, SaveAsync, TransactAsync, TransactAsync, NotifyAsync, clerk, clerk, isolated, cutShort, twin));
         await await Task.WhenAny(CallAsync(cluster.AnyNode(), CountAsync), EventLoop.DelayAsync(0.5));
     }
 

@@ -15,14 +15,18 @@ internal sealed class Tenants(Cluster cluster, Clients clients)
 
     public Task CreateMissingAsync() => Task.WhenAll([.. Enumerable.Range(0, Missing).Select(_ => CreateAsync($"t{++_names}"))]);
 
-    /// <summary>Deletes one. Its successor has the same name, or one that no node knows.</summary>
+    /// <summary>Deletes one. Its successor has the same name, or one that no node knows. During faults, one node learns that late.</summary>
     public async Task ChurnAsync(double withinSeconds)
     {
         await EventLoop.DelayAsync(cluster.Random.NextDouble() * withinSeconds);
         if (cluster.Model.Tenants.ToArray() is [_, ..] tenants && cluster.OneOf(tenants) is var tenant)
         {
+            ServiceNode? lagging = cluster.Turmoil is null ? null : cluster.Shuffled(cluster.Running).FirstOrDefault(node => !node.Joins);
+            Task lag = Task.WhenAll(
+                cluster.Running.Where(node => lagging is not null && node != lagging).Select(node => node.CutOffFromAsync(lagging!, 0.8)));
             await DeleteAsync(tenant);
             await (cluster.Random.Next(2) == 0 ? CreateAsync(tenant.Name) : Task.CompletedTask);
+            await lag;
         }
 
         await CreateMissingAsync();

@@ -19,7 +19,10 @@ internal sealed class CoreMirrors
         RaftStreams.Get(system).Environment.WatcherOf = link => machine.IsKilled ? null
             : watchers.GetValueOrDefault(link) ?? (watchers[link] = NewWatcher(link));
 
-        MemberWatcher NewWatcher(StreamLink link) => new(MirrorOf(link), link.Self, PersistenceIds.Of(link.Id, link.Self), machine, files);
+        MemberWatcher NewWatcher(StreamLink link) => new(MirrorOf(link), link.Self, PersistenceIds.Of(link.Id, link.Self), machine, files)
+        {
+            FoundsTenant = !link.Definition.Join && link.Definition.Name!.Contains('/', StringComparison.Ordinal),
+        };
     }
 
     /// <summary>After a restore or a forced recovery, only the streams that still run somewhere continue their history.</summary>

@@ -22,6 +22,9 @@ internal sealed class MemberWatcher(StreamMirror mirror, NodeId id, string persi
     // When, by the count of the stream's inputs, it has last had a message of a leader.
     private long _heardAt;
 
+    /// <summary>It is a tenant's replica that the catalog has started as a founder.</summary>
+    public bool FoundsTenant { get; init; }
+
     public bool IsRunning => !machine.IsKilled;
 
     private string Name => $"{mirror.Name} on node {id}";
@@ -36,6 +39,8 @@ internal sealed class MemberWatcher(StreamMirror mirror, NodeId id, string persi
         bool isSameDisk = _image.Core?.Incarnation == core.Incarnation;
         SimulatedJournal before = _image.Journal;
         Effect.Persist[] inDoubt = [.. mirror.Members.GetValueOrDefault(id)?._unconfirmed ?? []];
+        bool hasLostEntries = !isSameDisk && before.DurableIndex > LogIndex.Zero;
+        ThrowUnless(!(FoundsTenant && hasLostEntries), "a tenant is founded again", () => $"{Name} had {before.DurableIndex} entries");
         _image.MirrorEnd();
         _image.PutBack(SimulatedJournal.RecoveredBy(core));
         _image.MirrorStart(core);
