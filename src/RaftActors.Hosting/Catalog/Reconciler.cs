@@ -76,7 +76,7 @@ internal sealed class Reconciler(CatalogLink catalog, LocalReplicas replicas, St
     private async Task EndDrainOfEarlierDiskAsync(CancellationToken stopping)
     {
         CatalogState state = catalog.View.State;
-        if (!state.Nodes[catalog.Self].IsDraining || state.RemainingOn(catalog.Self) > 0)
+        if (!state.Nodes[catalog.Self].IsDraining || OwnStreams(state).Any())
         {
             return;
         }

@@ -1,13 +1,14 @@
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using RaftActors.LifeCycle.Tests.Model;
 using RaftActors.Protocol;
+using RaftActors.Tests.Shared.Virtual;
 
 namespace RaftActors.LifeCycle.Tests.Driver;
 
-/// <summary>The new nodes start on their empty disks before the operator has restored them, as they do under an orchestrator.</summary>
+/// <summary>Nodes start on empty disks beside their backups, as they do under an orchestrator.</summary>
 internal sealed class EmptyStart(Cluster cluster)
 {
-    /// <summary>Leaves the nodes stopped. It does nothing if none would see the backups, or a fault may yet hide them.</summary>
+    /// <summary>Before their restore. Leaves them stopped, and does nothing if none would see the backups, or a fault may hide them.</summary>
     public async Task RunAsync()
     {
         if (cluster.Turmoil is { IsCompleted: false } || !cluster.Nodes.Exists(cluster.Folder!.HasBackupsFor))
@@ -20,6 +21,30 @@ internal sealed class EmptyStart(Cluster cluster)
         await EventLoop.DelayAsync(4);
         await Task.WhenAll(cluster.Nodes.Select(CheckAsync));
         await Task.WhenAll(cluster.Nodes.Select(node => node.StopAsync(kill: cluster.OneOf(true, false))));
+    }
+
+    /// <summary>One node starts on an empty disk, and still has the setting that has restored it. Then it gets its own disk back.</summary>
+    public async Task RunAfterRestoreAsync(Inspector inspector)
+    {
+        await Cluster.UntilAsync("the cluster does not settle", inspector.WhyUnsettledAsync);
+        ServiceNode node = cluster.AnyNode();
+        (MemoryDisk own, string? until) = (node.Disk, node.RestoreUntil);
+
+        // The others must not see the empty disk, which they would report or heal.
+        await node.StopAsync(kill: true);
+        node.Disk = new MemoryDisk();
+        (node.RestoreUntil, node.IsIsolated) = (until, true);
+        await node.StartAsync();
+        await EventLoop.DelayAsync(2);
+        foreach (StreamStatus status in await node.StatusAsync())
+        {
+            ViolationException.ThrowUnless(status.LastEntry.Index == LogIndex.Zero, "a time is restored twice", () => $"on {node}");
+        }
+
+        await node.StopAsync(kill: true);
+        node.Disk = own;
+        (node.RestoreUntil, node.IsIsolated) = (until, false);
+        await node.StartAsync();
     }
 
     private static async Task CheckAsync(ServiceNode node)

@@ -163,6 +163,11 @@ internal sealed class Life
         // A write gets through only when the operator has dealt with all that is before it in the log.
         await Task.WhenAll(_cluster.Model.Streams.Select(stream => _clients.WriteAsync(stream.Name)));
         await _inspector.CheckAsync();
+        if (step.Procedure is Procedure.Restore or Procedure.RestoreMoment)
+        {
+            _tenants.VerifyRestored();
+        }
+
         await (_cluster.Turmoil is null ? Task.CompletedTask : new MemberBackups(_cluster).CheckAsync());
         (_cluster.Turmoil, _tool.KillsNext) = (null, false);
         _cluster.Incidents.OnStepEnded();

@@ -34,7 +34,8 @@ internal sealed class MachineFaults(Cluster cluster, Clients clients)
     /// <summary>Strikes a running node, whatever else is wrong with the cluster.</summary>
     public async Task InjectAsync(Disturbance fault, double seconds)
     {
-        ServiceNode[] nodes = await AimAsync();
+        // One of them may have stopped before this method continues.
+        ServiceNode[] nodes = Array.FindAll(await AimAsync(), node => node.IsRunning);
         if (nodes.Length == 0)
         {
             return;

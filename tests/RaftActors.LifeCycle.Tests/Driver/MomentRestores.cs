@@ -95,6 +95,7 @@ internal sealed partial class MomentRestores(
         await EventLoop.DelayAsync(_skipped is [] ? 0 : 3);
         cluster.Bookings.Skipped.Clear();
         await RepeatRemediesAsync(point, build);
+        await (usesSetting && cluster.Nodes.Count > 1 ? new EmptyStart(cluster).RunAfterRestoreAsync(inspector) : Task.CompletedTask);
     }
 
     private static string Text(DateTimeOffset time) => time.UtcDateTime.ToString("yyyy-MM-ddTHH:mm:ss.fffZ", CultureInfo.InvariantCulture);

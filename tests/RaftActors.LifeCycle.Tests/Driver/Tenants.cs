@@ -43,6 +43,19 @@ internal sealed class Tenants(Cluster cluster, Clients clients)
         await CreateMissingAsync();
     }
 
+    /// <summary>No node runs a restored tenant as a founder. One that the restore has left out would found it again, empty.</summary>
+    public void VerifyRestored()
+    {
+        string[] founded =
+        [
+            .. from node in cluster.Running
+               from link in node.Streams.Links
+               where !link.Definition.Join && link.Definition.Name!.Contains('/', StringComparison.Ordinal)
+               select $"{link.Definition.Name} on {node}",
+        ];
+        ThrowUnless(founded is [], "a tenant is founded again", () => string.Join(", ", founded));
+    }
+
     /// <summary>Two nodes create it at once, and get the same stream.</summary>
     private async Task CreateAsync(string name)
     {

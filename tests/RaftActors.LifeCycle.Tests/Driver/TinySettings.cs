@@ -8,6 +8,8 @@ internal static class TinySettings
     // A leader that hands over during a slow query is then not ready, which the callers of a mistake do not accept.
     private const string Margin = "catch-up-margin = 2";
 
+    private const string Throttle = "snapshot-bytes-per-second = 512KiB";
+
     private static readonly string[] All =
     [
         "max-batch-entries = 2", "max-append-bytes = 1KiB", "max-in-flight-appends = 1", "in-memory-tail-entries = 2",
@@ -15,7 +17,7 @@ internal static class TinySettings
         "max-snapshot-transfers = 1", Margin,
         "state-check-interval = 1s", "quiesce-after = 2s", "compression = lz4, compression-threshold = 64", "lease-reads.enabled = on",
         "apply-before-own-disk = on", "spare-appends-from-rate = 1", "snapshot-by-time = on, snapshot-interval = 7s",
-        "snapshot-bytes-per-second = 512KiB", "snapshot-every-bytes = 100KiB",
+        Throttle, "snapshot-every-bytes = 100KiB",
     ];
 
     // A member that lags at all needs a snapshot.
@@ -46,7 +48,13 @@ internal static class TinySettings
         Random random = RandomPlans.RandomOf(~plan.Seed);
         string[] unfit = plan.Steps.Any(step => step.Procedure > Procedure.Storm) ? [Margin, .. Limits, .. Timeouts] : [];
         string[] needed = plan.Has(Procedure.LoseAnswers) ? [.. Limits, .. NoReserve] : [];
-        IEnumerable<string> drawn = All.Concat(NoReserve).Concat(Limits).Where(_ => random.Next(2) == 0).Union(needed).Except(unfit);
+        List<string> drawn = [.. All.Concat(NoReserve).Concat(Limits).Where(_ => random.Next(2) == 0).Union(needed).Except(unfit)];
+        if (drawn.Contains(NoReserve[1]))
+        {
+            // The leader would compact its log during each slow transfer, so the member would never catch up.
+            drawn.Remove(Throttle);
+        }
+
         string[] lines =
         [
             $"raft-actors.stream-defaults {{ {string.Join(", ", drawn)} }}",

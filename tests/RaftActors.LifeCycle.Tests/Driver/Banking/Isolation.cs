@@ -133,6 +133,7 @@ internal sealed class Isolation(Cluster cluster, Calm calm, ServiceNode node, Fu
         {
             await EventLoop.DelayAsync(0.5);
             int count = await database.ExecuteScalarAsync<int>(Count);
+            await (cluster.Random.Next(2) == 0 ? ReadOwnWriteAsync(database) : Task.CompletedTask);
             int rows = 1;
             while (await reader.ReadAsync(token))
             {
@@ -142,6 +143,16 @@ internal sealed class Isolation(Cluster cluster, Calm calm, ServiceNode node, Fu
             ThrowUnless(rows == count, "a read does not repeat", () => $"a reader has {rows} rows, and its connection counts {count}");
             model.Read(rows, least);
         }
+    }
+
+    /// <summary>A connection sees its own write, also beside its open reader.</summary>
+    private async Task ReadOwnWriteAsync(DbConnection database)
+    {
+        const string Insert = "INSERT INTO Memos VALUES (@number, 0, 0)";
+        var memo = new { number = nextNumber() };
+        await database.ExecuteAsync(cluster.OneOf(Insert, $"BEGIN; {Insert}; COMMIT"), memo);
+        int found = await database.ExecuteScalarAsync<int>("SELECT count(*) FROM Memos WHERE Number = @number", memo);
+        ThrowUnless(found == 1, "stale read", () => $"a connection misses its own memo {memo.number}");
     }
 
     /// <summary>
