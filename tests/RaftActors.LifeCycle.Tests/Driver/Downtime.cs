@@ -18,6 +18,7 @@ internal sealed class Downtime(Cluster cluster, NodeChanges nodes, Clients clien
         string? actor = cluster.Plan.HasJournal ? await SaveLargeRecordsAsync() : null;
         for (int round = 0; round < 2; round++)
         {
+            cluster.Past.OnFault(Length.TotalSeconds);
             await Task.WhenAll(cluster.Nodes.Select(node => node.RestartAsync(kill, Length.TotalSeconds)));
             await nodes.GrowAndSettleAsync(1);
             await Task.WhenAll(cluster.Model.Streams.Select(stream => clients.WriteAsync(stream.Name)));

@@ -1,6 +1,7 @@
 using RaftActors.Internal.Diagnostics;
 using RaftActors.Internal.Members.FsmCaller.Inspection;
 using RaftActors.LifeCycle.Tests.Application;
+using RaftActors.LifeCycle.Tests.Driver.Banking;
 using RaftActors.LifeCycle.Tests.Model;
 using RaftActors.Tests.Shared.Virtual;
 
@@ -63,6 +64,7 @@ internal sealed class Life
     /// <param name="steps">See <see cref="TraceHash.Log"/>.</param>
     public static Outcome Run(Plan plan, TextWriter? steps = null)
     {
+        PlainTwin.StartPoolOnce();
         Trace trace = new();
         try
         {
@@ -130,7 +132,13 @@ internal sealed class Life
         }
 
         await _inspector.CheckEndAsync();
-        await (_cluster.Folder?.VerifyAsync() ?? Task.CompletedTask);
+        if (_cluster.Folder is { } folder)
+        {
+            // A blackout may have kept a new tenant from its first backup.
+            await EventLoop.DelayAsync(Past.FirstBackups.TotalSeconds);
+            await folder.VerifyAsync();
+        }
+
         _telemetry?.Verify();
     }
 

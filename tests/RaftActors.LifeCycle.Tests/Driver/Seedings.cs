@@ -63,7 +63,10 @@ internal sealed class Seedings(Cluster cluster, NodeChanges changes)
     private async Task SeedAsync(ServiceNode node, RaftDataSource source)
     {
         await using DbConnection database = source.CreateConnection();
-        await database.ExecuteAsync("CREATE TABLE IF NOT EXISTS Seeds (Round TEXT)");
+        if (await database.ExecuteScalarAsync<int>("SELECT count(*) FROM sqlite_master WHERE name = 'Seeds'") == 0)
+        {
+            await database.ExecuteAsync("CREATE TABLE Seeds (Round TEXT)");
+        }
 
         // After a pause, the next statement has to confirm the lock.
         await EventLoop.DelayAsync(cluster.OneOf(0, 1, 1));

@@ -11,16 +11,33 @@ namespace RaftActors.LifeCycle.Tests.Driver.Banking;
 internal sealed class PlainTwin(Cluster cluster, Func<long> nextNumber)
 {
     private const int Statements = 14;
+    private const string InMemory = "Data Source=:memory:";
     private const string Rows = "SELECT group_concat(Line || '=' || Value ORDER BY Line) FROM Memos WHERE Number = @number";
 
     // There are so few names and lines that they often collide.
     private static readonly string[] Names = ["a", "a", "A", "b"];
 
+    private static bool _hasStartedPool;
+
+    /// <summary>
+    /// The first connection of a process starts the timer of the pool. It gets a run of its own, or the first life would have more steps
+    /// than the same life later.
+    /// </summary>
+    public static void StartPoolOnce()
+    {
+        _hasStartedPool = _hasStartedPool || EventLoop.Run(seed: 0, async () =>
+        {
+            await using SqliteConnection first = new(InMemory);
+            await first.OpenAsync();
+            return true;
+        });
+    }
+
     public async Task CompareAsync(Bank bank, StreamModel model, CancellationToken token)
     {
         await bank.Database.OpenConnectionAsync(token);
         DbConnection replicated = bank.Database.GetDbConnection();
-        await using SqliteConnection plain = new("Data Source=:memory:");
+        await using SqliteConnection plain = new(InMemory);
         await plain.OpenAsync(token);
         await plain.ExecuteAsync(BankMigrations.Memos);
         var parameters = new { number = nextNumber() };
