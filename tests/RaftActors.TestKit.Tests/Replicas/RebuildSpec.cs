@@ -69,6 +69,22 @@ public sealed class RebuildSpec
         cluster.AssertBalance(balance);
     }
 
+    [Fact]
+    public void Member_that_is_being_rebuilt_must_refuse_a_read_only_for_now()
+    {
+        using LocalCluster cluster = Start(3, _ => new SavedLedger());
+        cluster.Send(new Deposit(100));
+        NodeId member = cluster.Follower();
+        cluster.Network.Rewrite = (_, _, frame) => Frames.AsksForStateBlock(frame) ? null : frame;
+        cluster.BeginRebuild(member);
+        cluster.Until(member, StreamHealth.CatchingUp);
+
+        ReadFailed refusal = Assert.IsType<ReadFailed>(cluster.Query(member, ReadOnlyMemory<byte>.Empty));
+
+        Assert.Contains("being rebuilt", refusal.Reason, StringComparison.Ordinal);
+        Assert.True(refusal.CanRetry);
+    }
+
     private static IEnumerable<LogIndex> Stored(LocalCluster cluster, NodeId member) =>
         cluster.CopyDisk(member).Snapshots.Values.SelectMany(parts => parts.Keys).Select(part => SnapshotNumbers.PartAt(0, part).Index);
 }

@@ -29,7 +29,12 @@ internal sealed class Reads(
 
     public void Take(PendingRead read)
     {
-        if (applying.Failure is { } failure)
+        if (applying is { Failure: { } rebuild, FailureHealth: StreamHealth.CatchingUp })
+        {
+            // A client gives up on a query that two members refuse for good, and a rebuild ends by itself.
+            read.Answer(new ReadFailed(rebuild, node.Core.Leader, CanRetry: true));
+        }
+        else if (applying.Failure is { } failure)
         {
             read.Abandon(failure, RefusalCode.StateMachineFailed);
         }
