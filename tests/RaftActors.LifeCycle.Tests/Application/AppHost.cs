@@ -22,6 +22,7 @@ namespace RaftActors.LifeCycle.Tests.Application;
 internal static class AppHost
 {
     public const string SystemName = "shop";
+    public const int ReturnsRetentionSeconds = 15;
 
     /// <param name="builder">From <see cref="NewBuilder"/>, with an action that gets the actor system before its streams start.</param>
     /// <param name="kind">What it consists of.</param>
@@ -121,7 +122,8 @@ internal static class AppHost
             if (build.HasReturns)
             {
                 akka.WithRaftStream<TMachine>(
-                    IAppClient.Returns, options => options.Settings = "max-idempotency-bytes = 64KiB, idempotency-key-retention = 15s");
+                    IAppClient.Returns,
+                    options => options.Settings = $"max-idempotency-bytes = 64KiB, idempotency-key-retention = {ReturnsRetentionSeconds}s");
             }
 
             if (kind.HasTape)

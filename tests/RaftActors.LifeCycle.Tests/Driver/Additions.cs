@@ -8,8 +8,6 @@ namespace RaftActors.LifeCycle.Tests.Driver;
 /// <summary>What a team does that knows only one rule: replace a node, and wait for its readiness.</summary>
 internal sealed class Additions(Cluster cluster, Tool tool, Deployments deployments, NodeChanges nodes, Clients clients)
 {
-    private const double ReturnsRetention = 15;
-
     /// <summary>The stream stays for the rest of the life.</summary>
     public async Task AddStreamAsync()
     {
@@ -40,7 +38,7 @@ internal sealed class Additions(Cluster cluster, Tool tool, Deployments deployme
         {
             // These expire, so the table grows while its first slots are free. The pause lowers the rate, so the warning comes later.
             await SendKeysAsync(node, count: 1 + cluster.Random.Next(7));
-            await EventLoop.DelayAsync(ReturnsRetention + 1);
+            await EventLoop.DelayAsync(AppHost.ReturnsRetentionSeconds + 1);
         }
 
         await SendKeysAsync(node, count: hasOlderKeys ? 195 : 130);
@@ -56,7 +54,7 @@ internal sealed class Additions(Cluster cluster, Tool tool, Deployments deployme
             health == HealthStatus.Degraded && reason.Contains("shorten idempotency-key-retention", StringComparison.Ordinal),
             "no warning of a full table of keys",
             () => $"{node} is {health}: {reason}");
-        await EventLoop.DelayAsync(ReturnsRetention - 3);
+        await EventLoop.DelayAsync(AppHost.ReturnsRetentionSeconds - 3);
         await SendKeysAsync(node, count: 3);
     }
 
@@ -97,13 +95,17 @@ internal sealed class Additions(Cluster cluster, Tool tool, Deployments deployme
         await deployments.RollBackAsync(1);
         await nodes.GrowAndSettleAsync(3);
         Build previous = deployments.Finalized;
+        await (pick / 2 % 2 == 0 ? deployments.DeployAsync(Procedure.DeployLogicOnly, pick: 0) : Task.CompletedTask);
         await deployments.FinishAsync();
         await deployments.CheckAsync();
+
+        // The node then finds the new version in a snapshot, and not in its log.
+        await (pick / 4 % 3 > 0 ? deployments.SnapshotAsync() : Task.CompletedTask);
         ServiceNode node = cluster.Nodes[pick % cluster.Nodes.Count];
         node.IsOutdated = true;
         await node.RestartAsync(kill: pick >= 60, next: previous);
         await Cluster.UntilAsync("an outdated build does not say so", async () =>
-            (await node.StatusAsync()).Single(status => status.Name == IAppClient.Orders) is { Health: not StreamHealth.NeedsUpgrade } other
+            await Migrations.OrdersAsync(node) is { Health: not StreamHealth.NeedsUpgrade } other
                 ? $"{node} is {other.Health}: {other.HealthReason}"
                 : null);
         await EventLoop.DelayAsync(cluster.UpTo(5));
@@ -120,7 +122,7 @@ internal sealed class Additions(Cluster cluster, Tool tool, Deployments deployme
         Build wrong = deployments.Finalized with { Version = deployments.Finalized.Version + 1, HasWrongClass = true };
         await node.RestartAsync(kill: false, next: wrong);
         await Cluster.UntilAsync("a wrong class is not refused", async () =>
-            (await node.StatusAsync()).Single(status => status.Name == IAppClient.Orders) is var orders
+            await Migrations.OrdersAsync(node) is var orders
             && orders.HealthReason?.Contains("IMovedFrom", StringComparison.Ordinal) == true
                 ? null
                 : $"{node} is {orders.Health}: {orders.HealthReason}");
@@ -135,7 +137,7 @@ internal sealed class Additions(Cluster cluster, Tool tool, Deployments deployme
         await deployments.DeployAsync(Procedure.Deploy, cluster.Nodes.Count - 2);
         await EventLoop.DelayAsync(35);
         NodeId last = new(cluster.Nodes[^1].Id);
-        StreamStatus orders = (await cluster.Nodes[0].StatusAsync()).Single(status => status.Name == IAppClient.Orders);
+        StreamStatus orders = await Migrations.OrdersAsync(cluster.Nodes[0]);
         ThrowUnless(
             orders is { Health: StreamHealth.Degraded, BlockingNodes: [var blocking] } && blocking == last,
             "a blocked deployment is not reported",

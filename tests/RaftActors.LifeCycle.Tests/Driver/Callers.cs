@@ -11,7 +11,7 @@ namespace RaftActors.LifeCycle.Tests.Driver;
 internal sealed class Callers(Cluster cluster, Clients clients)
 {
     // A little more than client-timeout. A catalog would retry for half a minute, which no user takes for a success.
-    public static readonly TimeSpan Timeout = TimeSpan.FromSeconds(6);
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(6);
 
     private const double RecoverySeconds = 45;
 

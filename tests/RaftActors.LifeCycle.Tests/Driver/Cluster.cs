@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Text.Json.Nodes;
 using Akka.Coordination;
 using Microsoft.Extensions.DependencyInjection;
@@ -17,6 +18,8 @@ internal sealed class Cluster(Plan plan, Trace trace) : IAsyncDisposable
 {
     /// <summary>How long anything may take, in virtual time.</summary>
     public static readonly TimeSpan Patience = TimeSpan.FromSeconds(150);
+
+    private const int ReplicaDeleted = 641;
 
     private static readonly int[] Sizes = [3, 4, 5, 1];
 
@@ -247,6 +250,10 @@ internal sealed class Cluster(Plan plan, Trace trace) : IAsyncDisposable
         {
             Incidents.OnLogged(machine, line);
             _alarms.OnLogged(eventId, line);
+            if (eventId == ReplicaDeleted)
+            {
+                OnReplicaDeleted(machine, line);
+            }
         }),
         (id, token) => Residents.Enter(id, token, name, () => machine is { IsKilled: false, WasFrozen: false }));
 
@@ -333,5 +340,14 @@ internal sealed class Cluster(Plan plan, Trace trace) : IAsyncDisposable
         await Task.WhenAny(Task.WhenAll(_burials), EventLoop.DelayAsync(30));
         _machines.ForEach(machine => machine.Forget());
         _folder.Dispose();
+    }
+
+    private void OnReplicaDeleted(Machine machine, string line)
+    {
+        StreamId tenant = new(uint.Parse(line.TrimEnd(' ', '.').Split(' ')[^1], CultureInfo.InvariantCulture));
+        if (Model.IsStable(tenant) && _all.Find(node => node.Machine == machine) is { } node)
+        {
+            Mirrors.OnReplicaDeleted(tenant, new NodeId(node.Id));
+        }
     }
 }

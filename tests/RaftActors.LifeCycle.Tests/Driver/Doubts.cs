@@ -76,20 +76,25 @@ internal sealed class Doubts(Cluster cluster, Clients clients)
         }
     }
 
-    /// <summary>A follower's commands reach their leader only after it has asked for them, and has sent them again.</summary>
+    /// <summary>A follower's commands reach their leader only after it has asked for them: before or after their repetitions.</summary>
     public async Task DelayCommandsAsync()
     {
         ServiceNode follower = await cluster.MemberAsync(IAppClient.Orders, pick: 2);
-        Machine leader = (await cluster.MemberAsync(IAppClient.Orders, pick: 0)).Machine!;
-        TimeSpan late = TimeSpan.FromSeconds(cluster.OneOf(1.5, 2.5));
+        (Machine sender, Machine leader) = (follower.Machine!, (await cluster.MemberAsync(IAppClient.Orders, pick: 0)).Machine!);
+        TimeSpan late = TimeSpan.FromSeconds(cluster.OneOf(1.2, 1.35, 2.5));
         cluster.Trace.Note($"  the commands from {follower} are {late.TotalSeconds} s late");
         cluster.Past.OnFault(late.TotalSeconds);
-        Func<TimeSpan[]> deliveries = leader.FrameDeliveries = () => [late];
+
+        // A slow link keeps the question and the repetitions apart.
+        sender.LinkDelay = TimeSpan.FromSeconds(0.15);
+        leader.FrameDeliveries = () => [late];
         Task calls = Task.WhenAll(Enumerable.Range(0, 3).Select(
             _ => Cluster.TryAsync(() => clients.ProposeAsync(follower, IAppClient.Orders, CommandKind.Plain))));
-        await EventLoop.DelayAsync(0.02);
-        leader.FrameDeliveries = leader.FrameDeliveries == deliveries ? null : leader.FrameDeliveries;
-        await Task.WhenAll(calls, Task.Delay(late));
+        await Task.Delay(sender.LinkDelay + TimeSpan.FromSeconds(0.02));
+        leader.FrameDeliveries = null;
+        await Task.Delay(late);
+        sender.LinkDelay = TimeSpan.Zero;
+        await calls;
     }
 
     private async Task LoseAnswersAsync(ServiceNode node, string name, Script script)

@@ -9,12 +9,14 @@ internal sealed class Migrations(Cluster cluster, Deployments deployments, Clien
 {
     private const string Error = "The data does not fit.";
 
-    /// <summary>The migration throws, or kills its process.</summary>
+    /// <summary>The migration throws, at once or after seconds, or kills its process.</summary>
     public async Task FailAsync(bool isDeadly)
     {
         cluster.Incidents.HasFatalCommand |= isDeadly;
+        TimeSpan untilFailure = TimeSpan.FromSeconds(isDeadly ? 0 : cluster.OneOf(0, 3));
         await DeployAsync(stalls =>
         {
+            stalls.Block(untilFailure);
             if (isDeadly)
             {
                 stalls.KillProcess();
@@ -47,7 +49,7 @@ internal sealed class Migrations(Cluster cluster, Deployments deployments, Clien
         double UnequalTime() => cluster.OneOf(0, 1, 3, 6);
     }
 
-    private static async Task<StreamStatus> OrdersAsync(ServiceNode node) =>
+    public static async Task<StreamStatus> OrdersAsync(ServiceNode node) =>
         (await node.StatusAsync()).Single(status => status.Name == IAppClient.Orders);
 
     private async Task WitnessAsync()

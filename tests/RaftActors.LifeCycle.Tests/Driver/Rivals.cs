@@ -113,8 +113,16 @@ internal sealed class Rivals
         ServiceNode node = _cluster.AnyNode();
         Take take = _cluster.OneOf<Take>(
             _calls.WaitAsync, _calls.WaitAsync, _calls.TryAsync, _calls.LeaseAsync, _calls.ScopeAsync, _calls.ScopeAsync);
-        using CancellationTokenSource limit = new(TimeSpan.FromSeconds(_cluster.OneOf(0.001, 0.005, 3, 8, 15)));
-        await node.CallAsync(_ => take(NodeProcess.Of(node), name, _cluster.UpTo(_cluster.OneOf(6, 6, 6, 25)), limit.Token));
+        await Task.WhenAll(
+            _cluster.Random.Next(3) == 0 ? Cluster.TryAsync(() => TakeAsync(patience: 0.001)) : Task.CompletedTask,
+            TakeAsync(_cluster.OneOf(0.001, 0.005, 3, 8, 15)));
+
+        // A caller who gives up at once leaves a release behind, which must not cost the next one on that node its lock.
+        async Task TakeAsync(double patience)
+        {
+            using CancellationTokenSource limit = new(TimeSpan.FromSeconds(patience));
+            await node.CallAsync(_ => take(NodeProcess.Of(node), name, _cluster.UpTo(_cluster.OneOf(6, 6, 6, 25)), limit.Token));
+        }
     }
 
     private delegate Task<bool> Take(NodeProcess host, string name, double seconds, CancellationToken token);

@@ -30,6 +30,10 @@ internal sealed class ServiceModel
 
     public StreamId IdOf(StreamModel stream) => _streams.Single(known => known.Value == stream).Key;
 
+    /// <summary>The tenant exists, and nobody has begun to delete it.</summary>
+    public bool IsStable(StreamId tenant) =>
+        _existing.Contains(tenant) && _changes.FindLast(change => change.Name == _streams[tenant].Name) is { IsOpen: false };
+
     public bool Demands(StreamId stream, long number) => _streams.GetValueOrDefault(stream)?.Demands(number) == true;
 
     /// <summary>The list of a persistent actor, of the stream of bytes, or of the database.</summary>

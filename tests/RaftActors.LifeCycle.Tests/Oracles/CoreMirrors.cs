@@ -1,6 +1,7 @@
 using Akka.Actor;
 using RaftActors.Internal.Client.Requests;
 using RaftActors.Internal.Members;
+using RaftActors.LifeCycle.Tests.Model;
 using RaftActors.TestKit.Simulation;
 using RaftActors.Tests.Shared.Virtual;
 
@@ -30,6 +31,13 @@ internal sealed class CoreMirrors
 
     /// <summary><see cref="CommitsAreDurableAtAQuorum"/> has checked the disks for every entry of which this is true.</summary>
     public bool IsOnQuorum(StreamId stream, LogIndex index) => _streams.GetValueOrDefault(stream)?.Committed >= index;
+
+    /// <summary>A node may delete its replica of a tenant that goes on only when it no longer counts for the quorum.</summary>
+    public void OnReplicaDeleted(StreamId tenant, NodeId node)
+    {
+        StreamMembership? membership = _streams.GetValueOrDefault(tenant)?.Membership;
+        ViolationException.ThrowUnless(membership?.IsVoter(node) != true, "a voter is deleted", () => $"{node} of {tenant}: {membership}");
+    }
 
     public bool IsCommitted(StreamId stream, EntryId entry) => _streams[stream].IsCommitted(entry);
 

@@ -32,6 +32,10 @@ internal sealed class StreamMirror(string name)
     /// <summary>The members whose entries a leader has replaced.</summary>
     public HashSet<NodeId> Truncated { get; } = [];
 
+    /// <summary>As the member knows it that has committed most.</summary>
+    public StreamMembership? Membership => Members.Keys.Select(id => ImageOf(id).Core).OfType<RaftCore>()
+        .MaxBy(core => (core.Generation.Value, core.CommitIndex))?.Membership;
+
     /// <summary>What precedes a restore counts as committed.</summary>
     public bool IsCommitted(EntryId entry) =>
         entry.Index <= Inherited || (entry.Index <= Committed && _cores.History.TermAt(entry.Index) == entry.Term);

@@ -33,7 +33,7 @@ internal sealed class Clerks(Cluster cluster, Receipts receipts, Func<long> next
     ];
 
     public Tellers.Call Any() => cluster.OneOf<Tellers.Call>(
-        InsertAsync, FailAsync, FailAsync, FailToSaveAsync, RunScriptAsync, RunScriptAsync, KeepMemoAsync, FailToMigrateAsync);
+        InsertAsync, FailAsync, FailAsync, FailToSaveAsync, RunScriptAsync, RunScriptAsync, KeepMemoAsync, FailToMigrateAsync, CountUpAsync);
 
     private static async Task<DbConnection> OpenAsync(Bank bank, CancellationToken token)
     {
@@ -136,6 +136,22 @@ internal sealed class Clerks(Cluster cluster, Receipts receipts, Func<long> next
         ExpectRows(await database.ExecuteAsync("DELETE FROM Memos WHERE Number = @number AND Line = 4", rows), 1);
         ExpectRows(await database.ExecuteAsync("UPDATE Memos SET Value = 0 WHERE +Number = @number AND Line > 3", rows), 0);
         ExpectRows(await database.ExecuteAsync("DELETE FROM Memos WHERE +Number = @number", rows), values.Length - 1);
+    }
+
+    /// <summary>Several nodes raise one counter at once, with statements that need a trial. Each must get another value.</summary>
+    private async Task CountUpAsync(Bank bank, StreamModel model, CancellationToken token)
+    {
+        const string Raise = "UPDATE Memos SET Value = Value + 1 WHERE +Number = @number AND length(randomblob(3000000)) > 0 RETURNING Value";
+        var counter = new { number = nextNumber() };
+        await (await OpenAsync(bank, token)).ExecuteAsync("INSERT INTO Memos VALUES (@number, 0, 0)", counter);
+        int[] values = await Task.WhenAll(Enumerable.Range(0, 4).Select(async _ =>
+        {
+            await EventLoop.DelayAsync(cluster.Random.NextDouble() * 0.02);
+            ServiceNode node = cluster.AnyNode();
+            await using DbConnection database = Isolation.Connect(node);
+            return await node.CallAsync(_ => database.ExecuteScalarAsync<int>(Raise, counter));
+        }));
+        ThrowUnless(values.Order().SequenceEqual([1, 2, 3, 4]), "lost update", () => $"a counter gives {string.Join(", ", values)}");
     }
 
     /// <summary>A migration that fails changes nothing, also if it has commands that EF Core runs outside of a transaction.</summary>

@@ -58,7 +58,7 @@ internal sealed class Isolation(Cluster cluster, Calm calm, ServiceNode node, Fu
         await (result.ExitCode == 0 ? ExpectNoCommitAsync(transaction, model, number) : Task.CompletedTask);
     }
 
-    private static DbConnection Connect(ServiceNode to) => new RaftDataSource(Bank.Name, to.Get<IServiceProvider>()).CreateConnection();
+    public static DbConnection Connect(ServiceNode to) => new RaftDataSource(Bank.Name, to.Get<IServiceProvider>()).CreateConnection();
 
     private static async Task ExpectNoCommitAsync(IDbContextTransaction transaction, StreamModel model, long number)
     {

@@ -55,7 +55,15 @@ internal sealed class EventWork(Cluster cluster, Dossier dossier)
         bool isSuperseded = dossier.Writers > 1 && cluster.Random.Next(2) == 0;
         (string writer, long first) =
             isSuperseded ? ($"{cluster.Random.Next(1, dossier.Writers)}", dossier.Highest + 1) : ("late", dossier.Highest);
+
+        // Behind these, it shares its command with operations that succeed.
+        Task others = Task.WhenAll(Enumerable.Range(0, cluster.OneOf(0, 6)).Select(other => Cluster.TryAsync(async () =>
+        {
+            using PluginCaller neighbour = new(caller.Process);
+            await neighbour.DeleteAsync($"nobody/{other}", to: 1);
+        })));
         bool isStored = first > 0 && await IsStoredAsync(caller, writer, first);
+        await others;
         ThrowUnless(!isStored, StaleWriter, () => $"writer {writer} of {dossier.Writers} has stored event {first} of {dossier.Id}");
     }
 

@@ -21,6 +21,8 @@ internal sealed class PluginCaller : IDisposable
         _self = process.RunningSystem.ActorOf(Props.Create<Receiver>(new Action<object>(reply => _onReply?.Invoke(reply))));
     }
 
+    public NodeProcess Process => _process;
+
     private PersistenceExtension Plugins => Akka.Persistence.Persistence.Instance.Apply(_process.RunningSystem);
 
     /// <summary>Sends one batch of atomic writes, and returns the sequence numbers that are rejected.</summary>
