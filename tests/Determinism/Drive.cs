@@ -39,6 +39,9 @@ public sealed class Drive
     /// <summary>Runs within each sync of a file. It blocks for as long as the sync takes, and returns whether that succeeds.</summary>
     public Func<bool> WhileSyncing { get; set; } = () => true;
 
+    /// <summary>Gets the new name of each file that is renamed while a loss of power could still take some of its content.</summary>
+    public Action<string>? OnUnsyncedRename { get; set; }
+
     /// <summary>Copies a folder that is on no drive, with the files that a process has open.</summary>
     public static void CopyFiles(string from, string to, SearchOption depth = SearchOption.AllDirectories)
     {
@@ -220,6 +223,10 @@ public sealed class Drive
         {
             OnMoved(to!, null);
             _names[to!] = file;
+            if (OnUnsyncedRename is not null && !file.Synced.AsSpan().SequenceEqual(Read(to!)))
+            {
+                OnUnsyncedRename(to!);
+            }
         }
     }
 

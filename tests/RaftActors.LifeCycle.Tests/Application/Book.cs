@@ -94,6 +94,9 @@ internal abstract class Book(Build build, MemoryFault fault, Stalls stalls, Data
     protected void Migrate(int previous, int current)
     {
         Database?.OnVersionRaised(previous, current);
+
+        // Every replay has to repeat this.
+        Fees += Database is null ? current - previous : 0;
         if (build.Migration is var (version, run) && version == current && Answer(new EntryCount()) > 0)
         {
             // No query may see this, and a failure must not leave it behind.

@@ -31,7 +31,12 @@ internal sealed class BackupFolder(Cluster cluster)
         string link = cluster.NewFile("mount");
         _mounts[node] = (machine, link);
         Directory.CreateSymbolicLink(link, TargetOf(node));
-        _ = new Drive(link) { TotalBytes = 2 * Drive.UsualTotalBytes, WhileSyncing = Sync };
+        _ = new Drive(link)
+        {
+            TotalBytes = 2 * Drive.UsualTotalBytes,
+            WhileSyncing = Sync,
+            OnUnsyncedRename = path => throw new ViolationException("a write is not on the disk", $"{node} publishes {path}"),
+        };
         Connect(node, machine, link);
         machine.OnKill = () => Connect(node, machine, link);
         (settings["Raft:BackupPath"], settings["Raft:BackupRetention"]) = (link, $"{Retention}");

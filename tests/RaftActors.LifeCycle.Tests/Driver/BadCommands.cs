@@ -84,12 +84,12 @@ internal sealed class BadCommands(Cluster cluster, Clients clients)
         try
         {
             ServiceNode node = cluster.AnyNode();
-            CommandKind kind = cluster.IsOnDisk && cluster.Random.Next(5) == 0 ? CommandKind.EndlessSql : CommandKind.Fail;
+            CommandKind kind = cluster.IsOnDisk && cluster.Random.Next(2) == 0 ? CommandKind.EndlessSql : CommandKind.Fail;
 
             // The good commands of the same batch must not be undone with the bad one, and the rejected ones must stay undone.
             if (kind == CommandKind.EndlessSql || cluster.Random.Next(4) == 0)
             {
-                IEnumerable<Task> before = cluster.Random.GetItems(Neighbours, 1 + cluster.Random.Next(4))
+                IEnumerable<Task> before = cluster.Random.GetItems(Neighbours, cluster.OneOf(1, 3, 6, 6))
                     .Select(neighbour => Cluster.TryAsync(() => clients.ProposeAsync(node, name, neighbour)));
                 twin = Task.WhenAll(before.Append(twin));
             }

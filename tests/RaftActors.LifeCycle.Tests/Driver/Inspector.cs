@@ -59,9 +59,14 @@ internal sealed class Inspector(Cluster cluster, Clients clients, Outbox outbox)
 
         foreach (ServiceNode node in cluster.Plan.Setup.HasFlag(Setup.Brief) ? [cluster.AnyNode()] : cluster.Nodes)
         {
+            // The node is then killed between these keys and their repetitions.
+            bool isBusy = cluster.IsOnDisk && cluster.Random.Next(2) == 0;
+            Task keys = isBusy ? new Requests(cluster, clients).RepeatManyKeysAsync() : Task.CompletedTask;
+            await (isBusy ? EventLoop.DelayAsync(0.2) : Task.CompletedTask);
             await node.StopAsync(kill: true);
             await Task.WhenAll(cluster.Model.Streams.Select(stream => clients.WriteAsync(stream.Name)));
             await node.StartAsync();
+            await keys;
             await Cluster.UntilAsync("the cluster does not settle", WhyUnsettledAsync);
         }
 

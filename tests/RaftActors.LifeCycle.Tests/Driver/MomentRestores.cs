@@ -80,7 +80,7 @@ internal sealed partial class MomentRestores(
 
         // The setting takes no history, and works once for each time.
         string until = Text(point.Moment ?? Now);
-        bool usesSetting = pick / 16 % 2 == 1 && cluster.Turmoil is null && !HasWrongDates && _restoredTimes.Add(until);
+        bool usesSetting = pick / 16 % 4 > 0 && cluster.Turmoil is null && !HasWrongDates && _restoredTimes.Add(until);
         foreach (ServiceNode node in cluster.Nodes)
         {
             node.RestoreUntil = usesSetting ? until : null;

@@ -117,12 +117,12 @@ internal static class RandomPlans
             Step[] again = random.Next(5) == 0 ? [DrawStep(OneOf(possible)), DrawStep(Procedure.RestoreMoment)] : [];
             Disturbance fault = OneOf(Disturbance.None, Disturbance.FolderFault);
             Step[] skip = random.Next(5) == 0 ? [new Step(Procedure.Skip, random.Next(120), Disturbance.None)] : [];
-            IEnumerable<Step> steps = [.. plan.Steps, .. skip, DrawStep(Procedure.RestoreMoment), .. again];
-            return plan with
-            {
-                Setup = plan.Setup | Setup.Backups | OneIn(3, Setup.Unshared) | OneIn(3, Setup.Expiring),
-                Steps = [.. steps.Select(s => s with { Disturbance = s.Disturbance | (fault & AllowedIn(s.Procedure)) })],
-            };
+            Step[] steps = [.. plan.Steps, .. skip, DrawStep(Procedure.RestoreMoment), .. again];
+            steps = Array.ConvertAll(steps, step => step with { Disturbance = step.Disturbance | (fault & AllowedIn(step.Procedure)) });
+
+            // Only a restore without faults can use the setting.
+            steps[^1] = random.Next(2) == 0 ? steps[^1] with { Disturbance = Disturbance.None } : steps[^1];
+            return plan with { Setup = plan.Setup | Setup.Backups | OneIn(3, Setup.Unshared) | OneIn(3, Setup.Expiring), Steps = [.. steps] };
         }
 
         Step DrawStep(Procedure procedure)

@@ -27,10 +27,12 @@ internal sealed class Requests(Cluster cluster, Clients clients)
 
     private Func<Task>[] OfJournal => [clients.Actors.QueryAsync, () => ManyAsync(3, clients.Wallets.UseReplicatedAsync)];
 
-    // A state on disk defers the names of its keys from 100 a second.
-    private Func<Task>[] OfKeys => [.. Enumerable.Repeat(() => ManyAsync(140, RepeatKeyLaterAsync), 2)];
+    private Func<Task>[] OfKeys => [RepeatManyKeysAsync, RepeatManyKeysAsync];
 
     private Func<Task>[] OfLog => [() => ManyAsync(3, () => clients.Wallets.UseLocalAsync(cluster.AnyNode()))];
+
+    /// <summary>A state on disk defers the names of its keys from 100 a second.</summary>
+    public Task RepeatManyKeysAsync() => ManyAsync(140, RepeatKeyLaterAsync);
 
     /// <summary>Some calls begin together, and the others within milliseconds.</summary>
     private Task ManyAsync(int count, Func<Task> call) => Task.WhenAll(Enumerable.Range(0, count).Select(async _ =>
