@@ -70,8 +70,8 @@ internal sealed class Reconciler(CatalogLink catalog, LocalReplicas replicas, St
     }
 
     /// <summary>
-    /// A drain ends when a survey lacks its node. If the node was removed and added again between two surveys, it would never get a replica.
-    /// So it reports its own absence, and the leader's next survey lists it again.
+    /// A drain ends when a survey lacks its node. If the node was removed and added again between two surveys, it would never get a
+    /// replica. So it reports its own absence, and the leader's next survey lists it again.
     /// </summary>
     private async Task EndDrainOfEarlierDiskAsync(CancellationToken stopping)
     {

@@ -8,7 +8,7 @@ namespace RaftActors.LifeCycle.Tests.Driver;
 /// <summary>Nodes start on empty disks beside their backups, as they do under an orchestrator.</summary>
 internal sealed class EmptyStart(Cluster cluster)
 {
-    /// <summary>Before their restore. Leaves them stopped, and does nothing if none would see the backups, or a fault may hide them.</summary>
+    /// <summary>Before their restore. Leaves them stopped. Does nothing if they might not see the backups.</summary>
     public async Task RunAsync()
     {
         if (cluster.Turmoil is { IsCompleted: false } || !cluster.Nodes.Exists(cluster.Folder!.HasBackupsFor))

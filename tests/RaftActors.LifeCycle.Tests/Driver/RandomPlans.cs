@@ -122,7 +122,8 @@ internal static class RandomPlans
 
             // Only a restore without faults can use the setting.
             steps[^1] = random.Next(2) == 0 ? steps[^1] with { Disturbance = Disturbance.None } : steps[^1];
-            return plan with { Setup = plan.Setup | Setup.Backups | OneIn(3, Setup.Unshared) | OneIn(3, Setup.Expiring), Steps = [.. steps] };
+            Setup folder = Setup.Backups | OneIn(3, Setup.Unshared) | OneIn(3, Setup.Expiring);
+            return plan with { Setup = plan.Setup | folder, Steps = [.. steps] };
         }
 
         Step DrawStep(Procedure procedure)

@@ -15,7 +15,7 @@ internal sealed class Tenants(Cluster cluster, Clients clients)
 
     public Task CreateMissingAsync() => Task.WhenAll([.. Enumerable.Range(0, Missing).Select(_ => CreateAsync($"t{++_names}"))]);
 
-    /// <summary>Deletes one. Its successor has the same name, or one that no node knows. During faults, one node learns that late.</summary>
+    /// <summary>Deletes one, which a node learns late during faults. Its successor has the same name, or a new one.</summary>
     public async Task ChurnAsync(double withinSeconds)
     {
         await EventLoop.DelayAsync(cluster.Random.NextDouble() * withinSeconds);

@@ -51,7 +51,7 @@ internal sealed class BackupFeed(INode node, RaftClock clock, MemberHealth healt
         tail.Publish(position, hasMoved ? Mark(tail.Marked.Next, isUpToDate) : null, hasMoved ? node.Now : default);
     }
 
-    /// <summary>The writer of the folder also runs while this actor is held up, and must not take its last position for the present.</summary>
+    /// <summary>The folder's writer runs on while this actor is held up, and must not take an old position for the present one.</summary>
     private TimeSpan KnownUntil()
     {
         if (node.Core.LastEntry.Index > node.Core.CommitIndex)

@@ -33,7 +33,8 @@ internal sealed class Clerks(Cluster cluster, Receipts receipts, Func<long> next
     ];
 
     public Tellers.Call Any() => cluster.OneOf<Tellers.Call>(
-        InsertAsync, FailAsync, FailAsync, FailToSaveAsync, RunScriptAsync, RunScriptAsync, KeepMemoAsync, FailToMigrateAsync, CountUpAsync);
+        InsertAsync, FailAsync, FailAsync, FailToSaveAsync, RunScriptAsync, RunScriptAsync, KeepMemoAsync, FailToMigrateAsync,
+        CountUpAsync);
 
     private static async Task<DbConnection> OpenAsync(Bank bank, CancellationToken token)
     {
@@ -141,7 +142,8 @@ internal sealed class Clerks(Cluster cluster, Receipts receipts, Func<long> next
     /// <summary>Several nodes raise one counter at once, with statements that need a trial. Each must get another value.</summary>
     private async Task CountUpAsync(Bank bank, StreamModel model, CancellationToken token)
     {
-        const string Raise = "UPDATE Memos SET Value = Value + 1 WHERE +Number = @number AND length(randomblob(3000000)) > 0 RETURNING Value";
+        const string Raise =
+            "UPDATE Memos SET Value = Value + 1 WHERE +Number = @number AND length(randomblob(3000000)) > 0 RETURNING Value";
         var counter = new { number = nextNumber() };
         await (await OpenAsync(bank, token)).ExecuteAsync("INSERT INTO Memos VALUES (@number, 0, 0)", counter);
         int[] values = await Task.WhenAll(Enumerable.Range(0, 4).Select(async _ =>
