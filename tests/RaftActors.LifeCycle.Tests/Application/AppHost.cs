@@ -146,6 +146,7 @@ internal static class AppHost
         builder.Services.AddSingleton<IAppClient, TClient>();
         builder.Services.AddRaftReader<Publisher<TCommand>>(IAppClient.Orders, "events");
         builder.Services.AddRaftReader<Publisher<TCommand>>(IAppClient.Catalog, "events");
+        builder.Services.AddRaftReader<Auditor<TCommand>>(IAppClient.Catalog, "audit");
     }
 
     /// <summary>Registers the shard region as <see cref="Account"/>, and the singleton's proxy as <see cref="GuardedAccount"/>.</summary>
@@ -174,6 +175,14 @@ internal static class AppHost
     {
         public Task ReadAsync(AppliedCommand<TCommand> applied, LeaderContext leader, CancellationToken cancellationToken) =>
             send(leader.Stream.Id, applied.Events.OfType<Booked>().Single());
+    }
+
+    /// <summary>A second reader, which never fails, and so is often ahead of the first.</summary>
+    private sealed class Auditor<TCommand> : IRaftReader<TCommand>
+        where TCommand : notnull
+    {
+        public Task ReadAsync(AppliedCommand<TCommand> applied, LeaderContext leader, CancellationToken cancellationToken) =>
+            Task.CompletedTask;
     }
 
     private sealed class Fenced(Action<LeaderContext, CancellationToken> onLeading) : ILeaderService

@@ -1,4 +1,5 @@
 using System.Text.RegularExpressions;
+using Akka.Persistence.Query;
 using RaftActors.LifeCycle.Tests.Application;
 using static RaftActors.LifeCycle.Tests.Model.ViolationException;
 
@@ -10,6 +11,7 @@ internal sealed class JournalRepairs(Cluster cluster, Tool tool, Clients clients
     public async Task RepairAsync(int pick)
     {
         string at = $"--node {cluster.Nodes[pick % cluster.Nodes.Count].Address}";
+        await (cluster.Turmoil is null && pick % 2 == 0 ? RemoveNewestAsync() : Task.CompletedTask);
         await RescueAsync(at, isSnapshot: false, removes: pick >= 60);
         await (pick % 3 == 0 ? RelabelAsync(at, pick) : RescueAsync(at, isSnapshot: true, removes: pick % 2 == 0));
     }
@@ -18,11 +20,31 @@ internal sealed class JournalRepairs(Cluster cluster, Tool tool, Clients clients
     public async Task<string> ShortenAsync()
     {
         string id = await WriteThreeAsync(note: "", hasSnapshot: false);
-        await tool.DoAsync(
-            $"persistence remove --node {cluster.Nodes[0].Address} --id {id} --event 3",
-            confirms: true,
-            isDone: async _ => await RecoverAsync(id) is [1, 2]);
+        await RemoveThirdAsync(id);
         return id;
+    }
+
+    private Task<Tool.Result> RemoveThirdAsync(string id) => tool.DoAsync(
+        $"persistence remove --node {cluster.Nodes[0].Address} --id {id} --event 3",
+        confirms: true,
+        isDone: async _ => await RecoverAsync(id) is [1, 2]);
+
+    /// <summary>The offset of the journal's newest event is not given out again, or a query that has passed it would skip one.</summary>
+    private async Task RemoveNewestAsync()
+    {
+        await clients.PauseAsync();
+        string shortened = await WriteThreeAsync(note: "", hasSnapshot: false);
+        long removed = (await OffsetsOfAsync(shortened))[^1];
+        await RemoveThirdAsync(shortened);
+        long next = (await OffsetsOfAsync(await WriteThreeAsync(note: "", hasSnapshot: false)))[0];
+        ThrowUnless(next > removed, "an offset repeats", () => $"{next} follows the removed {removed}");
+        clients.Resume();
+
+        async Task<long[]> OffsetsOfAsync(string id) =>
+        [
+            .. (await PersistentActors.RunAsync(cluster.AnyNode(), journal => journal.CurrentEventsByPersistenceId(id, 0, 3)))
+                .Select(envelope => ((Sequence)envelope.Offset).Value),
+        ];
     }
 
     /// <summary>Replaces the last checked event of the persistent actor, in a field that no adapter reads.</summary>

@@ -20,6 +20,7 @@ internal sealed class Clerks(Cluster cluster, Receipts receipts, Func<long> next
 {
     private const string Insert = "INSERT INTO Transfers (Number, Amount) VALUES (@number, 0)";
     private const string Orphan = "INSERT INTO Postings (TransferId, AccountId, Amount, Before) VALUES (1, 99, 1, 0)";
+    private const int ReadOnly = 8;
     private const int Constraint = 19;
 
     // Each fails after it has added a transfer. All but the first two also fail within a transaction, which then continues.
@@ -34,7 +35,7 @@ internal sealed class Clerks(Cluster cluster, Receipts receipts, Func<long> next
 
     public Tellers.Call Any() => cluster.OneOf<Tellers.Call>(
         InsertAsync, FailAsync, FailAsync, FailToSaveAsync, RunScriptAsync, RunScriptAsync, KeepMemoAsync, FailToMigrateAsync,
-        CountUpAsync);
+        CountUpAsync, UsePragmasAsync);
 
     private static async Task<DbConnection> OpenAsync(Bank bank, CancellationToken token)
     {
@@ -42,13 +43,13 @@ internal sealed class Clerks(Cluster cluster, Receipts receipts, Func<long> next
         return bank.Database.GetDbConnection();
     }
 
-    private static async Task ExpectViolationAsync(string what, Func<Task> write)
+    private static async Task ExpectViolationAsync(string what, Func<Task> write, int code = Constraint)
     {
         try
         {
             await write();
         }
-        catch (Exception e) when ((e is DbUpdateException ? e.InnerException : e) is SqliteException { SqliteErrorCode: Constraint })
+        catch (Exception e) when ((e is DbUpdateException ? e.InnerException : e) is SqliteException failure && failure.SqliteErrorCode == code)
         {
             return;
         }
@@ -137,6 +138,18 @@ internal sealed class Clerks(Cluster cluster, Receipts receipts, Func<long> next
         ExpectRows(await database.ExecuteAsync("DELETE FROM Memos WHERE Number = @number AND Line = 4", rows), 1);
         ExpectRows(await database.ExecuteAsync("UPDATE Memos SET Value = 0 WHERE +Number = @number AND Line > 3", rows), 0);
         ExpectRows(await database.ExecuteAsync("DELETE FROM Memos WHERE +Number = @number", rows), values.Length - 1);
+    }
+
+    /// <summary>A pragma for foreign keys ends with its transaction. One of the connection also holds for a simple write.</summary>
+    private async Task UsePragmasAsync(Bank bank, StreamModel model, CancellationToken token)
+    {
+        (DbConnection database, long number) = (await OpenAsync(bank, token), nextNumber());
+        await database.ExecuteAsync("BEGIN TRANSACTION");
+        await database.ExecuteAsync("PRAGMA foreign_keys = OFF");
+        await database.ExecuteAsync(cluster.OneOf("COMMIT", "ROLLBACK"));
+        await ExpectViolationAsync(Orphan, () => database.ExecuteAsync(Orphan));
+        await database.ExecuteAsync("PRAGMA query_only = ON");
+        await ExpectViolationAsync("query_only", () => database.ExecuteAsync(Insert, new { number }), ReadOnly);
     }
 
     /// <summary>Several nodes raise one counter at once, with statements that need a trial. Each must get another value.</summary>
