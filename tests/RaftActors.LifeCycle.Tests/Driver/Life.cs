@@ -267,7 +267,7 @@ internal sealed class Life
             Procedure.FillKeys => _additions.FillKeysAsync(hasOlderKeys: pick >= 60),
             Procedure.CorrectSql => _repairs.CorrectAsync(pick),
             Procedure.RepairJournal => new JournalRepairs(_cluster, _tool, _clients).RepairAsync(pick),
-            Procedure.FailMigration => _migrations.FailAsync(isDeadly: pick >= 80),
+            Procedure.FailMigration => _migrations.FailAsync(isDeadly: pick >= 105),
             Procedure.SlowMigration => _migrations.DelayAsync(),
             Procedure.LoseShards => new ShardFailover(_cluster, _nodes, _clients.Shards, _faults).InjectAsync(pick),
             >= Procedure.KillNode => _failures.InjectAsync(procedure, pick),

@@ -201,7 +201,8 @@ internal static class RandomPlans
     {
         // Without snapshots and migrations, nothing else stops a wrong build.
         StateKind.Bare => [Procedure.DeployBrokenBuild, Procedure.Misconfigure],
-        StateKind.Saved when !plan.IsManual => [Procedure.LoseAnswers, Procedure.DeployMove, Procedure.DeployMove],
+        StateKind.Saved when !plan.IsManual =>
+            [Procedure.LoseAnswers, Procedure.DeployMove, Procedure.DeployMove, Procedure.FailMigration, Procedure.FailMigration],
         StateKind.Streamed => [Procedure.LoseAnswers, Procedure.FillKeys, null],
         _ => [Procedure.LoseAnswers, null],
     };

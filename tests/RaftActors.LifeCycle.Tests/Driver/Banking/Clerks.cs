@@ -49,7 +49,8 @@ internal sealed class Clerks(Cluster cluster, Receipts receipts, Func<long> next
         {
             await write();
         }
-        catch (Exception e) when ((e is DbUpdateException ? e.InnerException : e) is SqliteException failure && failure.SqliteErrorCode == code)
+        catch (Exception e)
+            when ((e is DbUpdateException ? e.InnerException : e) is SqliteException failure && failure.SqliteErrorCode == code)
         {
             return;
         }
