@@ -41,6 +41,8 @@ internal interface IAppClient
 
     static string FullNameOf(string name) => name is Orders or Tally.Name ? name : $"{Catalog}/{name}";
 
+    static bool IsTenant(string fullName) => fullName.Contains('/', StringComparison.Ordinal);
+
     /// <summary>The declared stream, or a tenant; null if there is none of that name.</summary>
     Task<IAppStream?> FindAsync(string name);
 

@@ -21,8 +21,7 @@ internal sealed class Blackout(Cluster cluster, Clients clients)
     /// <param name="isTotal">No node reaches any other. Otherwise only the waiter's node is cut off.</param>
     public async Task InjectAsync(bool isTotal)
     {
-        ServiceNode[] nodes = [.. cluster.Nodes];
-        cluster.Random.Shuffle(nodes);
+        ServiceNode[] nodes = cluster.Shuffled(cluster.Nodes);
         RaftLock first = await nodes[0].Get<RaftLocks>().AcquireAsync(Lock);
         Task<RaftLock> second = nodes[1].Get<RaftLocks>().AcquireAsync(Lock);
         await EventLoop.DelayAsync(0.05);

@@ -24,7 +24,7 @@ internal sealed class Deployments(Cluster cluster, Tool tool, Clients clients, I
 
     /// <summary>The declared stream or a tenant.</summary>
     public static bool IsLedger(StreamStatus status) =>
-        status.Name is IAppClient.Orders || status.Name!.Contains('/', StringComparison.Ordinal);
+        status.Name is IAppClient.Orders || IAppClient.IsTenant(status.Name!);
 
     /// <summary>One of the three kinds of ordinary deployment.</summary>
     public static Procedure KindOf(int pick) => Procedure.Deploy + (pick % 3);

@@ -98,7 +98,7 @@ internal sealed class NodeChanges(Cluster cluster, Tool tool, Deployments deploy
         await GrowAndSettleAsync(3);
         NodeId member = new(cluster.Nodes[pick % cluster.Nodes.Count].Id);
         (StreamId stream, string name) = cluster.OneOf([.. cluster.AnyNode().Streams.Links
-            .Select(link => (link.Id, Name: link.Definition.Name!)).Where(one => !one.Name.Contains('/', StringComparison.Ordinal))
+            .Select(link => (link.Id, Name: link.Definition.Name!)).Where(one => !IAppClient.IsTenant(one.Name))
             .OrderBy(one => one.Id)]);
         await Cluster.TryAsync(() => LoseChangeAsync(name, member));
         foreach (MemberKind kind in (MemberKind[])[MemberKind.Learner, MemberKind.Voter])

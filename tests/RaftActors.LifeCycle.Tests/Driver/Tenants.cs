@@ -50,7 +50,7 @@ internal sealed class Tenants(Cluster cluster, Clients clients)
         [
             .. from node in cluster.Running
                from link in node.Streams.Links
-               where !link.Definition.Join && link.Definition.Name!.Contains('/', StringComparison.Ordinal)
+               where !link.Definition.Join && IAppClient.IsTenant(link.Definition.Name!)
                select $"{link.Definition.Name} on {node}",
         ];
         ThrowUnless(founded is [], "a tenant is founded again", () => string.Join(", ", founded));

@@ -1,6 +1,7 @@
 using Akka.Actor;
 using RaftActors.Internal.Client.Requests;
 using RaftActors.Internal.Members;
+using RaftActors.LifeCycle.Tests.Application;
 using RaftActors.LifeCycle.Tests.Model;
 using RaftActors.TestKit.Simulation;
 using RaftActors.Tests.Shared.Virtual;
@@ -22,7 +23,7 @@ internal sealed class CoreMirrors
 
         MemberWatcher NewWatcher(StreamLink link) => new(MirrorOf(link), link.Self, PersistenceIds.Of(link.Id, link.Self), machine, files)
         {
-            FoundsTenant = !link.Definition.Join && link.Definition.Name!.Contains('/', StringComparison.Ordinal),
+            FoundsTenant = !link.Definition.Join && IAppClient.IsTenant(link.Definition.Name!),
         };
     }
 

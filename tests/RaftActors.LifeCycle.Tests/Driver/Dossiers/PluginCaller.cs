@@ -11,19 +11,18 @@ namespace RaftActors.LifeCycle.Tests.Driver.Dossiers;
 /// </summary>
 internal sealed class PluginCaller : IDisposable
 {
-    private readonly NodeProcess _process;
     private readonly IActorRef _self;
     private Action<object>? _onReply;
 
     public PluginCaller(NodeProcess process)
     {
-        _process = process;
+        Process = process;
         _self = process.RunningSystem.ActorOf(Props.Create<Receiver>(new Action<object>(reply => _onReply?.Invoke(reply))));
     }
 
-    public NodeProcess Process => _process;
+    public NodeProcess Process { get; }
 
-    private PersistenceExtension Plugins => Akka.Persistence.Persistence.Instance.Apply(_process.RunningSystem);
+    private PersistenceExtension Plugins => Akka.Persistence.Persistence.Instance.Apply(Process.RunningSystem);
 
     /// <summary>Sends one batch of atomic writes, and returns the sequence numbers that are rejected.</summary>
     public async Task<long[]> WriteAsync(string id, string writer, Dossier.Event[][] batch)
@@ -64,12 +63,12 @@ internal sealed class PluginCaller : IDisposable
         var failure => throw new RaftActorsException($"{failure}"),
     };
 
-    public void Dispose() => _process.System.Stop(_self);
+    public void Dispose() => Process.System.Stop(_self);
 
     private static RaftActorsException Failure(Exception cause) => new(cause.Message, cause);
 
     private Task<List<object>> CallAsync(IActorRef plugin, object request, Func<List<object>, bool> isComplete) =>
-        _process.Node.CallAsync(async _ =>
+        Process.Node.CallAsync(async _ =>
         {
             List<object> replies = [];
             TaskCompletionSource answered = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -84,8 +83,8 @@ internal sealed class PluginCaller : IDisposable
             plugin.Tell(request, _self);
 
             // A node's first recovery waits minutes for a majority, so its caller has to give up.
-            await Task.WhenAny(answered.Task, _process.System.WhenTerminated).WaitAsync(Cluster.Patience / 3);
-            return answered.Task.IsCompleted ? replies : throw new RaftActorsException($"{_process.Node} has stopped.");
+            await Task.WhenAny(answered.Task, Process.System.WhenTerminated).WaitAsync(Cluster.Patience / 3);
+            return answered.Task.IsCompleted ? replies : throw new RaftActorsException($"{Process.Node} has stopped.");
         });
 
     private sealed class Receiver(Action<object> onReply) : UntypedActor
