@@ -33,13 +33,17 @@ def find_programs(given):
 
 
 class PostgreSql:
-    """The servers have default settings, and listen only on sockets in their temporary folder."""
+    """The servers have default settings, and listen only on sockets in their temporary folder.
 
-    def __init__(self, programs, records, parent, connections=100):
+    With a Rig of Peers/rig.py, they have its slow syncs, and the standbys reach the primary through its relay.
+    """
+
+    def __init__(self, programs, records, parent, connections=100, rig=None):
         self.programs, self.records, self.connections, self.servers = programs, records, connections, []
+        self.rig, self.port = rig, rig.ports[0] if rig else PORT
         self.data = os.path.abspath(tempfile.mkdtemp(prefix="raftactors-postgresql-", dir=parent))
         environment = {name: value for name, value in os.environ.items() if not name.startswith("PG")}
-        environment.update(PGHOST=self.data, PGPORT=f"{PORT}", PGUSER="postgres", PGDATABASE="postgres", HOME=self.data, LC_ALL="C")
+        environment.update(PGHOST=self.data, PGPORT=f"{self.port}", PGUSER="postgres", PGDATABASE="postgres", HOME=self.data, LC_ALL="C")
         self.how = {"cwd": self.data, "env": environment}
 
         # PostgreSQL refuses to run as root.
@@ -89,8 +93,9 @@ class PostgreSql:
         wait_until(self._accepts, "PostgreSQL to start", 30)
         self._sql(TABLE.format(records=self.records))
         self._sql("VACUUM ANALYZE orders")
+        relay = ["--host=127.0.0.1"] if self.rig else []
         for name in STANDBYS:
-            self._run("pg_basebackup", f"--pgdata={name}", "--write-recovery-conf", "--checkpoint=fast")
+            self._run("pg_basebackup", *relay, f"--pgdata={name}", "--write-recovery-conf", "--checkpoint=fast")
             self._start(name)
         self._sql(f"ALTER SYSTEM SET synchronous_standby_names = 'ANY 1 ({', '.join(STANDBYS)})'")
         self._sql("SELECT pg_reload_conf()")
@@ -102,8 +107,10 @@ class PostgreSql:
         folder = os.path.join(self.data, name)
 
         # Without a TCP address, the port only names the socket file.
-        place = ["-h", "", "-k", self.data, "-p", f"{PORT + len(self.servers)}", "-N", f"{self.connections}"]
+        address = self.rig.address if self.rig and name == "primary" else ""
+        place = ["-h", address, "-k", self.data, "-p", f"{self.port + len(self.servers)}", "-N", f"{self.connections}"]
         command = [os.path.join(self.programs, "postgres"), "-D", folder, *place, f"--cluster_name={name}"]
+        command = [*self.rig.prefix, *command] if self.rig else command
         with open(folder + ".log", "w") as log:
             self.servers.append(subprocess.Popen(command, stdout=log, stderr=log, **self.how))
 

@@ -1,4 +1,7 @@
 """An application that runs on RaftActors or on PostgreSQL. LargeState must be on the path of modules."""
+import json
+from typing import Callable
+
 from cluster import Cluster, Failure, Run
 from postgresql import PostgreSql
 from web import usage
@@ -20,10 +23,13 @@ class Application:
         return (self.leader() + number) % len(self.cluster.nodes)
 
     def call(self, node: int, line: str) -> Run:
-        """Processor time is that of all processes, the database's too."""
+        return self.measure(line, lambda node: json.loads(self.cluster.ask(node, line, 300)), [node])
+
+    def measure(self, name: str, load: Callable[[int], Run], nodes: list[int]) -> Run:
+        """Runs the load on all these nodes at once. Processor time is that of all processes, the database's too."""
         before = usage(self.servers)[0]
-        run = self.cluster.run(line, 120, [node])
+        run = self.cluster.measure(load, nodes)
         if run["errors"]:
-            raise Failure(f"{run['errors']} operations of '{line}' have failed on {self.cluster.name}")
+            raise Failure(f"{run['errors']} operations of '{name}' have failed on {self.cluster.name}")
         run["cpu_us"] += (usage(self.servers)[0] - before) * 1e6 / run["ops"]
         return run

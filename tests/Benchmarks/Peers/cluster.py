@@ -157,14 +157,16 @@ class Cluster(Processes):
         return self.run(f"load {clients // len(nodes or [0])} {seconds} {size} 100000000", seconds, nodes)
 
     def run(self, line: str, seconds: float, nodes: list[int] | None = None) -> Run:
+        return self.measure(lambda node: json.loads(self.ask(node, line, seconds * 2 + 60)), nodes or [self.leader()])
+
+    def measure(self, load: Callable[[int], Run], nodes: list[int]) -> Run:
         """Counts are summed over the nodes; of times, the longest is taken. Costs are for one write, over all processes."""
-        nodes = nodes or [self.leader()]
         counted, threads, busy = self.counters(), self.threads(), self.cpu()
         with concurrent.futures.ThreadPoolExecutor() as pool:
-            answers = list(pool.map(lambda node: json.loads(self.ask(node, line, seconds * 2 + 60)), nodes))
+            answers = list(pool.map(load, nodes))
         if any("error" in a or not a["ops"] for a in answers):
             raise Failure(f"{self.name}: {answers}")
-        run = {key: (sum if key in ("ops", "errors") else max)(a[key] for a in answers) for key in answers[0]}
+        run = {key: (sum if key in ("ops", "errors", "rows") else max)(a[key] for a in answers) for key in answers[0]}
         ops = run["ops"]
         run["per_s"] = ops / run["secs"]
         run["node_cpu_us"] = [(after - before) * 1e6 / ops for before, after in zip(busy, self.cpu())]

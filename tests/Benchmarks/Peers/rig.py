@@ -76,6 +76,8 @@ class Rig:
     The disk and the relay take some time themselves, so the delays are lowered until the measured times are those of the conditions.
     """
 
+    address = BEHIND_RELAY  # Where the nodes have to listen.
+
     def __init__(self, conditions: Conditions, data: str, port: int, size: int = 3) -> None:
         self.conditions, self.data, self.ports = conditions, os.path.abspath(data), range(port, port + size + 1)
         self.delay_file = os.path.join(self.data, f"sync-delay-{port}")

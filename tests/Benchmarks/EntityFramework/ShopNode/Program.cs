@@ -1,12 +1,14 @@
-// One process of an application with an ordinary DbContext. ShopHost has the commands of its control port.
+// One process of an application with an ordinary DbContext. ShopHost has the commands of its control port, and WebOrders its HTTP
+// endpoint, which is 2,000 ports above the node's own.
 //
 //   ShopNode --id I --data DIR --ports P0,P1,P2                      a voter, with UseRaft
 //   ShopNode --id 0 --data DIR --ports P0 --postgresql CONNECTION    with UseNpgsql
+//   ShopNode --id 0 --data DIR --ports P0 --file                     with UseSqlite
 using Akka.Actor;
 using Akka.Hosting;
+using Microsoft.AspNetCore.Builder;
 using Microsoft.EntityFrameworkCore;
 using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Hosting;
 using Peers;
 using RaftActors.EntityFrameworkCore;
 using RaftActors.Hosting;
@@ -15,25 +17,32 @@ using Shop;
 NodeArguments arguments = new(args);
 Directory.SetCurrentDirectory(arguments.Data);
 string? postgreSql = arguments.Value("--postgresql");
-HostApplicationBuilder builder = Host.CreateApplicationBuilder(
+WebApplicationBuilder builder = WebApplication.CreateBuilder(
 [
     $"--contentRoot={AppContext.BaseDirectory}",
+    $"--urls=http://127.0.0.1:{arguments.Port + 2000}",
     "--Logging:LogLevel:Default=Warning",
     $"--Raft:NodeId={arguments.Id + 1}",
     .. arguments.Ports.Select((port, i) => $"--Raft:Nodes:{i + 1}=127.0.0.1:{port}"),
 ]);
-if (postgreSql is null)
+if (postgreSql is not null)
+{
+    builder.Services.AddDbContext<ShopContext>(options => options.UseNpgsql(postgreSql));
+}
+else if (arguments.Has("--file"))
+{
+    builder.Services.AddDbContext<ShopContext>(options => options.UseSqlite("Data Source=shop.db"));
+}
+else
 {
     builder.Services.AddAkka("shop", akka => akka.WithRaft(builder.Configuration.GetSection("Raft")).WithRaftStream<RaftDatabase>("shop"));
     builder.Services.AddDbContext<ShopContext>(options => options.UseRaft("shop"));
 }
-else
-{
-    builder.Services.AddDbContext<ShopContext>(options => options.UseNpgsql(postgreSql));
-}
 
-using IHost host = builder.Build();
-await host.StartAsync();
-ShopHost node = new(host.Services, host.Services.GetService<ActorSystem>()?.GetRaftStream("shop"), connection => postgreSql = connection);
-await new ControlServer(node).ServeAsync(arguments.Port, host.Services.GetRequiredService<IHostApplicationLifetime>().ApplicationStopping);
-await host.StopAsync();
+await using WebApplication app = builder.Build();
+WebOrders web = new();
+app.MapPost("/orders", web.ServeAsync);
+await app.StartAsync();
+ShopHost node = new(app.Services, app.Services.GetService<ActorSystem>()?.GetRaftStream("shop"), web, text => postgreSql = text);
+await new ControlServer(node).ServeAsync(arguments.Port, app.Lifetime.ApplicationStopping);
+await app.StopAsync();

@@ -10,11 +10,17 @@ using RaftActors.Protocol;
 
 namespace Shop;
 
-/// <summary>The loads, which are the same for both providers. Each operation has a scope and a context of its own.</summary>
-internal sealed class ShopHost(IServiceProvider services, RaftStream? member, Action<string> connect) : IMeasuredNode
+/// <summary>The loads, which are the same for all providers. Each operation has a scope and a context of its own.</summary>
+internal sealed class ShopHost(IServiceProvider services, RaftStream? member, WebOrders web, Action<string> connect) : IMeasuredNode
 {
     // The orders that the table starts with. Reads and transactions choose among them.
     private const int Filled = 100_000;
+    private const int MaxClients = 64;
+
+    public static int AnyKey() => Random.Shared.Next(Filled) + 1;
+
+    public static Order Checked(Order? order, int key) =>
+        order?.Customer == $"Customer {key}" ? order : throw new InvalidOperationException($"Order {key} is missing or wrong.");
 
     public Task<long> EntriesAsync() => throw new NotSupportedException();
 
@@ -31,22 +37,33 @@ internal sealed class ShopHost(IServiceProvider services, RaftStream? member, Ac
         // What the loads have added to the database.
         ["count"] => InScopeAsync(CountAsync),
 
+        // How many of those lines this process has added for HTTP requests.
+        ["added"] => Task.FromResult($"{web.AddedLines}"),
+
         // Later contexts of Npgsql use this connection string.
         ["connect", var connection] => Task.FromResult(Connect(connection)),
 
-        // KIND CLIENTS SECONDS. Each client has one operation in flight.
-        ["run", var load] when load.Split(' ') is [var kind, var clients, var seconds] =>
-            RunAsync(kind, int.Parse(clients, CultureInfo.InvariantCulture), double.Parse(seconds, CultureInfo.InvariantCulture)),
+        // KIND FIRST CLIENTS SECONDS. Each client has a number, from FIRST on, and one operation in flight.
+        ["run", var load] when load.Split(' ') is [var kind, var first, var clients, var seconds] =>
+            RunAsync(kind, NumberOf(first), NumberOf(clients), double.Parse(seconds, CultureInfo.InvariantCulture)),
 
         // ROWS CHARACTERS. One save of so many orders, each with an address of that length.
-        ["import", var size] when size.Split(' ') is [var rows, var characters] => InScopeAsync(
-            db => ImportAsync(db, int.Parse(rows, CultureInfo.InvariantCulture), int.Parse(characters, CultureInfo.InvariantCulture))),
+        ["import", var size] when size.Split(' ') is [var rows, var characters] =>
+            InScopeAsync(db => ImportAsync(db, NumberOf(rows), NumberOf(characters))),
         _ => null,
     } is { } answer ? ControlServer.ReportAsync(answer) : null;
+
+    private static int NumberOf(string text) => int.Parse(text, CultureInfo.InvariantCulture);
 
     private static async Task<string> CreateAsync(ShopContext db)
     {
         await db.Database.EnsureCreatedAsync();
+        foreach (string table in ShopContext.NoteTables)
+        {
+            db.Set<Note>(table).Add(new Note { Author = "Greta", Title = table, WrittenAt = DateTime.UtcNow });
+        }
+
+        await db.SaveChangesAsync();
         int orders = await db.Database.ExecuteSqlAsync(
             $"""
             INSERT INTO "Orders" ("Customer", "Address", "Total", "PlacedAt", "Revision")
@@ -71,11 +88,6 @@ internal sealed class ShopHost(IServiceProvider services, RaftStream? member, Ac
         int saved = await db.SaveChangesAsync();
         return JsonSerializer.Serialize(new { ops = saved, secs = Stopwatch.GetElapsedTime(start).TotalSeconds, errors = 0 });
     }
-
-    private static int AnyKey() => Random.Shared.Next(Filled) + 1;
-
-    private static Order Checked(Order? order, int key) =>
-        order?.Customer == $"Customer {key}" ? order : throw new InvalidOperationException($"Order {key} is missing or wrong.");
 
     private static void AddOrder(ShopContext db, int lines)
     {
@@ -125,6 +137,14 @@ internal sealed class ShopHost(IServiceProvider services, RaftStream? member, Ac
         return rows;
     }
 
+    private static async Task<int> InspectAsync(ShopContext db, int key)
+    {
+        await using IDbContextTransaction transaction = await db.Database.BeginTransactionAsync();
+        Checked(await db.Orders.FindAsync(key), key);
+        await transaction.CommitAsync();
+        return 0;
+    }
+
     private static int Save(ShopContext db)
     {
         AddOrder(db, lines: 0);
@@ -142,7 +162,7 @@ internal sealed class ShopHost(IServiceProvider services, RaftStream? member, Ac
         Task.Factory.StartNew(work, CancellationToken.None, TaskCreationOptions.PreferFairness, TaskScheduler.Default);
 
     /// <summary>The operation of one client. It returns the number of rows that it has written.</summary>
-    private static Func<ShopContext, Task<int>> OperationOf(string kind, int client, int clients) => kind switch
+    private static Func<ShopContext, Task<int>> OperationOf(string kind, int client) => kind switch
     {
         "save" => db => SaveAsync(db, lines: 0),
         "parent" => db => SaveAsync(db, lines: 3),
@@ -150,7 +170,8 @@ internal sealed class ShopHost(IServiceProvider services, RaftStream? member, Ac
         "mix" => db => Random.Shared.Next(10) == 0 ? SaveAsync(db, lines: 0) : ReadAsync(db, AnyKey()),
 
         // No two clients have a row in common.
-        "transaction" => db => ReviseAsync(db, (Random.Shared.Next(Filled / clients) * clients) + client + 1),
+        "transaction" => db => ReviseAsync(db, (Random.Shared.Next(Filled / MaxClients) * MaxClients) + client + 1),
+        "reading-transaction" => db => InspectAsync(db, AnyKey()),
 
         // A search without an index takes milliseconds, so these reads always overlap.
         "scan" => db => ScanAsync(db, AnyKey()),
@@ -172,15 +193,15 @@ internal sealed class ShopHost(IServiceProvider services, RaftStream? member, Ac
         return await work(scope.ServiceProvider.GetRequiredService<ShopContext>());
     }
 
-    private async Task<string> RunAsync(string kind, int clients, double seconds)
+    private async Task<string> RunAsync(string kind, int first, int clients, double seconds)
     {
-        (int next, long rows) = (-1, 0);
+        (int next, long rows) = (first - 1, 0);
         string result = await new Load(Client, seconds, 0).RunAsync(clients);
         return $"{result[..^1]},\"rows\":{rows},\"threads\":{ThreadPool.ThreadCount}}}";
 
         Func<ValueTask> Client()
         {
-            Func<ShopContext, Task<int>> operation = OperationOf(kind, Interlocked.Increment(ref next), clients);
+            Func<ShopContext, Task<int>> operation = OperationOf(kind, Interlocked.Increment(ref next));
             return async () =>
             {
                 int written = await InScopeAsync(operation);
