@@ -64,10 +64,9 @@ public sealed class RaftDataSource : DbDataSource
         bool hasBegun = false;
         try
         {
-            return await WriteLock.MigrateAsync(client, nameof(RaftDataSource), call, RunAsync).ConfigureAwait(false);
+            return await client.Lock.MigrateAsync(nameof(RaftDataSource), call, RunAsync).ConfigureAwait(false);
         }
-        catch (ProposalFailedException e)
-            when (!hasBegun && e.Answer is ProposalRefused { Code: RefusalCode.ReadOnly or RefusalCode.DiskFull })
+        catch (ProposalFailedException e) when (!hasBegun && WriteLock.IsUnavailable(e))
         {
             // Nobody can write now. A node whose database is up to date must start all the same.
             return await RunAsync().ConfigureAwait(false);

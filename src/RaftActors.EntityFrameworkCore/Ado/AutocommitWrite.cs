@@ -19,6 +19,12 @@ internal sealed class AutocommitWrite(ReplicatedConnection connection, DatabaseC
     {
         try
         {
+            // A migration has the lock already, and no limit on its time.
+            if (client.Lock.IsInMigration)
+            {
+                return await RunUnderLockAsync(trial: null).ConfigureAwait(false);
+            }
+
             // Only a commit can be sent in parts, and its trial shows how long it will need the lock.
             if (client.NeedsParts(write) || Array.Exists(write.Steps, step => connection.Client.Affects(step.Sql)))
             {
@@ -61,14 +67,9 @@ internal sealed class AutocommitWrite(ReplicatedConnection connection, DatabaseC
 
     private async ValueTask<Outcome> RunWithTrialAsync()
     {
-        if (WriteLock.OfMigration(client) is not null)
-        {
-            return await RunUnderLockAsync(trial: null).ConfigureAwait(false);
-        }
-
         // Read before the barrier, so that the view has all the writes that it counts.
         (StoredQueue, long) state = StateNow();
-        ClientView view = await client.OpenViewAsync(call).ConfigureAwait(false);
+        ClientView view = await client.OpenViewAsync(call, connection.Client.Functions.Signature, isForDraft: true).ConfigureAwait(false);
         Attempt trial = RunTrial(view) with { State = state };
 
         // The view was current, so an outcome that changes nothing is as final as the answer to a query.
@@ -100,11 +101,15 @@ internal sealed class AutocommitWrite(ReplicatedConnection connection, DatabaseC
         TimeSpan timeOfTrial = call.Elapsed;
         using ReplicatedTransaction transaction =
             await ReplicatedTransaction.BeginAsync(connection, client, call.Restart(call.Limit)).ConfigureAwait(false);
-        Attempt attempt = trial is not null && trial.State == StateNow() ? trial : transaction.UseDraft(RunOn, timeOfTrial, call.Token);
+
+        // This member has applied all writes before the turn, but perhaps not the commits within that.
+        Attempt? current = trial is not null && trial.State == StateNow() && !transaction.FollowsCommits ? trial : null;
+        Attempt attempt = current ?? transaction.UseDraft(RunOn, timeOfTrial, call.Token);
         if (attempt.Commit is { } commit)
         {
             call.Token.ThrowIfCancellationRequested();
-            await transaction.SendAsync(commit, call, timeOfTrial).ConfigureAwait(false);
+            DraftEnd end = current is null ? DraftEnd.Commit : DraftEnd.CommitOfTrial;
+            await transaction.SendAsync(commit, end, call, timeOfTrial).ConfigureAwait(false);
         }
 
         return Accept(attempt);
@@ -118,7 +123,7 @@ internal sealed class AutocommitWrite(ReplicatedConnection connection, DatabaseC
 
     private Attempt RunOn(Draft draft)
     {
-        draft.FollowsSqlite = client.HasCurrentVersion;
+        draft.Begin(followsSqlite: client.HasCurrentVersion);
         Array.ForEach(write.Steps, step => draft.Adopt(connection.Client, step.Sql));
         Outcome outcome = (write with { FollowsSqlite = draft.FollowsSqlite }).RunOn(draft);
         if (outcome.Verdict == Verdict.Failed)

@@ -127,7 +127,7 @@ internal sealed class ReplicatedConnection(string name, string owner, Func<strin
     {
         _client = await Source.ConnectAsync(call, isMigration: true).ConfigureAwait(false);
         return IsInTransaction ? await work().ConfigureAwait(false)
-            : await isNeeded().ConfigureAwait(false) && await WriteLock.MigrateAsync(_client, owner, call, work).ConfigureAwait(false);
+            : await isNeeded().ConfigureAwait(false) && await _client.Lock.MigrateAsync(owner, call, work).ConfigureAwait(false);
     }
 
     /// <summary>Migrates. If the context then stores data protection keys and has none, one node creates the key for all.</summary>

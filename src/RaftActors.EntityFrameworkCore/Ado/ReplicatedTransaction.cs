@@ -11,55 +11,62 @@ using RaftActors.Sqlite.Native;
 namespace RaftActors.EntityFrameworkCore.Ado;
 
 /// <summary>
-/// A transaction holds the database's write lock, and runs on a private <see cref="Draft"/> of this node's replica. Its commit is one
-/// command, which repeats its writes on the state that it has seen.
+/// A transaction holds the database's write lock, and runs on the <see cref="Draft"/> of its node's turn. Its commit is one command, which
+/// repeats its writes on the state that it has seen.
 /// </summary>
 [SuppressMessage("Design", "MA0042", Justification = "It also serves blocking calls; see Call.")]
 internal sealed class ReplicatedTransaction : IReaderSource, IDisposable
 {
     private readonly ReplicatedConnection _connection;
     private readonly DatabaseClient _client;
-    private readonly WriteLock _lock;
+    private readonly LockHold _hold;
 
-    // The lock itself, or the turn within the lock of a migration.
-    private readonly IDisposable _hold;
+    // Once it has ended, these serve the node's next transaction.
     private readonly ClientView _view;
     private readonly Draft _draft;
     private readonly NestedTransaction _savepoints;
     private readonly long _start = Stopwatch.GetTimestamp();
 
-    private ReplicatedTransaction(ReplicatedConnection connection, DatabaseClient client, WriteLock held, IDisposable hold, ClientView view)
+    private ReplicatedTransaction(ReplicatedConnection connection, DatabaseClient client, LockHold hold)
     {
-        (_connection, _client, _lock, _hold, _view) = (connection, client, held, hold, view);
-        (held.OnLost, view.IsUnderLock) = (view.Close, held.Refusal is null);
-        _draft = view.TryBeginDraft() ?? throw Failures.LockLost(view.WhyClosed);
-        _draft.Counters = connection.Client.Counters;
-        _draft.FollowsSqlite = client.HasCurrentVersion;
-        _draft.IsUnlimited = IsInMigration;
-        _savepoints = new(new StateConnection { Session = _draft });
+        _connection = connection;
+        _client = client;
+        _hold = hold;
+        _view = hold.View;
+        _draft = hold.Draft;
+        lock (_draft.Gate)
+        {
+            _draft.CheckAccess();
+            _draft.Begin(followsSqlite: client.HasCurrentVersion);
+            _draft.Counters = connection.Client.Counters;
+            _draft.IsUnlimited = hold.Kind == HoldKind.WithinMigration;
+            _savepoints = new(new StateConnection { Session = _draft });
+        }
     }
 
     public bool HasEnded { get; private set; }
 
-    private bool IsInMigration => _hold != _lock;
+    /// <inheritdoc cref="Draft.HasCommits"/>
+    public bool FollowsCommits => _draft.HasCommits;
 
     public static async ValueTask<ReplicatedTransaction> BeginAsync(ReplicatedConnection connection, DatabaseClient client, Call call)
     {
-        WriteLock? migration = WriteLock.OfMigration(client);
-        WriteLock held = migration ?? await WriteLock.ForTransactionAsync(client, connection.Owner, call).ConfigureAwait(false);
-        IDisposable hold = migration is null ? held : await migration.Inner.EnterAsync(call).ConfigureAwait(false);
-        ClientView? view = null;
+        string signature = connection.Client.Functions.Signature;
+        LockHold hold = await client.Lock.ForTransactionAsync(connection.Owner, signature, call).ConfigureAwait(false);
         try
         {
-            view = await client.OpenViewAsync(call.Restart(call.Limit)).ConfigureAwait(false);
-            return new ReplicatedTransaction(connection, client, held, hold, view);
+            return new ReplicatedTransaction(connection, client, hold);
         }
-        catch
+        catch (Exception e)
         {
-            held.OnLost = null;
-            view?.Close("it has ended");
-            view?.Return();
+            string? whyClosed = hold.View.WhyClosed;
+            hold.EndTransaction(DraftEnd.RollBack);
             hold.Dispose();
+            if (e is InvalidOperationException && whyClosed is not null)
+            {
+                throw Failures.LockLost(whyClosed);
+            }
+
             throw;
         }
     }
@@ -83,7 +90,7 @@ internal sealed class ReplicatedTransaction : IReaderSource, IDisposable
     public T UseDraft<T>(Func<Draft, T> work, TimeSpan timeOfTrial, CancellationToken token) => Use(() =>
     {
         BeforeStep(token);
-        _lock.NoteUse(expected: 3 * timeOfTrial);
+        _hold.NoteUse(expected: 3 * timeOfTrial);
         return work(_draft);
     });
 
@@ -98,8 +105,8 @@ internal sealed class ReplicatedTransaction : IReaderSource, IDisposable
 
     public void RollBackTo(string name) => Use(() => _savepoints.Rollback(KeyOf(name)));
 
-    /// <inheritdoc cref="ForeignKeyCheck.RefusesNewOrphans"/>
-    public void RefuseNewOrphans() => _draft.ForeignKeys.RefusesNewOrphans = true;
+    /// <inheritdoc cref="ForeignKeyCheck.RefuseNewOrphans"/>
+    public void RefuseNewOrphans() => Use(() => _draft.ForeignKeys.RefuseNewOrphans());
 
     /// <summary>It ends the transaction, unless the call is cancelled beforehand, or a foreign key is violated.</summary>
     public async ValueTask CommitAsync(Call call)
@@ -111,7 +118,7 @@ internal sealed class ReplicatedTransaction : IReaderSource, IDisposable
             WriteRequest write = Use(() => WriteRequest.CommitOf(_draft, _client.Link.Settings.MaxEntrySize));
             if (write.Steps.Length > 0)
             {
-                await SendAsync(write, call, timeOfTrial: TimeSpan.Zero).ConfigureAwait(false);
+                await SendAsync(write, DraftEnd.Commit, call, timeOfTrial: TimeSpan.Zero).ConfigureAwait(false);
                 _connection.OnWritten();
             }
 
@@ -125,11 +132,12 @@ internal sealed class ReplicatedTransaction : IReaderSource, IDisposable
 
     /// <summary>Ends the transaction's reads, and sends the commit of a draft of its state.</summary>
     /// <param name="commit">The commit.</param>
+    /// <param name="end">Whether the commit is from this transaction's draft, or from a trial.</param>
     /// <param name="call">The call that waits.</param>
     /// <param name="timeOfTrial">How long that draft has run before the transaction began.</param>
-    public async ValueTask SendAsync(WriteRequest commit, Call call, TimeSpan timeOfTrial)
+    public async ValueTask SendAsync(WriteRequest commit, DraftEnd end, Call call, TimeSpan timeOfTrial)
     {
-        EndReads();
+        EndReads(end);
         if (_client.Link.Definition.IsInCopy && commit.AltersTables)
         {
             throw new InvalidOperationException(
@@ -143,7 +151,7 @@ internal sealed class ReplicatedTransaction : IReaderSource, IDisposable
 
         // Every member takes about as long as the draft has.
         TimeSpan limit = call.Limit + (3 * (timeOfTrial + Stopwatch.GetElapsedTime(_start)));
-        Outcome outcome = await _lock.WriteAsync(commit with { KeepsLock = IsInMigration }, call.Restart(limit)).ConfigureAwait(false);
+        Outcome outcome = await _hold.WriteAsync(commit, call.Restart(limit)).ConfigureAwait(false);
         Array.ForEach(outcome.Results, static result => result.Checked());
     }
 
@@ -156,7 +164,7 @@ internal sealed class ReplicatedTransaction : IReaderSource, IDisposable
             throw new InvalidOperationException("The reader's transaction has ended. Read its rows before the commit.");
         }
 
-        _lock.NoteUse();
+        _hold.NoteUse();
         _view.Watch(token);
     }
 
@@ -176,7 +184,7 @@ internal sealed class ReplicatedTransaction : IReaderSource, IDisposable
     /// <summary>Rolls it back, unless it has ended.</summary>
     public void Dispose()
     {
-        EndReads();
+        EndReads(DraftEnd.RollBack);
         _hold.Dispose();
     }
 
@@ -209,16 +217,14 @@ internal sealed class ReplicatedTransaction : IReaderSource, IDisposable
     private T Use<T>(Func<T> work)
     {
         _connection.Guard.Check();
-        if (HasEnded)
-        {
-            throw new InvalidOperationException("The transaction has ended.");
-        }
-
+        ThrowIfEnded();
         try
         {
             lock (_draft.Gate)
             {
-                _lock.NoteUse();
+                // Another thread of the application may have disposed the connection meanwhile.
+                ThrowIfEnded();
+                _hold.NoteUse();
                 _draft.CheckAccess();
                 return work();
             }
@@ -234,31 +240,42 @@ internal sealed class ReplicatedTransaction : IReaderSource, IDisposable
         }
         finally
         {
-            _lock.NoteUse();
+            _hold.NoteUse();
         }
     }
 
-    private void EndReads()
+    private void ThrowIfEnded()
     {
-        if (!HasEnded)
+        if (HasEnded)
         {
-            HasEnded = true;
-            _lock.OnLost = null;
-            KeepCounters();
-            _connection.OnTransactionEnded();
-            _view.Return();
+            throw new InvalidOperationException("The transaction has ended.");
         }
     }
 
-    // On a plain file these belong to the connection, and so outlast both a commit and a rollback.
-    private void KeepCounters()
+    private void EndReads(DraftEnd end)
     {
+        if (HasEnded)
+        {
+            return;
+        }
+
         lock (_draft.Gate)
         {
+            if (HasEnded)
+            {
+                return;
+            }
+
+            // On a plain file the counters belong to the connection, and so outlast both a commit and a rollback.
             if (_draft.Database.Handle != 0)
             {
                 _connection.Client.Counters = _draft.Counters;
             }
+
+            HasEnded = true;
         }
+
+        _connection.OnTransactionEnded();
+        _hold.EndTransaction(end);
     }
 }

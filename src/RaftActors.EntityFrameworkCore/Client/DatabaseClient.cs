@@ -9,20 +9,28 @@ using RaftActors.Sqlite.Clients;
 namespace RaftActors.EntityFrameworkCore.Client;
 
 /// <summary>What all contexts of a process share of one database: its member's views, and the way to its log. Thread-safe.</summary>
-internal sealed class DatabaseClient(RaftStream stream, ActorSystem system)
+internal sealed class DatabaseClient
 {
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(20);
 
-    private readonly ObjectCodec _codec = new((ExtendedActorSystem)system);
+    private readonly RaftStream _stream;
+    private readonly ObjectCodec _codec;
 
-    public string Name => NameOf(stream);
+    public DatabaseClient(RaftStream stream, ActorSystem system, CancellationToken hostStopping)
+    {
+        _stream = stream;
+        _codec = new((ExtendedActorSystem)system);
+        Log = Logging.GetLogger(system, typeof(DatabaseClient));
+        Lock = new(this, hostStopping);
+    }
 
-    public StreamLink Link => stream.Link;
+    public string Name => NameOf(_stream);
 
-    public ILoggingAdapter Log { get; } = Logging.GetLogger(system, typeof(DatabaseClient));
+    public StreamLink Link => _stream.Link;
 
-    /// <summary>Only one transaction of a node is in the replicated queue, so a node that dies delays the others once.</summary>
-    public FifoGate Transactions { get; } = new();
+    public ILoggingAdapter Log { get; }
+
+    public WriteLock Lock { get; }
 
     public WriteClassifier Classifier { get; } = new();
 
@@ -51,8 +59,9 @@ internal sealed class DatabaseClient(RaftStream stream, ActorSystem system)
     /// <summary>A state that has every write which was acknowledged before this call, on any node.</summary>
     /// <param name="call">The call that waits.</param>
     /// <param name="signature">The <see cref="OwnFunctions.Signature"/> of the functions that its queries call.</param>
+    /// <param name="isForDraft">The caller is going to begin a draft on it.</param>
     /// <exception cref="QueryFailedException">This member cannot serve reads now.</exception>
-    public async ValueTask<ClientView> OpenViewAsync(Call call, string signature = "")
+    public async ValueTask<ClientView> OpenViewAsync(Call call, string signature = "", bool isForDraft = false)
     {
         while (true)
         {
@@ -65,7 +74,7 @@ internal sealed class DatabaseClient(RaftStream stream, ActorSystem system)
                     $"The stream {Name} is no database for UseRaft. Declare it with WithRaftStream<RaftDatabase>(\"{Name}\").");
             }
 
-            if (failed is null && views?.TryRent(signature) is { } view)
+            if (failed is null && views?.TryRent(signature, isForDraft) is { } view)
             {
                 HasAnswered = true;
                 return view;
@@ -82,6 +91,9 @@ internal sealed class DatabaseClient(RaftStream stream, ActorSystem system)
             await call.PauseAsync(Pause).ConfigureAwait(false);
         }
     }
+
+    /// <summary>True if this member has then applied every write which was acknowledged before this call, on any node.</summary>
+    public async ValueTask<bool> TryPassBarrierAsync(Call call) => await BarrierAsync(call).ConfigureAwait(false) is not ReadFailed;
 
     /// <summary>Whether a write is too large for one entry, and so has to be a commit in parts.</summary>
     /// <exception cref="ProposalFailedException">It exceeds <see cref="MaxWriteBytes"/>.</exception>
@@ -103,16 +115,11 @@ internal sealed class DatabaseClient(RaftStream stream, ActorSystem system)
         return HasCurrentVersion && bytes > maxEntryBytes;
     }
 
-    /// <summary>Sends a write outside of a transaction, again after each transaction that has blocked it.</summary>
+    /// <summary>Sends a write outside of a transaction, again after each turn that has blocked it.</summary>
     /// <returns>An outcome that is not <see cref="Verdict.Blocked"/>.</returns>
     public async ValueTask<Outcome> WriteAsync(WriteRequest write, Call call)
     {
-        if (WriteLock.OfMigration(this) is { } held)
-        {
-            using FifoGate.Pass pass = await held.Inner.EnterAsync(call).ConfigureAwait(false);
-            return await held.WriteAsync(write with { KeepsLock = true }, call).ConfigureAwait(false);
-        }
-
+        Lock.EndIdleTurn();
         Outcome outcome = await SendAsync(write, call).ConfigureAwait(false);
         while (outcome.Verdict == Verdict.Blocked)
         {
@@ -212,7 +219,7 @@ internal sealed class DatabaseClient(RaftStream stream, ActorSystem system)
             throw Failures.TooLarge(bytes.Length, Link.Settings.MaxEntrySize);
         }
 
-        LocalProposal proposal = new(bytes, ProposeOptions.Default) { Deadline = stream.Clock.Now + limit };
+        LocalProposal proposal = new(bytes, ProposeOptions.Default) { Deadline = _stream.Clock.Now + limit };
         Link.Gate.Submit(proposal);
         return proposal.Task;
     }
@@ -222,7 +229,7 @@ internal sealed class DatabaseClient(RaftStream stream, ActorSystem system)
         call.Token.ThrowIfCancellationRequested();
         LocalRead read = new(default, isBarrier: true, ReadConsistency.Linearizable)
         {
-            Deadline = stream.Clock.Now + call.Left,
+            Deadline = _stream.Clock.Now + call.Left,
             Cancellation = call.Token,
         };
         Link.Gate.Submit(read);

@@ -5,6 +5,9 @@ internal sealed class FifoGate
 {
     private Task _last = Task.CompletedTask;
 
+    /// <summary>Nobody is within it, and nobody waits.</summary>
+    public bool IsFree => Volatile.Read(ref _last).IsCompleted;
+
     /// <exception cref="Microsoft.Data.Sqlite.SqliteException">The call's time is up.</exception>
     public async ValueTask<Pass> EnterAsync(Call call)
     {

@@ -4,13 +4,12 @@ using RaftActors.Protocol;
 namespace RaftActors.EntityFrameworkCore.Client;
 
 /// <summary>
-/// Sends the steps of large commits to the members, for one holder of the write lock. Parts change no row, so after any failure here the
+/// Sends the steps of large commits to the members, within one turn of this node. Parts change no row, so after any failure here the
 /// commit is certainly not applied.
 /// </summary>
 /// <param name="client">The database.</param>
 /// <param name="ticket">That of the lock.</param>
-/// <param name="onProgress">Called after each part.</param>
-internal sealed class PartSender(DatabaseClient client, long ticket, Action onProgress)
+internal sealed class PartSender(DatabaseClient client, long ticket)
 {
     // Larger parts would be large objects for the garbage collector, and SQLite reads the whole of each record whose key it compares.
     private const int MaxPartBytes = 60 << 10;
@@ -27,8 +26,11 @@ internal sealed class PartSender(DatabaseClient client, long ticket, Action onPr
     private int _uploads;
 
     /// <summary>Returns what the members then have; null if the lock is lost. The call's limit applies to each part.</summary>
+    /// <param name="steps">The commit's steps.</param>
+    /// <param name="onProgress">Called after each part.</param>
+    /// <param name="call">The call that waits.</param>
     /// <exception cref="ProposalFailedException">It is too large, or the stream takes no writes.</exception>
-    public async ValueTask<Upload?> SendAsync(Step[] steps, Call call)
+    public async ValueTask<Upload?> SendAsync(Step[] steps, Action onProgress, Call call)
     {
         int partBytes = Math.Clamp(client.Link.Settings.MaxEntrySize - WriteRequest.EnvelopeBytes, MinPartBytes, MaxPartBytes);
         List<byte[]> parts = PartFormat.Split(steps, partBytes);

@@ -19,21 +19,21 @@ internal sealed class StartupHold : IDisposable
     private const string RaiseCount = "INSERT INTO writers VALUES (1, 1) ON CONFLICT (id) DO UPDATE SET total = total + 1;";
     private const string ReadCount = "SELECT coalesce(max(total), 0) FROM writers";
 
-    private readonly WriteLock _lock;
+    private readonly LockHold _lock;
     private readonly TimeSpan _validity;
     private readonly ConcurrentDictionary<DatabaseClient, bool> _awaited = new();
     private long _writers;
     private long _confirmedAt;
     private volatile bool _hasWritten;
 
-    private StartupHold(WriteLock held, TimeSpan validity)
+    private StartupHold(LockHold held, TimeSpan validity)
     {
         _lock = held;
         _validity = validity;
     }
 
     /// <summary>False once this node knows that the hold has ended.</summary>
-    public bool IsHeld => _lock.IsHeld;
+    public bool IsHeld => _lock.Turn.IsHeld;
 
     /// <summary>Another node's start-up code has written since this node's first hold began.</summary>
     public bool IsOutdated { get; private set; }
@@ -41,14 +41,16 @@ internal sealed class StartupHold : IDisposable
     /// <summary>Waits without a limit for the lock.</summary>
     /// <param name="client">The client of <see cref="OwnDatabases.Startup"/>.</param>
     /// <param name="previous">This node's last hold; null if it has had none.</param>
-    /// <param name="whyHung">See <see cref="WriteLock.ForStartupAsync"/>.</param>
+    /// <param name="whyHung">See <see cref="LockHold.WhyHung"/>.</param>
     /// <param name="call">The call that waits.</param>
     public static async ValueTask<StartupHold> AcquireAsync(
         DatabaseClient client, StartupHold? previous, Func<TimeSpan, string?> whyHung, Call call)
     {
         // Others evict a holder only after twelve such intervals without a renewal, and each confirmation is one.
         TimeSpan validity = 2 * WriteLock.RenewalInterval(client.Link.Settings);
-        StartupHold hold = new(await WriteLock.ForStartupAsync(client, whyHung, call).ConfigureAwait(false), validity);
+        LockHold held = await client.Lock.ForWholeTurnAsync(nameof(StartupLock), HoldKind.Startup, call).ConfigureAwait(false);
+        held.WhyHung = whyHung;
+        StartupHold hold = new(held, validity);
         try
         {
             await hold.RunAsync(CreateCount + ReadCount, call).ConfigureAwait(false);
@@ -96,7 +98,7 @@ internal sealed class StartupHold : IDisposable
     /// </summary>
     public async ValueTask<bool> TryAwaitEarlierCommitsAsync(DatabaseClient database, Call call)
     {
-        if (_awaited.ContainsKey(database) || WriteLock.OfMigration(database) is not null)
+        if (_awaited.ContainsKey(database) || database.Lock.IsInMigration)
         {
             return true;
         }
@@ -106,9 +108,14 @@ internal sealed class StartupHold : IDisposable
             (await database.OpenViewAsync(call).ConfigureAwait(false)).Return();
             if (!database.Queue.Published.Queue.Turns.IsEmpty)
             {
-                (await WriteLock.ForTransactionAsync(database, nameof(StartupLock), call).ConfigureAwait(false)).Dispose();
+                (await database.Lock.ForWholeTurnAsync(nameof(StartupLock), HoldKind.Startup, call).ConfigureAwait(false)).Dispose();
             }
 
+            return _awaited[database] = true;
+        }
+        catch (ProposalFailedException e) when (WriteLock.IsUnavailable(e))
+        {
+            // An earlier commit is refused for the same reason.
             return _awaited[database] = true;
         }
         catch (Exception e) when ((IsTransient(e) || e is QueryFailedException { Answer.CanRetry: true }) && !database.HasStopped)
@@ -123,8 +130,7 @@ internal sealed class StartupHold : IDisposable
     private async ValueTask RunAsync(string sql, Call call)
     {
         long sentAt = Stopwatch.GetTimestamp();
-        WriteRequest write =
-            new([new Step(sql, [], [])]) { KeepsLock = true, ChangesSchema = sql.StartsWith(CreateCount, StringComparison.Ordinal) };
+        WriteRequest write = new([new Step(sql, [], [])]) { ChangesSchema = sql.StartsWith(CreateCount, StringComparison.Ordinal) };
         Outcome outcome = await _lock.WriteAsync(write, Call.Begin(call.IsAsync, seconds: null, call.Token)).ConfigureAwait(false);
         Volatile.Write(ref _writers, (long)outcome.Results[0].Checked().Sets[^1].Rows[0][0]);
         Volatile.Write(ref _confirmedAt, sentAt);

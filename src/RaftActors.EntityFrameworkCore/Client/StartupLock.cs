@@ -4,7 +4,6 @@ using Akka.Event;
 using Microsoft.Data.Sqlite;
 using RaftActors.Internal.Diagnostics.LogLines;
 using RaftActors.Internal.Members;
-using RaftActors.Protocol;
 
 namespace RaftActors.EntityFrameworkCore.Client;
 
@@ -154,7 +153,7 @@ internal sealed class StartupLock
                 _hold.Dispose();
             }
         }
-        catch (ProposalFailedException e) when (e.Answer is ProposalRefused { Code: RefusalCode.ReadOnly or RefusalCode.DiskFull })
+        catch (ProposalFailedException e) when (WriteLock.IsUnavailable(e))
         {
             // A node whose database is up to date must start all the same.
             GoWithout(e.Message.TrimEnd('.'));

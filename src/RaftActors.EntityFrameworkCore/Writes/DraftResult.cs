@@ -12,7 +12,7 @@ internal sealed record DraftResult(int Library, ulong DigestChange)
     /// <summary>The same effect as changes of single rows; null if the commit cannot carry those.</summary>
     public Step[]? Rows { get; init; }
 
-    /// <inheritdoc cref="Sqlite.Clients.Draft.IsSlow"/>
+    /// <inheritdoc cref="Sqlite.Clients.WriteCost.IsSlow"/>
     public bool IsSlow { get; init; }
 
     /// <summary>Applies the commit within a command.</summary>

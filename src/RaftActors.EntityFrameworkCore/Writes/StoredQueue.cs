@@ -11,7 +11,7 @@ namespace RaftActors.EntityFrameworkCore.Writes;
 /// </summary>
 internal sealed class StoredQueue : IWriteBuffer
 {
-    private volatile Publication _published = new(WriteQueue.Empty);
+    private volatile Publication _published = new(WriteQueue.Empty, Turn.Shared);
     private volatile SqliteStore? _store;
     private WriteQueue _stored = WriteQueue.Empty;
     private long _writes;
@@ -59,7 +59,9 @@ internal sealed class StoredQueue : IWriteBuffer
         if (!ReferenceEquals(Current, last.Queue))
         {
             bool hasSameHead = Current.Head == last.Queue.Head;
-            _published = hasSameHead ? new(Current) { HeadChanged = last.HeadChanged } : new(Current);
+            bool hasHeadLeft = !last.Queue.Turns.IsEmpty && Current.Head.Ticket != last.Queue.Head.Ticket;
+            long previousHead = hasHeadLeft ? last.Queue.Head.Ticket : last.PreviousHead;
+            _published = hasSameHead ? new(Current, previousHead) { HeadChanged = last.HeadChanged } : new(Current, previousHead);
             last.Replaced.SetResult();
             if (!hasSameHead)
             {
@@ -72,7 +74,9 @@ internal sealed class StoredQueue : IWriteBuffer
     public void Clear() => _stored = Current;
 
     /// <summary>The queue after a command, and the signal that a later command has changed it.</summary>
-    public sealed record Publication(WriteQueue Queue)
+    /// <param name="Queue">The queue.</param>
+    /// <param name="PreviousHead">The ticket of the last turn that this member has seen end.</param>
+    public sealed record Publication(WriteQueue Queue, long PreviousHead)
     {
         public TaskCompletionSource Replaced { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
 

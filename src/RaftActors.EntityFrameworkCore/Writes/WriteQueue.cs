@@ -3,8 +3,9 @@ using System.Collections.Immutable;
 namespace RaftActors.EntityFrameworkCore.Writes;
 
 /// <summary>
-/// The database's write lock: who holds it, and who is next. Transactions take turns. The writes that a transaction has blocked share one
-/// turn, which ends when all of them have come again. The queue has no clock: a waiter evicts a head whose count has stopped changing.
+/// The database's write lock: who holds it, and who is next. Nodes take turns for their transactions. The writes that a turn has blocked
+/// share one turn, which ends when all of them have come again. The queue has no clock: a waiter evicts a head whose count has stopped
+/// changing.
 /// </summary>
 /// <param name="Version">Grows with every change.</param>
 /// <param name="Turns">Empty while no transaction is open or waits.</param>

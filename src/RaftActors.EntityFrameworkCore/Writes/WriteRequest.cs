@@ -66,7 +66,7 @@ internal sealed partial record WriteRequest(Step[] Steps) : Request
         {
             FollowsSqlite = draft.FollowsSqlite,
             ChangesSchema = draft.Log.Entries.Any(static entry => entry.ChangesSchema),
-            Draft = new(SqliteLibrary.Version, draft.ComputeDigestChange()) { Rows = rows, IsSlow = draft.IsSlow },
+            Draft = new(SqliteLibrary.Version, draft.ComputeDigestChange()) { Rows = rows, IsSlow = draft.Cost.IsSlow },
         };
         int room = maxBytes - EnvelopeBytes;
         if (rows is not null && (WriteFormat.MostBytesOf(commit) <= room || commit.CountBytes() <= room))
@@ -74,7 +74,7 @@ internal sealed partial record WriteRequest(Step[] Steps) : Request
             return commit;
         }
 
-        if (!draft.IsUnlimited && draft.TimeOfSlowMatches > MaxRepeatedBacktracking)
+        if (!draft.IsUnlimited && draft.Cost.TimeOfSlowMatches > MaxRepeatedBacktracking)
         {
             throw ResultCodes.ExceptionOf(
                 ResultCodes.Error, $"every node would have to repeat a regular expression that took over 1 s. {RegexpFunction.Advice}");

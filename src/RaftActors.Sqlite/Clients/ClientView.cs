@@ -32,6 +32,7 @@ internal sealed class ClientView : IRunningQuery
     private long _knownSchema = -1;
     private volatile string? _whyClosed;
     private Draft? _draft;
+    private bool _isDraftActive;
     private int _checks;
     private long _firstCheckAt;
     private WritePlan? _plan;
@@ -64,6 +65,9 @@ internal sealed class ClientView : IRunningQuery
 
     /// <summary>Its client holds the write lock, so the WAL hardly grows under it.</summary>
     public bool IsUnderLock { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
+
+    /// <summary>It has a draft, or keeps a suspended one for its next <see cref="TryBeginDraft"/>.</summary>
+    public bool HasDraft => _draft is not null;
 
     /// <summary>Neither closed, nor interrupted, nor failed.</summary>
     public bool IsUsable => _whyClosed is null && _view.Failure is null;
@@ -99,7 +103,7 @@ internal sealed class ClientView : IRunningQuery
         _bridge.Use(functions);
     }
 
-    /// <summary>Moves on to the newest state, and returns a writable copy of it that ends with the view. Null if that is closed.</summary>
+    /// <summary>Moves on to the newest state, and lends a writable copy of it until <see cref="Return"/>. Null if it is closed.</summary>
     public Draft? TryBeginDraft()
     {
         lock (Session.Gate)
@@ -114,9 +118,31 @@ internal sealed class ClientView : IRunningQuery
                 Session.Database.Step(_commit);
                 Pin();
             });
-            _draft = Draft.Open(pages, _pool.File, _pool.Options, Session, _closing.Token);
+            _isDraftActive = true;
+            if (_draft?.TryResume(pages) != true)
+            {
+                EndDraft();
+                _draft = Draft.Open(pages, _pool.File, _pool.Options, this);
+            }
+
             _draft.SetQuery(this);
             return _draft;
+        }
+    }
+
+    /// <inheritdoc cref="Draft.TryEndTransaction"/>
+    public bool TryEndTransaction(bool keepChanges)
+    {
+        lock (Session.Gate)
+        {
+            if (!IsUsable || _draft?.TryEndTransaction(keepChanges) != true)
+            {
+                return false;
+            }
+
+            Watch(CancellationToken.None);
+            _draft.SetQuery(this);
+            return true;
         }
     }
 
@@ -149,7 +175,12 @@ internal sealed class ClientView : IRunningQuery
         bool isReusable;
         lock (Session.Gate)
         {
-            EndDraft();
+            if (_isDraftActive && !(IsUsable && _draft?.TrySuspend() == true))
+            {
+                EndDraft();
+            }
+
+            _isDraftActive = false;
             isReusable = IsUsable;
             if (isReusable)
             {
@@ -188,6 +219,7 @@ internal sealed class ClientView : IRunningQuery
         {
             Interrupt(why);
             _withStore.Dispose();
+            _pool.Forget(this);
         }
     }
 
@@ -232,6 +264,7 @@ internal sealed class ClientView : IRunningQuery
             Session.Cache.Clear();
             db.Query("SELECT 1 FROM sqlite_schema LIMIT 0");
             _knownSchema = schema;
+            EndDraft();
             _plan = null;
             _hasCheckedFunctions = false;
         }

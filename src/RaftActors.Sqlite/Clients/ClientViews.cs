@@ -36,7 +36,8 @@ internal sealed class ClientViews(
 
     /// <summary>Pins the committed state until the view is disposed. Null if the database is closed, or during a gap.</summary>
     /// <param name="signature">The <see cref="OwnFunctions.Signature"/> of the functions that its queries call.</param>
-    public ClientView? TryRent(string signature = "")
+    /// <param name="isForDraft">The caller is going to begin a draft, and so gets a view that has kept one, if there is any.</param>
+    public ClientView? TryRent(string signature = "", bool isForDraft = false)
     {
         ClientView? view;
         lock (_gate)
@@ -46,7 +47,7 @@ internal sealed class ClientViews(
                 return null;
             }
 
-            view = TakeIdle(signature) ?? Connect(signature);
+            view = TakeIdle(signature, isForDraft) ?? Connect(signature);
             _rentedAt.Add(view, Stopwatch.GetTimestamp());
         }
 
@@ -86,6 +87,16 @@ internal sealed class ClientViews(
         }
 
         surplus.Close("it has ended");
+    }
+
+    /// <summary>The view is closed, and so no longer reads the WAL, whether or not its client returns it.</summary>
+    public void Forget(ClientView view)
+    {
+        lock (_gate)
+        {
+            _rentedAt.Remove(view);
+            CheckpointIfDrained();
+        }
     }
 
     public void OnBatchBegun() => _isInBatch = true;
@@ -145,20 +156,27 @@ internal sealed class ClientViews(
         });
     }
 
-    private ClientView? TakeIdle(string signature)
+    // Queries leave the views with drafts alone, or each view would get a draft of its own in time.
+    private ClientView? TakeIdle(string signature, bool isForDraft)
     {
-        for (int i = _idle.Count - 1; i >= 0; i--)
+        int index = IndexOfIdle(signature, hasDraft: isForDraft);
+        if (index < 0 && isForDraft)
         {
-            ClientView view = _idle[i];
-            if (view.Signature == signature)
-            {
-                _idle.RemoveAt(i);
-                return view;
-            }
+            index = IndexOfIdle(signature, hasDraft: false);
         }
 
-        return null;
+        if (index < 0)
+        {
+            return null;
+        }
+
+        ClientView view = _idle[index];
+        _idle.RemoveAt(index);
+        return view;
     }
+
+    private int IndexOfIdle(string signature, bool hasDraft) =>
+        _idle.FindLastIndex(view => view.Signature == signature && view.HasDraft == hasDraft);
 
     private ClientView Connect(string signature)
     {

@@ -11,82 +11,102 @@ namespace RaftActors.Sqlite.Clients;
 /// A private, writable copy of one committed state, which costs only the pages that it changes. It follows the rules of commands, and
 /// records its writes, so that a command can repeat them on the same state with the same results.
 /// </summary>
+/// <remarks>
+/// Opening one parses the whole schema. So it serves one transaction after another, and can move on to a later state with that schema.
+/// Both end with the first transaction that leaves more in the connection than changed rows: see <see cref="IsReusable"/>.
+/// </remarks>
 internal sealed class Draft : WriteSession
 {
     private const string SetSequence = "REPLACE INTO sqlite_sequence(rowid,name,seq) VALUES(?,?,?)";
-    private const long SlowSteps = 5_000_000;
-
-    private static readonly TimeSpan SlowTime = TimeSpan.FromMilliseconds(100);
 
     private readonly DraftFiles _files;
-    private readonly ulong _baseDigest;
     private readonly FunctionBridge _bridge;
+    private readonly Database _base;
+
+    // The Signature of the functions that its transactions are expected to have, and whether the schema is known not to use their names.
+    private readonly string _signature;
+    private bool _hasCheckedFunctions;
+
+    // A transaction has set an option, has created temporary objects, or has had other functions.
+    private bool _hasOwnState;
+
     private ClientState _client = new();
     private SqlOptions _options;
     private OwnFunctions _functions = OwnFunctions.None;
     private DraftTemporaries? _temporaries;
     private bool _isUnnoticed;
 
-    // The counters of AUTOINCREMENT before the first write; null until then.
-    private List<object[]>? _baseSequences;
-
-    // The work of the writes that have ended. Reads do not count, because no member repeats them.
-    private long _writeSteps;
-    private TimeSpan _writeTime;
-
-    // The steps that its writes may take beyond the limit, so that the mere size of their values never reaches that.
-    private long _freeSteps;
+    // The digest and the counters of AUTOINCREMENT before the transaction's first write; null until then.
+    private (ulong Digest, List<object[]> Sequences)? _before;
 
     // The meter's steps at the start of the running write; null between writes.
     private long? _writeStart;
 
-    private Draft(DraftFiles files, Database db, DraftLog log, long maxSteps, Session reader, CancellationToken closing)
-        : base(db, reader.Gate, new ContentDigest(db) { Rows = new(db) }, log, maxSteps, new FailureLatch(), closing)
+    private Draft(DraftFiles files, Database db, DraftLog log, long maxSteps, ClientView view)
+        : base(db, view.Session.Gate, new ContentDigest(db) { Rows = new(db) }, log, maxSteps, new FailureLatch(), view.Closing)
     {
         _files = files;
-        _baseDigest = Digest.Value;
         _bridge = new(db, Interrupt);
-        ForeignKeys = new(this, reader.Database);
+        _base = view.Session.Database;
+        _signature = view.Signature;
+        ForeignKeys = new(this, _base);
         IsOfClient = true;
         Log = log;
         Phase = Phase.VersionRaise;
+        EndWrites(keepChanges: true);
     }
 
+    /// <summary>That of the running transaction.</summary>
     public DraftLog Log { get; }
 
-    public ForeignKeyCheck ForeignKeys { get; }
+    /// <summary>That of the running transaction.</summary>
+    public ForeignKeyCheck ForeignKeys { get; private set; }
+
+    /// <summary>That of the running transaction.</summary>
+    public WriteCost Cost { get; private set; } = new();
+
+    /// <summary>It holds the writes of earlier transactions, which the state of its view lacks.</summary>
+    public bool HasCommits { get; private set; }
 
     public bool HasOwnFunctions => !_functions.IsEmpty;
 
-    /// <summary>Its writes have taken so long that queries would notice if a member repeated them.</summary>
-    public bool IsSlow => _writeSteps > SlowSteps || _writeTime > SlowTime;
-
-    /// <summary>The <see cref="RegexpFunction.TimeOfSlowMatches"/> of its writes.</summary>
-    public TimeSpan TimeOfSlowMatches { get; private set; }
+    /// <summary>Its transactions have only read and changed rows, within SQLite's cache, and no error has left it in doubt.</summary>
+    private bool IsReusable =>
+        !_hasOwnState && !HasRunDefinition && !_files.HasWal && FatalError is null && Failure.First is null && Digest.IsExact;
 
     /// <param name="pages">The state.</param>
     /// <param name="file">The store's file.</param>
     /// <param name="options">The store's options.</param>
-    /// <param name="reader">The session that has pinned the pages. The draft shares its gate.</param>
-    /// <param name="closing">Interrupts the draft's SQL.</param>
-    public static Draft Open(PinnedPages pages, string file, StoreOptions options, Session reader, CancellationToken closing)
+    /// <param name="view">The view that has pinned the pages. The draft shares its gate, and is interrupted when that closes.</param>
+    public static Draft Open(PinnedPages pages, string file, StoreOptions options, ClientView view)
     {
         DraftFiles files = new(pages, $"{file}-draft");
         Database? db = null;
         try
         {
-            db = files.Connect(FormattableString.Invariant(
-                $"PRAGMA temp_store = {reader.Database.Number("PRAGMA temp_store")}; PRAGMA cache_size = {options.DraftCachePages}"));
+            long tempStore = view.Session.Database.Number("PRAGMA temp_store");
+            db = files.Connect(FormattableString.Invariant($"PRAGMA temp_store = {tempStore}; PRAGMA cache_size = {options.DraftCachePages}"));
             db.EnforceForeignKeys(true);
             db.BeDefensive();
             db.Regexp.Timeout = RegexpFunction.ClientTimeout;
-            return new Draft(files, db, new DraftLog(), options.MaxCommandSteps, reader, closing);
+            return new Draft(files, db, new DraftLog(), options.MaxCommandSteps, view);
         }
         catch
         {
             db?.Dispose();
             files.Dispose();
             throw;
+        }
+    }
+
+    /// <summary>Sets <see cref="Session.FollowsSqlite"/> for a transaction, before its first statement.</summary>
+    public void Begin(bool followsSqlite)
+    {
+        // The statements of earlier transactions were admitted under the other rules.
+        if (followsSqlite != FollowsSqlite)
+        {
+            Cache.Clear();
+            FollowsSqlite = followsSqlite;
         }
     }
 
@@ -97,9 +117,7 @@ internal sealed class Draft : WriteSession
         _client = client;
         if (client.Functions != _functions)
         {
-            client.Functions.RefuseInSchemaOf(Database);
-            _bridge.Use(client.Functions);
-            _functions = client.Functions;
+            UseFunctions(client.Functions);
         }
 
         _temporaries ??= new(this, client.Temporary);
@@ -122,6 +140,58 @@ internal sealed class Draft : WriteSession
         }
 
         return _temporaries?.Finish(isReplicated);
+    }
+
+    /// <summary>Ends the running transaction, and prepares for the next. False if it cannot serve another, and has to be closed.</summary>
+    /// <param name="keepChanges">The caller sends the writes as a commit, and uses the draft again only if that is acknowledged.</param>
+    public bool TryEndTransaction(bool keepChanges)
+    {
+        CloseReaders();
+        if (!IsReusable)
+        {
+            return false;
+        }
+
+        try
+        {
+            EndWrites(keepChanges);
+        }
+        catch (SqliteException)
+        {
+            return false;
+        }
+
+        HasCommits |= keepChanges;
+        _bridge.Release();
+        _functions = OwnFunctions.None;
+        _client = new();
+        _temporaries = null;
+        _before = null;
+        ForeignKeys = new(this, _base);
+        Cost = new();
+        IsUnlimited = false;
+        Functions.State = (Functions.Seed, Changes: 0, TotalChanges: 0, LastRowid: 0);
+        return true;
+    }
+
+    /// <summary>Forgets all writes and pages, and keeps the parsed schema and statements. False if it has to be closed instead.</summary>
+    public bool TrySuspend()
+    {
+        if (!TryEndTransaction(keepChanges: false) || !TryExecute("ROLLBACK"))
+        {
+            return false;
+        }
+
+        HasCommits = false;
+        return Database.TryDropCachedPages();
+    }
+
+    /// <summary>After <see cref="TrySuspend"/>, makes it a copy of these pages. False if it has to be closed instead.</summary>
+    /// <param name="pages">A state with the same version of the schema.</param>
+    public bool TryResume(PinnedPages pages)
+    {
+        _files.Pages = pages;
+        return TryExecute("BEGIN IMMEDIATE") && Digest.TryLoadSums();
     }
 
     /// <summary>Runs writes that the application has not asked for, with foreign keys off. They leave its counters as they are.</summary>
@@ -166,8 +236,8 @@ internal sealed class Draft : WriteSession
             Admit(statement);
         }
 
-        _baseSequences ??= ReadSequences();
-        _freeSteps += WorkMeter.StepsToStore(statement);
+        _before ??= (Digest.Value, ReadSequences());
+        Cost.FreeSteps += WorkMeter.StepsToStore(statement);
         _writeStart = Meter.Steps;
         TimeSpan matchesBefore = Database.Regexp.TimeOfSlowMatches;
         long start = Stopwatch.GetTimestamp();
@@ -177,15 +247,15 @@ internal sealed class Draft : WriteSession
         }
         finally
         {
-            _writeSteps += Meter.Steps - _writeStart.Value;
-            _writeTime += Stopwatch.GetElapsedTime(start);
-            TimeOfSlowMatches += Database.Regexp.TimeOfSlowMatches - matchesBefore;
+            Cost.Steps += Meter.Steps - _writeStart.Value;
+            Cost.Time += Stopwatch.GetElapsedTime(start);
+            Cost.TimeOfSlowMatches += Database.Regexp.TimeOfSlowMatches - matchesBefore;
             _writeStart = null;
         }
     }
 
-    /// <summary>By how much its writes have changed the digest of the state.</summary>
-    public ulong ComputeDigestChange() => Digest.ComputeValue() - _baseDigest;
+    /// <summary>By how much the transaction, which has written, has changed the digest of the state.</summary>
+    public ulong ComputeDigestChange() => Digest.ComputeValue() - _before!.Value.Digest;
 
     /// <summary>The whole effect of its writes as changes of single rows; null if it is too large for that, or is more than rows.</summary>
     public RowChange[]? CollectRows()
@@ -215,7 +285,7 @@ internal sealed class Draft : WriteSession
 
     protected override Exception? WhyStop()
     {
-        if (IsUnlimited || _writeStart is not { } start || _writeSteps + Meter.Steps - start - _freeSteps <= MaxSteps)
+        if (IsUnlimited || _writeStart is not { } start || Cost.Steps + Meter.Steps - start - Cost.FreeSteps <= MaxSteps)
         {
             return base.WhyStop();
         }
@@ -244,6 +314,20 @@ internal sealed class Draft : WriteSession
             && (statement.ChangesSchema || statement.NeedsVersionRaise || _options.HasFlag(SqlOptions.IgnoresForeignKeys));
     }
 
+    private void UseFunctions(OwnFunctions functions)
+    {
+        bool isExpected = functions.Signature == _signature;
+        if (!isExpected || !_hasCheckedFunctions)
+        {
+            functions.RefuseInSchemaOf(Database);
+        }
+
+        _hasCheckedFunctions = isExpected;
+        _hasOwnState |= !isExpected;
+        _bridge.Use(functions);
+        _functions = functions;
+    }
+
     private void SetOptions(SqlOptions options)
     {
         if (options == _options)
@@ -256,15 +340,29 @@ internal sealed class Draft : WriteSession
             ForeignKeys.OnViolationsForgotten();
         }
 
+        _hasOwnState = true;
         BufferReaders();
         Options.Set(options);
         _options = options;
     }
 
+    private bool TryExecute(string sql)
+    {
+        try
+        {
+            Database.Execute(sql);
+            return true;
+        }
+        catch (SqliteException)
+        {
+            return false;
+        }
+    }
+
     private List<object[]> ReadSequences() => Digest.HasSequences ? Database.Query("SELECT rowid, name, seq FROM sqlite_sequence") : [];
 
     // The hook does not see these counters, and they also rise for a row that is ignored as a duplicate.
-    private IEnumerable<RowChange> ChangedSequences() => _baseSequences is not { } before ? [] : ReadSequences()
+    private IEnumerable<RowChange> ChangedSequences() => _before?.Sequences is not { } before ? [] : ReadSequences()
         .Where((counter, i) => i >= before.Count || !counter.SequenceEqual(before[i]))
         .Select(static counter => new RowChange(SetSequence, counter));
 }

@@ -25,7 +25,10 @@ internal sealed unsafe class DraftFiles(PinnedPages pages, string path) : IDispo
     private GCHandle _self;
     private SafeFileHandle? _wal;
 
-    private PinnedPages Pages => pages;
+    /// <summary>They may be replaced while the connection has neither a transaction nor cached pages.</summary>
+    public PinnedPages Pages { get; set; } = pages;
+
+    public bool HasWal => _wal is not null;
 
     private SafeFileHandle Wal => _wal ??= ScratchFile.Create($"{path}-{Guid.NewGuid():N}");
 

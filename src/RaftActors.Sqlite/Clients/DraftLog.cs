@@ -2,7 +2,7 @@ using RaftActors.Sqlite.Sql;
 
 namespace RaftActors.Sqlite.Clients;
 
-/// <summary>What a <see cref="Draft"/> has written, and has not rolled back.</summary>
+/// <summary>What a transaction on a <see cref="Draft"/> has written, and has not rolled back.</summary>
 internal sealed class DraftLog : IRedoLog
 {
     private readonly List<Entry> _entries = [];

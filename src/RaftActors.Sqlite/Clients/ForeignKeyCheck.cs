@@ -4,7 +4,7 @@ using RaftActors.Sqlite.Sql;
 
 namespace RaftActors.Sqlite.Clients;
 
-/// <summary>Decides whether the foreign keys of a <see cref="Draft"/> allow its commit.</summary>
+/// <summary>Decides whether the foreign keys allow the commit of a transaction on a <see cref="Draft"/>.</summary>
 /// <remarks>
 /// As on a plain file, a connection that has turned them off may leave orphans: rows that refer to missing rows. A table with a deferred
 /// key must have none, though. SQLite counts the violations of such keys across a whole batch, and mending an old orphan would let a later
@@ -19,10 +19,14 @@ internal sealed class ForeignKeyCheck(Draft draft, Database before)
     private bool _hasUncheckedWrites;
     private bool _hasChangedSchema;
 
+    // The most orphans that the commit may leave, beside the limit that the draft's first state sets. Null if it may leave any number.
+    private long? _maxOrphans;
+
     /// <summary>
     /// The application has turned foreign keys off within its transaction. A plain file ignores that, and so would get no new orphans.
     /// </summary>
-    public bool RefusesNewOrphans { get; set; }
+    /// <remarks>Earlier commits of the draft may have mended some of the orphans that it began with, so they are counted anew.</remarks>
+    public void RefuseNewOrphans() => _maxOrphans ??= draft.HasCommits ? draft.Database.Number(CountOrphans) : long.MaxValue;
 
     /// <summary>SQLite forgets all deferred violations when <c>defer_foreign_keys</c> is turned off.</summary>
     public void OnViolationsForgotten() => _hasUncheckedWrites = true;
@@ -42,9 +46,9 @@ internal sealed class ForeignKeyCheck(Draft draft, Database before)
         }
 
         // A member of release 0.6.0 aborts a commit that leaves any orphan.
-        if (_hasUncheckedWrites && (RefusesNewOrphans || !draft.FollowsSqlite)
+        if (_hasUncheckedWrites && (_maxOrphans is not null || !draft.FollowsSqlite)
             && draft.Database.Query(CountOrphans) is [[long count, string table]]
-            && (!draft.FollowsSqlite || count > before.Number(CountOrphans)))
+            && (!draft.FollowsSqlite || count > _maxOrphans || count > before.Number(CountOrphans)))
         {
             throw Orphans($"rows of {table} refer to missing rows");
         }

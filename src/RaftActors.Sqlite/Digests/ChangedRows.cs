@@ -24,6 +24,14 @@ internal sealed unsafe class ChangedRows(Database db)
     /// <summary>Goes back to an earlier <see cref="Count"/>, after a rollback.</summary>
     public void Truncate(int count) => _changes?.RemoveRange(count, _changes.Count - count);
 
+    /// <summary>Begins a new recording.</summary>
+    public void Clear()
+    {
+        _changes = [];
+        _bytes = 0;
+        _texts.Clear();
+    }
+
     /// <summary>Only within the pre-update hook.</summary>
     /// <param name="table">Null for a table that has no sum, such as the index of a virtual table.</param>
     /// <param name="oldRowid">Null for an insert.</param>

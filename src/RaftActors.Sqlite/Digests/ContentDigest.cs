@@ -15,6 +15,8 @@ internal sealed unsafe class ContentDigest
     private const int Delete = 9;
     private const int Insert = 18;
 
+    private static readonly ulong StatisticsSeed = TableSum.SeedOf(Encoding.UTF8.GetBytes(Schema.Statistics));
+
     private readonly Database _db;
     private readonly nint _store;
     private readonly List<(TableSum Table, ulong Sum)> _undo = [];
@@ -61,6 +63,9 @@ internal sealed unsafe class ContentDigest
 
     public bool HasStatistics => _schema.Physical.Contains(Schema.Statistics);
 
+    /// <summary>False if <see cref="Value"/> may lack a change, because a table has to be read again or a row was missed.</summary>
+    public bool IsExact => !_mayHaveStale && !_hasMissedRow;
+
     public ulong Value
     {
         get
@@ -80,10 +85,24 @@ internal sealed unsafe class ContentDigest
     {
         Dictionary<string, ulong> stored = TableSum.ReadStored(_db);
         _schema = new Schema(_db, stored.ContainsKey(Schema.Statistics));
-        foreach (TableSum table in _schema.Tables.Values)
+        SetSums(stored);
+    }
+
+    /// <summary>
+    /// Like <see cref="Load"/>, for a database whose schema is known to be unchanged. It loads nothing and returns false if the planner's
+    /// statistics have changed, which SQLite does not count as a change of the schema.
+    /// </summary>
+    public bool TryLoadSums()
+    {
+        Dictionary<string, ulong> stored = TableSum.ReadStored(_db);
+        ulong statistics = _schema.Tables.GetValueOrDefault(StatisticsSeed)?.Stored ?? 0;
+        if (stored.GetValueOrDefault(Schema.Statistics) != statistics)
         {
-            table.Sum = table.Stored = stored.GetValueOrDefault(table.Name);
+            return false;
         }
+
+        SetSums(stored);
+        return true;
     }
 
     /// <summary>False for the runtime's records, and for tables that hold the index of a virtual table.</summary>
@@ -230,6 +249,14 @@ internal sealed unsafe class ContentDigest
         }
 
         table.Sum += after - before ?? 0;
+    }
+
+    private void SetSums(Dictionary<string, ulong> stored)
+    {
+        foreach (TableSum table in _schema.Tables.Values)
+        {
+            table.Sum = table.Stored = stored.GetValueOrDefault(table.Name);
+        }
     }
 
     private void ThrowIfRowIsMissed()

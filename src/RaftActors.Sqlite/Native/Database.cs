@@ -23,6 +23,7 @@ internal sealed unsafe class Database : IDisposable
     private const int ExtendedCodes = 0x2000000;
     private const int MainFileControl = 7;
     private const int WalFileControl = 28;
+    private const int ResetCacheControl = 42;
     private const int FullSync = 3;
     private const int TruncatingCheckpoint = 3;
     private const int WalHeaderBytes = 32;
@@ -350,6 +351,9 @@ internal sealed unsafe class Database : IDisposable
         CheckFile(start == 0 ? ResultCodes.IoError : ResultCodes.Ok);
         return new((void*)start, WalIndexBlockBytes / sizeof(uint));
     }
+
+    /// <summary>Between transactions, makes SQLite read every page anew. False if the library is older than 3.40.1, and cannot.</summary>
+    public bool TryDropCachedPages() => sqlite3_file_control(Handle, null, ResetCacheControl, null) == ResultCodes.Ok;
 
     public void Check(int code)
     {

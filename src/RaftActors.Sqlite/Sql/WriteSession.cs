@@ -24,6 +24,7 @@ internal class WriteSession(
     private bool _isNeverUndone;
     private bool _hasSuspendedForeignKeys;
     private bool _hasChangedPlans;
+    private bool _hasChangedSchema;
 
     // The corruption that a full-text index has reported in this command.
     private SqliteException? _indexError;
@@ -48,7 +49,10 @@ internal class WriteSession(
     protected override long ProducedBytes => base.ProducedBytes + digest.AddedBytes;
 
     /// <summary>An error that other members may not meet at the same point, so that no result may depend on it.</summary>
-    private Exception? FatalError => Interruption ?? _indexError;
+    protected Exception? FatalError => Interruption ?? _indexError;
+
+    /// <summary>A statement of this command has tried to change the schema or its statistics, even if that was rolled back.</summary>
+    protected bool HasRunDefinition => _hasChangedSchema || _hasChangedPlans;
 
     public void Begin(Phase phase, EntryId id, DateTimeOffset now)
     {
@@ -59,6 +63,7 @@ internal class WriteSession(
         (_start, _redoStart) = (digest.MarkCommand(), redo.Length);
         Functions.BeginCommand(id, now);
         _firstSeed = Functions.Seed;
+        _hasChangedSchema = false;
         IsUnlimited = false;
         HasRolledBack = false;
         Meter.Reset();
@@ -164,7 +169,7 @@ internal class WriteSession(
         {
             RollBack(_nested, start.Digest);
             redo.Truncate(start.RedoLength);
-            if (_hasChangedPlans || Phase == Phase.VersionRaise)
+            if (HasRunDefinition)
             {
                 ReloadSchema();
             }
@@ -242,6 +247,7 @@ internal class WriteSession(
     /// <returns>The number of changed rows; -1 for a change of the schema or its statistics.</returns>
     public virtual int Write(Statement statement, out Queue<object[]>? rows)
     {
+        _hasChangedSchema |= statement.ChangesSchema;
         if (statement.Verb == "ANALYZE" || (statement.ChangesSchema && digest.HasStatistics))
         {
             // No statement may be running when the schema is reloaded.
@@ -372,6 +378,29 @@ internal class WriteSession(
 
     /// <summary>Runs the open readers to their end, because a rollback or a change of the schema or of an option aborts them.</summary>
     protected void BufferReaders() => Readers.ForEach(static reader => reader.Buffer());
+
+    /// <summary>
+    /// For a session that has transactions in place of commands: keeps or undoes all writes since the last call. The caller has checked
+    /// that there is no <see cref="FatalError"/>, and that it has not <see cref="HasRunDefinition"/>.
+    /// </summary>
+    protected void EndWrites(bool keepChanges)
+    {
+        _openNested.Clear();
+        if (_hasWritten && !keepChanges)
+        {
+            RollBack(_command, _start);
+        }
+
+        if (_hasWritten)
+        {
+            Run(_command.Release);
+        }
+
+        _hasWritten = false;
+        redo.Truncate(0);
+        digest.Rows?.Clear();
+        _start = digest.MarkCommand();
+    }
 
     private Exception? FindUnfinished() => _openNested.Count > 0
         ? new InvalidOperationException("The handler has left a transaction open. Commit it, or dispose it to roll it back.")

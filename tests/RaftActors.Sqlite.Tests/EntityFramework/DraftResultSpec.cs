@@ -147,7 +147,7 @@ public sealed class DraftResultSpec
 
         SqliteException refusal = Assert.Throws<SqliteException>(() => CommitOf(store, draft =>
         {
-            for (string text = "a!"; ((Draft)draft.Session!).TimeOfSlowMatches.TotalSeconds <= 1; text = "a" + text)
+            for (string text = "a!"; ((Draft)draft.Session!).Cost.TimeOfSlowMatches.TotalSeconds <= 1; text = "a" + text)
             {
                 draft.Execute("INSERT INTO search SELECT @text REGEXP '^(?!b)(a+ ?)*$'", new { text });
             }

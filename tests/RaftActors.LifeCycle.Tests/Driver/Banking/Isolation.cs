@@ -23,7 +23,8 @@ internal sealed class Isolation(Cluster cluster, Calm calm, ServiceNode node, Fu
 
     private static TimeSpan Now => EventLoop.Current.Now;
 
-    private DatabaseClient Client => field ??= new(node.Streams.GetStream(RaftStreamOptions.IdOf(Bank.Name)), node.Get<ActorSystem>());
+    private DatabaseClient Client =>
+        field ??= new(node.Streams.GetStream(RaftStreamOptions.IdOf(Bank.Name)), node.Get<ActorSystem>(), CancellationToken.None);
 
     private Turn Head => Client.Queue.Published.Queue.Head;
 

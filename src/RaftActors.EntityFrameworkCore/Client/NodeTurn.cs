@@ -1,0 +1,371 @@
+using System.Diagnostics;
+using RaftActors.EntityFrameworkCore.Writes;
+using RaftActors.Internal.Diagnostics.LogLines;
+using RaftActors.Sqlite.Clients;
+using RaftActors.Threads;
+
+namespace RaftActors.EntityFrameworkCore.Client;
+
+/// <summary>
+/// The time for which a ticket of this node is the head of the <see cref="WriteQueue"/>, and the draft that its transactions share. While
+/// the ticket is the head, the replicated state is the draft's first state plus its acknowledged commits.
+/// </summary>
+/// <remarks>
+/// One writer at a time uses it, but any thread may end it. Safety depends on no clock: a write with its ticket is refused once the ticket
+/// has been evicted, and no transaction reads the draft before a barrier has shown that the ticket was still the head.
+/// </remarks>
+internal sealed class NodeTurn
+{
+    /// <summary>How long it admits further transactions while other nodes wait, and how long it waits for one while they do not.</summary>
+    public static readonly TimeSpan Length = TimeSpan.FromMilliseconds(20);
+
+    // A draft keeps SQLite's WAL from being checkpointed, so a turn that nobody else waits for still moves on to a newer state.
+    private static readonly TimeSpan MaxDraftAge = TimeSpan.FromMilliseconds(100);
+
+    private readonly Lock _gate = new();
+    private readonly TaskCompletionSource _ended = new();
+    private readonly long _ticket = Random.Shared.NextInt64(1, long.MaxValue);
+
+    // The ticket of this node's previous turn, if that was in use a moment before this one was asked for.
+    private readonly long? _recentTicket;
+
+    // The version of the queue that the ticket has joined, and when it has become the head.
+    private long _joinedVersion;
+    private long _beganAt;
+
+    // The transactions up to this number of WriteLock.Arrivals were already waiting at a moment when the ticket was certainly the head.
+    private long _confirmedArrivals;
+    private PartSender? _parts;
+    private volatile bool _hasLeftWithCommit;
+
+    // The gate guards these.
+    private volatile bool _hasEnded;
+    private volatile LockHold? _holder;
+    private OpenDraft? _draft;
+    private LockHold? _borrower;
+
+    private NodeTurn(DatabaseClient client, long? recentTicket)
+    {
+        Client = client;
+        _recentTicket = recentTicket;
+    }
+
+    public DatabaseClient Client { get; }
+
+    /// <summary>Why the lock was not granted, so that its one transaction can only read; null if it was.</summary>
+    public ProposalFailedException? Refusal { get; private init; }
+
+    /// <summary>Null unless it has ended against the will of its holder.</summary>
+    public string? WhyLost { get; private set; }
+
+    /// <summary>Null between two transactions.</summary>
+    public LockHold? Holder => _holder;
+
+    /// <summary>The timestamp at which its last holder has left.</summary>
+    public long ReleasedAt { get => Volatile.Read(ref field); private set => Volatile.Write(ref field, value); }
+
+    public Task Ended => _ended.Task;
+
+    /// <summary>False once it has ended, or this node has learned that it was lost.</summary>
+    public bool IsHeld => !_hasEnded && !_hasLeftWithCommit && Refusal is null;
+
+    /// <summary>Another node waits for the lock, or a write outside of a transaction does.</summary>
+    public bool IsAwaited => Client.Queue.Published.Queue.Turns.Length > 1;
+
+    /// <summary>This member has applied the ticket's removal from the queue.</summary>
+    public bool IsOutOfQueue => Client.Queue.Published.Queue is var queue && queue.Version >= _joinedVersion && !queue.Has(_ticket);
+
+    /// <summary>It has followed closely on another turn of this node, so more transactions are likely to come soon.</summary>
+    public bool FollowsOwnTurn => _recentTicket is not null;
+
+    /// <summary>Waits until a new ticket is the head.</summary>
+    /// <param name="client">The database.</param>
+    /// <param name="recent">This node's previous turn, if that was in use a moment ago.</param>
+    /// <param name="call">The call that waits.</param>
+    public static async ValueTask<NodeTurn> JoinAsync(DatabaseClient client, NodeTurn? recent, Call call)
+    {
+        NodeTurn turn = new(client, recent?._ticket);
+        try
+        {
+            while (!await turn.TryJoinAsync(call).ConfigureAwait(false))
+            {
+                // It was evicted before it noticed its turn.
+            }
+
+            turn._beganAt = turn.ReleasedAt = Stopwatch.GetTimestamp();
+            _ = OwnThread.Run(new TurnKeeper(turn).Run);
+            return turn;
+        }
+        catch
+        {
+            turn.End();
+            throw;
+        }
+    }
+
+    /// <summary>For one transaction on a stream that takes no writes.</summary>
+    public static NodeTurn WithoutLock(DatabaseClient client, ProposalFailedException refusal) => new(client, null) { Refusal = refusal };
+
+    /// <summary>Whether it goes on after its present transaction.</summary>
+    /// <param name="hasFollowers">Other writers of this node are waiting.</param>
+    public bool MayContinue(bool hasFollowers)
+    {
+        if (!IsHeld)
+        {
+            return false;
+        }
+
+        if (IsAwaited)
+        {
+            return hasFollowers && Stopwatch.GetElapsedTime(_beganAt) < Length;
+        }
+
+        // A turn that lingers costs the writer of another node a round of consensus. So it does that only while this node writes alone.
+        return hasFollowers || (Client.Lock.MayLinger && _recentTicket == Client.Queue.Published.PreviousHead);
+    }
+
+    /// <summary>Makes sure that the draft has every write which was acknowledged before a transaction arrived, or ends the turn.</summary>
+    /// <param name="signature">The <see cref="OwnFunctions.Signature"/> of the transaction's connection.</param>
+    /// <param name="arrival">The transaction's number among the <see cref="WriteLock.Arrivals"/>.</param>
+    /// <param name="call">The call that waits.</param>
+    /// <exception cref="QueryFailedException">This member cannot serve reads now.</exception>
+    public async ValueTask PrepareDraftAsync(string signature, long arrival, Call call)
+    {
+        bool hasDraft = _draft?.Serves(signature) == true;
+        if (hasDraft && arrival <= _confirmedArrivals)
+        {
+            return;
+        }
+
+        // One barrier serves all transactions that are waiting now.
+        long arrivals = Client.Lock.Arrivals;
+        if (!hasDraft || !await Client.TryPassBarrierAsync(call).ConfigureAwait(false))
+        {
+            DropDraft();
+            Attach(await Client.OpenViewAsync(call, signature, isForDraft: true).ConfigureAwait(false));
+        }
+
+        // If the member has restarted since the barrier, this may be an older queue. But then the draft is closed, and is not lent.
+        if (Refusal is null && Client.Queue.Published.Queue.Head.Ticket != _ticket)
+        {
+            End(Failures.Evicted);
+            return;
+        }
+
+        _confirmedArrivals = arrivals;
+    }
+
+    /// <summary>Makes a migration or the start-up lock its holder. False if it has ended.</summary>
+    public bool TryAdmit(LockHold hold)
+    {
+        lock (_gate)
+        {
+            _holder = _hasEnded ? null : hold;
+            return !_hasEnded;
+        }
+    }
+
+    /// <summary>Gives a transaction the draft, until <see cref="TakeDraftBack"/>. Null if the turn or the draft has ended.</summary>
+    public OpenDraft? TryLendDraft(LockHold hold)
+    {
+        lock (_gate)
+        {
+            if (_draft is { View.IsUsable: true })
+            {
+                _borrower = hold;
+                _holder ??= hold;
+                return _draft;
+            }
+        }
+
+        DropDraft();
+        return null;
+    }
+
+    public void TakeDraftBack(ClientView view, DraftEnd end)
+    {
+        bool isReusable = view.TryEndTransaction(keepChanges: end == DraftEnd.Commit) && end != DraftEnd.CommitOfTrial;
+        lock (_gate)
+        {
+            _borrower = null;
+            isReusable &= _draft?.IsYoung == true;
+        }
+
+        // A large commit takes long, and meanwhile its draft is to hold neither memory nor the WAL.
+        if (!isReusable)
+        {
+            DropDraft();
+        }
+    }
+
+    /// <summary>The next transaction gets a new one. Only while the draft is not lent.</summary>
+    public void DropDraft()
+    {
+        OpenDraft? dropped;
+        lock (_gate)
+        {
+            dropped = _draft;
+            _draft = null;
+        }
+
+        dropped?.View.Return();
+    }
+
+    /// <param name="write">The write.</param>
+    /// <param name="onProgress">Called after each part of a large commit.</param>
+    /// <param name="call">The call that waits.</param>
+    /// <exception cref="Microsoft.Data.Sqlite.SqliteException">The lock is lost, and nothing was written.</exception>
+    public async ValueTask<Outcome> WriteAsync(WriteRequest write, Action onProgress, Call call)
+    {
+        if (Refusal is not null)
+        {
+            throw Refusal;
+        }
+
+        if (write.Draft is not null && Client.NeedsParts(write))
+        {
+            _parts ??= new(Client, _ticket);
+            Upload upload = await _parts.SendAsync(write.Steps, onProgress, call).ConfigureAwait(false) ?? throw Failures.LockLost(WhyLost);
+            write = write with { Steps = [], Upload = upload };
+
+            // Reading the parts takes the members about as long as storing them.
+            call = call.Restart(call.Limit + call.Elapsed);
+        }
+
+        long arrivals = Client.Lock.Arrivals;
+        Outcome outcome = await SendAsync(write with { Ticket = _ticket }, call).ConfigureAwait(false);
+        if (outcome.Verdict == Verdict.Done)
+        {
+            // The members have found the ticket at the head, which is as good as a barrier.
+            _confirmedArrivals = arrivals;
+            _hasLeftWithCommit = !write.KeepsLock;
+        }
+
+        return outcome.Verdict == Verdict.Blocked ? throw Failures.LockLost(WhyLost) : outcome;
+    }
+
+    public void Renew() => Client.Post(LockAction.Renew, new(_ticket));
+
+    /// <summary>Its holder leaves.</summary>
+    /// <param name="continues">False ends the turn.</param>
+    public void Release(bool continues)
+    {
+        ReleasedAt = Stopwatch.GetTimestamp();
+        if (!continues)
+        {
+            End();
+        }
+
+        lock (_gate)
+        {
+            _holder = null;
+        }
+    }
+
+    /// <summary>Gives up the ticket and the draft, and admits this node's next writer. Further calls do nothing.</summary>
+    /// <param name="whyLost">Completes "the transaction was rolled back:", if the holder has not asked for it.</param>
+    public void End(string? whyLost = null) => EndIf(static _ => true, whyLost);
+
+    /// <summary>Like <see cref="End"/>, unless another holder has come since the caller has looked.</summary>
+    public void EndIfHolderIs(LockHold? holder, string? whyLost) => EndIf(current => current == holder, whyLost);
+
+    private async ValueTask<bool> TryJoinAsync(Call call)
+    {
+        Outcome joined = await Client.SendAsync(new LockRequest(LockAction.Join, new(_ticket)), call).ConfigureAwait(false);
+        if (joined.Verdict == Verdict.Blocked)
+        {
+            await Client.WaitForTurnAsync(_ticket, joined.Version, call).ConfigureAwait(false);
+        }
+
+        // The answer counts only until this member has applied the join.
+        _joinedVersion = joined.Version;
+        WriteQueue queue = Client.Queue.Published.Queue;
+        return (joined.Verdict == Verdict.Done && queue.Version < joined.Version) || queue.Head.Ticket == _ticket;
+    }
+
+    private async ValueTask<Outcome> SendAsync(WriteRequest write, Call call)
+    {
+        try
+        {
+            return await Client.SendAsync(write, call).ConfigureAwait(false);
+        }
+        catch (DbOutcomeUnknownException)
+        {
+            // It may still be applied, at any time before the ticket leaves. So not even a migration may go on with that ticket.
+            End("the outcome of an earlier commit of its migration is unknown");
+            throw;
+        }
+    }
+
+    private void Attach(ClientView view)
+    {
+        OpenDraft? opened = null;
+        try
+        {
+            view.IsUnderLock = Refusal is null;
+            if (view.TryBeginDraft() is { } draft)
+            {
+                lock (_gate)
+                {
+                    opened = _draft = _hasEnded ? null : new(view, draft);
+                }
+            }
+        }
+        finally
+        {
+            if (opened is null)
+            {
+                view.Return();
+            }
+        }
+    }
+
+    private void EndIf(Func<LockHold?, bool> isHolder, string? whyLost)
+    {
+        LockHold? holder, borrower;
+        OpenDraft? draft;
+        lock (_gate)
+        {
+            if (_hasEnded || !isHolder(_holder))
+            {
+                return;
+            }
+
+            WhyLost = whyLost;
+            _hasEnded = true;
+            holder = _holder;
+            borrower = _borrower;
+            draft = _draft;
+            _draft = null;
+        }
+
+        if (!_hasLeftWithCommit && Refusal is null)
+        {
+            Client.Post(LockAction.Leave, new(_ticket));
+        }
+
+        if (borrower is null)
+        {
+            draft?.View.Return();
+        }
+        else
+        {
+            string why = whyLost ?? "it has outlasted its migration";
+            StoreQueryLogLines.TransactionEnded(Client.Log, Client.Name, borrower.Owner, why);
+            draft?.View.Close(why);
+        }
+
+        _ended.SetResult();
+        holder?.OnTurnEnded();
+    }
+
+    /// <summary>A draft, and the view that it belongs to.</summary>
+    public sealed record OpenDraft(ClientView View, Draft Draft)
+    {
+        private readonly long _openedAt = Stopwatch.GetTimestamp();
+
+        public bool IsYoung => Stopwatch.GetElapsedTime(_openedAt) < MaxDraftAge;
+
+        public bool Serves(string signature) => IsYoung && View.Signature == signature;
+    }
+}
