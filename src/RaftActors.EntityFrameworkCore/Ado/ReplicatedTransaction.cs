@@ -128,6 +128,12 @@ internal sealed class ReplicatedTransaction : IReaderSource, IDisposable
         {
             Dispose();
         }
+
+        // All writers wait for the next transaction, and only this caller for the rest of its own request. So the next gets this thread.
+        if (_hold.HasFollowers)
+        {
+            await call.YieldAsync().ConfigureAwait(false);
+        }
     }
 
     /// <summary>Ends the transaction's reads, and sends the commit of a draft of its state.</summary>

@@ -92,8 +92,17 @@ internal sealed class DatabaseClient
         }
     }
 
-    /// <summary>True if this member has then applied every write which was acknowledged before this call, on any node.</summary>
-    public async ValueTask<bool> TryPassBarrierAsync(Call call) => await BarrierAsync(call).ConfigureAwait(false) is not ReadFailed;
+    /// <summary>Unless it fails, this member has then applied every write which was acknowledged before this call, on any node.</summary>
+    public Task<ReadAnswer> SubmitBarrier(TimeSpan limit, CancellationToken token)
+    {
+        LocalRead read = new(default, isBarrier: true, ReadConsistency.Linearizable)
+        {
+            Deadline = _stream.Clock.Now + limit,
+            Cancellation = token,
+        };
+        Link.Gate.Submit(read);
+        return read.Task;
+    }
 
     /// <summary>Whether a write is too large for one entry, and so has to be a commit in parts.</summary>
     /// <exception cref="ProposalFailedException">It exceeds <see cref="MaxWriteBytes"/>.</exception>
@@ -227,12 +236,6 @@ internal sealed class DatabaseClient
     private ValueTask<ReadAnswer> BarrierAsync(Call call)
     {
         call.Token.ThrowIfCancellationRequested();
-        LocalRead read = new(default, isBarrier: true, ReadConsistency.Linearizable)
-        {
-            Deadline = _stream.Clock.Now + call.Left,
-            Cancellation = call.Token,
-        };
-        Link.Gate.Submit(read);
-        return call.AwaitAsync(read.Task, call.Token);
+        return call.AwaitAsync(SubmitBarrier(call.Left, call.Token), call.Token);
     }
 }

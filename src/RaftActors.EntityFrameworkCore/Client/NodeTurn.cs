@@ -12,7 +12,7 @@ namespace RaftActors.EntityFrameworkCore.Client;
 /// </summary>
 /// <remarks>
 /// One writer at a time uses it, but any thread may end it. Safety depends on no clock: a write with its ticket is refused once the ticket
-/// has been evicted, and no transaction reads the draft before a barrier has shown that the ticket was still the head.
+/// has been evicted, and <see cref="TurnBarriers"/> keep transactions from reading the draft of such a ticket.
 /// </remarks>
 internal sealed class NodeTurn
 {
@@ -24,6 +24,7 @@ internal sealed class NodeTurn
 
     private readonly Lock _gate = new();
     private readonly TaskCompletionSource _ended = new();
+    private readonly TurnBarriers _barriers;
     private readonly long _ticket = Random.Shared.NextInt64(1, long.MaxValue);
 
     // The ticket of this node's previous turn, if that was in use a moment before this one was asked for.
@@ -33,8 +34,6 @@ internal sealed class NodeTurn
     private long _joinedVersion;
     private long _beganAt;
 
-    // The transactions up to this number of WriteLock.Arrivals were already waiting at a moment when the ticket was certainly the head.
-    private long _confirmedArrivals;
     private PartSender? _parts;
     private volatile bool _hasLeftWithCommit;
 
@@ -48,6 +47,7 @@ internal sealed class NodeTurn
     {
         Client = client;
         _recentTicket = recentTicket;
+        _barriers = new(client);
     }
 
     public DatabaseClient Client { get; }
@@ -132,27 +132,22 @@ internal sealed class NodeTurn
     public async ValueTask PrepareDraftAsync(string signature, long arrival, Call call)
     {
         bool hasDraft = _draft?.Serves(signature) == true;
-        if (hasDraft && arrival <= _confirmedArrivals)
+        if (!hasDraft || !_barriers.IsConfirmed(arrival))
         {
-            return;
+            long? passed = hasDraft ? await _barriers.PassAsync(arrival, call).ConfigureAwait(false) : null;
+            long arrivals = passed ?? await ReplaceDraftAsync(signature, call).ConfigureAwait(false);
+
+            // If the member has restarted since the barrier, this may be an older queue. But then the draft is closed, and is not lent.
+            if (Refusal is null && Client.Queue.Published.Queue.Head.Ticket != _ticket)
+            {
+                End(Failures.Evicted);
+                return;
+            }
+
+            _barriers.Confirm(arrivals);
         }
 
-        // One barrier serves all transactions that are waiting now.
-        long arrivals = Client.Lock.Arrivals;
-        if (!hasDraft || !await Client.TryPassBarrierAsync(call).ConfigureAwait(false))
-        {
-            DropDraft();
-            Attach(await Client.OpenViewAsync(call, signature, isForDraft: true).ConfigureAwait(false));
-        }
-
-        // If the member has restarted since the barrier, this may be an older queue. But then the draft is closed, and is not lent.
-        if (Refusal is null && Client.Queue.Published.Queue.Head.Ticket != _ticket)
-        {
-            End(Failures.Evicted);
-            return;
-        }
-
-        _confirmedArrivals = arrivals;
+        _barriers.BeginAhead(arrival, call);
     }
 
     /// <summary>Makes a migration or the start-up lock its holder. False if it has ended.</summary>
@@ -237,7 +232,7 @@ internal sealed class NodeTurn
         if (outcome.Verdict == Verdict.Done)
         {
             // The members have found the ticket at the head, which is as good as a barrier.
-            _confirmedArrivals = arrivals;
+            _barriers.Confirm(arrivals);
             _hasLeftWithCommit = !write.KeepsLock;
         }
 
@@ -295,6 +290,15 @@ internal sealed class NodeTurn
             End("the outcome of an earlier commit of its migration is unknown");
             throw;
         }
+    }
+
+    /// <summary>Returns the <see cref="WriteLock.Arrivals"/> from before the barrier of the new draft.</summary>
+    private async ValueTask<long> ReplaceDraftAsync(string signature, Call call)
+    {
+        DropDraft();
+        long arrivals = Client.Lock.Arrivals;
+        Attach(await Client.OpenViewAsync(call, signature, isForDraft: true).ConfigureAwait(false));
+        return arrivals;
     }
 
     private void Attach(ClientView view)
