@@ -1,4 +1,3 @@
-using RaftActors.Sqlite.Clients;
 using RaftActors.Sqlite.Digests;
 using RaftActors.Sqlite.Files;
 using RaftActors.Sqlite.Native;
@@ -27,7 +26,6 @@ internal sealed class OpenDatabase
         {
             (_begin, _commit, _dataVersion) = (_db.Keep("BEGIN IMMEDIATE"), _db.Keep("COMMIT"), _db.Keep("PRAGMA data_version"));
             _knownDataVersion = DataVersion();
-            TempStore = _db.Number("PRAGMA temp_store");
             _vacuum = new Vacuum(_db);
             Digest = new ContentDigest(_db);
             _redo = new RedoLog($"{file}-redo", options.RedoBufferBytes);
@@ -35,7 +33,7 @@ internal sealed class OpenDatabase
             Records = new RecordTable(_db, _redo);
             Checkpointer = new Checkpointer(_db, file, options, failure);
             Scrubber = new Scrubber(file, options, failure, _closing.Token);
-            Clients = new ClientViews(file, options, TempStore, Checkpointer, failure, _closing.Token);
+            Views = new ViewPool(file, options, _db.Number("PRAGMA temp_store"), Checkpointer, failure, _closing.Token);
             Scrubber.OnOpened(Bytes());
             failure.ThrowIfSet();
         }
@@ -48,8 +46,6 @@ internal sealed class OpenDatabase
         }
     }
 
-    public long TempStore { get; }
-
     public ContentDigest Digest { get; }
 
     public WriteSession Session { get; }
@@ -60,14 +56,14 @@ internal sealed class OpenDatabase
 
     public Scrubber Scrubber { get; }
 
-    public ClientViews Clients { get; }
+    public ViewPool Views { get; }
 
     public bool HasSurplusPages => _vacuum.PagesInStep > 0;
 
     public void Begin()
     {
         Session.CloseReaders();
-        Clients.OnBatchBegun();
+        Views.OnBatchBegun();
         _db.Step(_begin);
         _walBeforeRaise = null;
         NoticeForeignWrites();
@@ -81,7 +77,7 @@ internal sealed class OpenDatabase
         _db.Step(_commit);
         _redo.Clear();
         Checkpointer.OnCommitted(releasedPages);
-        Clients.OnBatchEnded();
+        Views.OnBatchEnded();
         Scrubber.StartIfDue();
     }
 
@@ -96,7 +92,7 @@ internal sealed class OpenDatabase
         _redo.Clear();
         Session.Cache.Clear();
         Digest.Load();
-        Clients.OnBatchEnded();
+        Views.OnBatchEnded();
     }
 
     /// <summary>Only while the batch has no changes.</summary>
@@ -148,7 +144,7 @@ internal sealed class OpenDatabase
     public void Close(bool mayCheckpoint)
     {
         _closing.Cancel();
-        Clients.Close();
+        Views.Close();
         _closing.Dispose();
         Session.Dispose();
         _redo.Dispose();

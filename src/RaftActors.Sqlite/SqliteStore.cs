@@ -4,7 +4,6 @@ using RaftActors.Disk;
 using RaftActors.Internal.Client.Requests;
 using RaftActors.Internal.Members.FsmCaller.Stores;
 using RaftActors.Sqlite.Ado;
-using RaftActors.Sqlite.Clients;
 using RaftActors.Sqlite.Files;
 using RaftActors.Sqlite.Native;
 using RaftActors.Sqlite.Operators;
@@ -22,7 +21,6 @@ internal sealed class SqliteStore : IStateStore, IQueryStore, IMigrationStore, I
     private readonly string _file;
     private readonly StateConnection _connection;
     private readonly StoreOptions _options;
-    private readonly QueryViews _views;
 
     // Null during an import, and when it is disposed.
     private OpenDatabase? _open;
@@ -34,7 +32,6 @@ internal sealed class SqliteStore : IStateStore, IQueryStore, IMigrationStore, I
     public SqliteStore(string directory, StateConnection connection, StoreOptions options)
     {
         (_file, _connection, _options) = (Path.GetFullPath(Path.Combine(directory, DatabaseFile.Name)), connection, options);
-        _views = new QueryViews(_file, options, connection, _failure, _closing.Token);
         Open();
     }
 
@@ -69,7 +66,7 @@ internal sealed class SqliteStore : IStateStore, IQueryStore, IMigrationStore, I
     public bool IsDeleting => Machine?.IsDeleting() == true;
 
     /// <summary>Thread-safe. Null while the store is closed or being replaced.</summary>
-    public ClientViews? Clients => Volatile.Read(ref _open)?.Clients;
+    public ViewPool? Views => Volatile.Read(ref _open)?.Views;
 
     public void UseFormat(byte format) => _open?.Session.Format = format;
 
@@ -90,14 +87,15 @@ internal sealed class SqliteStore : IStateStore, IQueryStore, IMigrationStore, I
 
     public void EndQuery() => _open?.Session.SetQuery(null);
 
-    public bool PrepareForView() => Call(0, static (store, open, _) => store._views.Prepare(open.Checkpointer));
+    public bool PrepareForView() => Call(0, static (_, open, _) => open.Views.IsReadyForQuery());
 
     public IStoreView OpenView(IRunningQuery query)
     {
         lock (_gate)
         {
             ObjectDisposedException.ThrowIf(_open is null, this);
-            return _views.Open(_open, query);
+            _open.Checkpointer.OnLongQueryStarted();
+            return _open.Views.OpenForQuery(_connection, query);
         }
     }
 
@@ -113,7 +111,7 @@ internal sealed class SqliteStore : IStateStore, IQueryStore, IMigrationStore, I
 
     // Without the gate, which the migration holds for as long as a statement runs.
     public IStoreView OpenViewBesideBatch(IRunningQuery query) =>
-        _views.OpenForAnyOwner(Volatile.Read(ref _open) ?? throw new ObjectDisposedException(nameof(SqliteStore)), query);
+        Views?.OpenForQuery(owner: null, query) ?? throw new ObjectDisposedException(nameof(SqliteStore));
 
     public void BeginBatch() => Call(0, static (store, open, _) =>
     {

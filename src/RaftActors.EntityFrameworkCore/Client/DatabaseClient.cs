@@ -4,6 +4,7 @@ using RaftActors.EntityFrameworkCore.Writes;
 using RaftActors.Internal.Client.Codecs;
 using RaftActors.Internal.Client.Requests;
 using RaftActors.Protocol;
+using RaftActors.Sqlite;
 using RaftActors.Sqlite.Clients;
 
 namespace RaftActors.EntityFrameworkCore.Client;
@@ -66,7 +67,7 @@ internal sealed class DatabaseClient
         while (true)
         {
             // If these are still open after the barrier, it is their store that has passed it.
-            ClientViews? views = Machine?.Queue.Views;
+            ViewPool? views = Machine?.Queue.Views;
             ReadFailed? failed = await BarrierAsync(call).ConfigureAwait(false) as ReadFailed;
             if (failed is null && Machine is null)
             {

@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using Microsoft.Data.Sqlite;
 using RaftActors.EntityFrameworkCore.Writes;
+using RaftActors.Sqlite;
 using RaftActors.Sqlite.Clients;
 using RaftActors.Sqlite.Plans;
 
@@ -16,7 +17,7 @@ internal sealed class WriteClassifier
     private int _characters;
 
     /// <summary>Null if this member cannot tell without catching up. The result may be for an outdated schema.</summary>
-    public Result? TryClassify(Step[] steps, ClientViews? views)
+    public Result? TryClassify(Step[] steps, ViewPool? views)
     {
         if (FindCached(steps) is { } schema)
         {

@@ -1,6 +1,5 @@
 using RaftActors.Features.Tables;
 using RaftActors.Sqlite;
-using RaftActors.Sqlite.Clients;
 using RaftActors.Sqlite.Sql;
 
 namespace RaftActors.EntityFrameworkCore.Writes;
@@ -25,8 +24,8 @@ internal sealed class StoredQueue : IWriteBuffer
     /// <summary>Thread-safe.</summary>
     public Publication Published => _published;
 
-    /// <inheritdoc cref="SqliteStore.Clients"/>
-    public ClientViews? Views => _store?.Clients;
+    /// <inheritdoc cref="SqliteStore.Views"/>
+    public ViewPool? Views => _store?.Views;
 
     /// <summary>Rises whenever this member's data may change. It is local to this object, and thread-safe.</summary>
     public long Writes => Interlocked.Read(ref _writes);

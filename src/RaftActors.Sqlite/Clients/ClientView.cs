@@ -11,7 +11,7 @@ using RaftActors.Threads;
 
 namespace RaftActors.Sqlite.Clients;
 
-/// <summary>One committed state on a read connection of <see cref="ClientViews"/>. Any thread may close it, at any time.</summary>
+/// <summary>One committed state on a read connection of the <see cref="ViewPool"/>. Any thread may close it, at any time.</summary>
 [SuppressMessage("Design", "CA1001", Justification = "Close releases all that it holds.")]
 internal sealed class ClientView : IRunningQuery
 {
@@ -21,7 +21,7 @@ internal sealed class ClientView : IRunningQuery
     // The same for SQL that spends its time in a function, and takes few steps.
     private static readonly TimeSpan TimeBeforeInterrupt = TimeSpan.FromSeconds(3);
 
-    private readonly ClientViews _pool;
+    private readonly ViewPool _pool;
     private readonly CancellationTokenSource _closing = new();
     private readonly CancellationTokenRegistration _withStore;
     private readonly QueryView _view;
@@ -38,12 +38,17 @@ internal sealed class ClientView : IRunningQuery
     private WritePlan? _plan;
     private bool _hasCheckedFunctions;
 
-    public ClientView(ClientViews pool, Database db, string signature, FailureLatch ofStore, CancellationToken closing)
+    public ClientView(ViewPool pool, Database db, string signature, FailureLatch ofStore, CancellationToken closing)
     {
         _pool = pool;
         Signature = signature;
+        db.Regexp.Timeout = RegexpFunction.ClientTimeout;
+
+        // A write that is classified here must be prepared as the store will prepare it.
+        db.EnforceForeignKeys(true);
+        db.BeDefensive();
         (_begin, _commit, _schemaVersion) = (db.Keep("BEGIN"), db.Keep("COMMIT"), db.Keep("PRAGMA schema_version"));
-        _view = new QueryView(db, this, this, ofStore, _closing.Token);
+        _view = new QueryView(db, this, this, ofStore, pool.OnReadEnded, _closing.Token);
         _bridge = new(db, Session.Interrupt);
         Session.IsOfClient = true;
         _withStore = closing.Register(() => Interrupt("this node's member has stopped, or is replacing its state"));
@@ -219,7 +224,6 @@ internal sealed class ClientView : IRunningQuery
         {
             Interrupt(why);
             _withStore.Dispose();
-            _pool.Forget(this);
         }
     }
 

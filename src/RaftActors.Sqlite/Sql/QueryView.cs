@@ -14,6 +14,7 @@ internal sealed class QueryView : IStoreView
     private readonly FailureLatch _failure = new();
     private readonly FailureLatch _ofStore;
     private readonly object? _owner;
+    private readonly Action<Session> _onClosed;
     private readonly CancellationTokenRegistration _registration;
     private nint? _scan;
 
@@ -21,9 +22,12 @@ internal sealed class QueryView : IStoreView
     /// <param name="owner">The state machine's connection; null for that of any instance.</param>
     /// <param name="query">The query.</param>
     /// <param name="ofStore">The store's failure.</param>
+    /// <param name="onClosed">Gets its session once the connection is closed, perhaps more than once.</param>
     /// <param name="closing">Cancelled when the store closes.</param>
-    public QueryView(Database db, object? owner, IRunningQuery query, FailureLatch ofStore, CancellationToken closing)
+    public QueryView(
+        Database db, object? owner, IRunningQuery query, FailureLatch ofStore, Action<Session> onClosed, CancellationToken closing)
     {
+        _onClosed = onClosed;
         (_owner, _ofStore) = (owner, ofStore);
         Session = new Session(db, new Lock(), long.MaxValue, _failure, closing);
         Session.SetQuery(query);
@@ -84,5 +88,7 @@ internal sealed class QueryView : IStoreView
             Session.Dispose();
             Session.Database.Dispose();
         }
+
+        _onClosed(Session);
     }
 }

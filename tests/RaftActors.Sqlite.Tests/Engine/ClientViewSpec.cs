@@ -40,7 +40,7 @@ public sealed class ClientViewSpec
 
         do
         {
-            ClientView view = store.Engine.Clients!.TryRent()!;
+            ClientView view = store.Engine.Views!.TryRent()!;
             DbConnection draft = Over(view.TryBeginDraft()!), pinned = Over(view.Session);
             Assert.Equal(pinned.ExecuteScalar<string>(Summary), draft.ExecuteScalar<string>(Summary));
             Assert.Equal(300, draft.Execute("UPDATE rows SET number = -1, filler = zeroblob(1000)"));
@@ -58,7 +58,7 @@ public sealed class ClientViewSpec
     public void A_reader_that_is_never_closed_must_be_ended_before_the_WAL_fills_the_disk()
     {
         using TestStore store = new(Schema, OnDisk with { CheckpointFrames = 16, FramesUnderClients = 1000, LongestRead = TimeSpan.Zero });
-        ClientView view = store.Engine.Clients!.TryRent()!;
+        ClientView view = store.Engine.Views!.TryRent()!;
         using IEnumerator<long> forgotten = Over(view.Session).Query<long>("SELECT id FROM rows", buffered: false).GetEnumerator();
         Assert.True(forgotten.MoveNext());
 
@@ -87,7 +87,7 @@ public sealed class ClientViewSpec
     {
         using TestStore store = new(
             Schema, OnDisk with { CheckpointFrames = 64, FramesUnderClients = 4096, LongestRead = TimeSpan.FromHours(1) });
-        ClientViews views = store.Engine.Clients!;
+        ViewPool views = store.Engine.Views!;
         ClientView? open = views.TryRent();
         for (int i = 0; i < 30; i++)
         {
@@ -108,7 +108,7 @@ public sealed class ClientViewSpec
     public async Task Replacing_the_state_must_interrupt_a_draft_and_end_its_pool()
     {
         using TestStore store = new(Schema, OnDisk);
-        ClientViews views = store.Engine.Clients!;
+        ViewPool views = store.Engine.Views!;
         DbConnection draft = Over(views.TryRent()!.TryBeginDraft()!);
         draft.Execute("INSERT INTO rows (filler) VALUES (zeroblob(100000))");
         Task endless = Task.Run(() => draft.Execute("WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT 1 FROM n) SELECT count(*) FROM n"));
@@ -117,7 +117,7 @@ public sealed class ClientViewSpec
 
         await Assert.ThrowsAsync<InvalidOperationException>(() => endless);
         Assert.Null(views.TryRent());
-        Assert.Equal(300, Over(store.Engine.Clients!.TryRent()!.Session).ExecuteScalar<long>("SELECT count(*) FROM rows"));
+        Assert.Equal(300, Over(store.Engine.Views!.TryRent()!.Session).ExecuteScalar<long>("SELECT count(*) FROM rows"));
     }
 
     private static StateConnection Over(Session session) => new() { Session = session };

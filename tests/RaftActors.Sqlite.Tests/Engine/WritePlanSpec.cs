@@ -140,7 +140,7 @@ public sealed class WritePlanSpec
             store.Sql.Execute(Schema + moreSchema);
         })));
         StateParameters values = [new SqliteParameter("@text", "a"), new SqliteParameter("@real", 0.3), new SqliteParameter("@int", 1L)];
-        ClientView view = store.Engine.Clients!.TryRent()!;
+        ClientView view = store.Engine.Views!.TryRent()!;
         view.Session.FollowsSqlite = true;
         WriteKind kind = view.Classify(sql, values).Kind;
         view.Return();

@@ -40,7 +40,7 @@ public sealed class ConnectionStateSpec : IDisposable
         Assert.Empty(_store.Text("SELECT name FROM sqlite_temp_master"));
         _store.Reopen();
         Assert.Equal(("-5,-4,1,2,3", "3"), (_store.Text("SELECT id FROM p"), _store.Text("SELECT p FROM c")));
-        ClientView view = _store.Engine.Clients!.TryRent()!;
+        ClientView view = _store.Engine.Views!.TryRent()!;
         Assert.Equal(5, new StateConnection { Session = view.Session }.ExecuteScalar<int>("PRAGMA user_version"));
     }
 
@@ -71,7 +71,7 @@ public sealed class ConnectionStateSpec : IDisposable
 
     private WriteRequest CommitOf(string sql, SqlOptions options, bool followsSqlite)
     {
-        ClientView view = _store.Engine.Clients!.TryRent()!;
+        ClientView view = _store.Engine.Views!.TryRent()!;
         try
         {
             Draft draft = view.TryBeginDraft()!;

@@ -200,7 +200,7 @@ public sealed class DraftResultSpec
 
     private static WriteRequest CommitOf(TestStore store, Action<StateConnection> write, int maxBytes = 4 << 20)
     {
-        ClientView view = store.Engine.Clients!.TryRent()!;
+        ClientView view = store.Engine.Views!.TryRent()!;
         Draft draft = view.TryBeginDraft()!;
         draft.FollowsSqlite = true;
         write(new StateConnection { Session = draft });

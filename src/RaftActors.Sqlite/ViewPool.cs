@@ -1,17 +1,24 @@
 using System.Diagnostics;
+using RaftActors.Internal.Members.FsmCaller.Stores;
+using RaftActors.Sqlite.Clients;
 using RaftActors.Sqlite.Files;
 using RaftActors.Sqlite.Native;
+using RaftActors.Sqlite.Sql;
 using RaftActors.Threads;
 
-namespace RaftActors.Sqlite.Clients;
+namespace RaftActors.Sqlite;
 
-/// <summary>A pool of read connections that the application uses on its own threads. It ends with its database. Thread-safe.</summary>
+/// <summary>
+/// The read connections of a database: those that clients use on their own threads, and those of a state machine's long queries. It ends
+/// with its database. Thread-safe, except for the methods that name the writer.
+/// </summary>
 /// <remarks>
 /// The WAL cannot restart while reads keep overlapping, however short each is. So at each stage of its growth there is a gap: new reads
 /// wait until the open ones have ended and it is checkpointed. The limit of that wait grows with the WAL, and nobody waits for a read that
-/// is already older than the limit. After the last stage such a read is ended, or one that is never closed would fill the disk.
+/// is already older than the limit. Such a read would fill the disk in the end. So that of a client is ended after the last stage, and long
+/// queries, which have deadlines of their own, wait for each other without a limit.
 /// </remarks>
-internal sealed class ClientViews(
+internal sealed class ViewPool(
     string file, StoreOptions options, long tempStore, Checkpointer checkpointer, FailureLatch failure, CancellationToken closing)
 {
     // The number of gaps that are tried until the WAL has FramesUnderClients frames.
@@ -21,7 +28,7 @@ internal sealed class ClientViews(
 
     private readonly Lock _gate = new();
     private readonly List<ClientView> _idle = [];
-    private readonly Dictionary<ClientView, long> _rentedAt = [];
+    private readonly Dictionary<Session, OpenRead> _open = [];
 
     private (long Since, TimeSpan Limit) _gap;
     private long _stage;
@@ -34,7 +41,7 @@ internal sealed class ClientViews(
 
     private bool IsInGap => Stopwatch.GetElapsedTime(_gap.Since) < _gap.Limit;
 
-    /// <summary>Pins the committed state until the view is disposed. Null if the database is closed, or during a gap.</summary>
+    /// <summary>Pins the committed state until the view is returned. Null if the database is closed, or during a gap.</summary>
     /// <param name="signature">The <see cref="OwnFunctions.Signature"/> of the functions that its queries call.</param>
     /// <param name="isForDraft">The caller is going to begin a draft, and so gets a view that has kept one, if there is any.</param>
     public ClientView? TryRent(string signature = "", bool isForDraft = false)
@@ -47,8 +54,8 @@ internal sealed class ClientViews(
                 return null;
             }
 
-            view = TakeIdle(signature, isForDraft) ?? Connect(signature);
-            _rentedAt.Add(view, Stopwatch.GetTimestamp());
+            view = TakeIdle(signature, isForDraft) ?? Connect(db => new ClientView(this, db, signature, failure, closing));
+            NoteOpen(view.Session, view);
         }
 
         bool hasBegun = false;
@@ -70,8 +77,7 @@ internal sealed class ClientViews(
         ClientView surplus = view;
         lock (_gate)
         {
-            _rentedAt.Remove(view);
-            CheckpointIfDrained();
+            OnReadEnded(view.Session);
             if (isReusable)
             {
                 _idle.Add(view);
@@ -89,12 +95,44 @@ internal sealed class ClientViews(
         surplus.Close("it has ended");
     }
 
-    /// <summary>The view is closed, and so no longer reads the WAL, whether or not its client returns it.</summary>
-    public void Forget(ClientView view)
+    /// <summary>Called by the writer. See <see cref="IQueryStore.PrepareForView"/>.</summary>
+    public bool IsReadyForQuery()
     {
         lock (_gate)
         {
-            _rentedAt.Remove(view);
+            // A chain of overlapping queries is broken, but nobody waits for the one query that has let the WAL grow.
+            return !IsInGap && (_open.Count == 0 ? checkpointer.TryCatchUp() : _open.Values.Any(static read => !read.ProlongsChain));
+        }
+    }
+
+    /// <summary>
+    /// Pins the committed state for a long query. That may be running already, so this does not wait for a gap. Its connection is not
+    /// kept afterwards, because a node with a thousand tenants could not afford one for each.
+    /// </summary>
+    /// <param name="owner">The state machine's connection; null for that of any instance.</param>
+    /// <param name="query">The query.</param>
+    public QueryView OpenForQuery(object? owner, IRunningQuery query)
+    {
+        lock (_gate)
+        {
+            ObjectDisposedException.ThrowIf(closing.IsCancellationRequested, this);
+            QueryView view = Connect(db =>
+            {
+                // The pragma takes the snapshot. It does not parse the schema, which is left to the query's own thread.
+                db.Execute("BEGIN; PRAGMA schema_version");
+                return new QueryView(db, owner, query, failure, OnReadEnded, closing);
+            });
+            NoteOpen(view.Session, client: null);
+            return view;
+        }
+    }
+
+    /// <summary>The view with this session is returned or closed, and no longer reads the WAL.</summary>
+    public void OnReadEnded(Session session)
+    {
+        lock (_gate)
+        {
+            _open.Remove(session);
             CheckpointIfDrained();
         }
     }
@@ -109,16 +147,16 @@ internal sealed class ClientViews(
         ClientView[] overdue;
         lock (_gate)
         {
-            overdue = stage < Stages ? [] : [.. _rentedAt.Keys.Where(view => !view.IsUnderLock && AgeOf(view) >= limit)];
-            Array.ForEach(overdue, view => _rentedAt.Remove(view));
-            if (stage > _stage && _rentedAt.Count > 0 && _rentedAt.Keys.Max(AgeOf) < limit && checkpointer.HasSpace())
+            overdue = stage < Stages ? [] : ClientsOlderThan(limit);
+            Array.ForEach(overdue, view => _open.Remove(view.Session));
+            if (stage > _stage && _open.Count > 0 && _open.Values.Max(static read => read.Age) < limit && checkpointer.HasSpace())
             {
                 _gap = (Stopwatch.GetTimestamp(), limit);
                 checkpointer.OnLongQueryStarted();
             }
 
             (_stage, _isInBatch) = (stage, false);
-            _gap = IsInGap && _rentedAt.Count == 0 && checkpointer.TryCatchUp() ? default : _gap;
+            _gap = IsInGap && _open.Count == 0 && checkpointer.TryCatchUp() ? default : _gap;
             CheckpointIfDrained();
         }
 
@@ -134,12 +172,19 @@ internal sealed class ClientViews(
         }
     }
 
-    private TimeSpan AgeOf(ClientView view) => Stopwatch.GetElapsedTime(_rentedAt[view]);
+    private void NoteOpen(Session session, ClientView? client)
+    {
+        bool prolongsChain = _open.Count > 0 && checkpointer.Frames > options.FramesUnderQueries;
+        _open.Add(session, new(client, Stopwatch.GetTimestamp(), prolongsChain));
+    }
+
+    private ClientView[] ClientsOlderThan(TimeSpan limit) =>
+        [.. _open.Values.Where(read => read.Client is { IsUnderLock: false } && read.Age >= limit).Select(static read => read.Client!)];
 
     // The writer ends a gap only after a batch, and none may come if every write follows a read.
     private void CheckpointIfDrained()
     {
-        if (_rentedAt.Count > 0 || _isCopying || !IsInGap)
+        if (_open.Count > 0 || _isCopying || !IsInGap || closing.IsCancellationRequested)
         {
             return;
         }
@@ -175,27 +220,39 @@ internal sealed class ClientViews(
         return view;
     }
 
-    private int IndexOfIdle(string signature, bool hasDraft) =>
-        _idle.FindLastIndex(view => view.Signature == signature && view.HasDraft == hasDraft);
+    private int IndexOfIdle(string signature, bool hasDraft)
+    {
+        int index = _idle.Count - 1;
+        while (index >= 0 && (_idle[index].Signature != signature || _idle[index].HasDraft != hasDraft))
+        {
+            index--;
+        }
 
-    private ClientView Connect(string signature)
+        return index;
+    }
+
+    /// <param name="createView">Returns the view that then owns the connection.</param>
+    private TView Connect<TView>(Func<Database, TView> createView)
     {
         // SQLite leaves CHECK constraints out of the schema of a read-only connection, and classifying a write needs them.
         Database db = new(file, Database.ReadWrite, ClockVfs.Over(options.Vfs));
         try
         {
             db.Execute(FormattableString.Invariant($"PRAGMA query_only = ON; PRAGMA temp_store = {tempStore}"));
-            db.Regexp.Timeout = RegexpFunction.ClientTimeout;
-
-            // A write that is classified here must be prepared as the store will prepare it.
-            db.EnforceForeignKeys(true);
-            db.BeDefensive();
-            return new ClientView(this, db, signature, failure, closing);
+            return createView(db);
         }
         catch
         {
             db.Dispose();
             throw;
         }
+    }
+
+    /// <param name="Client">Null for a long query.</param>
+    /// <param name="BeganAt">A timestamp.</param>
+    /// <param name="ProlongsChain">It has begun beside another read, when the WAL was long already.</param>
+    private readonly record struct OpenRead(ClientView? Client, long BeganAt, bool ProlongsChain)
+    {
+        public TimeSpan Age => Stopwatch.GetElapsedTime(BeganAt);
     }
 }
