@@ -135,16 +135,14 @@ internal sealed class NodeTurn
         if (!hasDraft || !_barriers.IsConfirmed(arrival))
         {
             long? passed = hasDraft ? await _barriers.PassAsync(arrival, call).ConfigureAwait(false) : null;
-            long arrivals = passed ?? await ReplaceDraftAsync(signature, call).ConfigureAwait(false);
+            _barriers.Confirm(passed ?? await ReplaceDraftAsync(signature, call).ConfigureAwait(false));
+        }
 
-            // If the member has restarted since the barrier, this may be an older queue. But then the draft is closed, and is not lent.
-            if (Refusal is null && Client.Queue.Published.Queue.Head.Ticket != _ticket)
-            {
-                End(Failures.Evicted);
-                return;
-            }
-
-            _barriers.Confirm(arrivals);
+        // If the member has restarted since the barrier, this may be an older queue. But then the draft is closed, and is not lent.
+        if (Refusal is null && Client.Queue.Published.Queue.Head.Ticket != _ticket)
+        {
+            End(Failures.Evicted);
+            return;
         }
 
         _barriers.BeginAhead(arrival, call);

@@ -17,10 +17,10 @@ internal sealed class TurnBarriers(DatabaseClient client)
 
     public bool IsConfirmed(long arrival) => arrival <= _confirmed;
 
-    /// <summary>The ticket has been the head at a moment when the transactions up to this number were waiting.</summary>
+    /// <summary>The transactions up to this number need no further barrier. Each still has to find the ticket at the head.</summary>
     public void Confirm(long arrivals) => _confirmed = Math.Max(_confirmed, arrivals);
 
-    /// <summary>Returns the number to <see cref="Confirm"/> if the ticket is the head afterwards; null if the barrier has failed.</summary>
+    /// <summary>Returns the number to <see cref="Confirm"/>; null if the barrier has failed.</summary>
     public async ValueTask<long?> PassAsync(long arrival, Call call)
     {
         Barrier barrier = _ahead is { } ahead && arrival <= ahead.Arrivals ? ahead : Begin(call);

@@ -1,9 +1,11 @@
+using System.Data.Common;
 using System.Globalization;
 using Akka.Actor;
 using Akka.Hosting;
 using Akka.Persistence;
 using Akka.Persistence.Journal;
 using Microsoft.Extensions.DependencyInjection;
+using RaftActors.EntityFrameworkCore;
 using RaftActors.Persistence;
 using RaftActors.Tests.Shared;
 using Xunit.Abstractions;
@@ -69,14 +71,38 @@ public sealed class CostSpec(ITestOutputHelper output)
         await CheckAsync(cluster, "persisted event", client => actors[client].Ask<bool>(Sample));
     }
 
+    [Theory]
+    [InlineData("transaction that writes", "UPDATE t1 SET number = number + 1 WHERE id = 1")]
+    [InlineData("transaction that reads", "SELECT number FROM t1 WHERE id = 1")]
+    public async Task Transaction_must_keep_its_budget_with_100_tables(string kind, string sql)
+    {
+        await using MeteredCluster cluster = new(streams: akka => akka.WithRaftStream<RaftDatabase>("shop"));
+        await cluster.StartAsync();
+        RaftDataSource[] nodes = [.. cluster.Hosts.Founders.Select(node => new RaftDataSource("shop", cluster.Hosts[node]))];
+        await TransactAsync(nodes[0], string.Concat(Enumerable.Range(1, 100).Select(table =>
+            $"CREATE TABLE t{table} (id INTEGER PRIMARY KEY AUTOINCREMENT, number); INSERT INTO t{table} VALUES (1, 0);")));
+
+        await CheckAsync(cluster, kind, client => TransactAsync(nodes[client % nodes.Length], sql), writesOfMany: 10);
+    }
+
+    private static async Task TransactAsync(RaftDataSource node, string sql)
+    {
+        await using DbConnection connection = await node.OpenConnectionAsync();
+        await using DbTransaction transaction = await connection.BeginTransactionAsync();
+        await using DbCommand command = connection.CreateCommand();
+        command.CommandText = sql;
+        await command.ExecuteScalarAsync();
+        await transaction.CommitAsync();
+    }
+
     private static IEnumerable<double> BudgetOf(string kind, int clients) =>
         File.ReadLines(Path.Combine(Repository.Root, "docs/reference/performance.md"))
             .Single(line => line.StartsWith($"| {kind} | {clients} |", StringComparison.Ordinal))
             .Split('|', StringSplitOptions.RemoveEmptyEntries)[2..].Select(cell => double.Parse(cell, CultureInfo.InvariantCulture));
 
-    private async Task CheckAsync(MeteredCluster cluster, string kind, Func<int, Task> write)
+    private async Task CheckAsync(MeteredCluster cluster, string kind, Func<int, Task> write, int writesOfMany = 50)
     {
-        foreach ((int clients, int writesEach) in new[] { (Many, 50), (1, 200) })
+        foreach ((int clients, int writesEach) in new[] { (Many, writesOfMany), (1, 200) })
         {
             Cost cost = await cluster.MeasureAsync(clients, writesEach, write);
             output.WriteLine($"A {kind} with {clients} clients costs {cost}.\n{cluster.Messages}");

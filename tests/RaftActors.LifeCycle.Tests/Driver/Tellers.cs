@@ -41,11 +41,14 @@ internal sealed class Tellers(Cluster cluster, Calm calm, Func<long> nextNumber)
     public async Task WriteAsync(ServiceNode node)
     {
         Call clerk = new Clerks(cluster, _receipts, nextNumber).Any();
-        Call isolated = new Isolation(cluster, calm, node, nextNumber).Any();
+        Isolation isolation = new(cluster, calm, node, nextNumber);
+        Call isolated = isolation.Any();
+        Call rush = new Rush(cluster, _receipts, isolation, node, nextNumber).Any();
         Call cutShort = Interruptions.Through(node);
         Call twin = new PlainTwin(cluster, nextNumber).CompareAsync;
         await CallAsync(
-            node, cluster.OneOf(SaveAsync, SaveAsync, TransactAsync, TransactAsync, NotifyAsync, clerk, clerk, isolated, cutShort, twin));
+            node,
+            cluster.OneOf(SaveAsync, SaveAsync, TransactAsync, TransactAsync, NotifyAsync, clerk, clerk, isolated, rush, cutShort, twin));
         await await Task.WhenAny(CallAsync(cluster.AnyNode(), CountAsync), EventLoop.DelayAsync(0.5));
     }
 

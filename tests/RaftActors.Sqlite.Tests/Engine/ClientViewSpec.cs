@@ -23,12 +23,14 @@ public sealed class ClientViewSpec
     private static readonly StoreOptions OnDisk = TestStore.Options with { Vfs = null };
 
     [Theory]
-    [InlineData(16)]
-    [InlineData(100_000)]
-    public async Task A_draft_must_see_exactly_the_state_of_its_view_beside_commits_and_checkpoints(int checkpointFrames)
+    [InlineData(16, 10)]
+    [InlineData(100_000, 10)]
+    [InlineData(16, 1000)]
+    [InlineData(100_000, 1000)]
+    public async Task A_draft_must_see_exactly_the_state_of_its_view_beside_commits_and_checkpoints(int checkpointFrames, int cachePages)
     {
         Random random = new(TestSeed.Fresh());
-        using TestStore store = new(Schema, OnDisk with { CheckpointFrames = checkpointFrames, DraftCachePages = 10 });
+        using TestStore store = new(Schema, OnDisk with { CheckpointFrames = checkpointFrames, DraftCachePages = cachePages });
         Task writer = Task.Run(() =>
         {
             for (int i = 0; i < 500; i++)
@@ -40,7 +42,7 @@ public sealed class ClientViewSpec
 
         do
         {
-            ClientView view = store.Engine.Views!.TryRent()!;
+            ClientView view = store.Engine.Views!.TryRent(isForDraft: true)!;
             DbConnection draft = Over(view.TryBeginDraft()!), pinned = Over(view.Session);
             Assert.Equal(pinned.ExecuteScalar<string>(Summary), draft.ExecuteScalar<string>(Summary));
             Assert.Equal(300, draft.Execute("UPDATE rows SET number = -1, filler = zeroblob(1000)"));
@@ -52,6 +54,33 @@ public sealed class ClientViewSpec
         await writer;
         Assert.Equal("7500", store.Text("SELECT sum(number) FROM rows"));
         Assert.Empty(Directory.GetFiles(store.Folder, "*draft*"));
+    }
+
+    [Theory]
+    [InlineData("INSERT INTO rows SELECT id + 300, 1, filler FROM rows; INSERT INTO words VALUES ('new')", true)]
+    [InlineData("DELETE FROM rows WHERE id > 2; DELETE FROM words", true)]
+    [InlineData("ANALYZE", false)]
+    [InlineData("DROP INDEX by_number", false)]
+    public void A_draft_must_move_on_to_a_later_state_unless_the_schema_or_its_statistics_have_changed(string change, bool isKept)
+    {
+        const string Content = $"SELECT ({Summary}) || (SELECT count(*) FROM words ('old OR new OR own'))";
+        using TestStore store = new(
+            $"{Schema}; CREATE VIRTUAL TABLE words USING fts5 (text); INSERT INTO words VALUES ('old'); ANALYZE; DELETE FROM rows WHERE id = 1",
+            OnDisk);
+        ClientView view = store.Engine.Views!.TryRent(isForDraft: true)!;
+        Draft first = view.TryBeginDraft()!;
+        Over(first).Execute("UPDATE rows SET number = 7; INSERT INTO words VALUES ('own')");
+        Assert.True(view.TryEndTransaction(keepChanges: true));
+        Assert.NotEqual(store.Text(Content), Over(first).ExecuteScalar<string>(Content));
+        view.Return();
+
+        store.Batch(() => store.Raise(() => store.Sql.Execute(change)));
+        store.Engine.Views!.TryRent()!.Return();
+        Draft next = store.Engine.Views!.TryRent(isForDraft: true)!.TryBeginDraft()!;
+
+        Assert.Equal(isKept, next == first);
+        Assert.Equal(store.Text(Content), Over(next).ExecuteScalar<string>(Content));
+        Assert.Equal(store.Engine.Digest, next.Digest.Value);
     }
 
     [Fact]

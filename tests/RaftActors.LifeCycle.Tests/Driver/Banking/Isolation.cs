@@ -23,8 +23,7 @@ internal sealed class Isolation(Cluster cluster, Calm calm, ServiceNode node, Fu
 
     private static TimeSpan Now => EventLoop.Current.Now;
 
-    private DatabaseClient Client =>
-        field ??= new(node.Streams.GetStream(RaftStreamOptions.IdOf(Bank.Name)), node.Get<ActorSystem>(), CancellationToken.None);
+    private DatabaseClient Client => field ??= ClientOn(node);
 
     private Turn Head => Client.Queue.Published.Queue.Head;
 
@@ -61,7 +60,11 @@ internal sealed class Isolation(Cluster cluster, Calm calm, ServiceNode node, Fu
 
     public static DbConnection Connect(ServiceNode to) => new RaftDataSource(Bank.Name, to.Get<IServiceProvider>()).CreateConnection();
 
-    private static async Task ExpectNoCommitAsync(IDbContextTransaction transaction, StreamModel model, long number)
+    /// <summary>Evicts the head that this node knows, as a waiter on that node would. False if the head has renewed meanwhile.</summary>
+    public async Task<bool> TryEvictAsync(ServiceNode waiter, CancellationToken token) =>
+        await SendAsync(ClientOn(waiter), LockAction.Evict, Head, token) == Verdict.Blocked;
+
+    public static async Task ExpectNoCommitAsync(IDbContextTransaction transaction, StreamModel model, long number)
     {
         try
         {
@@ -74,6 +77,12 @@ internal sealed class Isolation(Cluster cluster, Calm calm, ServiceNode node, Fu
 
         throw new ViolationException("a commit needs no lock", $"transfer {number}");
     }
+
+    private static DatabaseClient ClientOn(ServiceNode to) =>
+        new(to.Streams.GetStream(RaftStreamOptions.IdOf(Bank.Name)), to.Get<ActorSystem>(), CancellationToken.None);
+
+    private static async Task<Verdict> SendAsync(DatabaseClient client, LockAction action, Turn turn, CancellationToken token) =>
+        (await client.SendAsync(new LockRequest(action, turn), Call.Begin(isAsync: true, seconds: 5, token))).Verdict;
 
     private async Task<long> AddAsync(Bank bank, CancellationToken token)
     {
@@ -164,7 +173,7 @@ internal sealed class Isolation(Cluster cluster, Calm calm, ServiceNode node, Fu
     {
         await using IDbContextTransaction transaction = await bank.Database.BeginTransactionAsync(token);
         long number = await AddAsync(bank, token);
-        if (await SendAsync(LockAction.Evict, Head, token) == Verdict.Blocked)
+        if (await TryEvictAsync(node, token))
         {
             await ExpectNoCommitAsync(transaction, model, number);
         }
@@ -174,7 +183,7 @@ internal sealed class Isolation(Cluster cluster, Calm calm, ServiceNode node, Fu
     private async Task DieInTransactionAsync(Bank bank, StreamModel model, CancellationToken token)
     {
         (TimeSpan began, long ticket) = (Now, nextNumber());
-        await SendAsync(LockAction.Join, new Turn(ticket), token);
+        await SendAsync(Client, LockAction.Join, new Turn(ticket), token);
         for (int look = 0; look < 30 && Head.Ticket != ticket; look++)
         {
             await EventLoop.DelayAsync(0.1);
@@ -189,7 +198,4 @@ internal sealed class Isolation(Cluster cluster, Calm calm, ServiceNode node, Fu
             await blocked;
         }
     }
-
-    private async Task<Verdict> SendAsync(LockAction action, Turn turn, CancellationToken token) =>
-        (await Client.SendAsync(new LockRequest(action, turn), Call.Begin(isAsync: true, seconds: 5, token))).Verdict;
 }
