@@ -27,7 +27,7 @@ internal sealed class SetDifference
     public static Entry EntryOf(SnapshotRecord snapshot)
     {
         SnapshotRecord header = snapshot with { Payload = snapshot.Payload with { Content = Content.Of([]) } };
-        byte[] content = snapshot.Payload.Content.Inline;
+        byte[] content = snapshot.Payload.Content.Inline.ToArray();
         return new(snapshot.Id, snapshot.SequenceNr, HashOf(Binary.Encode(to => SnapshotRecord.Write(header, to)), content));
     }
 

@@ -289,7 +289,7 @@ internal sealed class SqlSide(JournalConfig config, SqlDatabase journal, SqlData
         Created = snapshot.Timestamp,
         SerializerId = SerializerOf(snapshot.Payload),
         Manifest = snapshot.Payload.Manifest,
-        Payload = snapshot.Payload.Content.Inline,
+        Payload = snapshot.Payload.Content.Inline.ToArray(),
     };
 
     private static DateTimeSnapshotRow DatedRowOf(SnapshotRecord snapshot) => new()
@@ -299,7 +299,7 @@ internal sealed class SqlSide(JournalConfig config, SqlDatabase journal, SqlData
         Created = new DateTime(snapshot.Timestamp, DateTimeKind.Utc),
         SerializerId = SerializerOf(snapshot.Payload),
         Manifest = snapshot.Payload.Manifest,
-        Payload = snapshot.Payload.Content.Inline,
+        Payload = snapshot.Payload.Content.Inline.ToArray(),
     };
 
     // A method of ours, so that linq2db does not have the server compute it.
@@ -416,7 +416,7 @@ internal sealed class SqlSide(JournalConfig config, SqlDatabase journal, SqlData
             Tags = HasTagColumn && record.Tags.Length > 0 ? separator + string.Join(separator, record.Tags) + separator : "",
             Identifier = SerializerOf(record.Payload),
             Manifest = record.Payload.Manifest,
-            Message = record.Payload.Content.Inline,
+            Message = record.Payload.Content.Inline.ToArray(),
             WriterUuid = record.WriterGuid.Length > 0 ? record.WriterGuid : null,
         };
     }

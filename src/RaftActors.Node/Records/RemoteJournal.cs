@@ -75,7 +75,7 @@ internal sealed class RemoteJournal(RemoteState state)
         Content content = record.Payload.Content;
         if (!content.IsBlob)
         {
-            return content.Inline;
+            return content.Inline.ToArray();
         }
 
         using MigrationProgress progress = new();
@@ -100,7 +100,7 @@ internal sealed class RemoteJournal(RemoteState state)
     /// <summary>Uploads the bytes if they are too many to be inline.</summary>
     public async Task<Content> StoreAsync(Content content)
     {
-        if (content.Inline.Length <= Limits.Inline)
+        if (content.Inline.Count <= Limits.Inline)
         {
             return content;
         }
@@ -123,7 +123,7 @@ internal sealed class RemoteJournal(RemoteState state)
             progress.Advance(bytes.Length);
         }
 
-        return new Content(blob, content.Length, []);
+        return Content.InBlob(blob, content.Length);
     }
 
     public Task<StateChange> ChangeAsync(Repair repair) => state.ChangeAsync(repair.Encode(), CancellationToken.None);

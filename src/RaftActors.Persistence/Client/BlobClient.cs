@@ -25,9 +25,9 @@ internal sealed class BlobClient(Connection connection)
             ? payload
             : payload with { Content = await UploadAsync(payload.Content.Inline).ConfigureAwait(false) };
 
-    public async Task<Content> UploadAsync(byte[] bytes)
+    public async Task<Content> UploadAsync(ArraySegment<byte> bytes)
     {
-        Content content = new(Random.Shared.NextInt64(1, long.MaxValue), bytes.Length, []);
+        Content content = Content.InBlob(Random.Shared.NextInt64(1, long.MaxValue), bytes.Count);
         foreach (int[][] window in Enumerable.Range(0, content.Parts).Chunk(PartsInMessage).Chunk(Window))
         {
             await Task.WhenAll(window.Select(PutAsync)).ConfigureAwait(false);
@@ -60,7 +60,7 @@ internal sealed class BlobClient(Connection connection)
             }
         }
 
-        byte[] Encode(int part) => new Operation.PutPart(content.Blob, part, bytes.AsMemory(RangeOf(part, 1, bytes.Length))).Encode();
+        byte[] Encode(int part) => new Operation.PutPart(content.Blob, part, bytes.AsMemory()[RangeOf(part, 1, bytes.Count)]).Encode();
     }
 
     /// <summary>The bytes; null if the blob was deleted meanwhile.</summary>
@@ -68,7 +68,7 @@ internal sealed class BlobClient(Connection connection)
     {
         if (!content.IsBlob)
         {
-            return content.Inline;
+            return content.Inline.ToArray();
         }
 
         byte[] bytes = new byte[content.Length];

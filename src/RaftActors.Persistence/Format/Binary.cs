@@ -17,6 +17,9 @@ internal static class Binary
     [ThreadStatic]
     private static BinaryWriter? _idle;
 
+    [ThreadStatic]
+    private static BinaryReader? _idleReader;
+
     public static byte[] Encode(Action<BinaryWriter> write) => Encode(write, static (write, to) => write(to));
 
     public static byte[] Encode<T>(T value, Action<T, BinaryWriter> write)
@@ -31,12 +34,19 @@ internal static class Binary
     }
 
     /// <exception cref="MalformedException">The bytes are not of this format.</exception>
-    public static T Decode<T>(byte[] bytes, Func<BinaryReader, T> read)
+    public static T Decode<T>(ArraySegment<byte> bytes, Func<BinaryReader, T> read)
     {
-        using BinaryReader from = new(new MemoryStream(bytes, writable: false), Utf8);
+        // A reader that has failed may be in the middle of a character, and is not kept.
+        BinaryReader from = _idleReader ?? new(new SegmentStream(), Utf8);
+        SegmentStream stream = (SegmentStream)from.BaseStream;
+        _idleReader = null;
+        stream.Reset(bytes);
         try
         {
-            return read(from);
+            T value = read(from);
+            stream.Reset(ArraySegment<byte>.Empty);
+            _idleReader = from;
+            return value;
         }
         catch (Exception e) when (e is IOException or FormatException or DecoderFallbackException)
         {
@@ -61,6 +71,9 @@ internal static class Binary
     }
 
     public static byte[] ReadBytes(this BinaryReader from) => from.ReadBytes(from.ReadCount());
+
+    /// <summary>Like <see cref="ReadBytes"/>, but without a copy. Only within <see cref="Decode"/>.</summary>
+    public static ArraySegment<byte> ReadSlice(this BinaryReader from) => ((SegmentStream)from.BaseStream).Slice(from.ReadCount());
 
     public static void WriteList<T>(this BinaryWriter to, IReadOnlyCollection<T> items, Action<T, BinaryWriter> write)
     {

@@ -15,6 +15,6 @@ internal readonly record struct NumberedEvent(long SequenceNr, byte[] Record)
             to.WriteBytes(e.Record);
         }));
 
-    public static NumberedEvent[] Decode(byte[] bytes) =>
+    public static NumberedEvent[] Decode(ArraySegment<byte> bytes) =>
         Binary.Decode(bytes, static from => from.ReadList(static from => new NumberedEvent(from.ReadNumber(), from.ReadBytes())));
 }

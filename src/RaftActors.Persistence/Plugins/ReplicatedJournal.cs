@@ -179,7 +179,7 @@ internal sealed class ReplicatedJournal(Config config) : AsyncWriteJournal
             {
                 EventRecord record = EventRecord.Decode(page[i].Record);
                 Content content = record.Payload.Content;
-                events[i - from] = content.IsBlob ? null : Deserialize(id, page[i], record, content.Inline);
+                events[i - from] = content.IsBlob ? null : Deserialize(id, page[i], record, content.Inline.ToArray());
             }
         }
         catch (Exception)

@@ -168,7 +168,7 @@ internal sealed class EventTable(Sql sql, OffsetTable offsets, BlobTable blobs, 
                 }
 
                 blobs.Release(step, record.Payload.Content.Blob);
-                step.CountDeletion(1 + record.Tags.Length, record.Payload.Content.Inline.Length);
+                step.CountDeletion(1 + record.Tags.Length, record.Payload.Content.Inline.Count);
             }
         }
 

@@ -61,14 +61,19 @@ public sealed class CostSpec(ITestOutputHelper output)
             await (await catalog.FindAsync(names[turn++ % Tenants]))!.ProposeAsync(Sample));
     }
 
-    [Fact]
-    public async Task Persisted_event_must_keep_its_budget()
+    // The second shows what Akka.Persistence and its serializer cost with any journal.
+    [Theory]
+    [InlineData("persisted event", "")]
+    [InlineData("event that is only serialized", CeilingJournal.PluginId)]
+    public async Task Persisted_event_must_keep_its_budget(string kind, string journal)
     {
-        await using MeteredCluster cluster = new(streams: akka => akka.WithRaftPersistence());
+        await using MeteredCluster cluster = new(
+            streams: akka => akka.WithRaftPersistence().AddHocon(CeilingJournal.Plugin, HoconAddMode.Append));
         ActorSystem system = cluster.Hosts.System(await cluster.StartAsync());
-        IActorRef[] actors = [.. Enumerable.Range(0, Many).Select(n => system.ActorOf(Props.Create(() => new Customer($"customer{n}"))))];
+        IActorRef[] actors =
+            [.. Enumerable.Range(0, Many).Select(n => system.ActorOf(Props.Create(() => new Customer($"customer{n}", journal))))];
 
-        await CheckAsync(cluster, "persisted event", client => actors[client].Ask<bool>(Sample));
+        await CheckAsync(cluster, kind, client => actors[client].Ask<bool>(Sample));
     }
 
     [Theory]
@@ -128,8 +133,9 @@ public sealed class CostSpec(ITestOutputHelper output)
 
     private sealed class Customer : ReceivePersistentActor
     {
-        public Customer(string id)
+        public Customer(string id, string journal)
         {
+            JournalPluginId = journal;
             PersistenceId = id;
             Command<Order>(order => Persist(new Tagged(order, ["orders"]), _ => Sender.Tell(true)));
         }

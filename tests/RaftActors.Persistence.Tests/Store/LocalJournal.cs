@@ -39,7 +39,7 @@ internal sealed class LocalJournal : IDisposable
             Do(numbers.Select(number => new Operation.PutPart(blob, number, new byte[Limits.Part])));
         }
 
-        return new Content(blob, parts * Limits.Part, []);
+        return Content.InBlob(blob, parts * Limits.Part);
     }
 
     public byte[] Ask(Request request) => Cluster.Query<byte[]>(Leader, request.Encode());

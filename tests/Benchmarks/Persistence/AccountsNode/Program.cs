@@ -17,6 +17,7 @@ using Microsoft.Extensions.Hosting;
 using Peers;
 using RaftActors.Hosting;
 using RaftActors.Persistence;
+using RaftActors.Tests.Shared;
 
 NodeArguments arguments = new(args);
 Directory.SetCurrentDirectory(arguments.Data);

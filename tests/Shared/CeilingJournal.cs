@@ -4,17 +4,24 @@ using Akka.Persistence;
 using Akka.Persistence.Journal;
 using Akka.Serialization;
 
-namespace Accounts;
+namespace RaftActors.Tests.Shared;
 
-/// <summary>Serializes each event and answers. No journal can be faster for these actors.</summary>
+/// <summary>Serializes each event and answers. No journal can be faster for actors whose events are tagged.</summary>
 internal sealed class CeilingJournal : AsyncWriteJournal
 {
-    public const string Hocon = """
-        akka.persistence.journal {
-          plugin = akka.persistence.journal.ceiling
-          ceiling.class = "Accounts.CeilingJournal, AccountsNode"
-          ceiling.plugin-dispatcher = akka.actor.default-dispatcher
+    public const string PluginId = "akka.persistence.journal.ceiling";
+
+    public static readonly string Plugin = $$"""
+        {{PluginId}} {
+          class = "{{typeof(CeilingJournal).AssemblyQualifiedName}}"
+          plugin-dispatcher = akka.actor.default-dispatcher
         }
+        """;
+
+    /// <summary>Makes it the default journal.</summary>
+    public static readonly string Hocon = $"""
+        {Plugin}
+        akka.persistence.journal.plugin = {PluginId}
         akka.persistence.snapshot-store.plugin = akka.persistence.no-snapshot-store
         """;
 
