@@ -39,6 +39,9 @@ internal sealed class ViewPool(
 
     public StoreOptions Options => options;
 
+    /// <inheritdoc cref="Checkpointer.IsRestartOverdue"/>
+    public bool IsRestartOverdue => checkpointer.IsRestartOverdue;
+
     private bool IsInGap => Stopwatch.GetElapsedTime(_gap.Since) < _gap.Limit;
 
     /// <summary>Pins the committed state until the view is returned. Null if the database is closed, or during a gap.</summary>

@@ -113,21 +113,18 @@ internal sealed class ReplicatedTransaction : IReaderSource, IDisposable
     {
         call.Token.ThrowIfCancellationRequested();
         TemporaryObjects? temporary = Finish();
-        try
+        WriteRequest write = EndWithCommit();
+        if (write.Steps is [])
         {
-            WriteRequest write = Use(() => WriteRequest.CommitOf(_draft, _client.Link.Settings.MaxEntrySize));
-            if (write.Steps.Length > 0)
-            {
-                await SendAsync(write, DraftEnd.Commit, call, timeOfTrial: TimeSpan.Zero).ConfigureAwait(false);
-                _connection.OnWritten();
-            }
+            Release();
+        }
+        else
+        {
+            await SendAndReleaseAsync(write, DraftEnd.Commit, call, timeOfTrial: TimeSpan.Zero).ConfigureAwait(false);
+            _connection.OnWritten();
+        }
 
-            _connection.Client.Temporary = temporary ?? _connection.Client.Temporary;
-        }
-        finally
-        {
-            Dispose();
-        }
+        _connection.Client.Temporary = temporary ?? _connection.Client.Temporary;
 
         // All writers wait for the next transaction, and only this caller for the rest of its own request. So the next gets this thread.
         if (_hold.HasFollowers)
@@ -136,30 +133,13 @@ internal sealed class ReplicatedTransaction : IReaderSource, IDisposable
         }
     }
 
-    /// <summary>Ends the transaction's reads, and sends the commit of a draft of its state.</summary>
+    /// <summary>Ends the transaction of a single write, and sends the commit of a draft of its state.</summary>
     /// <param name="commit">The commit.</param>
     /// <param name="end">Whether the commit is from this transaction's draft, or from a trial.</param>
     /// <param name="call">The call that waits.</param>
     /// <param name="timeOfTrial">How long that draft has run before the transaction began.</param>
-    public async ValueTask SendAsync(WriteRequest commit, DraftEnd end, Call call, TimeSpan timeOfTrial)
-    {
-        EndReads(end);
-        if (_client.Link.Definition.IsInCopy && commit.AltersTables)
-        {
-            throw new InvalidOperationException(
-                $"No table is dropped or altered, because {Internal.Configuration.CopyMarker.Reason}. Start it without this migration, "
-                + "or read its data with 'raftactors sqlite export --from'.");
-        }
-
-        StartupLock? startup = _client.Startup;
-        using IDisposable? running = startup?.BeginCall();
-        await (startup?.ConfirmWriteAsync(call) ?? default).ConfigureAwait(false);
-
-        // Every member takes about as long as the draft has.
-        TimeSpan limit = call.Limit + (3 * (timeOfTrial + Stopwatch.GetElapsedTime(_start)));
-        Outcome outcome = await _hold.WriteAsync(commit, call.Restart(limit)).ConfigureAwait(false);
-        Array.ForEach(outcome.Results, static result => result.Checked());
-    }
+    public ValueTask SendAsync(WriteRequest commit, DraftEnd end, Call call, TimeSpan timeOfTrial) =>
+        TryEnd() ? SendAndReleaseAsync(commit, end, call, timeOfTrial) : throw Ended();
 
     public Exception? Explain(Exception error) => !HasEnded && _view.WhyClosed is { } why ? Failures.LockLost(why) : null;
 
@@ -187,12 +167,16 @@ internal sealed class ReplicatedTransaction : IReaderSource, IDisposable
     {
     }
 
-    /// <summary>Rolls it back, unless it has ended.</summary>
+    /// <summary>Rolls it back, unless it has ended. A commit that another thread has begun goes on.</summary>
     public void Dispose()
     {
-        EndReads(DraftEnd.RollBack);
-        _hold.Dispose();
+        if (TryEnd())
+        {
+            Release();
+        }
     }
+
+    private static InvalidOperationException Ended() => new("The transaction has ended.");
 
     // The savepoints ignore the case of all letters, and SQLite only that of ASCII.
     private static string KeyOf(string savepoint) => Uri.EscapeDataString(savepoint);
@@ -254,22 +238,45 @@ internal sealed class ReplicatedTransaction : IReaderSource, IDisposable
     {
         if (HasEnded)
         {
-            throw new InvalidOperationException("The transaction has ended.");
+            throw Ended();
         }
     }
 
-    private void EndReads(DraftEnd end)
+    /// <summary>Takes the commit and ends the transaction at once, so that the draft has exactly the writes that are sent.</summary>
+    private WriteRequest EndWithCommit()
     {
+        try
+        {
+            return Use(() =>
+            {
+                WriteRequest commit = WriteRequest.CommitOf(_draft, _client.Link.Settings.MaxEntrySize);
+                return TryEnd() ? commit : throw Ended();
+            });
+        }
+        catch
+        {
+            Dispose();
+            throw;
+        }
+    }
+
+    /// <summary>
+    /// Ends its use of the draft. True for one caller only, who then has to release the hold. So a commit and a rollback on two threads
+    /// cannot both take effect, which would give the next transaction a draft that lacks the commit.
+    /// </summary>
+    private bool TryEnd()
+    {
+        // The gate may belong to the next transaction by now.
         if (HasEnded)
         {
-            return;
+            return false;
         }
 
         lock (_draft.Gate)
         {
             if (HasEnded)
             {
-                return;
+                return false;
             }
 
             // On a plain file the counters belong to the connection, and so outlast both a commit and a rollback.
@@ -279,9 +286,37 @@ internal sealed class ReplicatedTransaction : IReaderSource, IDisposable
             }
 
             HasEnded = true;
+            _draft.CloseReaders();
         }
 
         _connection.OnTransactionEnded();
-        _hold.EndTransaction(end);
+        return true;
+    }
+
+    private void Release()
+    {
+        using LockHold hold = _hold;
+        hold.EndTransaction(DraftEnd.RollBack);
+    }
+
+    private async ValueTask SendAndReleaseAsync(WriteRequest commit, DraftEnd end, Call call, TimeSpan timeOfTrial)
+    {
+        using LockHold hold = _hold;
+        hold.EndTransaction(end);
+        if (_client.Link.Definition.IsInCopy && commit.AltersTables)
+        {
+            throw new InvalidOperationException(
+                $"No table is dropped or altered, because {Internal.Configuration.CopyMarker.Reason}. Start it without this migration, "
+                + "or read its data with 'raftactors sqlite export --from'.");
+        }
+
+        StartupLock? startup = _client.Startup;
+        using IDisposable? running = startup?.BeginCall();
+        await (startup?.ConfirmWriteAsync(call) ?? default).ConfigureAwait(false);
+
+        // Every member takes about as long as the draft has.
+        TimeSpan limit = call.Limit + (3 * (timeOfTrial + Stopwatch.GetElapsedTime(_start)));
+        Outcome outcome = await hold.WriteAsync(commit, call.Restart(limit)).ConfigureAwait(false);
+        Array.ForEach(outcome.Results, static result => result.Checked());
     }
 }

@@ -69,11 +69,17 @@ internal sealed class LockHold(NodeTurn turn, FifoGate.Pass pass, string owner, 
     public void NoteUse(TimeSpan expected = default) =>
         Volatile.Write(ref _usedAt, Stopwatch.GetTimestamp() + (long)(expected.TotalSeconds * Stopwatch.Frequency));
 
-    /// <summary>Gives the draft back to the turn. After a commit, that serves the next transaction only once the log has the writes too.</summary>
+    /// <summary>Gives the draft back. After a commit, the turn goes on only if that is acknowledged.</summary>
     public void EndTransaction(DraftEnd end)
     {
         _awaitsAcknowledgement = end != DraftEnd.RollBack;
         turn.TakeDraftBack(View, end);
+
+        // A migration may do anything for any time before its next transaction, and an open draft keeps the WAL from restarting.
+        if (kind == HoldKind.WithinMigration)
+        {
+            turn.DropDraft();
+        }
     }
 
     /// <exception cref="Microsoft.Data.Sqlite.SqliteException">The lock is lost, and nothing was written.</exception>
@@ -93,11 +99,6 @@ internal sealed class LockHold(NodeTurn turn, FifoGate.Pass pass, string owner, 
         if (Interlocked.Exchange(ref _hasEnded, 1) != 0)
         {
             return;
-        }
-
-        if (_awaitsAcknowledgement)
-        {
-            turn.DropDraft();
         }
 
         if (kind != HoldKind.WithinMigration)

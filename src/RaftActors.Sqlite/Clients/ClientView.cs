@@ -135,12 +135,14 @@ internal sealed class ClientView : IRunningQuery
         }
     }
 
-    /// <inheritdoc cref="Draft.TryEndTransaction"/>
+    /// <summary>Prepares its draft for another transaction. False if the view has to be returned instead.</summary>
+    /// <inheritdoc cref="Draft.TryEndTransaction" path="/param"/>
     public bool TryEndTransaction(bool keepChanges)
     {
         lock (Session.Gate)
         {
-            if (!IsUsable || _draft?.TryEndTransaction(keepChanges) != true)
+            // The WAL can restart only with a commit that is applied while no view is open.
+            if (!IsUsable || (keepChanges && _pool.IsRestartOverdue) || _draft?.TryEndTransaction(keepChanges) != true)
             {
                 return false;
             }

@@ -67,6 +67,9 @@ internal sealed class Checkpointer : IDisposable
 
     public int Frames => _frames;
 
+    /// <summary>The WAL is well past the length at which it restarts if no reader holds it. Thread-safe.</summary>
+    public bool IsRestartOverdue => _frames >= Math.Max(Volatile.Read(ref _threshold), 4 * _options.CheckpointFrames);
+
     /// <summary>
     /// Called by the writer before a long query, until it is true. A reader that begins when the whole WAL is in the main file does not
     /// keep it from restarting. It waits for one round only, because an export may hold that up.

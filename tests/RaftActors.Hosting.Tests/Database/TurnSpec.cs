@@ -230,6 +230,44 @@ public sealed class TurnSpec
         Assert.Equal(19, (await Assert.ThrowsAsync<SqliteException>(() => next.Database.CommitTransactionAsync())).SqliteErrorCode);
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task The_WAL_must_restart_although_a_turn_or_a_migration_goes_on(bool isMigration)
+    {
+        await using Blogs blogs = await new Blogs().StartAsync();
+        await blogs.UseAsync(1, db => db.Database.ExecuteSqlRawAsync("CREATE TABLE large (bytes)"));
+        long longest = 0;
+
+        await (isMigration ? new RaftDataSource(Blogs.Name, blogs.Hosts[1]).MigrateAsync(FillAsync) : FillAsync());
+
+        Assert.InRange(longest >> 20, 1, 40);
+
+        Task FillAsync() => Task.WhenAll(Enumerable.Range(0, 4).Select(async _ =>
+        {
+            await using BlogContext db = blogs.On(1);
+            for (int i = 0; i < 40; i++)
+            {
+                await db.Database.ExecuteSqlRawAsync("BEGIN; INSERT INTO large VALUES (zeroblob(500000)); COMMIT");
+                string[] files = Directory.GetFiles(blogs.Hosts.Folder.Path, "*-wal", SearchOption.AllDirectories);
+                longest = Math.Max(longest, files.Max(file => new FileInfo(file).Length));
+            }
+        }));
+    }
+
+    [Fact]
+    public async Task A_migration_that_waits_between_its_writes_must_not_hold_up_a_purge()
+    {
+        await using Blogs blogs = await new Blogs().StartAsync();
+
+        await new RaftDataSource(Blogs.Name, blogs.Hosts[1]).MigrateAsync(async () =>
+        {
+            await blogs.AddAsync(1, "seeded");
+            TimeSpan purge = await Blogs.TimeAsync(() => blogs.ToolAsync(2, "purge", "--confirm", "purge deleted data"));
+            Assert.InRange(purge.TotalSeconds, 0, 5);
+        });
+    }
+
     private static TimeSpan Milliseconds(int count) => TimeSpan.FromMilliseconds(count);
 
     /// <summary>Returns the visits of the first blog, after one more if it writes.</summary>
