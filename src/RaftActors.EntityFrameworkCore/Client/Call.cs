@@ -62,7 +62,7 @@ internal readonly record struct Call(bool IsAsync, TimeSpan Limit, CancellationT
 
     public ValueTask<bool> PauseAsync(TimeSpan time) => WaitAsync(Never, time, Token);
 
-    /// <summary>An asynchronous call continues behind the work that is already waiting for a thread. A blocking one goes on at once.</summary>
+    /// <summary>An asynchronous call continues behind the work that is waiting for a thread. A blocking one goes on at once.</summary>
     public Task YieldAsync() =>
         IsAsync ? WorkScheduler.WaitAsync(Task.CompletedTask, Timeout.InfiniteTimeSpan, CancellationToken.None) : Task.CompletedTask;
 

@@ -33,8 +33,8 @@ internal sealed class LockHold(NodeTurn turn, FifoGate.Pass pass, string owner, 
     public FifoGate? Inner { get; } = kind == HoldKind.Migration ? new() : null;
 
     /// <summary>
-    /// Only for the start-up lock, whose holder decides by itself when it hangs. It is asked while others wait, with the time that they have
-    /// waited. Any answer but null ends the hold.
+    /// Only for the start-up lock, whose holder decides by itself when it hangs. It is asked while others wait, with the time that they
+    /// have waited. Any answer but null ends the hold.
     /// </summary>
     public Func<TimeSpan, string?>? WhyHung { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
 
@@ -54,7 +54,7 @@ internal sealed class LockHold(NodeTurn turn, FifoGate.Pass pass, string owner, 
     {
         await turn.PrepareDraftAsync(signature, arrival, call).ConfigureAwait(false);
         NoteUse();
-        if (turn.TryLendDraft(this) is not { } lent)
+        if (turn.TryAdmitWithDraft(this) is not { } lent)
         {
             return false;
         }
@@ -73,12 +73,12 @@ internal sealed class LockHold(NodeTurn turn, FifoGate.Pass pass, string owner, 
     public void EndTransaction(DraftEnd end)
     {
         _awaitsAcknowledgement = end != DraftEnd.RollBack;
-        turn.TakeDraftBack(View, end);
+        turn.Draft.TakeBack(View, end);
 
         // A migration may do anything for any time before its next transaction, and an open draft keeps the WAL from restarting.
         if (kind == HoldKind.WithinMigration)
         {
-            turn.DropDraft();
+            turn.Draft.Drop();
         }
     }
 

@@ -1,14 +1,13 @@
 using System.Diagnostics;
 using RaftActors.EntityFrameworkCore.Writes;
-using RaftActors.Internal.Diagnostics.LogLines;
 using RaftActors.Sqlite.Clients;
 using RaftActors.Threads;
 
 namespace RaftActors.EntityFrameworkCore.Client;
 
 /// <summary>
-/// The time for which a ticket of this node is the head of the <see cref="WriteQueue"/>, and the draft that its transactions share. While
-/// the ticket is the head, the replicated state is the draft's first state plus its acknowledged commits.
+/// The time for which a ticket of this node is the head of the <see cref="WriteQueue"/>. Meanwhile the replicated state is the first state
+/// of its <see cref="Draft"/> plus the acknowledged commits.
 /// </summary>
 /// <remarks>
 /// One writer at a time uses it, but any thread may end it. Safety depends on no clock: a write with its ticket is refused once the ticket
@@ -19,9 +18,6 @@ internal sealed class NodeTurn
     /// <summary>How long it admits further transactions while other nodes wait, and how long it waits for one while they do not.</summary>
     public static readonly TimeSpan Length = TimeSpan.FromMilliseconds(20);
 
-    // A draft keeps SQLite's WAL from being checkpointed, so a turn that nobody else waits for still moves on to a newer state.
-    private static readonly TimeSpan MaxDraftAge = TimeSpan.FromMilliseconds(100);
-
     private readonly Lock _gate = new();
     private readonly TaskCompletionSource _ended = new();
     private readonly TurnBarriers _barriers;
@@ -30,9 +26,11 @@ internal sealed class NodeTurn
     // The ticket of this node's previous turn, if that was in use a moment before this one was asked for.
     private readonly long? _recentTicket;
 
-    // The version of the queue that the ticket has joined, and when it has become the head.
+    // The version of the queue that the ticket has joined.
     private long _joinedVersion;
-    private long _beganAt;
+
+    // When its first transaction has got the draft. Over a long link, the barrier before that would use up the whole Length.
+    private long? _beganAt;
 
     private PartSender? _parts;
     private volatile bool _hasLeftWithCommit;
@@ -40,17 +38,18 @@ internal sealed class NodeTurn
     // The gate guards these.
     private volatile bool _hasEnded;
     private volatile LockHold? _holder;
-    private OpenDraft? _draft;
-    private LockHold? _borrower;
 
     private NodeTurn(DatabaseClient client, long? recentTicket)
     {
         Client = client;
         _recentTicket = recentTicket;
         _barriers = new(client);
+        Draft = new(client);
     }
 
     public DatabaseClient Client { get; }
+
+    public TurnDraft Draft { get; }
 
     /// <summary>Why the lock was not granted, so that its one transaction can only read; null if it was.</summary>
     public ProposalFailedException? Refusal { get; private init; }
@@ -92,7 +91,7 @@ internal sealed class NodeTurn
                 // It was evicted before it noticed its turn.
             }
 
-            turn._beganAt = turn.ReleasedAt = Stopwatch.GetTimestamp();
+            turn.ReleasedAt = Stopwatch.GetTimestamp();
             _ = OwnThread.Run(new TurnKeeper(turn).Run);
             return turn;
         }
@@ -117,7 +116,7 @@ internal sealed class NodeTurn
 
         if (IsAwaited)
         {
-            return hasFollowers && Stopwatch.GetElapsedTime(_beganAt) < Length;
+            return hasFollowers && Stopwatch.GetElapsedTime(_beganAt!.Value) < Length;
         }
 
         // A turn that lingers costs the writer of another node a round of consensus. So it does that only while this node writes alone.
@@ -131,7 +130,7 @@ internal sealed class NodeTurn
     /// <exception cref="QueryFailedException">This member cannot serve reads now.</exception>
     public async ValueTask PrepareDraftAsync(string signature, long arrival, Call call)
     {
-        bool hasDraft = _draft?.Serves(signature) == true;
+        bool hasDraft = Draft.Serves(signature);
         if (!hasDraft || !_barriers.IsConfirmed(arrival))
         {
             long? passed = hasDraft ? await _barriers.PassAsync(arrival, call).ConfigureAwait(false) : null;
@@ -158,52 +157,23 @@ internal sealed class NodeTurn
         }
     }
 
-    /// <summary>Gives a transaction the draft, until <see cref="TakeDraftBack"/>. Null if the turn or the draft has ended.</summary>
-    public OpenDraft? TryLendDraft(LockHold hold)
+    /// <summary>Lends a transaction the draft, and makes it the holder, unless a migration is. Null if either has ended.</summary>
+    public TurnDraft.OpenDraft? TryAdmitWithDraft(LockHold hold)
     {
         lock (_gate)
         {
-            if (_draft is { View.IsUsable: true })
+            if (_hasEnded || Draft.TryLend(hold.Owner) is not { } lent)
             {
-                _borrower = hold;
-                _holder ??= hold;
-                return _draft;
+                return null;
             }
-        }
 
-        DropDraft();
-        return null;
-    }
-
-    public void TakeDraftBack(ClientView view, DraftEnd end)
-    {
-        bool isReusable = view.TryEndTransaction(keepChanges: end == DraftEnd.Commit) && end != DraftEnd.CommitOfTrial;
-        lock (_gate)
-        {
-            _borrower = null;
-            isReusable &= _draft?.IsYoung == true;
-        }
-
-        // A large commit takes long, and meanwhile its draft is to hold neither memory nor the WAL.
-        if (!isReusable)
-        {
-            DropDraft();
+            _beganAt ??= Stopwatch.GetTimestamp();
+            _holder ??= hold;
+            return lent;
         }
     }
 
-    /// <summary>The next transaction gets a new one. Only while the draft is not lent.</summary>
-    public void DropDraft()
-    {
-        OpenDraft? dropped;
-        lock (_gate)
-        {
-            dropped = _draft;
-            _draft = null;
-        }
-
-        dropped?.View.Return();
-    }
-
+    /// <summary>Sends a write with its ticket, in parts if it is large.</summary>
     /// <param name="write">The write.</param>
     /// <param name="onProgress">Called after each part of a large commit.</param>
     /// <param name="call">The call that waits.</param>
@@ -293,39 +263,14 @@ internal sealed class NodeTurn
     /// <summary>Returns the <see cref="WriteLock.Arrivals"/> from before the barrier of the new draft.</summary>
     private async ValueTask<long> ReplaceDraftAsync(string signature, Call call)
     {
-        DropDraft();
         long arrivals = Client.Lock.Arrivals;
-        Attach(await Client.OpenViewAsync(call, signature, isForDraft: true).ConfigureAwait(false));
+        await Draft.ReplaceAsync(signature, isUnderLock: Refusal is null, call).ConfigureAwait(false);
         return arrivals;
-    }
-
-    private void Attach(ClientView view)
-    {
-        OpenDraft? opened = null;
-        try
-        {
-            view.IsUnderLock = Refusal is null;
-            if (view.TryBeginDraft() is { } draft)
-            {
-                lock (_gate)
-                {
-                    opened = _draft = _hasEnded ? null : new(view, draft);
-                }
-            }
-        }
-        finally
-        {
-            if (opened is null)
-            {
-                view.Return();
-            }
-        }
     }
 
     private void EndIf(Func<LockHold?, bool> isHolder, string? whyLost)
     {
-        LockHold? holder, borrower;
-        OpenDraft? draft;
+        LockHold? holder;
         lock (_gate)
         {
             if (_hasEnded || !isHolder(_holder))
@@ -336,9 +281,6 @@ internal sealed class NodeTurn
             WhyLost = whyLost;
             _hasEnded = true;
             holder = _holder;
-            borrower = _borrower;
-            draft = _draft;
-            _draft = null;
         }
 
         if (!_hasLeftWithCommit && Refusal is null)
@@ -346,28 +288,9 @@ internal sealed class NodeTurn
             Client.Post(LockAction.Leave, new(_ticket));
         }
 
-        if (borrower is null)
-        {
-            draft?.View.Return();
-        }
-        else
-        {
-            string why = whyLost ?? "it has outlasted its migration";
-            StoreQueryLogLines.TransactionEnded(Client.Log, Client.Name, borrower.Owner, why);
-            draft?.View.Close(why);
-        }
-
+        // Only a migration can end its turn on purpose while a transaction is open.
+        Draft.Close(whyLost ?? "it has outlasted its migration");
         _ended.SetResult();
         holder?.OnTurnEnded();
-    }
-
-    /// <summary>A draft, and the view that it belongs to.</summary>
-    public sealed record OpenDraft(ClientView View, Draft Draft)
-    {
-        private readonly long _openedAt = Stopwatch.GetTimestamp();
-
-        public bool IsYoung => Stopwatch.GetElapsedTime(_openedAt) < MaxDraftAge;
-
-        public bool Serves(string signature) => IsYoung && View.Signature == signature;
     }
 }

@@ -31,7 +31,7 @@ internal sealed class TurnKeeper(NodeTurn turn)
             Look();
             Task signal = turn.FollowsOwnTurn && !turn.IsAwaited ? published.Replaced.Task : turn.Ended;
             bool isLongHold = _holder is { Kind: not HoldKind.Transaction };
-            signal.Wait(isLongHold ? WriteLock.RenewalInterval(_client.Link.Settings) : NodeTurn.Length);
+            signal.Wait(isLongHold ? WriteLock.RenewalInterval(_client.Link.Settings) : NodeTurn.Length, CancellationToken.None);
         }
 
         ClearWarning();

@@ -138,7 +138,7 @@ internal sealed class WriteLock
         }
     }
 
-    /// <summary>While the stream takes no writes, a transaction runs without the lock. Some applications open one for every query.</summary>
+    /// <summary>While the stream takes no writes, a transaction runs without the lock. Some applications open one for each query.</summary>
     private async ValueTask<NodeTurn> TurnForTransactionAsync(FifoGate.Pass pass, Call call)
     {
         try

@@ -85,7 +85,8 @@ internal sealed class Draft : WriteSession
         try
         {
             long tempStore = view.Session.Database.Number("PRAGMA temp_store");
-            db = files.Connect(FormattableString.Invariant($"PRAGMA temp_store = {tempStore}; PRAGMA cache_size = {options.DraftCachePages}"));
+            db = files.Connect(
+                FormattableString.Invariant($"PRAGMA temp_store = {tempStore}; PRAGMA cache_size = {options.DraftCachePages}"));
             db.EnforceForeignKeys(true);
             db.BeDefensive();
             db.Regexp.Timeout = RegexpFunction.ClientTimeout;

@@ -1,6 +1,6 @@
 namespace RaftActors.Sqlite.Clients;
 
-/// <summary>The work of the writes of one transaction on a <see cref="Draft"/>. Reads do not count, because no member repeats them.</summary>
+/// <summary>The work of one transaction on a <see cref="Draft"/>. Reads do not count, because no member repeats them.</summary>
 internal sealed class WriteCost
 {
     private const long SlowSteps = 5_000_000;

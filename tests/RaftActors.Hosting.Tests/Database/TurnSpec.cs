@@ -14,6 +14,7 @@ namespace RaftActors.Hosting.Tests.Database;
 public sealed class TurnSpec
 {
     private const string AddBlog = "INSERT INTO Blogs (Name, Stamp, Visits) VALUES ('first', '', 0);";
+    private const string AddOrphan = "INSERT INTO Posts (BlogId, Text) VALUES (7, '')";
 
     [Theory]
     [InlineData(true)]
@@ -158,8 +159,8 @@ public sealed class TurnSpec
     [InlineData($"{AddBlog} SAVEPOINT open")]
     [InlineData("CREATE TABLE extra (a); INSERT INTO extra VALUES (1)")]
     [InlineData("CREATE TEMP TABLE Blogs AS SELECT 'temporary' AS Name, 1 AS Id")]
-    [InlineData("PRAGMA foreign_keys = OFF; INSERT INTO Posts (BlogId, Text) VALUES (7, '')")]
-    [InlineData("PRAGMA defer_foreign_keys = ON; INSERT INTO Posts (BlogId, Text) VALUES (7, '')")]
+    [InlineData($"PRAGMA foreign_keys = OFF; {AddOrphan}")]
+    [InlineData($"PRAGMA defer_foreign_keys = ON; {AddOrphan}")]
     [InlineData($"PRAGMA case_sensitive_like = ON; {AddBlog}")]
     [InlineData($"{AddBlog} PRAGMA query_only = ON")]
     [InlineData($"{AddBlog} ANALYZE")]
@@ -177,7 +178,7 @@ public sealed class TurnSpec
 
         await using BlogContext next = await waiting;
         Assert.Equal(["0000000"], await next.Database.SqlQueryRaw<string>(Probe).ToListAsync());
-        await Assert.ThrowsAsync<SqliteException>(() => next.Database.ExecuteSqlRawAsync("INSERT INTO Posts (BlogId, Text) VALUES (7, '')"));
+        await Assert.ThrowsAsync<SqliteException>(() => next.Database.ExecuteSqlRawAsync(AddOrphan));
         next.Add(new Blog { Name = "next" });
         await next.SaveChangesAsync();
         await next.Database.CommitTransactionAsync();
@@ -211,21 +212,22 @@ public sealed class TurnSpec
         await using BlogContext last = await plain;
         Assert.Equal("old", await last.Database.SqlQueryRaw<string>("SELECT lower(Name) AS Value FROM Blogs").SingleAsync());
 
-        static void Shout(BlogContext db, string mark) => db.Database.GetDbConnection().CreateFunction("lower", (string text) => text + mark);
+        static void Shout(BlogContext db, string mark) =>
+            db.Database.GetDbConnection().CreateFunction("lower", (string text) => text + mark);
     }
 
     [Fact]
     public async Task An_orphan_that_an_earlier_transaction_has_mended_must_not_excuse_a_new_one()
     {
         await using Blogs blogs = await new Blogs().StartAsync();
-        const string AddOrphan = "PRAGMA foreign_keys = OFF; INSERT INTO Posts (BlogId, Text) VALUES (7, '')";
-        await blogs.UseAsync(1, db => db.Database.ExecuteSqlRawAsync(AddOrphan));
+        const string Unchecked = $"PRAGMA foreign_keys = OFF; {AddOrphan}";
+        await blogs.UseAsync(1, db => db.Database.ExecuteSqlRawAsync(Unchecked));
         (BlogContext first, Task<BlogContext> waiting) = await BeginWithFollowerAsync(blogs, 2);
         await first.Database.ExecuteSqlRawAsync("DELETE FROM Posts");
         await first.Database.CommitTransactionAsync();
 
         await using BlogContext next = await waiting;
-        await next.Database.ExecuteSqlRawAsync(AddOrphan);
+        await next.Database.ExecuteSqlRawAsync(Unchecked);
 
         Assert.Equal(19, (await Assert.ThrowsAsync<SqliteException>(() => next.Database.CommitTransactionAsync())).SqliteErrorCode);
     }

@@ -64,9 +64,8 @@ public sealed class ClientViewSpec
     public void A_draft_must_move_on_to_a_later_state_unless_the_schema_or_its_statistics_have_changed(string change, bool isKept)
     {
         const string Content = $"SELECT ({Summary}) || (SELECT count(*) FROM words ('old OR new OR own'))";
-        using TestStore store = new(
-            $"{Schema}; CREATE VIRTUAL TABLE words USING fts5 (text); INSERT INTO words VALUES ('old'); ANALYZE; DELETE FROM rows WHERE id = 1",
-            OnDisk);
+        const string Words = "CREATE VIRTUAL TABLE words USING fts5 (text); INSERT INTO words VALUES ('old')";
+        using TestStore store = new($"{Schema}; {Words}; ANALYZE; DELETE FROM rows WHERE id = 1", OnDisk);
         ClientView view = store.Engine.Views!.TryRent(isForDraft: true)!;
         Draft first = view.TryBeginDraft()!;
         Over(first).Execute("UPDATE rows SET number = 7; INSERT INTO words VALUES ('own')");

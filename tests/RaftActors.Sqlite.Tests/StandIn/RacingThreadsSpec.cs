@@ -4,7 +4,7 @@ using RaftActors.Tests.Shared;
 
 namespace RaftActors.Sqlite.Tests.StandIn;
 
-/// <summary>An application that uses a connection on two threads, as when a request is aborted. Virtual time cannot show these races.</summary>
+/// <summary>A connection that is used on two threads, as when a request is aborted. Virtual time cannot show these races.</summary>
 [Trait("Tier", "Quick")]
 public sealed class RacingThreadsSpec(DatabaseNode node) : IClassFixture<DatabaseNode>
 {
