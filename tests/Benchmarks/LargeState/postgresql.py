@@ -93,9 +93,8 @@ class PostgreSql:
         wait_until(self._accepts, "PostgreSQL to start", 30)
         self._sql(TABLE.format(records=self.records))
         self._sql("VACUUM ANALYZE orders")
-        relay = ["--host=127.0.0.1"] if self.rig else []
         for name in STANDBYS:
-            self._run("pg_basebackup", *relay, f"--pgdata={name}", "--write-recovery-conf", "--checkpoint=fast")
+            self._run("pg_basebackup", f"--pgdata={name}", "--write-recovery-conf", "--checkpoint=fast")
             self._start(name)
         self._sql(f"ALTER SYSTEM SET synchronous_standby_names = 'ANY 1 ({', '.join(STANDBYS)})'")
         self._sql("SELECT pg_reload_conf()")
@@ -110,7 +109,9 @@ class PostgreSql:
         address = self.rig.address if self.rig and name == "primary" else ""
         place = ["-h", address, "-k", self.data, "-p", f"{self.port + len(self.servers)}", "-N", f"{self.connections}"]
         command = [os.path.join(self.programs, "postgres"), "-D", folder, *place, f"--cluster_name={name}"]
-        command = [*self.rig.prefix, *command] if self.rig else command
+        if self.rig:
+            # Only the standbys use it. Their first copy bypasses the relay, which stalls while one of its receivers does not read.
+            command = [*self.rig.prefix, *command, f"--primary_conninfo=host=127.0.0.1 port={self.port} user=postgres"]
         with open(folder + ".log", "w") as log:
             self.servers.append(subprocess.Popen(command, stdout=log, stderr=log, **self.how))
 
