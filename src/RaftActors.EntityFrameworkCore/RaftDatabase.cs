@@ -18,6 +18,8 @@ public class RaftDatabase : SqliteStateMachine, IStateMachine<byte[], object?>
     /// <summary>Version 1 is that of release 0.6.0, and stays in effect until an upgrade from it is finalized.</summary>
     internal const int CurrentVersion = 2;
 
+    private SqliteStore? _store;
+
     /// <summary>The version of its commands. The schema's version is in EF Core's history of migrations.</summary>
     public sealed override int StateMachineVersion => CurrentVersion;
 
@@ -37,27 +39,36 @@ public class RaftDatabase : SqliteStateMachine, IStateMachine<byte[], object?>
     }
 
     /// <inheritdoc/>
-    object? IStateMachine<byte[], object?>.Apply(byte[] command) => (Request.Decode(command) switch
+    object? IStateMachine<byte[], object?>.Apply(byte[] command)
     {
-        LockRequest request => Apply(request),
-        PartRequest part => Apply(part),
-        var write => Apply((WriteRequest)write),
-    }).Encode();
+        Outcome outcome = Request.Decode(command) switch
+        {
+            LockRequest request => Apply(request),
+            PartRequest part => Apply(part),
+            var write => Apply((WriteRequest)write),
+        };
+        if (_store!.EffectiveVersion < 2)
+        {
+            Queue.Current = Queue.Current.WithoutLoneSharedTurn();
+        }
+
+        return outcome.Encode();
+    }
 
     internal override string? Describe(byte[] command) => RequestText.Of(command) is { } text ? TerminalText.Escape(text) : null;
 
     internal override void Check(IStateStore store)
     {
-        SqliteStore sqlite = (SqliteStore)store;
-        sqlite.FollowsSqliteFrom = 2;
-        Queue.Load(sqlite);
+        _store = (SqliteStore)store;
+        _store.FollowsSqliteFrom = 2;
+        Queue.Load(_store);
     }
 
     // An open transaction has read the state without this change.
     internal override void OnOperatorChange()
     {
         Queue.CountWrite();
-        Queue.Current = Queue.Current.Evict(Queue.Current.Head);
+        Queue.Current = Queue.Current.Evict(Queue.Current.Head).WithoutLoneSharedTurn();
     }
 
     private static string? LongWorkOf(WriteRequest write) => write switch

@@ -27,7 +27,6 @@ internal sealed class SqliteStore : IStateStore, IQueryStore, IMigrationStore, I
     private SafeFileHandle? _importing;
     private FilePurge? _purge;
     private bool _isInBatch;
-    private int _version;
 
     public SqliteStore(string directory, StateConnection connection, StoreOptions options)
     {
@@ -63,6 +62,9 @@ internal sealed class SqliteStore : IStateStore, IQueryStore, IMigrationStore, I
     /// <summary>The version from which an operator's changes have <see cref="Session.FollowsSqlite"/>; null for none.</summary>
     public int? FollowsSqliteFrom { get; set; }
 
+    /// <summary>The state machine version that is in effect for the running command.</summary>
+    public int EffectiveVersion { get; private set; }
+
     public bool IsDeleting => Machine?.IsDeleting() == true;
 
     /// <summary>Thread-safe. Null while the store is closed or being replaced.</summary>
@@ -70,7 +72,7 @@ internal sealed class SqliteStore : IStateStore, IQueryStore, IMigrationStore, I
 
     public void UseFormat(byte format) => _open?.Session.Format = format;
 
-    public void UseVersion(int version) => _version = version;
+    public void UseVersion(int version) => EffectiveVersion = version;
 
     public byte[] Answer(OperatorQuery query) =>
         !query.IsSql ? Machine!.AnswerOperator(query.Request.ToArray())
@@ -259,7 +261,7 @@ internal sealed class SqliteStore : IStateStore, IQueryStore, IMigrationStore, I
         }
 
         OpenDatabase open = Call(0, static (_, open, _) => open);
-        open.Session.FollowsSqlite = _version >= FollowsSqliteFrom;
+        open.Session.FollowsSqlite = EffectiveVersion >= FollowsSqliteFrom;
         return OperatorSql.Change(_connection, open.Digest, SqlRequest.Decode(change), results);
     }
 

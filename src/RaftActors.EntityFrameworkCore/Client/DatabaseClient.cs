@@ -16,13 +16,14 @@ internal sealed class DatabaseClient
 
     private readonly RaftStream _stream;
     private readonly ObjectCodec _codec;
+    private volatile bool _isClosed;
 
-    public DatabaseClient(RaftStream stream, ActorSystem system, CancellationToken hostStopping)
+    public DatabaseClient(RaftStream stream, ActorSystem system)
     {
         _stream = stream;
         _codec = new((ExtendedActorSystem)system);
         Log = Logging.GetLogger(system, typeof(DatabaseClient));
-        Lock = new(this, hostStopping);
+        Lock = new(this);
     }
 
     public string Name => NameOf(_stream);
@@ -47,8 +48,8 @@ internal sealed class DatabaseClient
     /// <summary>The size of the largest write. Release 0.6.0 knows no parts.</summary>
     public int MaxWriteBytes => HasCurrentVersion ? PartFormat.MaxBytes : Link.Settings.MaxEntrySize;
 
-    /// <summary>The member has stopped for good, so its queue no longer changes.</summary>
-    public bool HasStopped => Link.Gate is { Ended: true } or { Finished.IsCancellationRequested: true };
+    /// <summary>The member has stopped for good, or is about to. So nobody may wait for its queue to change.</summary>
+    public bool HasStopped => _isClosed || Link.Gate is { Ended: true } or { Finished.IsCancellationRequested: true };
 
     /// <summary>That of the member's newest instance. It may lag behind the leader's.</summary>
     public StoredQueue Queue => Machine!.Queue;
@@ -201,11 +202,7 @@ internal sealed class DatabaseClient
                 seen = null;
             }
 
-            if (HasStopped)
-            {
-                throw new ProposalFailedException(new ProposalRefused(RefusalCode.Stopping, RequestGate.Closed.Reason));
-            }
-
+            ThrowIfStopped();
             if (call.IsOver)
             {
                 throw Failures.Locked(call);
@@ -213,6 +210,22 @@ internal sealed class DatabaseClient
 
             Task changed = queue.Version < version ? published.Replaced.Task : published.HeadChanged.Task;
             await call.WaitAsync(changed, WriteLock.RenewalInterval(Link.Settings) / 2).ConfigureAwait(false);
+        }
+    }
+
+    /// <summary>Ends this node's turn and admits no other, because the member is about to stop.</summary>
+    public Task CloseAsync()
+    {
+        _isClosed = true;
+        return Lock.LeaveBeforeStopAsync();
+    }
+
+    /// <exception cref="ProposalFailedException">It <see cref="HasStopped"/>.</exception>
+    public void ThrowIfStopped()
+    {
+        if (HasStopped)
+        {
+            throw new ProposalFailedException(new ProposalRefused(RefusalCode.Stopping, RequestGate.Closed.Reason));
         }
     }
 

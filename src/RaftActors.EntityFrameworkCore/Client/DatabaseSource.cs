@@ -119,7 +119,9 @@ internal sealed class DatabaseSource(ActorSystem system, string name, HostedStre
         RaftStream stream = await call.WaitAsync(hosted.Stream, call.Left).ConfigureAwait(false)
             ? await hosted.Stream.ConfigureAwait(false)
             : throw Failures.ReadEnded("the stream has not started yet");
-        return Clients.GetOrAdd(stream.Link, static (_, of) => new(of.stream, of.system, of.hosted.HostStopping), (stream, system, hosted));
+        DatabaseClient client = Clients.GetOrAdd(stream.Link, static (_, of) => new(of.stream, of.system), (stream, system));
+        stream.Link.BeforeShutdown ??= client.CloseAsync;
+        return client;
     }
 
     /// <summary>Tells operators why the host has not started its other streams; null when this database is no longer the cause.</summary>

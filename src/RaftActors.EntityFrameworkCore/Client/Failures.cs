@@ -10,6 +10,7 @@ namespace RaftActors.EntityFrameworkCore.Client;
 internal static class Failures
 {
     public const string Evicted = "its node was silent for too long, or an operator has changed the data";
+    public const string Stopped = "this node's member has stopped";
 
     public static SqliteException Locked(Call call) => Busy(FormattableString.Invariant(
         $"other transactions have held the write lock for {call.Elapsed.TotalSeconds:F0} s. Shorten them, or raise CommandTimeout"));

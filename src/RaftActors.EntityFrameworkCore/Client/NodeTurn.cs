@@ -26,8 +26,8 @@ internal sealed class NodeTurn
     // The ticket of this node's previous turn, if that was in use a moment before this one was asked for.
     private readonly long? _recentTicket;
 
-    // The version of the queue that the ticket has joined.
-    private long _joinedVersion;
+    // The version of the queue that the ticket has joined, once the join is answered.
+    private long _joinedVersion = long.MaxValue;
 
     // When its first transaction has got the draft. Over a long link, the barrier before that would use up the whole Length.
     private long? _beganAt;
@@ -39,10 +39,12 @@ internal sealed class NodeTurn
     private volatile bool _hasEnded;
     private volatile LockHold? _holder;
 
-    private NodeTurn(DatabaseClient client, long? recentTicket)
+    /// <param name="client">The database.</param>
+    /// <param name="recent">This node's previous turn, if that was in use a moment ago.</param>
+    public NodeTurn(DatabaseClient client, NodeTurn? recent)
     {
         Client = client;
-        _recentTicket = recentTicket;
+        _recentTicket = recent?._ticket;
         _barriers = new(client);
         Draft = new(client);
     }
@@ -77,33 +79,28 @@ internal sealed class NodeTurn
     /// <summary>It has followed closely on another turn of this node, so more transactions are likely to come soon.</summary>
     public bool FollowsOwnTurn => _recentTicket is not null;
 
-    /// <summary>Waits until a new ticket is the head.</summary>
-    /// <param name="client">The database.</param>
-    /// <param name="recent">This node's previous turn, if that was in use a moment ago.</param>
-    /// <param name="call">The call that waits.</param>
-    public static async ValueTask<NodeTurn> JoinAsync(DatabaseClient client, NodeTurn? recent, Call call)
+    /// <summary>For one transaction on a stream that takes no writes.</summary>
+    public static NodeTurn WithoutLock(DatabaseClient client, ProposalFailedException refusal) => new(client, null) { Refusal = refusal };
+
+    /// <summary>Waits until its ticket is the head. If that fails, it has ended.</summary>
+    public async ValueTask JoinAsync(Call call)
     {
-        NodeTurn turn = new(client, recent?._ticket);
         try
         {
-            while (!await turn.TryJoinAsync(call).ConfigureAwait(false))
+            while (!await TryJoinAsync(call).ConfigureAwait(false))
             {
                 // It was evicted before it noticed its turn.
             }
 
-            turn.ReleasedAt = Stopwatch.GetTimestamp();
-            _ = OwnThread.Run(new TurnKeeper(turn).Run);
-            return turn;
+            ReleasedAt = Stopwatch.GetTimestamp();
+            _ = OwnThread.Run(new TurnKeeper(this).Run);
         }
         catch
         {
-            turn.End();
+            End();
             throw;
         }
     }
-
-    /// <summary>For one transaction on a stream that takes no writes.</summary>
-    public static NodeTurn WithoutLock(DatabaseClient client, ProposalFailedException refusal) => new(client, null) { Refusal = refusal };
 
     /// <summary>Whether it goes on after its present transaction.</summary>
     /// <param name="hasFollowers">Other writers of this node are waiting.</param>
@@ -116,11 +113,12 @@ internal sealed class NodeTurn
 
         if (IsAwaited)
         {
-            return hasFollowers && Stopwatch.GetElapsedTime(_beganAt!.Value) < Length;
+            // It has not begun if its first transaction has failed before it got the draft.
+            return hasFollowers && _beganAt is { } began && Stopwatch.GetElapsedTime(began) < Length;
         }
 
         // A turn that lingers costs the writer of another node a round of consensus. So it does that only while this node writes alone.
-        return hasFollowers || (Client.Lock.MayLinger && _recentTicket == Client.Queue.Published.PreviousHead);
+        return hasFollowers || _recentTicket == Client.Queue.Published.PreviousHead;
     }
 
     /// <summary>Makes sure that the draft has every write which was acknowledged before a transaction arrived, or ends the turn.</summary>
@@ -232,8 +230,18 @@ internal sealed class NodeTurn
     /// <summary>Like <see cref="End"/>, unless another holder has come since the caller has looked.</summary>
     public void EndIfHolderIs(LockHold? holder, string? whyLost) => EndIf(current => current == holder, whyLost);
 
+    /// <summary>Ends it, and waits a short time for its ticket to leave the queue, while the member can still send that.</summary>
+    public Task LeaveBeforeStopAsync()
+    {
+        End(Failures.Stopped);
+        return IsOutOfQueue
+            ? Task.CompletedTask
+            : Client.Propose(new LockRequest(LockAction.Leave, new(_ticket)), Client.Link.Settings.ElectionTimeoutMin);
+    }
+
     private async ValueTask<bool> TryJoinAsync(Call call)
     {
+        Client.ThrowIfStopped();
         Outcome joined = await Client.SendAsync(new LockRequest(LockAction.Join, new(_ticket)), call).ConfigureAwait(false);
         if (joined.Verdict == Verdict.Blocked)
         {

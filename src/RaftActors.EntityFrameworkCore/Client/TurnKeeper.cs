@@ -55,7 +55,7 @@ internal sealed class TurnKeeper(NodeTurn turn)
 
         if (_client.HasStopped)
         {
-            turn.End("this node's member has stopped");
+            turn.End(Failures.Stopped);
         }
         else if (turn.IsOutOfQueue)
         {

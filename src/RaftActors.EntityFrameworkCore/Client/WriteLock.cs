@@ -9,24 +9,15 @@ namespace RaftActors.EntityFrameworkCore.Client;
 /// This node's way to the database's write lock. Its writers queue here, and follow each other within a <see cref="NodeTurn"/>. So a node
 /// has one place in the replicated queue, and delays the others only once if it dies. Thread-safe.
 /// </summary>
-internal sealed class WriteLock
+internal sealed class WriteLock(DatabaseClient client)
 {
     private static readonly AsyncLocal<LockHold?> Migrating = new();
 
     private readonly FifoGate _gate = new();
-    private readonly DatabaseClient _client;
-    private readonly CancellationToken _hostStopping;
 
-    // The latest turn, which may have ended. Only the caller within the gate sets it.
+    // The latest turn, which may still be joining the queue, or may have ended. Only the caller within the gate sets it.
     private volatile NodeTurn? _turn;
     private long _arrivals;
-
-    public WriteLock(DatabaseClient database, CancellationToken hostStopping)
-    {
-        _client = database;
-        _hostStopping = hostStopping;
-        hostStopping.UnsafeRegister(_ => EndIdleTurn(), null);
-    }
 
     /// <summary>How many transactions have begun to wait so far. Each has the next number.</summary>
     public long Arrivals => Interlocked.Read(ref _arrivals);
@@ -34,15 +25,10 @@ internal sealed class WriteLock
     /// <summary>No writer of this node holds the lock or waits for it.</summary>
     public bool IsIdle => _gate.IsFree;
 
-    /// <summary>
-    /// A turn may wait for a transaction that has not begun yet. But a node that stopped meanwhile would hold up the others for seconds.
-    /// </summary>
-    public bool MayLinger => !_hostStopping.IsCancellationRequested;
-
     /// <summary>The calling code runs within a migration, as seeding through another context does.</summary>
     public bool IsInMigration => Migration is not null;
 
-    private LockHold? Migration => Migrating.Value is { HasEnded: false } hold && hold.Turn.Client == _client ? hold : null;
+    private LockHold? Migration => Migrating.Value is { HasEnded: false } hold && hold.Turn.Client == client ? hold : null;
 
     public static TimeSpan RenewalInterval(StreamSettings settings) => settings.ElectionTimeoutMax / 8;
 
@@ -60,16 +46,17 @@ internal sealed class WriteLock
     /// <param name="call">The call that waits.</param>
     public async ValueTask<LockHold> ForTransactionAsync(string owner, string signature, Call call)
     {
-        using IDisposable? waiting = _client.Startup?.BeginCall();
+        using IDisposable? waiting = client.Startup?.BeginCall();
         long arrival = Interlocked.Increment(ref _arrivals);
         LockHold? migration = Migration;
         FifoGate.Pass pass = await (migration?.Inner ?? _gate).EnterAsync(call).ConfigureAwait(false);
+        LockHold? hold = null;
         try
         {
             while (true)
             {
                 NodeTurn turn = migration?.Turn ?? await TurnForTransactionAsync(pass, call).ConfigureAwait(false);
-                LockHold hold = new(turn, pass, owner, migration is null ? HoldKind.Transaction : HoldKind.WithinMigration);
+                hold = new(turn, pass, owner, migration is null ? HoldKind.Transaction : HoldKind.WithinMigration);
                 if (await hold.TryBeginTransactionAsync(signature, arrival, call.Restart(call.Limit)).ConfigureAwait(false))
                 {
                     return hold;
@@ -83,6 +70,8 @@ internal sealed class WriteLock
         }
         catch
         {
+            // This also decides whether the turn goes on. Otherwise a node whose callers all give up would keep it for ever.
+            hold?.Dispose();
             pass.Dispose();
             throw;
         }
@@ -94,7 +83,7 @@ internal sealed class WriteLock
     /// <param name="call">The call that waits.</param>
     public async ValueTask<LockHold> ForWholeTurnAsync(string owner, HoldKind kind, Call call)
     {
-        using IDisposable? waiting = _client.Startup?.BeginCall();
+        using IDisposable? waiting = client.Startup?.BeginCall();
         FifoGate.Pass pass = await _gate.EnterAsync(call).ConfigureAwait(false);
         try
         {
@@ -123,7 +112,7 @@ internal sealed class WriteLock
             return await work().ConfigureAwait(false);
         }
 
-        using IDisposable? migration = _client.Startup?.BeginMigration();
+        using IDisposable? migration = client.Startup?.BeginMigration();
         using LockHold hold = await ForWholeTurnAsync(owner, HoldKind.Migration, call.Restart(Call.Unlimited)).ConfigureAwait(false);
         Migrating.Value = hold;
         return await work().ConfigureAwait(false);
@@ -138,6 +127,9 @@ internal sealed class WriteLock
         }
     }
 
+    /// <summary>Gives up this node's ticket, which would otherwise hold up the other nodes until they evict it.</summary>
+    public Task LeaveBeforeStopAsync() => _turn?.LeaveBeforeStopAsync() ?? Task.CompletedTask;
+
     /// <summary>While the stream takes no writes, a transaction runs without the lock. Some applications open one for each query.</summary>
     private async ValueTask<NodeTurn> TurnForTransactionAsync(FifoGate.Pass pass, Call call)
     {
@@ -148,13 +140,16 @@ internal sealed class WriteLock
         catch (ProposalFailedException e) when (IsUnavailable(e))
         {
             pass.Dispose();
-            return NodeTurn.WithoutLock(_client, e);
+            return NodeTurn.WithoutLock(client, e);
         }
     }
 
     private async ValueTask<NodeTurn> JoinAsync(Call call)
     {
         NodeTurn? recent = _turn is { } last && Stopwatch.GetElapsedTime(last.ReleasedAt) < NodeTurn.Length ? last : null;
-        return _turn = await NodeTurn.JoinAsync(_client, recent, call).ConfigureAwait(false);
+        NodeTurn turn = new(client, recent);
+        _turn = turn;
+        await turn.JoinAsync(call).ConfigureAwait(false);
+        return turn;
     }
 }

@@ -8,7 +8,7 @@ namespace RaftActors.EntityFrameworkCore.Writes;
 /// changing.
 /// </summary>
 /// <param name="Version">Grows with every change.</param>
-/// <param name="Turns">Empty while no transaction is open or waits.</param>
+/// <param name="Turns">Empty while no transaction is open, and no writer waits.</param>
 internal sealed record WriteQueue(long Version, ImmutableArray<Turn> Turns)
 {
     public static WriteQueue Empty { get; } = new(0, []);
@@ -56,6 +56,12 @@ internal sealed record WriteQueue(long Version, ImmutableArray<Turn> Turns)
 
     public WriteQueue RemoveWaitingWrite() => Head.Count > 1 ? Count(0, -1) : Leave(Turn.Shared);
 
+    /// <summary>
+    /// The rule of release 0.6.0, which keeps the shared turn only beside that of a node. Its writes can then starve: a busy node joins the
+    /// empty queue again before they arrive.
+    /// </summary>
+    public WriteQueue WithoutLoneSharedTurn() => Turns is [{ Ticket: Turn.Shared }] ? this with { Turns = [] } : this;
+
     private int IndexOf(long ticket)
     {
         int index = Turns.Length - 1;
@@ -70,8 +76,7 @@ internal sealed record WriteQueue(long Version, ImmutableArray<Turn> Turns)
     private WriteQueue Count(int index, int change) =>
         With(Turns.SetItem(index, Turns[index] with { Count = Turns[index].Count + change }));
 
-    // A shared turn is needed only in front of a transaction, or behind one.
-    private WriteQueue With(ImmutableArray<Turn> turns) => new(Version + 1, turns is [{ Ticket: Turn.Shared }] ? [] : turns)
+    private WriteQueue With(ImmutableArray<Turn> turns) => new(Version + 1, turns)
     {
         Upload = turns is [var head, ..] && head.Ticket == Head.Ticket ? Upload : default,
     };

@@ -70,9 +70,14 @@ internal sealed class Draft : WriteSession
 
     public bool HasOwnFunctions => !_functions.IsEmpty;
 
-    /// <summary>Its transactions have only read and changed rows, within SQLite's cache, and no error has left it in doubt.</summary>
-    private bool IsReusable =>
-        !_hasOwnState && !HasRunDefinition && !_files.HasWal && FatalError is null && Failure.First is null && Digest.IsExact;
+    private bool IsReusable => HasOnlyChangedRows && IsSmall && !IsInDoubt;
+
+    private bool HasOnlyChangedRows => !_hasOwnState && !HasRunDefinition && !Digest.HasChangedIndexSetting;
+
+    /// <summary>Keeping it holds neither a scratch file nor much memory.</summary>
+    private bool IsSmall => !_files.HasWal && !Log.HasBeenLong;
+
+    private bool IsInDoubt => FatalError is not null || Failure.First is not null || !Digest.IsExact;
 
     /// <param name="pages">The state.</param>
     /// <param name="file">The store's file.</param>

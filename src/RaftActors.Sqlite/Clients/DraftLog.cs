@@ -5,11 +5,16 @@ namespace RaftActors.Sqlite.Clients;
 /// <summary>What a transaction on a <see cref="Draft"/> has written, and has not rolled back.</summary>
 internal sealed class DraftLog : IRedoLog
 {
+    private const int ManyEntries = 10_000;
+
     private readonly List<Entry> _entries = [];
 
     public IReadOnlyList<Entry> Entries => _entries;
 
     public long Length => _entries.Count;
+
+    /// <summary>It has had many entries, and still has their capacity.</summary>
+    public bool HasBeenLong => _entries.Capacity > ManyEntries;
 
     /// <summary>No encoding of the entries is smaller.</summary>
     public long LeastBytes => _entries is [.., var last] ? last.LeastBytes : 0;

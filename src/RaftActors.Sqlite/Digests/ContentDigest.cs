@@ -41,6 +41,9 @@ internal sealed unsafe class ContentDigest
     /// <summary>The statement has written a row with the largest rowid, after which SQLite would choose rowids at random.</summary>
     public bool HasLargestRowid { get; private set; }
 
+    /// <summary>A setting of a full-text index has ever been changed. The connection keeps it even after a rollback.</summary>
+    public bool HasChangedIndexSetting { get; private set; }
+
     /// <summary>The bytes of texts and blobs by which rows have ever grown.</summary>
     public long AddedBytes { get; private set; }
 
@@ -212,8 +215,9 @@ internal sealed unsafe class ContentDigest
 
         try
         {
-            ulong seed = TableSum.SeedOf(MemoryMarshal.CreateReadOnlySpanFromNullTerminated(table));
-            TableSum? sum = digest._schema.Tables.GetValueOrDefault(seed);
+            ReadOnlySpan<byte> name = MemoryMarshal.CreateReadOnlySpanFromNullTerminated(table);
+            TableSum? sum = digest._schema.Tables.GetValueOrDefault(TableSum.SeedOf(name));
+            digest.HasChangedIndexSetting |= sum is null && name.EndsWith("_config"u8);
             digest.Apply(operation, sum, newRowid);
             digest.Rows?.Add(sum, operation == Insert ? null : oldRowid, operation == Delete ? null : newRowid);
         }

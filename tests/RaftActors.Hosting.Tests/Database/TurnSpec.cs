@@ -62,6 +62,74 @@ public sealed class TurnSpec
     }
 
     [Fact]
+    public async Task A_busy_leader_must_not_starve_the_plain_saves_of_a_distant_follower()
+    {
+        await using Blogs blogs = await new Blogs().StartAsync();
+        await blogs.AddAsync(1, "counter");
+        int leader = await blogs.LeaderAsync();
+        int follower = (leader % 3) + 1;
+        blogs.Hosts.MachineOf(follower).LinkDelay = Milliseconds(5);
+        using CancellationTokenSource stop = new(TimeSpan.FromSeconds(1));
+        Task busy = KeepBusyAsync(blogs, leader, stop.Token);
+
+        await Blogs.WaitAsync(0.1);
+        TimeSpan save = await Blogs.TimeAsync(() => blogs.AddAsync(follower, "plain"));
+        await busy;
+
+        Assert.InRange(save.TotalMilliseconds, 0, 100);
+    }
+
+    [Fact]
+    public async Task An_overloaded_node_whose_callers_all_give_up_must_not_keep_its_turn()
+    {
+        await using Blogs blogs = await new Blogs().StartAsync();
+        await blogs.AddAsync(1, "counter");
+        int leader = await blogs.LeaderAsync();
+        int overloaded = (leader % 3) + 1;
+        blogs.Hosts.MachineOf(overloaded).LinkDelay = Milliseconds(30);
+        Task[] requests = [.. Enumerable.Range(0, 160).Select(RequestAsync)];
+
+        await Blogs.WaitAsync(2);
+        TimeSpan transaction = await Blogs.TimeAsync(() => VisitAsync(blogs, leader, writes: true));
+        TimeSpan save = await Blogs.TimeAsync(() => blogs.AddAsync((overloaded % 3) + 1, "plain"));
+        await Task.WhenAny(Task.WhenAll(requests));
+
+        Assert.Contains(requests, request => request.IsCanceled);
+        Assert.All([transaction, save], waited => Assert.InRange(waited.TotalMilliseconds, 0, 300));
+
+        async Task RequestAsync(int number)
+        {
+            await Blogs.WaitAsync(number * 0.025);
+            using CancellationTokenSource aborted = new(Milliseconds(500));
+            await VisitAsync(blogs, overloaded, writes: true, token: aborted.Token);
+        }
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task A_host_that_stops_while_it_is_busy_must_not_hold_up_the_others(bool isLeader)
+    {
+        // The stop meets a join, a barrier, an open transaction or a commit.
+        for (int moment = 0; moment < 8; moment++)
+        {
+            await using Blogs blogs = await new Blogs().StartAsync();
+            await blogs.AddAsync(1, "counter");
+            int leader = await blogs.LeaderAsync();
+            int stopping = isLeader ? leader : (leader % 3) + 1;
+            int other = (stopping % 3) + 1;
+            blogs.Hosts.MachineOf(stopping).LinkDelay = Milliseconds(1);
+            Task busy = KeepBusyAsync(blogs, stopping, CancellationToken.None);
+
+            await Blogs.WaitAsync(moment * 0.002);
+            await blogs.Hosts.StopAsync(stopping);
+
+            Assert.InRange((await Blogs.TimeAsync(() => blogs.AddAsync(other, "after the stop"))).TotalSeconds, 0, 0.1);
+            await Assert.ThrowsAnyAsync<Exception>(() => busy);
+        }
+    }
+
+    [Fact]
     public async Task A_lone_client_must_keep_the_turn_between_its_transactions_and_give_it_up_for_any_other_writer()
     {
         await using Blogs blogs = await new Blogs().StartAsync();
@@ -187,6 +255,34 @@ public sealed class TurnSpec
         await blogs.AssertEqualStatesAsync();
     }
 
+    [Theory]
+    [InlineData("ROLLBACK", 2, 2)]
+    [InlineData("COMMIT", 2, 1)]
+    [InlineData("COMMIT", 3, 1)]
+    public async Task A_setting_of_a_full_text_index_must_reach_later_transactions_only_with_its_commit(string end, int node, int best)
+    {
+        await using Blogs blogs = await new Blogs().StartAsync();
+        await blogs.UseAsync(1, db => db.Database.ExecuteSqlRawAsync("""
+            CREATE VIRTUAL TABLE docs USING fts5(title, body);
+            INSERT INTO docs VALUES ('cat', 'x y z'), ('x', 'cat cat cat'), ('a', 'b'), ('c', 'd'), ('e', 'f')
+            """));
+        Assert.Equal(2, await BestMatchAsync());
+
+        string preferTitles = $"BEGIN; INSERT INTO docs (docs, rank) VALUES ('rank', 'bm25(100.0, 1.0)'); {end}";
+        await blogs.UseAsync(node, db => db.Database.ExecuteSqlRawAsync(preferTitles));
+        Assert.Equal(best, await BestMatchAsync());
+
+        await blogs.UseAsync(3, db => db.Database.ExecuteSqlRawAsync("INSERT INTO docs VALUES ('cat cat cat', 'cat cat cat cat')"));
+        Assert.Equal(6, await BestMatchAsync());
+
+        async Task<int> BestMatchAsync()
+        {
+            await using BlogContext db = await BeginAsync(blogs, 2);
+            const string Search = "SELECT rowid AS Value FROM docs WHERE docs MATCH 'cat' ORDER BY rank";
+            return (await db.Database.SqlQueryRaw<int>(Search).ToListAsync())[0];
+        }
+    }
+
     [Fact]
     public async Task The_reader_the_token_and_the_functions_of_an_ended_transaction_must_not_reach_the_next()
     {
@@ -273,16 +369,27 @@ public sealed class TurnSpec
     private static TimeSpan Milliseconds(int count) => TimeSpan.FromMilliseconds(count);
 
     /// <summary>Returns the visits of the first blog, after one more if it writes.</summary>
-    private static Task<int> VisitAsync(Blogs blogs, int node, bool writes, double seconds = 0) => blogs.UseAsync(node, async db =>
+    private static async Task<int> VisitAsync(Blogs blogs, int node, bool writes, double seconds = 0, CancellationToken token = default)
     {
-        await using IDbContextTransaction transaction = await db.Database.BeginTransactionAsync();
-        Blog counter = await db.Blogs.SingleAsync(b => b.Id == 1);
+        await using BlogContext db = blogs.On(node);
+        await using IDbContextTransaction transaction = await db.Database.BeginTransactionAsync(token);
+        Blog counter = await db.Blogs.SingleAsync(b => b.Id == 1, token);
         await Blogs.WaitAsync(seconds);
         counter.Visits += writes ? 1 : 0;
-        await db.SaveChangesAsync();
-        await transaction.CommitAsync();
+        await db.SaveChangesAsync(token);
+        await transaction.CommitAsync(token);
         return counter.Visits;
-    });
+    }
+
+    /// <summary>Six clients run one transaction after another.</summary>
+    private static Task KeepBusyAsync(Blogs blogs, int node, CancellationToken stop) =>
+        Task.WhenAll(Enumerable.Range(0, 6).Select(async _ =>
+        {
+            while (!stop.IsCancellationRequested)
+            {
+                await VisitAsync(blogs, node, writes: true, seconds: 0.002, CancellationToken.None);
+            }
+        }));
 
     private static async Task<BlogContext> BeginAsync(Blogs blogs, int node, Action<BlogContext>? prepare = null)
     {

@@ -436,8 +436,14 @@ public sealed partial class RaftStreams : IExtension
     {
         await Task.WhenAll(_members.Values
             .Where(member => member.Definition.StopsLast == last)
-            .Select(member => StopIfRunning(member.Id, member.NodeId, CancellationToken.None))).ConfigureAwait(false);
+            .Select(StopAsync)).ConfigureAwait(false);
         return Done.Instance;
+
+        async Task StopAsync(RaftStream member)
+        {
+            await (member.Link.BeforeShutdown?.Invoke() ?? Task.CompletedTask).ConfigureAwait(false);
+            await StopIfRunning(member.Id, member.NodeId, CancellationToken.None).ConfigureAwait(false);
+        }
     }
 
     private async Task StopIfRunning(StreamId id, NodeId member, CancellationToken cancellationToken)

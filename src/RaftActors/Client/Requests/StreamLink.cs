@@ -51,6 +51,9 @@ internal sealed class StreamLink : StreamContext
     /// <summary>Why such a client makes the member degraded; null if none does.</summary>
     public string? ClientWarning { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
 
+    /// <summary>Sends the last requests of such a client, before a shutdown stops the member. It ends soon, and never fails.</summary>
+    public Func<Task>? BeforeShutdown { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
+
     /// <summary>The call that the state machine is in; null while it is idle. Thread-safe.</summary>
     public MachineCall? CurrentCall => Calls?.Call;
 }
