@@ -2,6 +2,7 @@ using Microsoft.EntityFrameworkCore;
 using Microsoft.EntityFrameworkCore.Storage;
 using RaftActors.EntityFrameworkCore.Ado;
 using RaftActors.EntityFrameworkCore.Client;
+using RaftActors.Hosting;
 using RaftActors.LifeCycle.Tests.Application;
 using RaftActors.LifeCycle.Tests.Model;
 using RaftActors.Tests.Shared.Virtual;
@@ -26,11 +27,13 @@ internal sealed class Rush(Cluster cluster, Receipts receipts, Isolation isolati
     private static Task OnlyReadAsync(Bank bank, IDbContextTransaction transaction, StreamModel model, CancellationToken token) =>
         transaction.CommitAsync(token);
 
+    private Ending AnyEnding() => cluster.OneOf<Ending>(OnlyReadAsync, CommitAsync, RollBackAsync, LoseCommitAsync, RefuseCommitAsync);
+
     private async Task QueueUpAsync(Bank bank, StreamModel model, CancellationToken token)
     {
         Task all = Task.WhenAll(Enumerable.Range(0, cluster.Random.Next(3, 7)).Select(_ => cluster.Random.Next(4) == 0
             ? NotifyAsync(model, token)
-            : TransactAsync(cluster.OneOf<Ending>(OnlyReadAsync, CommitAsync, RollBackAsync, LoseCommitAsync), model, token)));
+            : TransactAsync(AnyEnding(), model, token)));
         await Task.WhenAny(all);
 
         // A call that a fault has ended must not hide what another has seen.
@@ -113,6 +116,27 @@ internal sealed class Rush(Cluster cluster, Receipts receipts, Isolation isolati
         if (await isolation.TryEvictAsync(node, token))
         {
             await Isolation.ExpectNoCommitAsync(transaction, model, number);
+        }
+    }
+
+    /// <summary>During a storm, its member is read-only for a moment. So the commit is refused, although the ticket stays.</summary>
+    private async Task RefuseCommitAsync(Bank bank, IDbContextTransaction transaction, StreamModel model, CancellationToken token)
+    {
+        if (cluster.Turmoil is not { IsCompleted: false })
+        {
+            await CommitAsync(bank, transaction, model, token);
+            return;
+        }
+
+        RaftStream member = node.Streams.GetStream(RaftStreamOptions.IdOf(Bank.Name));
+        await Cluster.TryAsync(() => member.EnterReadOnlyModeAsync(CancellationToken.None));
+        try
+        {
+            await CommitAsync(bank, transaction, model, token);
+        }
+        finally
+        {
+            await Cluster.TryAsync(() => member.LeaveReadOnlyModeAsync(CancellationToken.None));
         }
     }
 
