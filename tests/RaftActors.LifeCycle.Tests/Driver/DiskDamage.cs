@@ -178,9 +178,9 @@ internal sealed class DiskDamage(Cluster cluster, Tool tool, NodeChanges nodes, 
             cluster.Trace.Note($"  {file} is damaged");
             Change(file, bytes => cluster.Random.Next(5) switch
             {
-                0 => bytes[..cluster.OneOf(bytes.Length - 1, 20, 50)],
+                0 => bytes[..Math.Min(cluster.OneOf(bytes.Length - 1, 20, 50), bytes.Length - 1)],
                 1 => File.ReadAllBytes(cluster.OneOf(files)),
-                2 => Flip(bytes, cluster.Random.Next(64)),
+                2 => Flip(bytes, cluster.Random.Next(64) % bytes.Length),
                 _ => Flip(bytes, cluster.Random.Next(bytes.Length)),
             });
             File.WriteAllText(Path.Combine(Path.GetDirectoryName(file)!, cluster.OneOf(StrayFiles)), "left by an operator");
