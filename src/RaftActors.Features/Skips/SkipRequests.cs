@@ -32,6 +32,10 @@ internal sealed class SkipRequests : Feature
     /// <summary>The operator learns that the decision is committed before the restart that it causes here ends the request.</summary>
     public override bool DelaysRestart => _decision is not null;
 
+    private bool IsDecisionCommitted =>
+        _decision is { } decision && _member.Raft.CommitIndex >= decision.Index
+        && (_member.Leads || _member.Raft.TermAt(decision.Index) == decision.Term);
+
     /// <summary>The entry as text, from a member that has stopped or hangs at it.</summary>
     private string? Shown => _poll.Reports.Values.FirstOrDefault(r => (r.HasStopped || r.Hangs) && r.Text != "")?.Text;
 
@@ -48,6 +52,9 @@ internal sealed class SkipRequests : Feature
                 break;
             case RequestEnded ended when ended.Request == _request:
                 End(null);
+                break;
+            case RoleChanged when IsDecisionCommitted:
+                Continue();
                 break;
             case RoleChanged when _request is not null:
                 End(new(_decision is null ? RequestOutcome.Refused : RequestOutcome.Unknown, "the leader changed; repeat the request"));
@@ -235,7 +242,7 @@ internal sealed class SkipRequests : Feature
             _next.Cancel();
             Poll(request);
         }
-        else if (_member.Raft.CommitIndex >= _decision?.Index)
+        else if (IsDecisionCommitted)
         {
             End(RequestOutcome.Done, _selection is { Entries.Length: > 1 } all
                 ? $"{all} are skipped; every member replays its log without them"
