@@ -172,7 +172,7 @@ internal sealed class LocalRead(ReadOnlyMemory<byte> request, bool isBarrier, Re
     {
         if (Later is { } answer)
         {
-            _client.Complete(answer, here: true);
+            Complete(answer, here: true);
         }
     }
 
@@ -184,12 +184,14 @@ internal sealed class LocalRead(ReadOnlyMemory<byte> request, bool isBarrier, Re
         }
     }
 
-    protected override void Deliver(ReadAnswer answer)
+    protected override void Deliver(ReadAnswer answer) => Complete(answer, here: false);
+
+    private void Complete(ReadAnswer answer, bool here)
     {
         // Otherwise the token ends the caller's wait, and no failure must overtake it.
         if (!Cancellation.IsCancellationRequested)
         {
-            _client.Complete(answer, here: false);
+            _client.Complete(answer, here);
         }
     }
 }
