@@ -18,8 +18,6 @@ public class RaftDatabase : SqliteStateMachine, IStateMachine<byte[], object?>
     /// <summary>Version 1 is that of release 0.6.0, and stays in effect until an upgrade from it is finalized.</summary>
     internal const int CurrentVersion = 2;
 
-    private SqliteStore? _store;
-
     /// <summary>The version of its commands. The schema's version is in EF Core's history of migrations.</summary>
     public sealed override int StateMachineVersion => CurrentVersion;
 
@@ -47,11 +45,7 @@ public class RaftDatabase : SqliteStateMachine, IStateMachine<byte[], object?>
             PartRequest part => Apply(part),
             var write => Apply((WriteRequest)write),
         };
-        if (_store!.EffectiveVersion < 2)
-        {
-            Queue.Current = Queue.Current.WithoutLoneSharedTurn();
-        }
-
+        Queue.DropLoneSharedTurnUnderVersion1();
         return outcome.Encode();
     }
 
@@ -59,9 +53,9 @@ public class RaftDatabase : SqliteStateMachine, IStateMachine<byte[], object?>
 
     internal override void Check(IStateStore store)
     {
-        _store = (SqliteStore)store;
-        _store.FollowsSqliteFrom = 2;
-        Queue.Load(_store);
+        SqliteStore sqlite = (SqliteStore)store;
+        sqlite.FollowsSqliteFrom = 2;
+        Queue.Load(sqlite);
     }
 
     // An open transaction has read the state without this change.

@@ -45,6 +45,15 @@ internal sealed class StoredQueue : IWriteBuffer
 
     public void CountWrite() => Interlocked.Increment(ref _writes);
 
+    /// <summary>For the running command. Members of release 0.6.0 apply the same log until version 2 is in effect.</summary>
+    public void DropLoneSharedTurnUnderVersion1()
+    {
+        if (_store!.EffectiveVersion < 2)
+        {
+            Current = Current.WithoutLoneSharedTurn();
+        }
+    }
+
     public void Write()
     {
         _store!.PutBuffered(Key, (_stored = Current).Encode());

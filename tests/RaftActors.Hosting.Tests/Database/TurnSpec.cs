@@ -40,19 +40,12 @@ public sealed class TurnSpec
         await using Blogs blogs = await new Blogs().StartAsync();
         await blogs.AddAsync(1, "counter");
         using CancellationTokenSource stop = new(TimeSpan.FromSeconds(2));
-        int[] visits = new int[2];
-        Task busy = Task.WhenAll(Enumerable.Range(0, 6).Select(async client =>
-        {
-            for (; !stop.IsCancellationRequested; visits[client % 2]++)
-            {
-                await VisitAsync(blogs, (client % 2) + 1, writes: true, seconds: 0.002);
-            }
-        }));
+        Task<int[]> busy = Task.WhenAll(KeepBusyAsync(blogs, 1, clients: 3, stop.Token), KeepBusyAsync(blogs, 2, clients: 3, stop.Token));
 
         await Blogs.WaitAsync(0.5);
         TimeSpan transaction = await Blogs.TimeAsync(() => VisitAsync(blogs, 3, writes: true));
         TimeSpan save = await Blogs.TimeAsync(() => blogs.AddAsync(1, "plain"));
-        await busy;
+        int[] visits = await busy;
 
         Assert.All([transaction, save], waited => Assert.InRange(waited.TotalMilliseconds, 0, 80));
 
@@ -70,7 +63,7 @@ public sealed class TurnSpec
         int follower = (leader % 3) + 1;
         blogs.Hosts.MachineOf(follower).LinkDelay = Milliseconds(5);
         using CancellationTokenSource stop = new(TimeSpan.FromSeconds(1));
-        Task busy = KeepBusyAsync(blogs, leader, stop.Token);
+        Task busy = KeepBusyAsync(blogs, leader, clients: 6, stop.Token);
 
         await Blogs.WaitAsync(0.1);
         TimeSpan save = await Blogs.TimeAsync(() => blogs.AddAsync(follower, "plain"));
@@ -119,7 +112,7 @@ public sealed class TurnSpec
             int stopping = isLeader ? leader : (leader % 3) + 1;
             int other = (stopping % 3) + 1;
             blogs.Hosts.MachineOf(stopping).LinkDelay = Milliseconds(1);
-            Task busy = KeepBusyAsync(blogs, stopping, CancellationToken.None);
+            Task busy = KeepBusyAsync(blogs, stopping, clients: 6, CancellationToken.None);
 
             await Blogs.WaitAsync(moment * 0.002);
             await blogs.Hosts.StopAsync(stopping);
@@ -381,15 +374,20 @@ public sealed class TurnSpec
         return counter.Visits;
     }
 
-    /// <summary>Six clients run one transaction after another.</summary>
-    private static Task KeepBusyAsync(Blogs blogs, int node, CancellationToken stop) =>
-        Task.WhenAll(Enumerable.Range(0, 6).Select(async _ =>
+    /// <summary>Each client runs one transaction after another. Returns how many they have committed.</summary>
+    private static async Task<int> KeepBusyAsync(Blogs blogs, int node, int clients, CancellationToken stop)
+    {
+        int commits = 0;
+        await Task.WhenAll(Enumerable.Range(0, clients).Select(async _ =>
         {
             while (!stop.IsCancellationRequested)
             {
                 await VisitAsync(blogs, node, writes: true, seconds: 0.002, CancellationToken.None);
+                commits++;
             }
         }));
+        return commits;
+    }
 
     private static async Task<BlogContext> BeginAsync(Blogs blogs, int node, Action<BlogContext>? prepare = null)
     {

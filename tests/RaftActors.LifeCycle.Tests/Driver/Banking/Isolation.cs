@@ -79,7 +79,7 @@ internal sealed class Isolation(Cluster cluster, Calm calm, ServiceNode node, Fu
     }
 
     private static DatabaseClient ClientOn(ServiceNode to) =>
-        new(to.Streams.GetStream(RaftStreamOptions.IdOf(Bank.Name)), to.Get<ActorSystem>());
+        new(to.Get<ActorSystem>().GetRaftStream(Bank.Name), to.Get<ActorSystem>());
 
     private static async Task<Verdict> SendAsync(DatabaseClient client, LockAction action, Turn turn, CancellationToken token) =>
         (await client.SendAsync(new LockRequest(action, turn), Call.Begin(isAsync: true, seconds: 5, token))).Verdict;

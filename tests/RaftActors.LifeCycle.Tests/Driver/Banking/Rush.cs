@@ -1,3 +1,4 @@
+using Akka.Actor;
 using Microsoft.EntityFrameworkCore;
 using Microsoft.EntityFrameworkCore.Storage;
 using RaftActors.EntityFrameworkCore.Ado;
@@ -128,7 +129,7 @@ internal sealed class Rush(Cluster cluster, Receipts receipts, Isolation isolati
             return;
         }
 
-        RaftStream member = node.Streams.GetStream(RaftStreamOptions.IdOf(Bank.Name));
+        RaftStream member = node.Get<ActorSystem>().GetRaftStream(Bank.Name);
         await Cluster.TryAsync(() => member.EnterReadOnlyModeAsync(CancellationToken.None));
         try
         {
