@@ -68,8 +68,8 @@ Task("Test").IsDependentOn("Build").Does(() =>
 
 Task("Demo").Does(() =>
 {
-    Dotnet($"build examples/Demo/Demo.csproj -c {configuration} -v quiet -nologo -clp:NoSummary");
-    var exit = Dotnet($"run --project examples/Demo/Demo.csproj -c {configuration} --no-build -- " + (HasArgument("fresh") ? "--fresh" : ""), mayFail: true);
+    Dotnet($"build examples/Runtime/Demo/Demo.csproj -c {configuration} -v quiet -nologo -clp:NoSummary");
+    var exit = Dotnet($"run --project examples/Runtime/Demo/Demo.csproj -c {configuration} --no-build -- " + (HasArgument("fresh") ? "--fresh" : ""), mayFail: true);
     if (exit != 0) throw new Exception($"The demo failed with exit code {exit}; what was lost stands above.");
 });
 

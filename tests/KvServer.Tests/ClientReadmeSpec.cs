@@ -3,7 +3,7 @@ using KvServer.Client;
 
 namespace KvServer.Tests;
 
-/// <summary>The program of examples/KvServer.Client/README.md, as it is printed there.</summary>
+/// <summary>The program of examples/Runtime/KvServer.Client/README.md, as it is printed there.</summary>
 [Trait("Tier", "Quick")]
 public sealed class ClientReadmeSpec : RespServerFixture
 {

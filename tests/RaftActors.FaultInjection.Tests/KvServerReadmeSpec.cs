@@ -6,10 +6,10 @@ using RaftActors.Tests.Shared;
 
 namespace RaftActors.FaultInjection.Tests;
 
-/// <summary>Runs what examples/KvServer/README.md prints, in its order, on other ports and folders.</summary>
+/// <summary>Runs what examples/Runtime/KvServer/README.md prints, in its order, on other ports and folders.</summary>
 public sealed class KvServerReadmeSpec : IAsyncLifetime
 {
-    private const string Start = "dotnet run --project examples/KvServer -- ";
+    private const string Start = "dotnet run --project examples/Runtime/KvServer -- ";
     private const string Client = "redis-cli -p ";
 
     // The README's commands add the nodes.
@@ -25,7 +25,7 @@ public sealed class KvServerReadmeSpec : IAsyncLifetime
         int[] peers = [.. Enumerable.Range(1, 4).Select(_cluster.PeerPortOf)];
         File.WriteAllText(Path.Combine(_cluster.Folder, "cluster.json"), TestCluster.ClusterJson(peers[..3]));
         File.WriteAllText(Path.Combine(_cluster.Folder, "with-node-4.json"), TestCluster.ClusterJson(peers));
-        string readme = Path.Combine(Repository.Root, "examples", "KvServer", "README.md");
+        string readme = Path.Combine(Repository.Root, "examples", "Runtime", "KvServer", "README.md");
         string[] commands = [.. File.ReadLines(readme).Where(l => l.StartsWith("    ", StringComparison.Ordinal)).Select(l => l.Trim())];
         List<string> answers = [];
         foreach (string command in commands)

@@ -13,7 +13,8 @@ public sealed class ShardedKvSpec
     private static readonly string BuildOutput =
         Path.GetRelativePath(Path.Combine(Repository.Root, "tests", "RaftActors.FaultInjection.Tests"), AppContext.BaseDirectory);
 
-    internal static string Program { get; } = Path.Combine(Repository.Root, "examples", "ShardedKv", BuildOutput, "ShardedKv.dll");
+    internal static string Program { get; } =
+        Path.Combine(Repository.Root, "examples", "Runtime", "ShardedKv", BuildOutput, "ShardedKv.dll");
 
     [Fact]
     public async Task Counters_must_have_what_the_clients_know_whatever_moves_meanwhile()

@@ -10,7 +10,8 @@ public sealed class ReadmeSpec(ITestOutputHelper output)
     public void Program_must_be_printed_as_it_is()
     {
         string readme = File.ReadAllText(Path.Combine(Repository.Root, "README.md")).ReplaceLineEndings("\n");
-        Assert.Contains(File.ReadAllText(Path.Combine(Repository.Root, "examples", "WebCounter", "Program.cs")).ReplaceLineEndings("\n"), readme, StringComparison.Ordinal);
+        string program = Path.Combine(Repository.Root, "examples", "StateMachines", "WebCounter", "Program.cs");
+        Assert.Contains(File.ReadAllText(program).ReplaceLineEndings("\n"), readme, StringComparison.Ordinal);
     }
 
     [Fact]

@@ -5,7 +5,7 @@ using Xunit.Abstractions;
 
 namespace RaftActors.Hosting.Tests;
 
-/// <summary>examples/WebCluster: a server that holds no member of the stream uses it all the same.</summary>
+/// <summary>examples/StateMachines/WebCluster: a server that holds no member of the stream uses it all the same.</summary>
 [Trait("Tier", "Extended")]
 public sealed class WebClusterSpec(ITestOutputHelper output) : IDisposable
 {

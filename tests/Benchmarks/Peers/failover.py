@@ -16,7 +16,7 @@ from rig import SLOW_DISK, slow_disk
 from rows import build, clock, failures_noted, get, say, table
 from writers import Load, Target, post
 
-WEB_COUNTER = "examples/WebCounter/WebCounter"
+WEB_COUNTER = "examples/StateMachines/WebCounter/WebCounter"
 BITS = 20  # Each node counts in its own bits of the counter, so the open writes of the failed node cannot hide a duplicate.
 
 

@@ -11,7 +11,7 @@ sys.dont_write_bytecode = True
 from cluster import Failure, Processes
 from rows import ROOT, RUNTIME, say, table
 
-WALLETS, SHOP = "examples/PersistenceTutorial/Wallets", "examples/DatabaseTutorial/Storefront"
+WALLETS, SHOP = "examples/PersistentActors/PersistenceTutorial/Wallets", "examples/EfCore/DatabaseTutorial/Storefront"
 TITLES = {WALLETS: "the wallets", SHOP: "the shop, with a DbContext"}
 
 # The arguments of dotnet that make each build.

@@ -16,7 +16,7 @@ from cluster import Failure, Processes, Run, cpu_seconds, proc_number, wait_unti
 from postgresql import PORT, PostgreSql, find_programs
 from rows import build, failures_noted, get, opened, say, table
 
-WEB_COUNTER = "examples/WebCounter/WebCounter"
+WEB_COUNTER = "examples/StateMachines/WebCounter/WebCounter"
 DATABASE_COUNTER = "tests/Benchmarks/Peers/DatabaseCounter/DatabaseCounter"
 QUIET = "--Logging:LogLevel:Default=Warning"
 COUNTED_AT = {"/add/1": "/", "/append/1": "/appended"}

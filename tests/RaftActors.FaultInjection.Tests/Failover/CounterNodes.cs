@@ -27,7 +27,7 @@ internal sealed class CounterNodes(ITestOutputHelper output) : WebProcesses(outp
 
     public void Start(int node)
     {
-        string program = Path.Combine(Repository.Root, "examples", "WebCounter", BuildOutput, "WebCounter.dll");
+        string program = Path.Combine(Repository.Root, "examples", "StateMachines", "WebCounter", BuildOutput, "WebCounter.dll");
         Start(node, Application(node, program, RaftArguments(node, All))
             .With("DOTNET_STARTUP_HOOKS", Path.Combine(SlowDisk, BuildOutput, "SlowDisk.dll"))
             .With("SLOW_DISK_LIBRARY", Library)

@@ -7,12 +7,12 @@ using Xunit.Abstractions;
 
 namespace RaftActors.FaultInjection.Tests.Reservations;
 
-/// <summary>Three processes of examples/Reservations, connected through links that can be cut.</summary>
+/// <summary>Three processes of examples/StateMachines/Reservations, connected through links that can be cut.</summary>
 internal sealed class ReservationNodes : IAsyncDisposable
 {
     public static readonly int[] All = [1, 2, 3];
 
-    private static readonly string Project = Path.Combine(Repository.Root, "examples", "Reservations");
+    private static readonly string Project = Path.Combine(Repository.Root, "examples", "StateMachines", "Reservations");
     private static readonly string BuildOutput =
         Path.GetRelativePath(Path.Combine(Repository.Root, "tests", "RaftActors.FaultInjection.Tests"), AppContext.BaseDirectory);
 

@@ -6,7 +6,7 @@ using static RaftActors.FaultInjection.Tests.Reservations.ReservationNodes;
 
 namespace RaftActors.FaultInjection.Tests.Reservations;
 
-/// <summary>examples/Reservations, used through HTTP while its processes are partitioned and killed.</summary>
+/// <summary>examples/StateMachines/Reservations, used through HTTP while its processes are partitioned and killed.</summary>
 public sealed class ReservationsSpec(ITestOutputHelper output) : IAsyncLifetime
 {
     private static readonly string[] Venues = ["arena", "club", "opera"];

@@ -53,6 +53,7 @@ internal sealed class EarlierVersion(string commit)
     }
 
     /// <summary>Builds an example, unless an earlier run has.</summary>
+    /// <param name="example">The example's folder in that version, which may differ from today's.</param>
     /// <returns>Its assembly.</returns>
     public Task<string> BuildAsync(string example = "examples/KvServer") => BuildAsync(example, files: []);
 

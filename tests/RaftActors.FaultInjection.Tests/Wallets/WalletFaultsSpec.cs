@@ -126,7 +126,7 @@ public sealed class WalletFaultsSpec(ITestOutputHelper output)
     private async Task RollAsync(EarlierVersion release)
     {
         using WalletNodes nodes = new(output);
-        (string today, string earlier) = (nodes.Program, await release.BuildAsync(Project));
+        (string today, string earlier) = (nodes.Program, await release.BuildAsync("examples/PersistenceTutorial/Wallets"));
         nodes.Program = earlier;
         await nodes.StartAsync(Voters);
         foreach (int node in Voters)

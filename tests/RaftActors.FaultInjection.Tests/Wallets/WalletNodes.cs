@@ -8,7 +8,7 @@ namespace RaftActors.FaultInjection.Tests.Wallets;
 /// <summary>Processes of the tutorial's application with its defaults. Nodes 1 to 3 are the voters.</summary>
 internal sealed class WalletNodes(ITestOutputHelper output) : WebProcesses(output)
 {
-    public const string Project = "examples/PersistenceTutorial/Wallets";
+    public const string Project = "examples/PersistentActors/PersistenceTutorial/Wallets";
 
     public static readonly int[] Voters = [1, 2, 3];
 

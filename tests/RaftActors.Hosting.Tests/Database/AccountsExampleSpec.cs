@@ -8,7 +8,7 @@ using Xunit.Abstractions;
 
 namespace RaftActors.Hosting.Tests.Database;
 
-/// <summary>examples/Accounts as three processes, used through HTTP.</summary>
+/// <summary>examples/EfCore/Accounts as three processes, used through HTTP.</summary>
 public sealed class AccountsExampleSpec(ITestOutputHelper output) : IDisposable
 {
     private const string Email = "ann@example.com";

@@ -3,7 +3,7 @@ using Xunit.Abstractions;
 
 namespace RaftActors.Hosting.Tests.Database;
 
-/// <summary>Processes of examples/Accounts. As on three machines, each has a home folder and a content root of its own.</summary>
+/// <summary>Processes of examples/EfCore/Accounts. As on three machines, each has a home folder and a content root of its own.</summary>
 internal sealed class AccountsNodes(ITestOutputHelper output) : WebProcesses(output)
 {
     public const string Waiting = "The application is waiting for the database accounts";

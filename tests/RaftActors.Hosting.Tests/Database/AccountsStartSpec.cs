@@ -5,7 +5,7 @@ using Xunit.Abstractions;
 
 namespace RaftActors.Hosting.Tests.Database;
 
-/// <summary>A process of examples/Accounts in <c>MigrateAsync</c>, which starts its node before the host has started.</summary>
+/// <summary>A process of examples/EfCore/Accounts in <c>MigrateAsync</c>, which starts its node before the host has started.</summary>
 public sealed class AccountsStartSpec(ITestOutputHelper output) : IDisposable
 {
     private readonly AccountsNodes _nodes = new(output);

@@ -14,7 +14,7 @@ using RaftActors.Tests.Shared;
 
 namespace RaftActors.Hosting.Tests.Database;
 
-/// <summary>examples/Accounts on a test node. Its appsettings.json has three nodes and a data folder, and no node ID.</summary>
+/// <summary>examples/EfCore/Accounts on a test node. Its appsettings.json has three nodes and a data folder, and no node ID.</summary>
 public sealed class AccountsTestNodeSpec
 {
     [Fact]

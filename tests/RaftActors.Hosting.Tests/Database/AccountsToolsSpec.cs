@@ -4,11 +4,11 @@ using Xunit.Abstractions;
 
 namespace RaftActors.Hosting.Tests.Database;
 
-/// <summary><c>dotnet ef</c> on a copy of examples/Accounts, which has no design-time factory. It gets the tool from NuGet.</summary>
+/// <summary><c>dotnet ef</c> on a copy of the example Accounts, which has no design-time factory. It gets the tool from NuGet.</summary>
 [Trait("Tier", "Extended")]
 public sealed class AccountsToolsSpec(ITestOutputHelper output) : IDisposable
 {
-    private static readonly string Example = Path.Combine(Repository.Root, "examples", "Accounts");
+    private static readonly string Example = Path.Combine(Repository.Root, "examples", "EfCore", "Accounts");
     private static readonly string Configuration = new DirectoryInfo(AppContext.BaseDirectory).Parent!.Name;
 
     // As deep in the repository as the example, so that its project file works unchanged.

@@ -11,7 +11,7 @@ using RaftActors.EntityFrameworkCore;
 
 namespace RaftActors.Hosting.Tests.Database;
 
-/// <summary>Two test hosts of examples/Accounts, with an endpoint whose context knows only the name of the database.</summary>
+/// <summary>Two test hosts of examples/EfCore/Accounts, with an endpoint whose context knows only the name of the database.</summary>
 public sealed class ParallelTestHostsSpec
 {
     [Fact]

@@ -7,7 +7,7 @@ using Xunit.Abstractions;
 
 namespace RaftActors.Hosting.Tests.Jobs;
 
-/// <summary>examples/Jobs as three processes, used through HTTP.</summary>
+/// <summary>examples/StateMachines/Jobs as three processes, used through HTTP.</summary>
 [Trait("Tier", "Extended")]
 public sealed class JobsExampleSpec(ITestOutputHelper output)
 {

@@ -13,7 +13,7 @@ namespace RaftActors.Hosting.Tests.Kubernetes;
 /// </summary>
 public sealed partial class KubernetesSpec(ITestOutputHelper output)
 {
-    private static readonly string Example = Path.Combine(Repository.Root, "examples", "WebCounter");
+    private static readonly string Example = Path.Combine(Repository.Root, "examples", "StateMachines", "WebCounter");
 
     private readonly Manifest _manifest = new(Path.Combine(Example, "kubernetes.yaml"));
 

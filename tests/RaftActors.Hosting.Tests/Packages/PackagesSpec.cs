@@ -72,7 +72,7 @@ public sealed class PackagesSpec(PackagesFixture made, ITestOutputHelper log) : 
     {
         await made.RunAsync(made.Folder, "dotnet", "new", "console", "-o", "Counter");
         string console = Path.Combine(made.Folder, "Counter");
-        foreach (string source in Directory.GetFiles(Path.Combine(Repository.Root, "examples", "Counter"), "*.cs"))
+        foreach (string source in Directory.GetFiles(Path.Combine(Repository.Root, "examples", "Runtime", "Counter"), "*.cs"))
         {
             File.Copy(source, Path.Combine(console, Path.GetFileName(source)), overwrite: true);
         }

@@ -79,9 +79,19 @@ public sealed partial class ArrangementSpec
     public void Index_of_the_examples_must_name_each()
     {
         string index = Manual.Text("examples/README.md");
-        string[] examples = [.. Directory.GetDirectories(Path.Combine(Repository.Root, "examples")).Select(path => Path.GetFileName(path))];
+        string root = Path.Combine(Repository.Root, "examples");
+        string[] ways = ["EfCore", "PersistentActors", "Runtime", "StateMachines"];
+        string[] examples =
+        [
+            "Bank",
+            .. from way in ways
+               from example in Directory.GetDirectories(Path.Combine(root, way)).Select(Path.GetFileName)
+               where example != "data" // Written by examples that were run here.
+               select $"{way}/{example}",
+        ];
 
-        Assert.All(examples.Except(["Shared"]), example => Assert.Contains($"]({example})", index, StringComparison.Ordinal));
+        Assert.Equal(["Bank", "Shared"], Directory.GetDirectories(root).Select(Path.GetFileName).Except([.. ways, "data"]).Order());
+        Assert.All(examples, example => Assert.Contains($"]({example})", index, StringComparison.Ordinal));
     }
 
     private static bool IsForwarder(string file) => file.EndsWith(".md", StringComparison.Ordinal)

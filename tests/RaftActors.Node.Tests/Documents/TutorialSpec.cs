@@ -11,8 +11,8 @@ public sealed partial class TutorialSpec
     private const string Page = "docs/getting-started/state-machine.md";
     private const string WalletsPage = "docs/getting-started/persistent-actors.md";
     private const string Settings = "Version1/Tickets/appsettings.json";
-    private static readonly string Example = Path.Combine(Repository.Root, "examples", "Tutorial");
-    private static readonly string WalletsExample = Path.Combine(Repository.Root, "examples", "PersistenceTutorial");
+    private static readonly string Example = Path.Combine(Repository.Root, "examples", "StateMachines", "Tutorial");
+    private static readonly string WalletsExample = Path.Combine(Repository.Root, "examples", "PersistentActors", "PersistenceTutorial");
 
     // Such as bin/Release/net10.0: the examples are built like this project.
     private static readonly string Output =
@@ -53,11 +53,11 @@ public sealed partial class TutorialSpec
     }
 
     [Theory]
-    [InlineData("DatabaseTutorial/Storefront.Tests", "Storefront.Tests.dll")]
-    [InlineData("PersistenceTutorial/Wallets.Tests", "Wallets.Tests.dll")]
-    [InlineData("Tutorial/Version1/Tickets.Tests", "Tickets1.Tests.dll")]
-    [InlineData("Tutorial/Version2/Tickets.Tests", "Tickets2.Tests.dll")]
-    [InlineData("StateMachineTests", "StateMachineTests.dll")]
+    [InlineData("EfCore/DatabaseTutorial/Storefront.Tests", "Storefront.Tests.dll")]
+    [InlineData("PersistentActors/PersistenceTutorial/Wallets.Tests", "Wallets.Tests.dll")]
+    [InlineData("StateMachines/Tutorial/Version1/Tickets.Tests", "Tickets1.Tests.dll")]
+    [InlineData("StateMachines/Tutorial/Version2/Tickets.Tests", "Tickets2.Tests.dll")]
+    [InlineData("StateMachines/StateMachineTests", "StateMachineTests.dll")]
     public async Task Tests_of_the_examples_must_pass(string project, string assembly)
     {
         string output = await RunAsync(Path.Combine(Repository.Root, "examples", project, Output), "dotnet", "test", assembly);
@@ -94,13 +94,13 @@ public sealed partial class TutorialSpec
     {
         using ProcessGroup nodes = new(output: null);
         string folder = nodes.FolderOf(0);
-        string project = Path.Combine(Repository.Root, "examples", "Reservations");
+        string project = Path.Combine(Repository.Root, "examples", "StateMachines", "Reservations");
         string program = Path.Combine(project, Output, "Reservations.dll");
         string WithFreePorts(string text) => AnyPort().Replace(text, address => $"localhost:{nodes.PortOf(0, address.Value)}");
         await File.WriteAllTextAsync($"{folder}/appsettings.json", WithFreePorts(Text(Path.Combine(project, "appsettings.json"))));
         IEnumerable<string> lines = Blocks("sh", "docs/guides/complete-service.md").SelectMany(block => block.Split('\n'))
             .Select(line => Promise().Replace(WithFreePorts(line), "{ ${command}; } > output || true; expect '${output}'"))
-            .Select(line => line.Replace("run --project examples/Reservations", $"'{program}' &"));
+            .Select(line => line.Replace("run --project examples/StateMachines/Reservations", $"'{program}' &"));
 
         // The nodes inherit the output, so RunAsync returns only if they stop when their launcher is killed.
         string script = $$"""

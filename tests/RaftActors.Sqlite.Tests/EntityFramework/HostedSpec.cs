@@ -114,7 +114,7 @@ public sealed class HostedSpec(ITestOutputHelper output)
         {
             // From its own folder, where it has the lowest Microsoft.Data.Sqlite that the package allows.
             string built = Path.GetRelativePath(Path.Combine(Repository.Root, "tests/RaftActors.Sqlite.Tests"), AppContext.BaseDirectory);
-            string program = Path.Combine(Repository.Root, "examples", "Orders", built, "Orders.dll");
+            string program = Path.Combine(Repository.Root, "examples", "StateMachines", "Orders", built, "Orders.dll");
             Array.ForEach(Nodes, node => web.Start(node, web.Application(node, program, web.RaftArguments(node, Nodes))));
             return Task.WhenAll(Nodes.Select(node => web.GetAsync(node, "/health/ready")));
         }
