@@ -46,7 +46,16 @@ internal sealed class ContextParts
     public bool IsUnusedFallback(MethodFlow flow, int at) =>
         flow.IsFallback(at) && flow.OriginsOf(at - 1, 0).All(left => flow.Code[left].Member is FieldInfo field && IsSet(field));
 
-    public MethodFlow FlowOf(MethodBase method) => _flows.TryGetValue(method, out MethodFlow? flow) ? flow : _flows[method] = new(method);
+    public MethodFlow FlowOf(MethodBase method)
+    {
+        if (!_flows.TryGetValue(method, out MethodFlow? flow))
+        {
+            flow = new(CodeOf(method));
+            _flows[method] = flow;
+        }
+
+        return flow;
+    }
 
     /// <summary>The methods that an instruction may call.</summary>
     public IEnumerable<MethodBase> TargetsOf(MethodFlow flow, int at)
@@ -79,6 +88,24 @@ internal sealed class ContextParts
 
         Type[] types = [.. receivers.Select(static receiver => receiver.GetType()).Concat(_entities.Where(owner.IsAssignableFrom))];
         return (types is [] ? OnlyImplementation(owner) : types).Select(type => OverrideOf(called, type)).DefaultIfEmpty(called);
+    }
+
+    /// <summary>The instructions of a method. A cast names its type, because a clock may come from one.</summary>
+    private static List<Instruction> CodeOf(MethodBase method)
+    {
+        try
+        {
+            Type[] ofType = method.DeclaringType!.GetGenericArguments();
+            Type[] ofMethod = method.IsGenericMethod ? method.GetGenericArguments() : [];
+            return Instruction.AllOf(method).ConvertAll(next => next.Verb is "castclass" or "isinst"
+                ? next with { Member = method.Module.ResolveType(next.Number, ofType, ofMethod) }
+                : next);
+        }
+        catch (Exception e) when (e is IOException or TypeLoadException or MissingMemberException or ArgumentException)
+        {
+            // It names something that is not deployed, so it cannot run either.
+            return [];
+        }
     }
 
     private static MethodBase OverrideOf(MethodBase called, Type type)

@@ -5,8 +5,8 @@ using Sources = System.Collections.Immutable.ImmutableHashSet<(System.Reflection
 namespace RaftActors.Internal.Members.FsmCaller.Inspection;
 
 /// <summary>
-/// Tells the fields that handlers depend on from those that they only update, such as metrics. It reads each method once, from top to
-/// bottom, and gives an estimate from each side.
+/// Tells the fields that handlers depend on from those that they only update, such as metrics. It passes each method's
+/// <see cref="MethodFlow"/> once, from top to bottom, and gives an estimate from each side.
 /// </summary>
 internal sealed class DataFlow
 {
@@ -62,49 +62,32 @@ internal sealed class DataFlow
 
         if (_methods.TryAdd(KeyOf(method), effects))
         {
-            Read(Instruction.AllOf(method), effects, depth);
+            Read(new(Instruction.AllOf(method)), effects, depth);
         }
 
         return _methods[KeyOf(method)];
     }
 
-    /// <summary>Runs the code on a stack that holds, for each value, the fields from which it comes.</summary>
-    private void Read(List<Instruction> code, Effects effects, int depth)
+    /// <summary>Finds, for the value of each instruction, the fields from which it comes.</summary>
+    private void Read(MethodFlow flow, Effects effects, int depth)
     {
-        Dictionary<int, Sources> locals = [], unread = [];
-        Dictionary<int, Sources[]> atTargets = [];
-        Sources[] stack = [];
-        foreach (Instruction next in code)
+        Sources[] values = [.. Enumerable.Repeat(Sources.Empty, flow.Code.Count)];
+        foreach ((int at, Instruction next) in flow.Code.Index())
         {
-            if (atTargets.TryGetValue(next.Offset, out Sources[]? other))
+            Sources[] operands = [.. flow.OperandsOf(at).Select(SourcesOf)];
+            values[at] = next.Verb switch
             {
-                stack = other.Length == stack.Length ? [.. other.Zip(stack, static (a, b) => a.Union(b))] : other;
-            }
-
-            int kept = Math.Max(0, stack.Length - next.Pops);
-            Sources result = next.Verb switch
-            {
-                "ldloc" or "ldloca" => Load(next.Number),
-                "stloc" => Store(next.Number, Union(stack[kept..])),
-                _ => Run(next, stack[kept..], effects, depth),
+                "ldloc" or "ldloca" => SourcesOf(flow.StoresBefore(at)),
+                "stloc" => Union(operands),
+                _ => Run(next, operands, effects, depth),
             };
-            if (next.Code.FlowControl == FlowControl.Cond_Branch && !result.IsEmpty)
+            if (next.Code.FlowControl == FlowControl.Cond_Branch && !values[at].IsEmpty)
             {
-                OnCondition(code, next, result, effects);
-            }
-
-            stack = [.. stack[..kept], .. Enumerable.Repeat(result, next.Pushes)];
-            if (next.IsBranch)
-            {
-                atTargets[next.Number] = stack;
-                stack = next.Code.FlowControl == FlowControl.Branch ? [] : stack;
+                OnCondition(flow.Code, next, values[at], effects);
             }
         }
 
-        // Two stores without a load between them are on different paths, so both count.
-        Sources Store(int local, Sources value) => locals[local] = unread[local] = value.Union(unread.GetValueOrDefault(local, []));
-
-        Sources Load(int local) => unread.Remove(local, out Sources? value) ? value : locals.GetValueOrDefault(local, []);
+        Sources SourcesOf(IEnumerable<int> instructions) => Union(instructions.Select(at => values[at]));
     }
 
     private void OnCondition(List<Instruction> code, Instruction branch, Sources condition, Effects effects)

@@ -1,5 +1,6 @@
 using System.Reflection;
 using System.Reflection.Emit;
+using System.Runtime.InteropServices;
 
 namespace RaftActors.Internal.Members.FsmCaller.Inspection;
 
@@ -31,7 +32,8 @@ internal sealed record Instruction(int Offset, OpCode Code, MemberInfo? Member, 
         _ => 1,
     };
 
-    public bool IsBranch => Code.OperandType is OperandType.InlineBrTarget or OperandType.ShortInlineBrTarget;
+    /// <summary>The offsets that it may jump to: one for a branch, and one for each case of a switch.</summary>
+    public int[] Targets { get; private init; } = [];
 
     /// <summary>Its name without the variant, such as <c>ldloc</c> for <c>ldloc.s</c>.</summary>
     public string Verb => Code.Name!.Split('.')[0];
@@ -62,10 +64,22 @@ internal sealed record Instruction(int Offset, OpCode Code, MemberInfo? Member, 
                 OperandType.InlineMethod => method.Module.ResolveMethod(number, ofType, ofMethod),
                 _ => null,
             };
-            all.Add(new(offset, code, member, number));
+            all.Add(new(offset, code, member, number) { Targets = TargetsOf(code, number, il.AsSpan(at, size), next: at + size) });
             offset = at + size;
         }
 
         return all;
+    }
+
+    private static int[] TargetsOf(OpCode code, int number, ReadOnlySpan<byte> operand, int next)
+    {
+        if (code.OperandType != OperandType.InlineSwitch)
+        {
+            return code.OperandType is OperandType.InlineBrTarget or OperandType.ShortInlineBrTarget ? [number] : [];
+        }
+
+        // A switch has the count of its cases, and then their distances from the next instruction.
+        int[] distances = MemoryMarshal.Cast<byte, int>(operand[sizeof(int)..]).ToArray();
+        return Array.ConvertAll(distances, distance => next + distance);
     }
 }

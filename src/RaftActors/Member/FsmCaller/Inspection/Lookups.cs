@@ -1,15 +1,12 @@
 using System.Reflection;
-using System.Reflection.Emit;
 
 namespace RaftActors.Internal.Members.FsmCaller.Inspection;
 
-/// <summary>Follows a collection through one method's IL, to prove that the method only reads it. Any other use may change it.</summary>
-internal sealed class Lookups(List<Instruction> code)
+/// <summary>Proves that a method only reads a collection. Any use that is not known to be a lookup may change it.</summary>
+internal static class Lookups
 {
-    private readonly HashSet<(int At, int Above)> _seen = [];
-
     /// <summary>Whether the value that this instruction loads is neither changed nor passed on.</summary>
-    public static bool OnlyRead(List<Instruction> code, int load) => new Lookups(code).OnlyRead(load + 1, above: 0);
+    public static bool OnlyRead(MethodFlow flow, int load) => OnlyRead(flow, load, visited: []);
 
     // The framework's methods that leave a collection as it is.
     private static bool IsLookup(MethodInfo called) => called.DeclaringType!.Namespace switch
@@ -24,40 +21,17 @@ internal sealed class Lookups(List<Instruction> code)
         _ => false,
     };
 
-    /// <param name="at">The next instruction.</param>
-    /// <param name="above">How many values lie on the stack above the collection.</param>
-    private bool OnlyRead(int at, int above)
-    {
-        for (; _seen.Add((at, above)); at++)
-        {
-            Instruction next = code[at];
-            if (next.Pops > above || next.Verb == "switch")
-            {
-                return IsRead(next);
-            }
+    private static bool OnlyRead(MethodFlow flow, int load, HashSet<int> visited) =>
+        !visited.Add(load) || flow.UsesOf(load).All(use => IsRead(flow, flow.Code[use.At], visited));
 
-            above += next.Pushes - next.Pops;
-            FlowControl flow = next.Code.FlowControl;
-            if (flow is FlowControl.Branch or FlowControl.Cond_Branch && !OnlyRead(code.FindIndex(i => i.Offset == next.Number), above))
-            {
-                return false;
-            }
-
-            if (flow is FlowControl.Branch or FlowControl.Throw)
-            {
-                break;
-            }
-        }
-
-        return true;
-    }
-
-    private bool IsRead(Instruction use) => use.Verb switch
+    private static bool IsRead(MethodFlow flow, Instruction use, HashSet<int> visited) => use.Verb switch
     {
         "ldlen" or "ldelem" => true,
         "call" or "callvirt" => use.Member is MethodInfo called && IsLookup(called),
-        "stloc" => code.Index().Where(other => other.Item.Number == use.Number && other.Item.Verb is "ldloc" or "ldloca")
-            .All(load => load.Item.Verb == "ldloc" && OnlyRead(load.Index + 1, above: 0)),
+
+        // A proof takes every load of the variable, also one that seems to follow another store.
+        "stloc" => flow.AccessesOf(use).Where(access => flow.Code[access].Verb != "stloc")
+            .All(load => flow.Code[load].Verb == "ldloc" && OnlyRead(flow, load, visited)),
         _ => false,
     };
 }

@@ -155,6 +155,7 @@ internal sealed class ReachableCode
     private void Read(MethodBase method)
     {
         List<Instruction> code = Instruction.AllOf(method);
+        Lazy<MethodFlow> flow = new(() => new(code), LazyThreadSafetyMode.None);
         foreach ((int at, Instruction instruction) in code.Index())
         {
             _writesArrays |= instruction.Verb is "ldelema" or "stelem";
@@ -173,10 +174,10 @@ internal sealed class ReachableCode
                 {
                     (Module, int) key = (field.Module, field.MetadataToken);
                     _getsNewObject[key] = _getsNewObject.GetValueOrDefault(key, true) && code[at - 1].Verb is "newobj" or "newarr"
-                        && !code.Exists(other => other.IsBranch && other.Number == instruction.Offset);
+                        && !code.Exists(other => other.Targets.Contains(instruction.Offset));
                 }
 
-                if (Fields.Contains(field) && !(isLoad && Lookups.OnlyRead(code, at)))
+                if (Fields.Contains(field) && !(isLoad && Lookups.OnlyRead(flow.Value, at)))
                 {
                     _touched.Add((field.Module, field.MetadataToken));
                 }
