@@ -7,17 +7,20 @@ namespace RaftActors.Mutants.Tests.Promises;
 [Trait("Tier", "Quick")]
 public sealed partial class PromiseSpec
 {
-    private static readonly ManualPage Guarantees = new("getting-started/guarantees.md");
+    private static readonly ManualPage[] PagesWithGuarantees = [new("getting-started/guarantees.md"), new("guides/state-machines.md")];
+
+    private static readonly ManualPage[] PagesWithFailures =
+        [.. PagesWithGuarantees, new("guides/efcore.md"), new("guides/persistent-actors.md")];
 
     private static IEnumerable<Quotation> Quotations => Promise.All.Select(promise => promise.Quotation).Concat(Promise.Exempt);
 
     [Fact]
-    public void Every_sentence_of_the_guarantees_is_listed() =>
-        AssertListed([.. Guarantees.SentencesUnder("What you can rely on").Select(sentence => (Guarantees, sentence))]);
+    public void Every_sentence_of_the_guarantees_is_listed() => AssertListed(
+        [.. from page in PagesWithGuarantees from sentence in page.SentencesUnder("What you can rely on") select (page, sentence)]);
 
     [Fact]
     public void Every_failure_is_listed() =>
-        AssertListed([.. Guarantees.RowsUnder("When something fails").Select(row => (Guarantees, row))]);
+        AssertListed([.. from page in PagesWithFailures from row in page.RowsUnder("When something fails") select (page, row)]);
 
     [Fact]
     public void Every_promise_of_the_guides_is_listed() => AssertListed(
