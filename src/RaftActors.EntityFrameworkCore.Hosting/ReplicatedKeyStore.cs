@@ -140,7 +140,7 @@ internal sealed class ReplicatedKeyStore(IServiceProvider services) : IXmlReposi
             if (!_isConnected)
             {
                 DatabaseSource source = DatabaseSource.Find(services, OwnDatabases.Keys);
-                if (Call.ResultOf(source.ConnectUnlessDeployingAsync(Call.Begin(isAsync: false, seconds: null))) is null)
+                if (CallContext.ResultOf(source.ConnectUnlessDeployingAsync(CallContext.Begin(isAsync: false, seconds: null))) is null)
                 {
                     HostLogLines.KeysStayLocal(source.Log);
                     _fallback = LocalStore() ?? (IXmlRepository)new KeysInMemory();

@@ -66,7 +66,7 @@ public static class RaftConnectionExtensions
         switch (connection)
         {
             case ReplicatedConnection replicated:
-                replicated.Client.Functions = replicated.Client.Functions.With(replicated.Guard.Wrap(own));
+                replicated.ClientState.Functions = replicated.ClientState.Functions.With(replicated.Guard.Wrap(own));
                 break;
             case SqliteConnection plain:
                 AddToPlain(plain, own);

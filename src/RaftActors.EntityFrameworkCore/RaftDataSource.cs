@@ -34,8 +34,8 @@ public sealed class RaftDataSource : DbDataSource
     public void Migrate(Action migrate)
     {
         ArgumentNullException.ThrowIfNull(migrate);
-        Call.ResultOf(RunExclusivelyAsync(
-            Call.Begin(isAsync: false, seconds: null),
+        CallContext.ResultOf(RunExclusivelyAsync(
+            CallContext.Begin(isAsync: false, seconds: null),
             () =>
             {
                 migrate();
@@ -49,14 +49,14 @@ public sealed class RaftDataSource : DbDataSource
     public Task MigrateAsync(Func<Task> migrate, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(migrate);
-        return RunExclusivelyAsync(Call.Begin(isAsync: true, seconds: null, cancellationToken), migrate).AsTask();
+        return RunExclusivelyAsync(CallContext.Begin(isAsync: true, seconds: null, cancellationToken), migrate).AsTask();
     }
 
     /// <inheritdoc/>
     protected override DbConnection CreateDbConnection() =>
         new ReplicatedConnection(_name, nameof(RaftDataSource), name => DatabaseSource.Find(_services, name), static () => null);
 
-    private async ValueTask<bool> RunExclusivelyAsync(Call call, Func<Task> migrate)
+    private async ValueTask<bool> RunExclusivelyAsync(CallContext call, Func<Task> migrate)
     {
         DatabaseSource source = DatabaseSource.Find(_services, _name);
         source.Choose();

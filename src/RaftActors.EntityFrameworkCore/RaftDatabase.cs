@@ -15,16 +15,27 @@ namespace RaftActors.EntityFrameworkCore;
 /// <remarks>Its commands are internal. Derive from it only to override <see cref="SqliteStateMachine.MaxCommandSteps"/>.</remarks>
 public class RaftDatabase : SqliteStateMachine, IStateMachine<byte[], object?>
 {
-    /// <summary>Version 1 is that of release 0.6.0, and stays in effect until an upgrade from it is finalized.</summary>
+    /// <summary>
+    /// The version of the commands that this release understands. Version 1 is that of release 0.6.0, and stays in effect until an upgrade
+    /// from it is finalized.
+    /// </summary>
     internal const int CurrentVersion = 2;
 
     /// <summary>The version of its commands. The schema's version is in EF Core's history of migrations.</summary>
     public sealed override int StateMachineVersion => CurrentVersion;
 
+    /// <summary>The replicated queue of the database's write lock. Commands change it, and this node's clients watch it.</summary>
     internal StoredQueue Queue { get; } = new();
 
+    /// <summary>
+    /// Gives the store the lock's queue as a write buffer, so that it is stored once for each batch and not with each command.
+    /// </summary>
     internal override IWriteBuffer WriteBuffer => Queue;
 
+    /// <summary>
+    /// Always true: the commands are SQL, and run no code of the application. A command that throws on only some members then shows no bug
+    /// that a person has to judge, so those members fetch the state of one that has applied it.
+    /// </summary>
     internal override bool RunsOnlySql => true;
 
     /// <summary>Leaves the schema alone: the application creates and migrates that.</summary>
@@ -36,7 +47,9 @@ public class RaftDatabase : SqliteStateMachine, IStateMachine<byte[], object?>
         Queue.Current = Queue.Current with { };
     }
 
-    /// <inheritdoc/>
+    /// <summary>Applies one committed log entry: a request for the write lock, a part of a large commit, or a write.</summary>
+    /// <param name="command">An encoded request of a connection.</param>
+    /// <returns>The encoded outcome, for the node that has proposed it.</returns>
     object? IStateMachine<byte[], object?>.Apply(byte[] command)
     {
         Outcome outcome = Request.Decode(command) switch
@@ -49,8 +62,13 @@ public class RaftDatabase : SqliteStateMachine, IStateMachine<byte[], object?>
         return outcome.Encode();
     }
 
+    /// <summary>Returns a command as text that is safe to print for an operator; null if the bytes are no request.</summary>
     internal override string? Describe(byte[] command) => RequestText.Of(command) is { } text ? TerminalText.Escape(text) : null;
 
+    /// <summary>
+    /// Called when the store has been opened, or filled with a copy. It loads the lock's queue from the store, and tells the store that an
+    /// operator's SQL has SQLite's own meaning from version 2 of the commands on.
+    /// </summary>
     internal override void Check(IStateStore store)
     {
         SqliteStore sqlite = (SqliteStore)store;
@@ -58,13 +76,20 @@ public class RaftDatabase : SqliteStateMachine, IStateMachine<byte[], object?>
         Queue.Load(sqlite);
     }
 
-    // An open transaction has read the state without this change.
+    /// <summary>
+    /// Called within the command with which an operator changes the data, before that change. It evicts the holder of the write lock,
+    /// because its open transaction has read the state without the change.
+    /// </summary>
     internal override void OnOperatorChange()
     {
         Queue.CountWrite();
         Queue.Current = Queue.Current.Evict(Queue.Current.Head).WithoutLoneSharedTurn();
     }
 
+    /// <summary>
+    /// Names the kind of work for a write that may take long by its nature, so that health does not take it for a hung command; null for an
+    /// ordinary write.
+    /// </summary>
     private static string? LongWorkOf(WriteRequest write) => write switch
     {
         { ChangesSchema: true } => "migration",
@@ -72,18 +97,41 @@ public class RaftDatabase : SqliteStateMachine, IStateMachine<byte[], object?>
         _ => null,
     };
 
+    /// <summary>
+    /// Returns the lock's queue after a write has had its turn. A write that has waited for the shared turn is no longer counted in it. A
+    /// write with a node's ticket renews that ticket or releases the lock, as it asks.
+    /// </summary>
+    private static WriteQueue QueueAfter(WriteRequest write, WriteQueue queue)
+    {
+        if (write.Ticket == Turn.Shared)
+        {
+            return write.HasWaited ? queue.RemoveWaitingWrite() : queue;
+        }
+
+        return write.KeepsLock ? queue.Renew(write.Ticket) : queue.Leave(write.Ticket);
+    }
+
+    /// <summary>
+    /// Applies a change of the lock's queue. The verdict is <see cref="Verdict.Done"/> if the request's ticket is the head afterwards, and
+    /// <see cref="Verdict.Blocked"/> otherwise.
+    /// </summary>
     private Outcome Apply(LockRequest request)
     {
-        WriteQueue queue = Queue.Current = request.Action switch
+        WriteQueue queue = request.Action switch
         {
             LockAction.Join => Queue.Current.Join(request.Turn.Ticket),
             LockAction.Renew => Queue.Current.Renew(request.Turn.Ticket),
             LockAction.Leave => Queue.Current.Leave(request.Turn.Ticket),
             _ => Queue.Current.Evict(request.Turn),
         };
+        Queue.Current = queue;
         return new(queue.Head.Ticket == request.Turn.Ticket ? Verdict.Done : Verdict.Blocked, queue.Version);
     }
 
+    /// <summary>
+    /// Stores one part of a large commit, if its ticket holds the write lock and it is the next in order. That also renews the ticket. A
+    /// duplicate is acknowledged and changes nothing, so the sender may repeat parts.
+    /// </summary>
     private Outcome Apply(PartRequest part)
     {
         WriteQueue queue = Queue.Current;
@@ -106,6 +154,10 @@ public class RaftDatabase : SqliteStateMachine, IStateMachine<byte[], object?>
         return new(Verdict.Done);
     }
 
+    /// <summary>
+    /// Applies a write, if its ticket is the head of the lock's queue. Otherwise it is blocked, and a write outside of a transaction is
+    /// counted in the shared turn. A write whose SQL fails is thrown as a rejection, which undoes it.
+    /// </summary>
     private Outcome Apply(WriteRequest write)
     {
         WriteQueue queue = Queue.Current;
@@ -131,12 +183,14 @@ public class RaftDatabase : SqliteStateMachine, IStateMachine<byte[], object?>
             queue = queue with { Upload = applied with { Parts = 0 } };
         }
 
-        Queue.Current = write.Ticket == Turn.Shared ? (write.HasWaited ? queue.RemoveWaitingWrite() : queue)
-            : write.KeepsLock ? queue.Renew(write.Ticket)
-            : queue.Leave(write.Ticket);
+        Queue.Current = QueueAfter(write, queue);
         return outcome;
     }
 
+    /// <summary>
+    /// Runs a write's SQL on the member's connection. The steps of a large commit are read from its stored parts; it is rejected if those
+    /// are not the parts that it names.
+    /// </summary>
     private Outcome Run(WriteRequest write, WriteSession session)
     {
         if (write.Upload is not { } upload)
@@ -149,7 +203,7 @@ public class RaftDatabase : SqliteStateMachine, IStateMachine<byte[], object?>
             throw new CommandRejectedException("Nothing was written, because parts of this large write are missing. Repeat it.");
         }
 
-        // Its values alone may exceed the limit on steps, and it has come to an end on its draft.
+        // The size of its values alone may exceed the limit on SQLite's steps, and its run on the draft has shown that it ends.
         session.IsUnlimited = true;
         return write.RunOn(session, PartFormat.Join(Queue.Parts.Read(upload.Parts)));
     }

@@ -9,8 +9,8 @@ using RaftActors.Threads;
 namespace RaftActors.Sqlite;
 
 /// <summary>
-/// The read connections of a database: those that clients use on their own threads, and those of a state machine's long queries. It ends
-/// with its database. Thread-safe, except for the methods that name the writer.
+/// The pool of a database's read connections: the views that clients use on their own threads, and those of a state machine's long queries.
+/// It ends with its database. Thread-safe, except for the methods that only the writer (the thread that applies batches) calls.
 /// </summary>
 /// <remarks>
 /// The WAL cannot restart while reads keep overlapping, however short each is. So at each stage of its growth there is a gap: new reads
@@ -21,32 +21,66 @@ namespace RaftActors.Sqlite;
 internal sealed class ViewPool(
     string file, StoreOptions options, long tempStore, Checkpointer checkpointer, FailureLatch failure, CancellationToken closing)
 {
-    // The number of gaps that are tried until the WAL has FramesUnderClients frames.
+    /// <summary>
+    /// Into how many stages the WAL's growth up to <see cref="StoreOptions.FramesUnderClients"/> is divided. At each new stage the pool
+    /// tries one gap, a pause of new reads that lets the WAL restart.
+    /// </summary>
     private const int Stages = 16;
 
+    /// <summary>How many idle client views the pool keeps for reuse: two for each processor, within 8 to 64.</summary>
     private static readonly int MaxIdle = Math.Clamp(2 * Environment.ProcessorCount, 8, 64);
 
+    /// <summary>Guards the idle views, the open reads, and the state of the gap.</summary>
     private readonly Lock _gate = new();
+
+    /// <summary>The client views that are not in use and pin no state, the one that was returned last at the end.</summary>
     private readonly List<ClientView> _idle = [];
+
+    /// <summary>
+    /// The reads that pin a state of the database, by their session. While there are any, they may keep the WAL from restarting.
+    /// </summary>
     private readonly Dictionary<Session, OpenRead> _open = [];
 
+    /// <summary>
+    /// The latest gap, a pause in which no new read begins: the <see cref="Stopwatch"/> timestamp of its start, and how long it may last.
+    /// It is reset to the default when it ends early.
+    /// </summary>
     private (long Since, TimeSpan Limit) _gap;
+
+    /// <summary>
+    /// The stage of the WAL's growth after the last batch; see <see cref="Stages"/>. A gap is tried only when it has risen.
+    /// </summary>
     private long _stage;
-    private bool _isCopying;
+
+    /// <summary>True while a background thread checkpoints the WAL during a gap, so that no second one is started.</summary>
+    private bool _isCheckpointing;
+
+    /// <summary>True while the writer has a batch open. A gap is then left for the writer to end after that batch.</summary>
     private volatile bool _isInBatch;
 
+    /// <summary>The path of the database's main file.</summary>
     public string File => file;
 
+    /// <summary>The limits and other constants of the store, which drafts need too.</summary>
     public StoreOptions Options => options;
 
-    /// <inheritdoc cref="Checkpointer.IsRestartOverdue"/>
+    /// <summary>
+    /// True if the WAL is well past the length at which it restarts when no reader holds it. A draft then gives up its state at each
+    /// commit.
+    /// </summary>
     public bool IsRestartOverdue => checkpointer.IsRestartOverdue;
 
+    /// <summary>
+    /// True while new reads have to wait, so that the open ones can end and the WAL can be checkpointed. The caller holds the gate.
+    /// </summary>
     private bool IsInGap => Stopwatch.GetElapsedTime(_gap.Since) < _gap.Limit;
 
-    /// <summary>Pins the committed state until the view is returned. Null if the database is closed, or during a gap.</summary>
+    /// <summary>
+    /// Rents a client view, idle or new, which pins the committed state until it is returned. Returns null if the database is closed, or
+    /// during a gap, in which new reads have to wait.
+    /// </summary>
     /// <param name="signature">The <see cref="OwnFunctions.Signature"/> of the functions that its queries call.</param>
-    /// <param name="isForDraft">The caller is going to begin a draft, and so gets a view that has kept one, if there is any.</param>
+    /// <param name="isForDraft">True if the caller is going to begin a draft, and so should get a view that has kept one.</param>
     public ClientView? TryRent(string signature = "", bool isForDraft = false)
     {
         ClientView? view;
@@ -64,7 +98,8 @@ internal sealed class ViewPool(
         bool hasBegun = false;
         try
         {
-            return (hasBegun = view.TryBegin()) ? view : null;
+            hasBegun = view.TryBegin();
+            return hasBegun ? view : null;
         }
         finally
         {
@@ -75,6 +110,10 @@ internal sealed class ViewPool(
         }
     }
 
+    /// <summary>
+    /// Takes back a rented view. A reusable one is kept for the next read, and the oldest idle one is closed if there are too many. Any
+    /// other is closed.
+    /// </summary>
     public void Return(ClientView view, bool isReusable)
     {
         ClientView surplus = view;
@@ -98,19 +137,33 @@ internal sealed class ViewPool(
         surplus.Close("it has ended");
     }
 
-    /// <summary>Called by the writer. See <see cref="IQueryStore.PrepareForView"/>.</summary>
+    /// <summary>
+    /// True if a long query of the state machine may begin now. False while it has to wait so that the WAL can restart: during a gap, until
+    /// a due checkpoint has run, or while only reads are open that prolong a chain of overlapping ones. Only the writer calls it.
+    /// </summary>
     public bool IsReadyForQuery()
     {
         lock (_gate)
         {
+            if (IsInGap)
+            {
+                return false;
+            }
+
+            if (_open.Count == 0)
+            {
+                return checkpointer.TryCatchUp();
+            }
+
             // A chain of overlapping queries is broken, but nobody waits for the one query that has let the WAL grow.
-            return !IsInGap && (_open.Count == 0 ? checkpointer.TryCatchUp() : _open.Values.Any(static read => !read.ProlongsChain));
+            return _open.Values.Any(static read => !read.ProlongsChain);
         }
     }
 
     /// <summary>
-    /// Pins the committed state for a long query. That may be running already, so this does not wait for a gap. Its connection is not
-    /// kept afterwards, because a node with a thousand tenants could not afford one for each.
+    /// Opens a read connection that pins the committed state for a long query of the state machine. The query may be running already, so
+    /// this does not wait for a gap. The connection is not kept afterwards, because a node with a thousand tenants could not afford one for
+    /// each.
     /// </summary>
     /// <param name="owner">The state machine's connection; null for that of any instance.</param>
     /// <param name="query">The query.</param>
@@ -130,7 +183,10 @@ internal sealed class ViewPool(
         }
     }
 
-    /// <summary>The view with this session is returned or closed, and no longer reads the WAL.</summary>
+    /// <summary>
+    /// Called when the view with this session is returned or closed, and no longer pins the WAL. During a gap, the last such read starts
+    /// the checkpoint.
+    /// </summary>
     public void OnReadEnded(Session session)
     {
         lock (_gate)
@@ -140,9 +196,13 @@ internal sealed class ViewPool(
         }
     }
 
+    /// <summary>Called by the writer when it opens a batch, so that a gap lasts until that batch has ended.</summary>
     public void OnBatchBegun() => _isInBatch = true;
 
-    /// <summary>Called by the writer.</summary>
+    /// <summary>
+    /// Called by the writer after each batch, to keep the WAL short. It begins a gap if the WAL has grown to a new stage, and ends one that
+    /// has done its work. After the last stage it closes the clients' reads that have been open for too long.
+    /// </summary>
     public void OnBatchEnded()
     {
         long stage = (long)checkpointer.Frames * Stages / options.FramesUnderClients;
@@ -152,21 +212,29 @@ internal sealed class ViewPool(
         {
             overdue = stage < Stages ? [] : ClientsOlderThan(limit);
             Array.ForEach(overdue, view => _open.Remove(view.Session));
-            if (stage > _stage && _open.Count > 0 && _open.Values.Max(static read => read.Age) < limit && checkpointer.HasSpace())
+            if (stage > _stage && IsGapWorthTrying(limit))
             {
                 _gap = (Stopwatch.GetTimestamp(), limit);
                 checkpointer.OnLongQueryStarted();
             }
 
-            (_stage, _isInBatch) = (stage, false);
-            _gap = IsInGap && _open.Count == 0 && checkpointer.TryCatchUp() ? default : _gap;
+            _stage = stage;
+            _isInBatch = false;
+            if (IsInGap && _open.Count == 0 && checkpointer.TryCatchUp())
+            {
+                _gap = default;
+            }
+
             CheckpointIfDrained();
         }
 
         Array.ForEach(overdue, static view => view.Close("too much was written while it was open. Read in pages, and dispose each reader"));
     }
 
-    /// <summary>The token has closed the views. This waits for one that is just being opened, which the token closes too.</summary>
+    /// <summary>
+    /// Forgets the idle views when the database closes; the closing token has already closed them. Taking the gate waits for a view that is
+    /// just being opened, which the token closes too.
+    /// </summary>
     public void Close()
     {
         lock (_gate)
@@ -175,36 +243,62 @@ internal sealed class ViewPool(
         }
     }
 
+    /// <summary>
+    /// True if a gap of this length can help: reads are open, none of them is already older than that, and the disk has space for a
+    /// checkpoint. The caller holds the gate.
+    /// </summary>
+    private bool IsGapWorthTrying(TimeSpan limit) =>
+        _open.Count > 0 && _open.Values.Max(static read => read.Age) < limit && checkpointer.HasSpace();
+
+    /// <summary>
+    /// Records a read that begins now, and whether it overlaps another while the WAL is long. The client is null for a long query. The
+    /// caller holds the gate.
+    /// </summary>
     private void NoteOpen(Session session, ClientView? client)
     {
         bool prolongsChain = _open.Count > 0 && checkpointer.Frames > options.FramesUnderQueries;
         _open.Add(session, new(client, Stopwatch.GetTimestamp(), prolongsChain));
     }
 
+    /// <summary>
+    /// Returns the clients' views that have been open for at least this long. Those under the write lock are left out, because they do not
+    /// let the WAL grow. The caller holds the gate.
+    /// </summary>
     private ClientView[] ClientsOlderThan(TimeSpan limit) =>
         [.. _open.Values.Where(read => read.Client is { IsUnderLock: false } && read.Age >= limit).Select(static read => read.Client!)];
 
-    // The writer ends a gap only after a batch, and none may come if every write follows a read.
+    /// <summary>
+    /// During a gap, once no read is open, checkpoints the WAL on a thread of its own, and then ends the gap. The writer ends a gap only
+    /// after a batch, and none may come if every write follows a read. The caller holds the gate.
+    /// </summary>
     private void CheckpointIfDrained()
     {
-        if (_open.Count > 0 || _isCopying || !IsInGap || closing.IsCancellationRequested)
+        if (_open.Count > 0 || _isCheckpointing || !IsInGap || closing.IsCancellationRequested)
         {
             return;
         }
 
-        _isCopying = true;
+        _isCheckpointing = true;
         _ = OwnThread.Run(() =>
         {
             // If this fails, an export or another program holds the WAL, and waiting is of no use.
             _ = checkpointer.CatchUp();
             lock (_gate)
             {
-                (_gap, _isCopying) = (_isInBatch ? _gap : default, false);
+                if (!_isInBatch)
+                {
+                    _gap = default;
+                }
+
+                _isCheckpointing = false;
             }
         });
     }
 
-    // Queries leave the views with drafts alone, or each view would get a draft of its own in time.
+    /// <summary>
+    /// Removes and returns an idle view with this signature of functions; null if there is none. A transaction prefers one that has kept a
+    /// draft. Queries leave those alone, or each view would get a draft of its own in time.
+    /// </summary>
     private ClientView? TakeIdle(string signature, bool isForDraft)
     {
         int index = IndexOfIdle(signature, hasDraft: isForDraft);
@@ -223,6 +317,10 @@ internal sealed class ViewPool(
         return view;
     }
 
+    /// <summary>
+    /// Returns the index of the most recently returned idle view that has this signature of functions, and has a draft or none as asked; -1
+    /// if there is none.
+    /// </summary>
     private int IndexOfIdle(string signature, bool hasDraft)
     {
         int index = _idle.Count - 1;
@@ -234,6 +332,9 @@ internal sealed class ViewPool(
         return index;
     }
 
+    /// <summary>
+    /// Opens a new connection to the database that may only read, and wraps it in a view. The connection is closed if that fails.
+    /// </summary>
     /// <param name="createView">Returns the view that then owns the connection.</param>
     private TView Connect<TView>(Func<Database, TView> createView)
     {
@@ -251,11 +352,13 @@ internal sealed class ViewPool(
         }
     }
 
-    /// <param name="Client">Null for a long query.</param>
-    /// <param name="BeganAt">A timestamp.</param>
-    /// <param name="ProlongsChain">It has begun beside another read, when the WAL was long already.</param>
+    /// <summary>One read that pins a state of the database.</summary>
+    /// <param name="Client">The client's view; null for a long query of the state machine.</param>
+    /// <param name="BeganAt">The <see cref="Stopwatch"/> timestamp at which it began.</param>
+    /// <param name="ProlongsChain">True if it began beside another read, when the WAL was long already.</param>
     private readonly record struct OpenRead(ClientView? Client, long BeganAt, bool ProlongsChain)
     {
+        /// <summary>For how long the read has been open.</summary>
         public TimeSpan Age => Stopwatch.GetElapsedTime(BeganAt);
     }
 }

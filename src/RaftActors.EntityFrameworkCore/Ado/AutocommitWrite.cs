@@ -8,12 +8,18 @@ using RaftActors.Sqlite.Plans;
 namespace RaftActors.EntityFrameworkCore.Ado;
 
 /// <summary>
-/// A write outside of a transaction. A portable one goes straight to the log, and any other becomes a transaction of its own. If its cost
-/// is unknown, it first has a trial on a draft without the write lock, so that one which never ends holds up nobody but its caller.
+/// Carries out one write outside of a transaction. A portable write (cheap, and with the same result on every version of SQLite) goes
+/// straight to the log, and any other becomes a transaction of its own. If its cost is unknown, it first has a trial run on a draft without
+/// the write lock, so that one which never ends holds up nobody but its caller.
 /// </summary>
-[SuppressMessage("Design", "MA0042", Justification = "It also serves blocking calls; see Call.")]
-internal sealed class AutocommitWrite(ReplicatedConnection connection, DatabaseClient client, WriteRequest write, Call call)
+[SuppressMessage("Design", "MA0042", Justification = "It also serves blocking calls; see CallContext.")]
+internal sealed class AutocommitWrite(ReplicatedConnection connection, DatabaseClient client, WriteRequest write, CallContext call)
 {
+    /// <summary>
+    /// Chooses the write's way and runs it. It classifies the write on the local replica, and again after a read barrier if that fails or
+    /// the schema has changed. A large write, one that depends on the connection's state, and one that cannot be classified get a trial
+    /// run.
+    /// </summary>
     /// <returns>An outcome that is <see cref="Verdict.Done"/> or <see cref="Verdict.Failed"/>.</returns>
     public async ValueTask<Outcome> RunAsync()
     {
@@ -26,22 +32,28 @@ internal sealed class AutocommitWrite(ReplicatedConnection connection, DatabaseC
             }
 
             // Only a commit can be sent in parts, and its trial shows how long it will need the lock.
-            if (client.NeedsParts(write) || Array.Exists(write.Steps, step => connection.Client.Affects(step.Sql)))
+            if (client.NeedsParts(write) || Array.Exists(write.Steps, step => connection.ClientState.Affects(step.Sql)))
             {
                 return await RunWithTrialAsync().ConfigureAwait(false);
             }
 
-            if (client.Classifier.TryClassify(write.Steps, client.Queue.Views) is { } local
-                && await RunAsync(local).ConfigureAwait(false) is { Verdict: not Verdict.SchemaChanged } outcome)
+            if (client.Classifier.TryClassify(write.Steps, client.Queue.Views) is { } local)
             {
-                return outcome;
+                Outcome outcome = await RunAsync(local).ConfigureAwait(false);
+                if (outcome.Verdict != Verdict.SchemaChanged)
+                {
+                    return outcome;
+                }
             }
 
             ClientView view = await client.OpenViewAsync(call).ConfigureAwait(false);
-            if (client.Classifier.TryClassify(write.Steps, view) is { } current
-                && await RunAsync(current).ConfigureAwait(false) is { Verdict: not Verdict.SchemaChanged } retried)
+            if (client.Classifier.TryClassify(write.Steps, view) is { } current)
             {
-                return retried;
+                Outcome outcome = await RunAsync(current).ConfigureAwait(false);
+                if (outcome.Verdict != Verdict.SchemaChanged)
+                {
+                    return outcome;
+                }
             }
 
             return await RunWithTrialAsync().ConfigureAwait(false);
@@ -53,6 +65,10 @@ internal sealed class AutocommitWrite(ReplicatedConnection connection, DatabaseC
         }
     }
 
+    /// <summary>
+    /// Runs the write in the way that its classification allows: straight to the log, on a draft under the write lock, or first as a trial
+    /// run.
+    /// </summary>
     private ValueTask<Outcome> RunAsync(WriteClassifier.Result plan) => plan.Kind switch
     {
         // Start-up code writes under the lock, so that the next node's can wait for a commit that is still on its way.
@@ -61,28 +77,40 @@ internal sealed class AutocommitWrite(ReplicatedConnection connection, DatabaseC
         _ => RunWithTrialAsync(),
     };
 
-    // A member of release 0.6.0 would ignore the schema, and apply what the others refuse.
+    /// <summary>
+    /// Proposes a portable write straight to the log, with the hash of the schema on which it was classified. The hash is left out while a
+    /// member may run release 0.6.0, which would ignore it and apply what the others refuse.
+    /// </summary>
     private ValueTask<Outcome> SendAsync(ulong schema) =>
         client.WriteAsync(client.HasCurrentVersion ? write with { FollowsSqlite = true, Schema = schema } : write, call);
 
+    /// <summary>
+    /// Runs the write as a trial, on a draft of the current state and without the write lock. If it fails or changes nothing, that is its
+    /// outcome. Otherwise it is committed under the lock.
+    /// </summary>
     private async ValueTask<Outcome> RunWithTrialAsync()
     {
         // Read before the barrier, so that the view has all the writes that it counts.
         (StoredQueue, long) state = StateNow();
-        ClientView view = await client.OpenViewAsync(call, connection.Client.Functions.Signature, isForDraft: true).ConfigureAwait(false);
+        string signature = connection.ClientState.Functions.Signature;
+        ClientView view = await client.OpenViewAsync(call, signature, isForDraft: true).ConfigureAwait(false);
         Attempt trial = RunTrial(view) with { State = state };
 
         // The view was current, so an outcome that changes nothing is as final as the answer to a query.
         return trial.Commit is null ? Accept(trial) : await RunUnderLockAsync(trial).ConfigureAwait(false);
     }
 
+    /// <summary>
+    /// Runs the write on a draft of the view, and returns the view to its pool, which discards the changes. A view that is closed meanwhile
+    /// is reported as an ended read.
+    /// </summary>
     private Attempt RunTrial(ClientView view)
     {
         try
         {
             lock (view.Session.Gate)
             {
-                view.Watch(call.Token);
+                view.SetCancellation(call.Token);
                 return RunOn(view.TryBeginDraft() ?? throw Failures.ReadEnded(view.WhyClosed!));
             }
         }
@@ -96,6 +124,10 @@ internal sealed class AutocommitWrite(ReplicatedConnection connection, DatabaseC
         }
     }
 
+    /// <summary>
+    /// Commits the write as a transaction of its own, under the write lock. If the data has not changed since the given trial, that trial's
+    /// commit is sent. Otherwise, or without a trial, the write runs on the transaction's draft first.
+    /// </summary>
     private async ValueTask<Outcome> RunUnderLockAsync(Attempt? trial)
     {
         TimeSpan timeOfTrial = call.Elapsed;
@@ -103,28 +135,35 @@ internal sealed class AutocommitWrite(ReplicatedConnection connection, DatabaseC
             await ReplicatedTransaction.BeginAsync(connection, client, call.Restart(call.Limit)).ConfigureAwait(false);
 
         // This member has applied all writes before the turn, but perhaps not the commits within that.
-        Attempt? current = trial is not null && trial.State == StateNow() && !transaction.FollowsCommits ? trial : null;
-        Attempt attempt = current ?? transaction.UseDraft(RunOn, timeOfTrial, call.Token);
+        bool isTrialCurrent = trial is not null && trial.State == StateNow() && !transaction.HasEarlierCommits;
+        Attempt attempt = isTrialCurrent ? trial! : transaction.UseDraft(RunOn, timeOfTrial, call.Token);
         if (attempt.Commit is { } commit)
         {
             call.Token.ThrowIfCancellationRequested();
-            DraftEnd end = current is null ? DraftEnd.Commit : DraftEnd.CommitOfTrial;
+            DraftEnd end = isTrialCurrent ? DraftEnd.CommitOfTrial : DraftEnd.Commit;
             await transaction.SendAsync(commit, end, call, timeOfTrial).ConfigureAwait(false);
         }
 
         return Accept(attempt);
     }
 
+    /// <summary>
+    /// Makes an attempt the write's final one: gives the connection the temporary objects that it has left, and returns its outcome.
+    /// </summary>
     private Outcome Accept(Attempt attempt)
     {
-        connection.Client.Temporary = attempt.Temporary ?? connection.Client.Temporary;
+        connection.ClientState.Temporary = attempt.Temporary ?? connection.ClientState.Temporary;
         return attempt.Outcome;
     }
 
+    /// <summary>
+    /// Runs the write's steps on a draft, with the connection's state, and builds the commit that would repeat them. There is no commit if
+    /// they fail or change nothing.
+    /// </summary>
     private Attempt RunOn(Draft draft)
     {
         draft.Begin(followsSqlite: client.HasCurrentVersion);
-        Array.ForEach(write.Steps, step => draft.Adopt(connection.Client, step.Sql));
+        Array.ForEach(write.Steps, step => draft.Adopt(connection.ClientState, step.Sql));
         Outcome outcome = (write with { FollowsSqlite = draft.FollowsSqlite }).RunOn(draft);
         if (outcome.Verdict == Verdict.Failed)
         {
@@ -136,20 +175,30 @@ internal sealed class AutocommitWrite(ReplicatedConnection connection, DatabaseC
         return new(outcome, commit.ChangesNothing ? null : commit) { Temporary = temporary };
     }
 
-    /// <summary>A value that stays the same for as long as this member's data does.</summary>
+    /// <summary>
+    /// Returns a stamp of the local member's data: its state machine's queue object, and its count of writes. Two equal stamps show that no
+    /// write was applied between them.
+    /// </summary>
     private (StoredQueue, long) StateNow()
     {
         StoredQueue queue = client.Queue;
         return (queue, queue.Writes);
     }
 
-    /// <summary>One run of the write on a draft. It has no commit if it has failed, or has changed nothing.</summary>
+    /// <summary>One run of the write on a draft.</summary>
+    /// <param name="Outcome">The results for the caller.</param>
+    /// <param name="Commit">The request that makes members repeat the run; null if it has failed, or has changed nothing.</param>
     private sealed record Attempt(Outcome Outcome, WriteRequest? Commit)
     {
-        /// <summary>For a trial, the <see cref="StateNow"/> that it has run on.</summary>
+        /// <summary>
+        /// For a trial: the stamp of the member's data from before it ran; see <see cref="StateNow"/>. The trial may be committed only if
+        /// that is still the same under the lock.
+        /// </summary>
         public (StoredQueue, long) State { get; init; }
 
-        /// <summary>What the connection has once it is applied; null if it has failed.</summary>
+        /// <summary>
+        /// The temporary tables and other objects that the connection has once this attempt is applied; null if it has failed.
+        /// </summary>
         public TemporaryObjects? Temporary { get; init; }
     }
 }

@@ -4,19 +4,30 @@ using RaftActors.EntityFrameworkCore.Client;
 
 namespace RaftActors.EntityFrameworkCore.Ado;
 
-/// <summary>What <c>BeginTransaction</c> returns. It acts on its connection's transaction, even if SQL has begun that anew.</summary>
+/// <summary>
+/// The ADO.NET transaction that <c>BeginTransaction</c> returns. It is only a handle for its connection's current
+/// <see cref="ReplicatedTransaction"/>, even if SQL has committed that and begun another.
+/// </summary>
 internal sealed class ConnectionTransaction(ReplicatedConnection connection) : DbTransaction
 {
+    /// <summary>True once a commit through this object has succeeded. A rollback then throws.</summary>
     private bool _isCommitted;
 
+    /// <summary>Always serializable, because a transaction holds the database's write lock from its beginning.</summary>
     public override IsolationLevel IsolationLevel => IsolationLevel.Serializable;
 
     public override bool SupportsSavepoints => true;
 
+    /// <summary>The transaction's connection; null once the transaction has ended, as ADO.NET specifies.</summary>
     protected override DbConnection? DbConnection => IsOpen ? connection : null;
 
+    /// <summary>True while this is its connection's current handle, that is until it is committed or rolled back.</summary>
     private bool IsOpen => connection.Transactions.Handle == this;
 
+    /// <summary>
+    /// The connection's transaction control, for an operation on this transaction. It throws if this transaction has ended, or a conflict
+    /// has rolled it back.
+    /// </summary>
     private TransactionControl Control
     {
         get
@@ -26,30 +37,40 @@ internal sealed class ConnectionTransaction(ReplicatedConnection connection) : D
         }
     }
 
+    /// <summary>Creates a savepoint in the transaction's draft. Nothing is sent to other nodes.</summary>
     public override void Save(string savepointName)
     {
         ArgumentNullException.ThrowIfNull(savepointName);
         (Control.Current ?? throw Ended()).Save(savepointName);
     }
 
+    /// <summary>Releases a savepoint, and keeps the changes made since. It throws if the transaction has no such savepoint.</summary>
     public override void Release(string savepointName)
     {
         ArgumentNullException.ThrowIfNull(savepointName);
-        Control.With(savepointName).Release(savepointName);
+        Control.TransactionWith(savepointName).Release(savepointName);
     }
 
+    /// <summary>
+    /// Undoes the changes since a savepoint, and keeps the transaction open. It throws if the transaction has no such savepoint.
+    /// </summary>
     public override void Rollback(string savepointName)
     {
         ArgumentNullException.ThrowIfNull(savepointName);
-        Control.With(savepointName).RollBackTo(savepointName);
+        Control.TransactionWith(savepointName).RollBackTo(savepointName);
     }
 
-    public override void Commit() => Call.ResultOf(CommitAsync(connection.BeginCall(isAsync: false, CancellationToken.None)));
+    /// <summary>Commits the transaction, and blocks until the cluster has acknowledged its writes.</summary>
+    public override void Commit() => CallContext.ResultOf(CommitAsync(connection.BeginCall(isAsync: false, CancellationToken.None)));
 
+    /// <summary>Commits the transaction. The task completes when the cluster has acknowledged its writes.</summary>
     public override Task CommitAsync(CancellationToken cancellationToken = default) =>
         CommitAsync(connection.BeginCall(isAsync: true, cancellationToken)).AsTask();
 
-    // After a commit that has failed there is nothing to roll back. But applications try it in the handler of that failure.
+    /// <summary>
+    /// Rolls the transaction back. After a failed commit there is nothing to roll back, but applications try it in the handler of that
+    /// failure, so it does nothing then. It throws only after a successful commit.
+    /// </summary>
     public override void Rollback()
     {
         if (_isCommitted)
@@ -60,6 +81,7 @@ internal sealed class ConnectionTransaction(ReplicatedConnection connection) : D
         RollBackIfOpen();
     }
 
+    /// <summary>Rolls the transaction back if it is still open, which releases the write lock.</summary>
     protected override void Dispose(bool disposing)
     {
         RollBackIfOpen();
@@ -68,13 +90,21 @@ internal sealed class ConnectionTransaction(ReplicatedConnection connection) : D
 
     private static InvalidOperationException Ended() => new("The transaction has ended.");
 
-    private async ValueTask<bool> CommitAsync(Call call)
+    /// <summary>
+    /// Commits for the blocking and the asynchronous method, and closes this handle. The result is always true; it exists only because
+    /// <see cref="CallContext.ResultOf"/> needs one.
+    /// </summary>
+    private async ValueTask<bool> CommitAsync(CallContext call)
     {
         await Control.CommitAsync(call).ConfigureAwait(false);
         connection.Transactions.Handle = null;
-        return _isCommitted = true;
+        _isCommitted = true;
+        return true;
     }
 
+    /// <summary>
+    /// Rolls back the connection's transaction, unless this handle has ended: the connection may be in a later transaction by then.
+    /// </summary>
     private void RollBackIfOpen()
     {
         if (IsOpen)

@@ -3,14 +3,18 @@ namespace RaftActors.EntityFrameworkCore.Ado;
 /// <summary>The view or the transaction whose rows a <see cref="ReplicatedReader"/> reads.</summary>
 internal interface IReaderSource
 {
-    /// <summary>What the application is told in place of an error of the SQL; null for that error itself.</summary>
-    Exception? Explain(Exception error);
+    /// <summary>
+    /// Returns the exception that the application gets in place of an error of the SQL, such as the loss of the lock; null keeps the
+    /// original error.
+    /// </summary>
+    Exception? TranslateError(Exception error);
 
-    /// <summary>A reader with this token is about to run its SQL further.</summary>
+    /// <summary>Called before a reader runs its SQL further, with the token that may cancel that.</summary>
     void BeforeStep(CancellationToken token);
 
-    /// <summary>SQLite has failed a statement of a reader. The caller holds no gate.</summary>
+    /// <summary>Called after SQLite has failed a statement of a reader. The caller holds no gate.</summary>
     void OnStatementFailed();
 
+    /// <summary>Called once for each reader of this source, when that reader is closed.</summary>
     void OnReaderClosed();
 }

@@ -13,47 +13,86 @@ using RaftActors.Sqlite.Sql;
 namespace RaftActors.EntityFrameworkCore.Ado;
 
 /// <summary>
-/// A connection to a <see cref="RaftDatabase"/>, for one caller at a time. Outside of a transaction, a text that only reads runs
-/// on this node's replica, and one that writes is a command.
+/// The ADO.NET connection to a <see cref="RaftDatabase"/>, for one caller at a time. Outside of a transaction, a text that only reads runs
+/// on this node's replica, and one that writes is proposed to the log.
 /// </summary>
 /// <param name="name">The database's name.</param>
 /// <param name="owner">The name of the context, or of whatever else has created it.</param>
-/// <param name="find">Gets the name at the first use, so that a context which only builds its model needs no node.</param>
-/// <param name="timeout">The context's command timeout.</param>
+/// <param name="find">
+/// Resolves the name to the database. It is called at the first use, so that a context which only builds its model needs no node.
+/// </param>
+/// <param name="timeout">Returns the context's command timeout in seconds; null for the default.</param>
 internal sealed class ReplicatedConnection(string name, string owner, Func<string, DatabaseSource> find, Func<int?> timeout)
     : DbConnection
 {
+    /// <summary>The open readers of this connection. Each removes itself when it is closed.</summary>
     private readonly List<ReplicatedReader> _readers = [];
+
+    /// <summary>The cached <see cref="Source"/>; null until its first use.</summary>
     private DatabaseSource? _source;
+
+    /// <summary>The database's client from the last connect; null until a statement or a transaction needs the database.</summary>
     private DatabaseClient? _client;
+
+    /// <summary>The cached <see cref="Texts"/>; null until the first command, and after a change of the database.</summary>
     private TextRunner? _texts;
+
+    /// <summary>
+    /// The read view of the last query outside of a transaction, which further queries share while a reader is still reading it. It is
+    /// cleared by a write and by the end of a transaction, so that later queries see their changes.
+    /// </summary>
     private SharedView? _view;
+
     private ConnectionState _state;
 
+    /// <summary>The name of the DbContext, or of whatever else has created the connection, for health warnings and log lines.</summary>
     public string Owner => owner;
 
     /// <summary>The database's name. It is empty while a connection of the factory has no connection string.</summary>
     public string Name { get; private set; } = name;
 
-    /// <summary>True for a connection of the factory. Any other belongs to one database.</summary>
+    /// <summary>
+    /// True for a connection of the provider factory, whose connection string chooses its database. Any other connection belongs to one
+    /// database.
+    /// </summary>
     public bool CanChangeDatabase { get; init; }
 
-    /// <summary>It is kept, so that the connection never passes to another host with a database of the same name.</summary>
+    /// <summary>
+    /// The source of this connection's database, looked up at the first use. It is kept, so that the connection never passes to another
+    /// host with a database of the same name.
+    /// </summary>
     public DatabaseSource Source => _source ??= find(Name);
 
+    /// <summary>True while the connection has an open transaction, whether ADO.NET or SQL has begun it.</summary>
     public bool IsInTransaction => Transactions.Current is not null;
 
+    /// <summary>Begins and ends this connection's transactions, and knows the current one.</summary>
     public TransactionControl Transactions => field ??= new(this);
 
-    /// <summary>The next command does not run, but gets its result from this: it is a step of a larger write.</summary>
+    /// <summary>
+    /// If set, the next command does not run its SQL, but gets its result from this function, which is then cleared. A save that is sent as
+    /// one write uses it to give each of EF Core's batches the result of its step.
+    /// </summary>
     public Func<ValueTask<StepResult>>? NextResult { get; set; }
 
-    public ClientState Client { get; private set; } = new();
+    /// <summary>
+    /// What SQLite would keep in a connection to a plain file: options, counters, temporary objects and user-defined functions.
+    /// </summary>
+    public ClientState ClientState { get; private set; } = new();
 
+    /// <summary>Keeps a user-defined SQL function from using this connection while the connection is calling that function.</summary>
     public FunctionGuard Guard { get; } = new();
 
+    /// <summary>
+    /// How many writes and commits of this connection were acknowledged. Callers compare it before and after an operation, to know whether
+    /// a failure came after something was written.
+    /// </summary>
     public long AppliedWrites { get; private set; }
 
+    /// <summary>
+    /// The connection string, which only names the database. Setting it chooses the database of a connection of the factory; on any other
+    /// connection it must name the same database.
+    /// </summary>
     [AllowNull]
     public override string ConnectionString
     {
@@ -71,16 +110,21 @@ internal sealed class ReplicatedConnection(string name, string owner, Func<strin
         }
     }
 
+    /// <summary>
+    /// Always "main", SQLite's name for a connection's database. The replicated database's own name is <see cref="Name"/>.
+    /// </summary>
     public override string Database => "main";
 
     public override string DataSource => ConnectionStrings.DataSourceOf(Name);
 
+    /// <summary>The version of the SQLite library on this node.</summary>
     public override string ServerVersion => SqliteLibrary.NameOf(SqliteLibrary.Version);
 
     public override ConnectionState State => _state;
 
     protected override DbProviderFactory DbProviderFactory => RaftProviderFactory.Instance;
 
+    /// <summary>Splits command texts into SQL, pragmas and transaction statements, and runs those.</summary>
     private TextRunner Texts => _texts ??= new(this);
 
     public override void ChangeDatabase(string databaseName) => throw new NotSupportedException("A connection belongs to one stream.");
@@ -89,13 +133,16 @@ internal sealed class ReplicatedConnection(string name, string owner, Func<strin
 
     public override DataTable GetSchema(string collectionName) => GetSchema(collectionName, []);
 
-    /// <summary>The collections of Microsoft.Data.Sqlite describe only the library, and need no open connection.</summary>
+    /// <summary>
+    /// Returns a collection of metadata from Microsoft.Data.Sqlite. Those describe only the library, and so need no open connection.
+    /// </summary>
     public override DataTable GetSchema(string collectionName, string?[] restrictionValues)
     {
         using SqliteConnection plain = new();
         return plain.GetSchema(collectionName, restrictionValues);
     }
 
+    /// <summary>Marks the connection as open. It does not contact the database: the first statement or transaction does.</summary>
     public override void Open()
     {
         if (Name.Length == 0)
@@ -106,6 +153,7 @@ internal sealed class ReplicatedConnection(string name, string owner, Func<strin
         ChangeState(ConnectionState.Open);
     }
 
+    /// <summary>Rolls back an open transaction, discards the open readers, and marks the connection as closed.</summary>
     public override void Close()
     {
         Transactions.Rollback();
@@ -117,21 +165,37 @@ internal sealed class ReplicatedConnection(string name, string owner, Func<strin
         ChangeState(ConnectionState.Closed);
     }
 
-    public Call BeginCall(bool isAsync, CancellationToken token = default) => Call.Begin(isAsync, timeout(), token);
+    /// <summary>Creates the context of a call that begins now, with the command timeout of this connection's DbContext.</summary>
+    public CallContext BeginCall(bool isAsync, CancellationToken token = default) => CallContext.Begin(isAsync, timeout(), token);
 
-    /// <inheritdoc cref="WriteLock.MigrateAsync"/>
+    /// <summary>
+    /// Runs migration work under the write lock, so that no other writer interleaves with it. Within a transaction, which has the lock
+    /// already, it just runs the work. Returns the work's result, or false if it was not needed.
+    /// </summary>
     /// <param name="call">The call that waits.</param>
     /// <param name="isNeeded">Asked first, so that a node whose database is up to date starts without a write.</param>
     /// <param name="work">The work.</param>
-    public async ValueTask<bool> MigrateAsync(Call call, Func<ValueTask<bool>> isNeeded, Func<ValueTask<bool>> work)
+    public async ValueTask<bool> MigrateAsync(CallContext call, Func<ValueTask<bool>> isNeeded, Func<ValueTask<bool>> work)
     {
         _client = await Source.ConnectAsync(call, isMigration: true).ConfigureAwait(false);
-        return IsInTransaction ? await work().ConfigureAwait(false)
-            : await isNeeded().ConfigureAwait(false) && await _client.Lock.MigrateAsync(owner, call, work).ConfigureAwait(false);
+        if (IsInTransaction)
+        {
+            return await work().ConfigureAwait(false);
+        }
+
+        if (!await isNeeded().ConfigureAwait(false))
+        {
+            return false;
+        }
+
+        return await _client.Lock.MigrateAsync(owner, call, work).ConfigureAwait(false);
     }
 
-    /// <summary>Migrates. If the context then stores data protection keys and has none, one node creates the key for all.</summary>
-    public async ValueTask<bool> PrepareAsync(Type context, Call call, Func<ValueTask<bool>> isNeeded, Func<ValueTask<bool>> work)
+    /// <summary>
+    /// Migrates like <see cref="MigrateAsync"/>, and returns its result. If the context also stores the host's data protection keys and has
+    /// none yet, it then creates the first key under the write lock, so that all nodes use the same one.
+    /// </summary>
+    public async ValueTask<bool> PrepareAsync(Type context, CallContext call, Func<ValueTask<bool>> isNeeded, Func<ValueTask<bool>> work)
     {
         bool result = await MigrateAsync(call, isNeeded, work).ConfigureAwait(false);
         if (!IsInTransaction && Source.FirstKeyIn(context) is { } key)
@@ -143,14 +207,19 @@ internal sealed class ReplicatedConnection(string name, string owner, Func<strin
         return result;
     }
 
-    public async ValueTask<ReplicatedReader> ExecuteAsync(string sql, StateParameters parameters, bool closesConnection, Call call)
+    /// <summary>
+    /// Executes a command's text, or takes its result from <see cref="NextResult"/> if that is set. Returns a reader, which the connection
+    /// tracks until it is closed. With <paramref name="closesConnection"/>, closing that reader closes the connection too.
+    /// </summary>
+    public async ValueTask<ReplicatedReader> ExecuteAsync(string sql, StateParameters parameters, bool closesConnection, CallContext call)
     {
         CheckOpen();
         call.Token.ThrowIfCancellationRequested();
         using IDisposable? running = _client?.Startup?.BeginCall();
-        (Func<ValueTask<StepResult>>? sent, NextResult) = (NextResult, null);
-        ReplicatedReader reader = sent is not null
-            ? ReaderOf(await sent().ConfigureAwait(false))
+        Func<ValueTask<StepResult>>? nextResult = NextResult;
+        NextResult = null;
+        ReplicatedReader reader = nextResult is not null
+            ? ReaderOf(await nextResult().ConfigureAwait(false))
             : await Texts.RunAsync(sql, parameters, call).ConfigureAwait(false);
         _readers.Add(reader);
         reader.Connection = this;
@@ -165,30 +234,46 @@ internal sealed class ReplicatedConnection(string name, string owner, Func<strin
         return reader;
     }
 
-    /// <summary>Runs statements in the transaction, as a query, or as a write of their own.</summary>
-    public ValueTask<ReplicatedReader> RunAsync(SqlText text, StateParameters parameters, Call call) =>
+    /// <summary>
+    /// Runs SQL statements: in the open transaction if there is one, and otherwise as a query or as a write of their own.
+    /// </summary>
+    public ValueTask<ReplicatedReader> RunAsync(SqlText text, StateParameters parameters, CallContext call) =>
         Transactions.Current is { } transaction
             ? new(transaction.Execute(text, parameters, call.Token))
             : ExecuteAloneAsync(text, parameters, call);
 
-    /// <summary>The call gets its time anew after the first connection, which may have waited for the start of the node.</summary>
+    /// <summary>
+    /// Returns the database's client, and the call to continue with. It connects at the first use, while the start-up lock is in use, and
+    /// after the member has stopped. That may wait for the node's start, so the call's timeout then begins again.
+    /// </summary>
     /// <remarks>A node that start-up code has started stops when that of the host replaces it.</remarks>
-    public async ValueTask<(DatabaseClient Client, Call Call)> ConnectAsync(Call call) => _client is { HasStopped: false, Startup: null }
-        ? (_client, call)
-        : (_client = await Source.ConnectAsync(call, isMigration: false).ConfigureAwait(false), call.Restart(call.Limit));
+    public async ValueTask<(DatabaseClient Client, CallContext Call)> ConnectAsync(CallContext call)
+    {
+        if (_client is { HasStopped: false, Startup: null })
+        {
+            return (_client, call);
+        }
 
-    /// <summary>Sends steps as one command.</summary>
-    public async ValueTask<Outcome> WriteAsync(Step[] steps, Call call)
+        DatabaseClient client = await Source.ConnectAsync(call, isMigration: false).ConfigureAwait(false);
+        _client = client;
+        return (client, call.Restart(call.Limit));
+    }
+
+    /// <summary>
+    /// Applies steps as one atomic write outside of a transaction. Afterwards the connection's counters and options are as they would be
+    /// after a commit on a plain file.
+    /// </summary>
+    public async ValueTask<Outcome> WriteAsync(Step[] steps, CallContext call)
     {
         (DatabaseClient client, call) = await ConnectAsync(call).ConfigureAwait(false);
         using IDisposable? running = client.Startup?.BeginCall();
 
-        // Later reads must see it, even if its outcome is unknown.
+        // Later reads need a new view, because they must see the write, even if its outcome is unknown.
         _view = null;
-        WriteRequest write = new(steps) { Counters = Client.Counters };
+        WriteRequest write = new(steps) { Counters = ClientState.Counters };
         Outcome outcome = await new AutocommitWrite(this, client, write, call).RunAsync().ConfigureAwait(false);
-        Client.Counters = outcome.Counters;
-        Client.SetOption(SqlOptions.DefersForeignKeys, isOn: false);
+        ClientState.Counters = outcome.Counters;
+        ClientState.SetOption(SqlOptions.DefersForeignKeys, isOn: false);
         if (outcome.Verdict == Verdict.Done)
         {
             OnWritten();
@@ -197,19 +282,30 @@ internal sealed class ReplicatedConnection(string name, string owner, Func<strin
         return outcome;
     }
 
+    /// <summary>Counts an acknowledged write or commit in <see cref="AppliedWrites"/>.</summary>
     public void OnWritten() => AppliedWrites++;
 
-    /// <summary>Runs the statements that the open readers of a transaction have not reached, which its end would drop.</summary>
-    public void FinishReadersOf(IReaderSource source) => _readers.ForEach(reader => reader.FinishIfOf(source));
+    /// <summary>
+    /// Runs the statements that a transaction's open readers have not reached yet. Called before its commit, which would otherwise drop
+    /// them.
+    /// </summary>
+    public void FinishReadersOf(IReaderSource source) => _readers.ForEach(reader => reader.FinishIfFrom(source));
 
+    /// <summary>Forgets the shared read view, so that the next query opens a new one and sees what the transaction has committed.</summary>
     public void OnTransactionEnded() => _view = null;
 
     protected override DbCommand CreateDbCommand() =>
-        new ReplicatedCommand { Connection = this, CommandTimeout = timeout() ?? Call.DefaultSeconds };
+        new ReplicatedCommand { Connection = this, CommandTimeout = timeout() ?? CallContext.DefaultSeconds };
 
+    /// <summary>
+    /// Begins a transaction, and blocks until it has the write lock. The isolation level is ignored: all transactions are serializable.
+    /// </summary>
     protected override DbTransaction BeginDbTransaction(IsolationLevel isolationLevel) =>
-        Call.ResultOf(BeginAsync(BeginCall(isAsync: false)));
+        CallContext.ResultOf(BeginAsync(BeginCall(isAsync: false)));
 
+    /// <summary>
+    /// Begins a transaction, and waits until it has the write lock. The isolation level is ignored: all transactions are serializable.
+    /// </summary>
     protected override async ValueTask<DbTransaction> BeginDbTransactionAsync(
         IsolationLevel isolationLevel, CancellationToken cancellationToken) =>
         await BeginAsync(BeginCall(isAsync: true, cancellationToken)).ConfigureAwait(false);
@@ -224,27 +320,34 @@ internal sealed class ReplicatedConnection(string name, string owner, Func<strin
         base.Dispose(disposing);
     }
 
-    private static ReplicatedReader ReaderOf(StepResult result) => new(new ResultReader(result.Checked()));
+    /// <summary>Creates a reader over the complete result of a write, or throws that result's error.</summary>
+    private static ReplicatedReader ReaderOf(StepResult result) => new(new ResultReader(result.ThrowIfFailed()));
 
-    private ValueTask<ConnectionTransaction> BeginAsync(Call call)
+    /// <summary>Checks that the connection is usable, and begins the transaction that <c>BeginTransaction</c> returns.</summary>
+    private ValueTask<ConnectionTransaction> BeginAsync(CallContext call)
     {
         CheckOpen();
         return Transactions.BeginAsync(call);
     }
 
-    private async ValueTask<ReplicatedReader> ExecuteAloneAsync(SqlText text, StateParameters parameters, Call call)
+    /// <summary>
+    /// Runs SQL outside of a transaction. A query reads the local replica after a read barrier, or shares the view of a reader that is
+    /// still open. Any other text is applied as one write of its own.
+    /// </summary>
+    private async ValueTask<ReplicatedReader> ExecuteAloneAsync(SqlText text, StateParameters parameters, CallContext call)
     {
         (DatabaseClient client, call) = await ConnectAsync(call).ConfigureAwait(false);
 
         // Temporary tables exist only in a draft, so a query of them takes the way of a write that changes nothing.
-        if (!text.IsWrite && !Client.NeedsTemporary(text.Sql))
+        if (!text.IsWrite && !ClientState.NeedsTemporary(text.Sql))
         {
-            if (_view?.Serves(Client.Functions) != true || !_readers.Exists(open => open.IsReading(_view)))
+            // A query shares the view only with a reader that is within its rows, as it would share a snapshot on a plain file.
+            if (_view?.Serves(ClientState.Functions) != true || !_readers.Exists(open => open.IsReading(_view)))
             {
-                _view = new(await client.OpenViewAsync(call, Client.Functions.Signature).ConfigureAwait(false));
+                _view = new(await client.OpenViewAsync(call, ClientState.Functions.Signature).ConfigureAwait(false));
             }
 
-            if (_view.TryRead(text.Sql, parameters, Client, call.Token) is { } reader)
+            if (_view.TryRead(text.Sql, parameters, ClientState, call.Token) is { } reader)
             {
                 return reader;
             }
@@ -252,10 +355,14 @@ internal sealed class ReplicatedConnection(string name, string owner, Func<strin
 
         DbParameter[] all = [.. parameters.Cast<DbParameter>()];
         Step step = new(text.Sql, Array.ConvertAll(all, static p => p.ParameterName), Array.ConvertAll(all, SqlValues.ToStored));
-        return ReaderOf((await WriteAsync([step], call).ConfigureAwait(false)).Results[0]);
+        Outcome outcome = await WriteAsync([step], call).ConfigureAwait(false);
+        return ReaderOf(outcome.Results[0]);
     }
 
-    /// <summary>As with another file, the application's own functions stay, and what SQL has set does not.</summary>
+    /// <summary>
+    /// Points a closed connection at another database. As with another SQLite file, the user-defined functions stay, and what SQL has set
+    /// does not.
+    /// </summary>
     private void ChooseDatabase(string database)
     {
         if (database == Name)
@@ -269,12 +376,16 @@ internal sealed class ReplicatedConnection(string name, string owner, Func<strin
         }
 
         Name = database;
-        Client = new() { Functions = Client.Functions };
+        ClientState = new() { Functions = ClientState.Functions };
         _source = null;
         _client = null;
         _texts = null;
     }
 
+    /// <summary>
+    /// Throws unless the connection may be used now: it is open, the caller is not inside one of its user-defined functions, and no
+    /// conflict has rolled its transaction back.
+    /// </summary>
     private void CheckOpen()
     {
         Guard.Check();
@@ -285,9 +396,11 @@ internal sealed class ReplicatedConnection(string name, string owner, Func<strin
         }
     }
 
+    /// <summary>Sets the connection's state, and raises ADO.NET's event if that has changed.</summary>
     private void ChangeState(ConnectionState state)
     {
-        (ConnectionState before, _state) = (_state, state);
+        ConnectionState before = _state;
+        _state = state;
         if (before != state)
         {
             OnStateChange(new StateChangeEventArgs(before, state));

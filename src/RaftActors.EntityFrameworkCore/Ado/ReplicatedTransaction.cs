@@ -11,22 +11,43 @@ using RaftActors.Sqlite.Native;
 namespace RaftActors.EntityFrameworkCore.Ado;
 
 /// <summary>
-/// A transaction holds the database's write lock, and runs on the <see cref="Draft"/> of its node's turn. Its commit is one command, which
-/// repeats its writes on the state that it has seen.
+/// One open transaction of a connection. It holds the database's write lock, and runs its SQL on the <see cref="Draft"/> of its node's
+/// turn, a private copy of the database. Its commit is one command, with which all members repeat its writes on the state that it has seen.
 /// </summary>
-[SuppressMessage("Design", "MA0042", Justification = "It also serves blocking calls; see Call.")]
+[SuppressMessage("Design", "MA0042", Justification = "It also serves blocking calls; see CallContext.")]
 internal sealed class ReplicatedTransaction : IReaderSource, IDisposable
 {
     private readonly ReplicatedConnection _connection;
     private readonly DatabaseClient _client;
+
+    /// <summary>The transaction's hold on the write lock. It is released after the rollback, or when the commit has its outcome.</summary>
     private readonly LockHold _hold;
 
-    // Once it has ended, these serve the node's next transaction.
+    /// <summary>
+    /// The read view that owns <see cref="_draft"/>. Once this transaction has ended, it serves the node's next one, and must not be used
+    /// here.
+    /// </summary>
     private readonly ClientView _view;
-    private readonly Draft _draft;
-    private readonly NestedTransaction _savepoints;
-    private readonly long _start = Stopwatch.GetTimestamp();
 
+    /// <summary>
+    /// The private copy of the database that the transaction reads and writes, borrowed from its node's turn. Once this transaction has
+    /// ended, it serves the node's next one.
+    /// </summary>
+    private readonly Draft _draft;
+
+    /// <summary>The transaction's named savepoints on the draft.</summary>
+    private readonly NestedTransaction _savepoints;
+
+    /// <summary>
+    /// The <see cref="Stopwatch"/> timestamp at which the transaction got the lock. Its duration extends the timeout of its commit, because
+    /// members need about as long to repeat it.
+    /// </summary>
+    private readonly long _beganAt = Stopwatch.GetTimestamp();
+
+    /// <summary>
+    /// Begins a transaction on the draft that the hold has borrowed, with the connection's counters. Within a migration, its writes have no
+    /// limit on their work.
+    /// </summary>
     private ReplicatedTransaction(ReplicatedConnection connection, DatabaseClient client, LockHold hold)
     {
         _connection = connection;
@@ -38,20 +59,28 @@ internal sealed class ReplicatedTransaction : IReaderSource, IDisposable
         {
             _draft.CheckAccess();
             _draft.Begin(followsSqlite: client.HasCurrentVersion);
-            _draft.Counters = connection.Client.Counters;
+            _draft.Counters = connection.ClientState.Counters;
             _draft.IsUnlimited = hold.Kind == HoldKind.WithinMigration;
             _savepoints = new(new StateConnection { Session = _draft });
         }
     }
 
+    /// <summary>True once the transaction has stopped using the draft: it is rolled back, or its commit is about to be sent.</summary>
     public bool HasEnded { get; private set; }
 
-    /// <inheritdoc cref="Draft.HasCommits"/>
-    public bool FollowsCommits => _draft.HasCommits;
+    /// <summary>
+    /// True if the draft holds commits of earlier transactions in this turn, which the local member may not have applied yet.
+    /// </summary>
+    public bool HasEarlierCommits => _draft.HasCommits;
 
-    public static async ValueTask<ReplicatedTransaction> BeginAsync(ReplicatedConnection connection, DatabaseClient client, Call call)
+    /// <summary>
+    /// Waits for the write lock, and begins a transaction on the turn's draft. If that draft is closed at that moment, the lock is released
+    /// and reported as lost.
+    /// </summary>
+    public static async ValueTask<ReplicatedTransaction> BeginAsync(
+        ReplicatedConnection connection, DatabaseClient client, CallContext call)
     {
-        string signature = connection.Client.Functions.Signature;
+        string signature = connection.ClientState.Functions.Signature;
         LockHold hold = await client.Lock.ForTransactionAsync(connection.Owner, signature, call).ConfigureAwait(false);
         try
         {
@@ -71,52 +100,69 @@ internal sealed class ReplicatedTransaction : IReaderSource, IDisposable
         }
     }
 
-    public ReplicatedReader Execute(SqlText text, StateParameters parameters, CancellationToken token) => Use(() =>
+    /// <summary>
+    /// Runs SQL on the draft, and returns its reader. Its writes are only recorded for the commit. It throws as soon as they are certain to
+    /// exceed the size limit of a write.
+    /// </summary>
+    public ReplicatedReader Execute(SqlText text, StateParameters parameters, CancellationToken token) => RunUnderGate(() =>
     {
         BeforeStep(token);
-        _draft.Adopt(_connection.Client, text.Sql);
+        _draft.Adopt(_connection.ClientState, text.Sql);
         StateReader rows = new(_draft, text.Sql, parameters);
         int limit = _client.MaxWriteBytes;
-        if (_draft.Log.LeastBytes > limit)
+        if (_draft.Log.MinBytes > limit)
         {
             rows.Discard();
-            throw Failures.TooLarge(_draft.Log.LeastBytes, limit);
+            throw Failures.TooLarge(_draft.Log.MinBytes, limit);
         }
 
         return new ReplicatedReader(rows, this, token);
     });
 
-    /// <summary>Runs work on the draft itself. It may take as long as its trial suggests, and the token interrupts its SQL.</summary>
-    public T UseDraft<T>(Func<Draft, T> work, TimeSpan timeOfTrial, CancellationToken token) => Use(() =>
+    /// <summary>
+    /// Runs work directly on the draft, for a single write that runs as a transaction. The token interrupts its SQL. The work may take
+    /// three times as long as its trial run did before the transaction begins to count as idle.
+    /// </summary>
+    public T UseDraft<T>(Func<Draft, T> work, TimeSpan timeOfTrial, CancellationToken token) => RunUnderGate(() =>
     {
         BeforeStep(token);
-        _hold.NoteUse(expected: 3 * timeOfTrial);
+        _hold.MarkActive(expected: 3 * timeOfTrial);
         return work(_draft);
     });
 
+    /// <summary>True if the transaction has an open savepoint of that name.</summary>
     public bool HasSavepoint(string name) => _savepoints.HasSavepoint(KeyOf(name));
 
-    /// <inheritdoc cref="NestedTransaction.IsOutermost"/>
+    /// <summary>True if the named savepoint is the transaction's outermost one, so that releasing it would leave none.</summary>
     public bool IsOutermost(string name) => _savepoints.IsOutermost(KeyOf(name));
 
-    public void Save(string name) => Use(() => _savepoints.Save(KeyOf(name)));
+    /// <summary>Creates a savepoint on the draft.</summary>
+    public void Save(string name) => RunUnderGate(() => _savepoints.Save(KeyOf(name)));
 
-    public void Release(string name) => Use(() => _savepoints.Release(KeyOf(name)));
+    /// <summary>Releases a savepoint and all later ones, and keeps their changes.</summary>
+    public void Release(string name) => RunUnderGate(() => _savepoints.Release(KeyOf(name)));
 
-    public void RollBackTo(string name) => Use(() => _savepoints.Rollback(KeyOf(name)));
+    /// <summary>Undoes the changes since a savepoint, which stays open.</summary>
+    public void RollBackTo(string name) => RunUnderGate(() => _savepoints.Rollback(KeyOf(name)));
 
-    /// <inheritdoc cref="ForeignKeyCheck.RefuseNewOrphans"/>
-    public void RefuseNewOrphans() => Use(() => _draft.ForeignKeys.RefuseNewOrphans());
+    /// <summary>
+    /// Makes the commit fail if the transaction leaves more rows that violate a foreign key than it has found. Called when the application
+    /// turns foreign keys off within the transaction, which a plain file would ignore.
+    /// </summary>
+    public void RefuseNewOrphans() => RunUnderGate(() => _draft.ForeignKeys.RefuseNewOrphans());
 
-    /// <summary>It ends the transaction, unless the call is cancelled beforehand, or a foreign key is violated.</summary>
-    public async ValueTask CommitAsync(Call call)
+    /// <summary>
+    /// Commits: proposes the recorded writes as one command, waits for its outcome, and releases the lock. Without writes, nothing is
+    /// proposed. The transaction ends even if this throws, unless the call was cancelled beforehand, or a foreign key is violated.
+    /// </summary>
+    public async ValueTask CommitAsync(CallContext call)
     {
         call.Token.ThrowIfCancellationRequested();
-        TemporaryObjects? temporary = Finish();
+        TemporaryObjects? temporary = PrepareCommit();
         WriteRequest write = EndWithCommit();
         if (write.Steps is [])
         {
-            Release();
+            RollBackAndReleaseLock();
         }
         else
         {
@@ -124,25 +170,33 @@ internal sealed class ReplicatedTransaction : IReaderSource, IDisposable
             _connection.OnWritten();
         }
 
-        _connection.Client.Temporary = temporary ?? _connection.Client.Temporary;
+        _connection.ClientState.Temporary = temporary ?? _connection.ClientState.Temporary;
 
-        // All writers wait for the next transaction, and only this caller for the rest of its own request. So the next gets this thread.
-        if (_hold.HasFollowers)
+        // All writers wait for the next transaction, and only this caller waits for its own continuation. So this yields its thread.
+        if (_hold.HasLocalWaiters)
         {
             await call.YieldAsync().ConfigureAwait(false);
         }
     }
 
-    /// <summary>Ends the transaction of a single write, and sends the commit of a draft of its state.</summary>
-    /// <param name="commit">The commit.</param>
+    /// <summary>Ends the transaction of a single write, proposes its commit, and releases the lock.</summary>
+    /// <param name="commit">The commit, made on a draft of the state that this transaction sees.</param>
     /// <param name="end">Whether the commit is from this transaction's draft, or from a trial.</param>
     /// <param name="call">The call that waits.</param>
-    /// <param name="timeOfTrial">How long that draft has run before the transaction began.</param>
-    public ValueTask SendAsync(WriteRequest commit, DraftEnd end, Call call, TimeSpan timeOfTrial) =>
+    /// <param name="timeOfTrial">How long the write has run before the transaction began. It extends the timeout.</param>
+    public ValueTask SendAsync(WriteRequest commit, DraftEnd end, CallContext call, TimeSpan timeOfTrial) =>
         TryEnd() ? SendAndReleaseAsync(commit, end, call, timeOfTrial) : throw Ended();
 
-    public Exception? Explain(Exception error) => !HasEnded && _view.WhyClosed is { } why ? Failures.LockLost(why) : null;
+    /// <summary>
+    /// Returns the error "the lock is lost" in place of whatever the SQL has thrown, if the draft was closed under the open transaction.
+    /// Null keeps the original error.
+    /// </summary>
+    public Exception? TranslateError(Exception error) => !HasEnded && _view.WhyClosed is { } why ? Failures.LockLost(why) : null;
 
+    /// <summary>
+    /// Called before SQL runs on the draft: marks the transaction as active, and lets the token interrupt that SQL. It throws if the
+    /// transaction has ended.
+    /// </summary>
     public void BeforeStep(CancellationToken token)
     {
         if (HasEnded)
@@ -150,11 +204,13 @@ internal sealed class ReplicatedTransaction : IReaderSource, IDisposable
             throw new InvalidOperationException("The reader's transaction has ended. Read its rows before the commit.");
         }
 
-        _hold.NoteUse();
-        _view.Watch(token);
+        _hold.MarkActive();
+        _view.SetCancellation(token);
     }
 
-    /// <summary>As on a plain file, a conflict with the resolution ROLLBACK ends the connection's transaction.</summary>
+    /// <summary>
+    /// Ends the connection's transaction if the failed statement has met a conflict with the resolution ROLLBACK, as on a plain file.
+    /// </summary>
     public void OnStatementFailed()
     {
         if (_draft.HasRolledBack && _connection.Transactions.Current == this)
@@ -163,33 +219,43 @@ internal sealed class ReplicatedTransaction : IReaderSource, IDisposable
         }
     }
 
+    /// <summary>Does nothing: the draft belongs to the transaction, and outlasts its readers.</summary>
     public void OnReaderClosed()
     {
     }
 
-    /// <summary>Rolls it back, unless it has ended. A commit that another thread has begun goes on.</summary>
+    /// <summary>
+    /// Rolls the transaction back and releases the lock, unless it has ended. A commit that another thread has begun continues.
+    /// </summary>
     public void Dispose()
     {
         if (TryEnd())
         {
-            Release();
+            RollBackAndReleaseLock();
         }
     }
 
     private static InvalidOperationException Ended() => new("The transaction has ended.");
 
-    // The savepoints ignore the case of all letters, and SQLite only that of ASCII.
+    /// <summary>
+    /// Returns the name under which a savepoint is kept, with its non-ASCII letters escaped. <see cref="NestedTransaction"/> ignores the
+    /// case of all letters, and SQLite only that of ASCII letters.
+    /// </summary>
     private static string KeyOf(string savepoint) => Uri.EscapeDataString(savepoint);
 
-    /// <summary>As on a plain file, the application may mend a violated foreign key, and commit again.</summary>
-    private TemporaryObjects? Finish()
+    /// <summary>
+    /// Prepares the commit: runs the open readers to their end, and checks the foreign keys. Returns the temporary objects that the
+    /// connection has after the commit; null if no SQL has run. A failure rolls the transaction back, except for a violated foreign key: as
+    /// on a plain file, the application may fix that and commit again.
+    /// </summary>
+    private TemporaryObjects? PrepareCommit()
     {
         bool hasFinishedReaders = false;
         try
         {
             _connection.FinishReadersOf(this);
             hasFinishedReaders = true;
-            return Use(_draft.Finish);
+            return RunUnderGate(_draft.Finish);
         }
         catch (Exception e) when (!hasFinishedReaders || e is not SqliteException { SqliteExtendedErrorCode: ResultCodes.ForeignKey })
         {
@@ -198,13 +264,18 @@ internal sealed class ReplicatedTransaction : IReaderSource, IDisposable
         }
     }
 
-    private void Use(Action work) => Use(() =>
+    /// <summary>Runs work without a result on the draft; see the overload with a result.</summary>
+    private void RunUnderGate(Action work) => RunUnderGate(() =>
     {
         work();
         return true;
     });
 
-    private T Use<T>(Func<T> work)
+    /// <summary>
+    /// Runs work on the draft under its gate, after checking that the transaction is still open. It marks the transaction as active before
+    /// and afterwards, and reports a draft that was closed meanwhile as a lost lock.
+    /// </summary>
+    private T RunUnderGate<T>(Func<T> work)
     {
         _connection.Guard.Check();
         ThrowIfEnded();
@@ -214,14 +285,14 @@ internal sealed class ReplicatedTransaction : IReaderSource, IDisposable
             {
                 // Another thread of the application may have disposed the connection meanwhile.
                 ThrowIfEnded();
-                _hold.NoteUse();
+                _hold.MarkActive();
                 _draft.CheckAccess();
                 return work();
             }
         }
-        catch (Exception e) when (Explain(e) is { } explained)
+        catch (Exception e) when (TranslateError(e) is { } translated)
         {
-            throw explained;
+            throw translated;
         }
         catch (SqliteException)
         {
@@ -230,7 +301,7 @@ internal sealed class ReplicatedTransaction : IReaderSource, IDisposable
         }
         finally
         {
-            _hold.NoteUse();
+            _hold.MarkActive();
         }
     }
 
@@ -242,12 +313,15 @@ internal sealed class ReplicatedTransaction : IReaderSource, IDisposable
         }
     }
 
-    /// <summary>Takes the commit and ends the transaction at once, so that the draft has exactly the writes that are sent.</summary>
+    /// <summary>
+    /// Builds the commit from the draft and ends the transaction, both under the draft's gate, so that the draft has exactly the writes
+    /// that are sent. A failure rolls the transaction back.
+    /// </summary>
     private WriteRequest EndWithCommit()
     {
         try
         {
-            return Use(() =>
+            return RunUnderGate(() =>
             {
                 WriteRequest commit = WriteRequest.CommitOf(_draft, _client.Link.Settings.MaxEntrySize);
                 return TryEnd() ? commit : throw Ended();
@@ -261,8 +335,8 @@ internal sealed class ReplicatedTransaction : IReaderSource, IDisposable
     }
 
     /// <summary>
-    /// Ends its use of the draft. True for one caller only, who then has to release the hold. So a commit and a rollback on two threads
-    /// cannot both take effect, which would give the next transaction a draft that lacks the commit.
+    /// Marks the transaction as ended, and closes its readers. Returns true for one caller only, who then has to release the lock. So a
+    /// commit and a rollback on two threads cannot both take effect, which would give the next transaction a draft that lacks the commit.
     /// </summary>
     private bool TryEnd()
     {
@@ -282,7 +356,7 @@ internal sealed class ReplicatedTransaction : IReaderSource, IDisposable
             // On a plain file the counters belong to the connection, and so outlast both a commit and a rollback.
             if (_draft.Database.Handle != 0)
             {
-                _connection.Client.Counters = _draft.Counters;
+                _connection.ClientState.Counters = _draft.Counters;
             }
 
             HasEnded = true;
@@ -293,13 +367,18 @@ internal sealed class ReplicatedTransaction : IReaderSource, IDisposable
         return true;
     }
 
-    private void Release()
+    /// <summary>Undoes the transaction's changes to the draft, and releases its hold on the write lock. Nothing is proposed.</summary>
+    private void RollBackAndReleaseLock()
     {
         using LockHold hold = _hold;
         hold.EndTransaction(DraftEnd.RollBack);
     }
 
-    private async ValueTask SendAndReleaseAsync(WriteRequest commit, DraftEnd end, Call call, TimeSpan timeOfTrial)
+    /// <summary>
+    /// Gives the draft back to the turn, proposes the commit, and waits for its outcome. The hold on the lock is released in any case. It
+    /// refuses to drop or alter tables in a copy of a database, and makes start-up code confirm its start-up lock first.
+    /// </summary>
+    private async ValueTask SendAndReleaseAsync(WriteRequest commit, DraftEnd end, CallContext call, TimeSpan timeOfTrial)
     {
         using LockHold hold = _hold;
         hold.EndTransaction(end);
@@ -312,11 +391,14 @@ internal sealed class ReplicatedTransaction : IReaderSource, IDisposable
 
         StartupLock? startup = _client.Startup;
         using IDisposable? running = startup?.BeginCall();
-        await (startup?.ConfirmWriteAsync(call) ?? default).ConfigureAwait(false);
+        if (startup is not null)
+        {
+            await startup.ConfirmWriteAsync(call).ConfigureAwait(false);
+        }
 
-        // Every member takes about as long as the draft has.
-        TimeSpan limit = call.Limit + (3 * (timeOfTrial + Stopwatch.GetElapsedTime(_start)));
+        // Every member needs about as long to repeat the writes as the draft has needed, so the timeout grows with that time.
+        TimeSpan limit = call.Limit + (3 * (timeOfTrial + Stopwatch.GetElapsedTime(_beganAt)));
         Outcome outcome = await hold.WriteAsync(commit, call.Restart(limit)).ConfigureAwait(false);
-        Array.ForEach(outcome.Results, static result => result.Checked());
+        Array.ForEach(outcome.Results, static result => result.ThrowIfFailed());
     }
 }

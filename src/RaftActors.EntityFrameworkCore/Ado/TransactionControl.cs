@@ -9,43 +9,83 @@ using RaftActors.Sqlite.Sql;
 namespace RaftActors.EntityFrameworkCore.Ado;
 
 /// <summary>Begins and ends a connection's transactions. As on a plain file, SQL and the methods of ADO.NET may be mixed.</summary>
-[SuppressMessage("Design", "MA0042", Justification = "It also serves blocking calls; see Call.")]
+[SuppressMessage("Design", "MA0042", Justification = "It also serves blocking calls; see CallContext.")]
 internal sealed class TransactionControl(ReplicatedConnection connection)
 {
-    // No SQL can name this savepoint.
-    private const string Nested = "\0";
+    /// <summary>
+    /// The name of the savepoint that stands in for a <c>BEGIN</c> within a transaction that the SQL does not know of, such as a
+    /// migration's. No SQL can name it.
+    /// </summary>
+    private const string NestedSavepoint = "\0";
 
+    /// <summary>What has begun the current transaction. It is valid only while there is one.</summary>
     private Origin _origin;
+
+    /// <summary>
+    /// The handle of the last transaction that a conflict has rolled back. While it is still the <see cref="Handle"/>, the connection
+    /// refuses all use.
+    /// </summary>
     private ConnectionTransaction? _rolledBack;
+
+    /// <summary>True if foreign keys were off when the current transaction began. A rollback restores that setting.</summary>
     private bool _ignoredKeysAtBegin;
+
+    /// <summary>
+    /// True if foreign keys are to be off once the current transaction has committed. A pragma changes it only where a plain file would be
+    /// outside of a transaction.
+    /// </summary>
     private bool _ignoresKeysAfterCommit;
 
+    /// <summary>What has begun a transaction.</summary>
     private enum Origin
     {
+        /// <summary>The application has called <c>BeginTransaction</c>, or has run <c>BEGIN</c>.</summary>
         Application,
+
+        /// <summary>A <c>SAVEPOINT</c> statement outside of a transaction has begun it. Releasing that savepoint commits it.</summary>
         Savepoint,
 
-        /// <summary>It only makes one text atomic.</summary>
+        /// <summary>The connection has begun it by itself, only to make one command text with several statements atomic.</summary>
         Text,
     }
 
+    /// <summary>The connection's open transaction; null if it has none.</summary>
     public ReplicatedTransaction? Current { get; private set; }
 
-    /// <summary>What <c>BeginTransaction</c> has returned, until that is completed.</summary>
+    /// <summary>
+    /// The ADO.NET object that <c>BeginTransaction</c> has returned, until that is committed or rolled back. Null otherwise, also in a
+    /// transaction that only SQL has begun.
+    /// </summary>
     public ConnectionTransaction? Handle { get; set; }
 
     /// <summary>
-    /// The running command of a migration was written to run outside of a transaction. It stays in that of its migration, and a
-    /// transaction that it begins becomes a savepoint.
+    /// True while a command of a migration runs that was written to run outside of a transaction. It stays in the transaction of its
+    /// migration, and a transaction that it begins becomes a savepoint.
     /// </summary>
     public bool IsSuppressed { get; set; }
 
-    /// <summary>A plain file would be in a transaction now too.</summary>
-    public bool IsExplicit => Current is { } open && _origin != Origin.Text && (!IsSuppressed || open.HasSavepoint(Nested));
+    /// <summary>
+    /// True if the application's SQL would be in a transaction on a plain file too. False without a transaction, and in one that the SQL
+    /// does not know of: that of a single text, or that around a suppressed command of a migration.
+    /// </summary>
+    public bool IsExplicit
+    {
+        get
+        {
+            if (Current is not { } open || _origin == Origin.Text)
+            {
+                return false;
+            }
 
-    private ClientState State => connection.Client;
+            return !IsSuppressed || open.HasSavepoint(NestedSavepoint);
+        }
+    }
 
-    public async ValueTask<ConnectionTransaction> BeginAsync(Call call)
+    /// <summary>The connection's options and other state, some of which the end of a transaction resets.</summary>
+    private ClientState State => connection.ClientState;
+
+    /// <summary>Carries out ADO.NET's <c>BeginTransaction</c>: waits for the write lock, and returns the transaction's handle.</summary>
+    public async ValueTask<ConnectionTransaction> BeginAsync(CallContext call)
     {
         if (Handle is not null)
         {
@@ -53,17 +93,24 @@ internal sealed class TransactionControl(ReplicatedConnection connection)
         }
 
         await BeginAsync(Origin.Application, call).ConfigureAwait(false);
-        return Handle = new(connection);
+        ConnectionTransaction handle = new(connection);
+        Handle = handle;
+        return handle;
     }
 
-    public ValueTask BeginForTextAsync(Call call) => BeginAsync(Origin.Text, call);
+    /// <summary>Begins an implicit transaction, which makes one command text with several statements atomic.</summary>
+    public ValueTask BeginForTextAsync(CallContext call) => BeginAsync(Origin.Text, call);
 
-    public async ValueTask RunAsync(TransactionStatement statement, Call call)
+    /// <summary>
+    /// Carries out a transaction statement of SQL as SQLite would: <c>BEGIN</c>, <c>COMMIT</c>, <c>ROLLBACK</c>, <c>SAVEPOINT</c>,
+    /// <c>RELEASE</c> or <c>ROLLBACK TO</c>. A savepoint outside of a transaction begins one, and its release commits that.
+    /// </summary>
+    public async ValueTask RunAsync(TransactionStatement statement, CallContext call)
     {
         switch (statement.Action)
         {
             case TransactionAction.Begin when Current is not null && !IsExplicit:
-                Current.Save(Nested);
+                Current.Save(NestedSavepoint);
                 break;
             case TransactionAction.Begin:
                 await BeginAsync(Origin.Application, call).ConfigureAwait(false);
@@ -72,23 +119,30 @@ internal sealed class TransactionControl(ReplicatedConnection connection)
                 await EndAsync(commits: statement.Action == TransactionAction.Commit, call).ConfigureAwait(false);
                 break;
             case TransactionAction.Save:
-                await (Current is null ? BeginAsync(Origin.Savepoint, call) : default).ConfigureAwait(false);
+                if (Current is null)
+                {
+                    await BeginAsync(Origin.Savepoint, call).ConfigureAwait(false);
+                }
+
                 Current!.Save(statement.Savepoint);
                 break;
             case TransactionAction.Release when _origin == Origin.Savepoint && Current?.IsOutermost(statement.Savepoint) == true:
                 await CommitAsync(call).ConfigureAwait(false);
                 break;
             case TransactionAction.Release:
-                With(statement.Savepoint).Release(statement.Savepoint);
+                TransactionWith(statement.Savepoint).Release(statement.Savepoint);
                 break;
             default:
-                With(statement.Savepoint).RollBackTo(statement.Savepoint);
+                TransactionWith(statement.Savepoint).RollBackTo(statement.Savepoint);
                 break;
         }
     }
 
-    /// <summary>It ends the transaction, unless the call is cancelled beforehand, or a foreign key is violated.</summary>
-    public async ValueTask CommitAsync(Call call)
+    /// <summary>
+    /// Commits the current transaction. It ends even if this throws, unless the call was cancelled beforehand, or a foreign key is
+    /// violated.
+    /// </summary>
+    public async ValueTask CommitAsync(CallContext call)
     {
         connection.Guard.Check();
         ReplicatedTransaction transaction = Current ?? throw NotActive("commit");
@@ -107,7 +161,7 @@ internal sealed class TransactionControl(ReplicatedConnection connection)
         }
     }
 
-    /// <summary>Does nothing if there is no transaction.</summary>
+    /// <summary>Rolls back the current transaction if there is one, and closes its ADO.NET handle.</summary>
     public void Rollback()
     {
         connection.Guard.Check();
@@ -120,15 +174,22 @@ internal sealed class TransactionControl(ReplicatedConnection connection)
         Handle = null;
     }
 
-    /// <summary>A conflict with the resolution ROLLBACK has ended the transaction. Its <see cref="Handle"/> stays.</summary>
+    /// <summary>
+    /// Ends the transaction after a conflict with the resolution ROLLBACK. Its <see cref="Handle"/> stays, so that the connection refuses
+    /// further use until the application has disposed that.
+    /// </summary>
     public void OnConflictRolledBack()
     {
         ConnectionTransaction? handle = Handle;
         Rollback();
-        Handle = _rolledBack = handle;
+        _rolledBack = handle;
+        Handle = handle;
     }
 
-    /// <summary>Code that has caught such a conflict must not go on as if it were still in its transaction.</summary>
+    /// <summary>
+    /// Throws if a conflict has rolled the transaction back, and the application has not disposed it yet. Code that has caught the conflict
+    /// must not continue as if it were still in its transaction.
+    /// </summary>
     public void CheckNotRolledBack()
     {
         if (Handle is not null && Handle == _rolledBack)
@@ -137,8 +198,10 @@ internal sealed class TransactionControl(ReplicatedConnection connection)
         }
     }
 
-    /// <summary>The transaction that has this savepoint.</summary>
-    public ReplicatedTransaction With(string savepoint) => Current is { } open && open.HasSavepoint(savepoint)
+    /// <summary>
+    /// Returns the current transaction if it has this savepoint, and otherwise throws SQLite's error "no such savepoint".
+    /// </summary>
+    public ReplicatedTransaction TransactionWith(string savepoint) => Current is { } open && open.HasSavepoint(savepoint)
         ? open
         : throw ResultCodes.ExceptionOf(ResultCodes.Error, $"no such savepoint: {savepoint}");
 
@@ -165,10 +228,15 @@ internal sealed class TransactionControl(ReplicatedConnection connection)
         State.SetOption(SqlOptions.IgnoresForeignKeys, !isOn);
     }
 
+    /// <summary>Creates SQLite's error for a commit or rollback without a transaction.</summary>
     private static SqliteException NotActive(string verb) =>
         ResultCodes.ExceptionOf(ResultCodes.Error, $"cannot {verb} - no transaction is active");
 
-    private async ValueTask BeginAsync(Origin origin, Call call)
+    /// <summary>
+    /// Connects, waits for the write lock, and makes the new transaction the current one. It remembers the setting of foreign keys, for the
+    /// transaction's end.
+    /// </summary>
+    private async ValueTask BeginAsync(Origin origin, CallContext call)
     {
         if (Current is not null)
         {
@@ -178,24 +246,29 @@ internal sealed class TransactionControl(ReplicatedConnection connection)
         (DatabaseClient client, call) = await connection.ConnectAsync(call).ConfigureAwait(false);
         Current = await ReplicatedTransaction.BeginAsync(connection, client, call).ConfigureAwait(false);
         _origin = origin;
-        _ignoredKeysAtBegin = _ignoresKeysAfterCommit = State.Options.HasFlag(SqlOptions.IgnoresForeignKeys);
+        _ignoredKeysAtBegin = State.Options.HasFlag(SqlOptions.IgnoresForeignKeys);
+        _ignoresKeysAfterCommit = _ignoredKeysAtBegin;
     }
 
-    private async ValueTask EndAsync(bool commits, Call call)
+    /// <summary>
+    /// Carries out <c>COMMIT</c> or <c>ROLLBACK</c> in SQL. If the matching <c>BEGIN</c> became a savepoint within an outer transaction,
+    /// only that savepoint ends.
+    /// </summary>
+    private async ValueTask EndAsync(bool commits, CallContext call)
     {
         if (!IsExplicit)
         {
             throw NotActive(commits ? "commit" : "rollback");
         }
 
-        if (Current!.HasSavepoint(Nested))
+        if (Current!.HasSavepoint(NestedSavepoint))
         {
             if (!commits)
             {
-                Current.RollBackTo(Nested);
+                Current.RollBackTo(NestedSavepoint);
             }
 
-            Current.Release(Nested);
+            Current.Release(NestedSavepoint);
         }
         else if (commits)
         {
@@ -208,6 +281,10 @@ internal sealed class TransactionControl(ReplicatedConnection connection)
         }
     }
 
+    /// <summary>
+    /// Resets the connection after its transaction has ended: foreign keys are no longer deferred, and are on or off as a plain file would
+    /// have them. After a commit the handle stays, for its owner to close.
+    /// </summary>
     private void OnEnded(bool isCommitted)
     {
         Current = null;

@@ -9,15 +9,30 @@ using RaftActors.Sqlite.Clients;
 
 namespace RaftActors.EntityFrameworkCore.Client;
 
-/// <summary>What all contexts of a process share of one database: its member's views, and the way to its log. Thread-safe.</summary>
+/// <summary>
+/// The client of one replicated database, which all its contexts and connections on a node share. It opens read views on the local member's
+/// replica, and proposes writes and lock requests to the Raft log. Thread-safe.
+/// </summary>
 internal sealed class DatabaseClient
 {
-    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(20);
+    /// <summary>
+    /// The pause before <see cref="OpenViewAsync"/> tries again after a failed read barrier, or when the pool had no view.
+    /// </summary>
+    private static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(20);
 
+    /// <summary>The Raft stream whose state machine is the database.</summary>
     private readonly RaftStream _stream;
+
+    /// <summary>Wraps encoded requests as typed commands of the stream, and unwraps their results.</summary>
     private readonly ObjectCodec _codec;
+
+    /// <summary>True once <see cref="CloseAsync"/> was called because the member is about to stop. No turn is begun afterwards.</summary>
     private volatile bool _isClosed;
 
+    /// <summary>
+    /// Creates the client of the database on this stream, with its write lock. <see cref="DatabaseSource"/> creates one for each local
+    /// member.
+    /// </summary>
     public DatabaseClient(RaftStream stream, ActorSystem system)
     {
         _stream = stream;
@@ -26,48 +41,72 @@ internal sealed class DatabaseClient
         Lock = new(this);
     }
 
+    /// <summary>The database's name, for messages and log lines.</summary>
     public string Name => NameOf(_stream);
 
+    /// <summary>The link to the local member: its settings, its status, its state machine, and the gate that takes requests.</summary>
     public StreamLink Link => _stream.Link;
 
     public ILoggingAdapter Log { get; }
 
+    /// <summary>This node's side of the database's write lock, which transactions and migrations acquire.</summary>
     public WriteLock Lock { get; }
 
+    /// <summary>Decides whether a write outside of a transaction can go straight to the log, or has to run on a draft first.</summary>
     public WriteClassifier Classifier { get; } = new();
 
-    /// <summary>Null unless this node's host is starting, and its start-up code takes turns with that of other nodes.</summary>
+    /// <summary>
+    /// The start-up lock, while this node's host is starting and its start-up code takes turns with that of other nodes. Null at any other
+    /// time, and if the application has no such lock.
+    /// </summary>
     public StartupLock? Startup { get => field is { IsActive: true } ? field : null; set; }
 
-    /// <summary>A read has shown that the stream is a database.</summary>
+    /// <summary>
+    /// True once a read has succeeded, which shows that the stream serves and is a database. Later connections then skip their first test
+    /// read.
+    /// </summary>
     public bool HasAnswered { get; private set; }
 
-    /// <summary>No member can run release 0.6.0 any more, so writes may use <see cref="RaftDatabase.CurrentVersion"/>.</summary>
+    /// <summary>
+    /// True if no member can run release 0.6.0 any more, so that writes may use <see cref="RaftDatabase.CurrentVersion"/> of the commands.
+    /// </summary>
     public bool HasCurrentVersion => Link.Status.EffectiveVersion >= RaftDatabase.CurrentVersion;
 
-    /// <summary>The size of the largest write. Release 0.6.0 knows no parts.</summary>
+    /// <summary>
+    /// The size limit of one write, in bytes. While a member may run release 0.6.0, which cannot take a write in parts, it is the size of
+    /// one log entry.
+    /// </summary>
     public int MaxWriteBytes => HasCurrentVersion ? PartFormat.MaxBytes : Link.Settings.MaxEntrySize;
 
-    /// <summary>The member has stopped for good, or is about to. So nobody may wait for its queue to change.</summary>
+    /// <summary>
+    /// True if the local member has stopped for good, or is about to. Its queue then never changes again, so nobody may wait for that.
+    /// </summary>
     public bool HasStopped => _isClosed || Link.Gate is { Ended: true } or { Finished.IsCancellationRequested: true };
 
-    /// <summary>That of the member's newest instance. It may lag behind the leader's.</summary>
+    /// <summary>The write lock's queue in the local member's newest state machine. It may lag behind the leader's.</summary>
     public StoredQueue Queue => Machine!.Queue;
 
+    /// <summary>
+    /// The local member's newest state machine; null if it has none yet, or if the stream is no <see cref="RaftDatabase"/>.
+    /// </summary>
     private RaftDatabase? Machine => Link.OnDisk as RaftDatabase;
 
+    /// <summary>Returns the name of the database on a stream: the stream's name, or its ID if it has none.</summary>
     public static string NameOf(RaftStream stream) => stream.Definition.Name ?? stream.Id.ToString();
 
-    /// <summary>A state that has every write which was acknowledged before this call, on any node.</summary>
+    /// <summary>
+    /// Passes a linearizable read barrier, and rents a read view of the local replica. The view has every write that was acknowledged
+    /// before this call, on any node. Transient failures are retried. The caller has to return the view.
+    /// </summary>
     /// <param name="call">The call that waits.</param>
     /// <param name="signature">The <see cref="OwnFunctions.Signature"/> of the functions that its queries call.</param>
-    /// <param name="isForDraft">The caller is going to begin a draft on it.</param>
+    /// <param name="isForDraft">True if the caller is going to begin a draft on the view.</param>
     /// <exception cref="QueryFailedException">This member cannot serve reads now.</exception>
-    public async ValueTask<ClientView> OpenViewAsync(Call call, string signature = "", bool isForDraft = false)
+    public async ValueTask<ClientView> OpenViewAsync(CallContext call, string signature = "", bool isForDraft = false)
     {
         while (true)
         {
-            // If these are still open after the barrier, it is their store that has passed it.
+            // The pool is taken before the barrier. If it is still open afterwards, its store is the one that has passed the barrier.
             ViewPool? views = Machine?.Queue.Views;
             ReadFailed? failed = await BarrierAsync(call).ConfigureAwait(false) as ReadFailed;
             if (failed is null && Machine is null)
@@ -82,19 +121,21 @@ internal sealed class DatabaseClient
                 return view;
             }
 
-            // A member that restarts refuses at once.
-            if (call.IsOver || (failed is not null && (!failed.CanRetry || call.Elapsed > Link.Settings.ElectionTimeoutMax)))
+            if (call.HasTimedOut || (failed is not null && !IsWorthRetrying(failed, call)))
             {
                 throw failed is null
                     ? Failures.ReadEnded("this node's replica is being replaced or checkpointed")
                     : new QueryFailedException(failed);
             }
 
-            await call.PauseAsync(Pause).ConfigureAwait(false);
+            await call.PauseAsync(RetryDelay).ConfigureAwait(false);
         }
     }
 
-    /// <summary>Unless it fails, this member has then applied every write which was acknowledged before this call, on any node.</summary>
+    /// <summary>
+    /// Submits a linearizable read barrier to the local member. When the task completes with anything but <see cref="ReadFailed"/>, this
+    /// member has applied every write that was acknowledged before this call, on any node.
+    /// </summary>
     public Task<ReadAnswer> SubmitBarrier(TimeSpan limit, CancellationToken token)
     {
         LocalRead read = new(default, isBarrier: true, ReadConsistency.Linearizable)
@@ -106,12 +147,15 @@ internal sealed class DatabaseClient
         return read.Task;
     }
 
-    /// <summary>Whether a write is too large for one entry, and so has to be a commit in parts.</summary>
+    /// <summary>
+    /// True if a write is too large for one log entry, and so has to be sent as a commit in parts. A cheap upper bound spares most writes
+    /// the exact count.
+    /// </summary>
     /// <exception cref="ProposalFailedException">It exceeds <see cref="MaxWriteBytes"/>.</exception>
     public bool NeedsParts(WriteRequest write)
     {
         int maxEntryBytes = Link.Settings.MaxEntrySize - WriteRequest.EnvelopeBytes;
-        if (WriteFormat.MostBytesOf(write) <= maxEntryBytes)
+        if (WriteFormat.MaxBytesOf(write) <= maxEntryBytes)
         {
             return false;
         }
@@ -126,9 +170,12 @@ internal sealed class DatabaseClient
         return HasCurrentVersion && bytes > maxEntryBytes;
     }
 
-    /// <summary>Sends a write outside of a transaction, again after each turn that has blocked it.</summary>
+    /// <summary>
+    /// Proposes a write outside of a transaction, and waits for its outcome. If a node's turn blocks it, it waits for the shared turn of
+    /// such writes, and is proposed again.
+    /// </summary>
     /// <returns>An outcome that is not <see cref="Verdict.Blocked"/>.</returns>
-    public async ValueTask<Outcome> WriteAsync(WriteRequest write, Call call)
+    public async ValueTask<Outcome> WriteAsync(WriteRequest write, CallContext call)
     {
         Lock.EndIdleTurn();
         Outcome outcome = await SendAsync(write, call).ConfigureAwait(false);
@@ -141,26 +188,30 @@ internal sealed class DatabaseClient
         return outcome;
     }
 
-    /// <summary>Once the request is sent, the token no longer counts: a cancelled write is always one that was not applied.</summary>
-    /// <exception cref="ProposalFailedException">It is certainly not applied.</exception>
-    /// <exception cref="DbOutcomeUnknownException">A write may be applied.</exception>
-    public async ValueTask<Outcome> SendAsync(Request request, Call call)
+    /// <summary>
+    /// Proposes a request once, and waits for its outcome. The call's token is checked only before the request is sent, so a cancelled
+    /// write is always one that was not applied.
+    /// </summary>
+    /// <exception cref="ProposalFailedException">A write is certainly not applied, or a lock request has failed.</exception>
+    /// <exception cref="DbOutcomeUnknownException">A write may or may not be applied.</exception>
+    public async ValueTask<Outcome> SendAsync(Request request, CallContext call)
     {
         call.Token.ThrowIfCancellationRequested();
 
-        // Waiting for its turn may have used the call's time, and a write with too little would end with an unknown outcome.
+        // The request gets the whole timeout: waiting for the lock may have used most, and too little would leave its outcome unknown.
         ProposalAnswer answer = await call.AwaitAsync(Propose(request, call.Limit), CancellationToken.None).ConfigureAwait(false);
         try
         {
             Outcome outcome = Decode(answer);
             if (request is WriteRequest && outcome.Verdict == Verdict.Done)
             {
+                // Tells the caller's flow, such as an HTTP request, that it has written, in case that flow fails later.
                 _ = SentCommands.Note(Task.FromResult(true));
             }
 
             return outcome;
         }
-        catch (CommandRejectedException e) when (Outcome.In(e) is { } failed)
+        catch (CommandRejectedException e) when (Outcome.FromRejection(e) is { } failed)
         {
             return failed;
         }
@@ -173,42 +224,51 @@ internal sealed class DatabaseClient
         }
     }
 
-    /// <summary>Does not wait. If the request is lost, the next renewal or an eviction makes up for it.</summary>
+    /// <summary>
+    /// Proposes a change of the lock's queue without waiting for the answer. If the request is lost, the next renewal or an eviction makes
+    /// up for it.
+    /// </summary>
     public void Post(LockAction action, Turn turn) => _ = Propose(new LockRequest(action, turn), Link.Settings.ClientTimeout);
 
-    /// <summary>Waits until the ticket is the head of this member's queue, or has left it. It evicts a head that is silent.</summary>
-    /// <param name="ticket">The ticket.</param>
-    /// <param name="version">A version of the queue that has it.</param>
+    /// <summary>
+    /// Waits until a ticket is the head of the local member's queue, or has left that queue. Meanwhile it proposes to evict a head that has
+    /// not changed for its eviction timeout.
+    /// </summary>
+    /// <param name="ticket">The ticket of a node's turn, or <see cref="Turn.Shared"/>.</param>
+    /// <param name="version">A version of the queue that contains the ticket. Older local versions are not judged.</param>
     /// <param name="call">The call that waits.</param>
-    public async ValueTask WaitForTurnAsync(long ticket, long version, Call call)
+    public async ValueTask WaitForTurnAsync(long ticket, long version, CallContext call)
     {
+        // The head as it was last seen, and the call's elapsed time when it was first seen like that. A renewal changes the head.
         (Turn Head, TimeSpan Since)? seen = null;
         while (true)
         {
             StoredQueue.Publication published = Queue.Published;
-            (WriteQueue queue, Turn head) = (published.Queue, published.Queue.Head);
-            if (queue.Version >= version && (head.Ticket == ticket || !queue.Has(ticket)))
+            WriteQueue queue = published.Queue;
+            Turn head = queue.Head;
+            bool isLagging = queue.Version < version;
+            if (!isLagging && (head.Ticket == ticket || !queue.Has(ticket)))
             {
                 return;
             }
 
-            if (seen?.Head != head || queue.Version < version)
+            if (seen?.Head != head || isLagging)
             {
                 seen = (head, call.Elapsed);
             }
-            else if (call.Elapsed - seen.Value.Since >= WriteLock.PatienceWith(head, Link.Settings))
+            else if (call.Elapsed - seen.Value.Since >= WriteLock.EvictionTimeoutOf(head, Link.Settings))
             {
                 Post(LockAction.Evict, head);
                 seen = null;
             }
 
             ThrowIfStopped();
-            if (call.IsOver)
+            if (call.HasTimedOut)
             {
                 throw Failures.Locked(call);
             }
 
-            Task changed = queue.Version < version ? published.Replaced.Task : published.HeadChanged.Task;
+            Task changed = isLagging ? published.Replaced.Task : published.HeadChanged.Task;
             await call.WaitAsync(changed, WriteLock.RenewalInterval(Link.Settings) / 2).ConfigureAwait(false);
         }
     }
@@ -220,7 +280,8 @@ internal sealed class DatabaseClient
         return Lock.LeaveBeforeStopAsync();
     }
 
-    /// <exception cref="ProposalFailedException">It <see cref="HasStopped"/>.</exception>
+    /// <summary>Refuses to go on once the local member <see cref="HasStopped"/>, because a wait for its queue would never end.</summary>
+    /// <exception cref="ProposalFailedException">The member has stopped.</exception>
     public void ThrowIfStopped()
     {
         if (HasStopped)
@@ -229,27 +290,47 @@ internal sealed class DatabaseClient
         }
     }
 
-    /// <exception cref="ProposalFailedException">The answer has no result.</exception>
+    /// <summary>Decodes the state machine's <see cref="Outcome"/> from the answer to a proposal.</summary>
+    /// <exception cref="ProposalFailedException">The proposal has failed, so the answer has no result.</exception>
     public Outcome Decode(ProposalAnswer answer) => Outcome.Decode(TypedAnswers.ResultOf<byte[]>(_codec, answer));
 
-    /// <summary>Unlike the methods of RaftStream, this never continues the application's code on a thread of consensus.</summary>
+    /// <summary>
+    /// Encodes a request, and submits it to the local member as a proposal with the given timeout. Unlike the methods of
+    /// <see cref="RaftStream"/>, this never runs the application's continuation on a thread of consensus.
+    /// </summary>
+    /// <exception cref="ProposalFailedException">The request is larger than a log entry may be.</exception>
     public Task<ProposalAnswer> Propose(Request request, TimeSpan limit)
     {
-        byte[] bytes = request.Encode();
-        if (bytes.Length > Link.Settings.MaxEntrySize
-            || (bytes = _codec.EncodeCommand(bytes, Declared<byte[]>.Shape)).Length > Link.Settings.MaxEntrySize)
-        {
-            throw Failures.TooLarge(bytes.Length, Link.Settings.MaxEntrySize);
-        }
+        byte[] encoded = request.Encode();
+        ThrowIfExceedsEntry(encoded);
+        byte[] command = _codec.EncodeCommand(encoded, Declared<byte[]>.Shape);
+        ThrowIfExceedsEntry(command);
 
-        LocalProposal proposal = new(bytes, ProposeOptions.Default) { Deadline = _stream.Clock.Now + limit };
+        LocalProposal proposal = new(command, ProposeOptions.Default) { Deadline = _stream.Clock.Now + limit };
         Link.Gate.Submit(proposal);
         return proposal.Task;
     }
 
-    private ValueTask<ReadAnswer> BarrierAsync(Call call)
+    /// <summary>Refuses bytes that do not fit into one log entry.</summary>
+    private void ThrowIfExceedsEntry(byte[] bytes)
+    {
+        if (bytes.Length > Link.Settings.MaxEntrySize)
+        {
+            throw Failures.TooLarge(bytes.Length, Link.Settings.MaxEntrySize);
+        }
+    }
+
+    /// <summary>
+    /// True if a failed read barrier should be tried again. A member that restarts refuses reads at once, so transient failures are retried
+    /// for as long as an election timeout.
+    /// </summary>
+    private bool IsWorthRetrying(ReadFailed failed, CallContext call) =>
+        failed.CanRetry && call.Elapsed <= Link.Settings.ElectionTimeoutMax;
+
+    /// <summary>Submits a read barrier with the call's remaining time and token, and waits for its answer.</summary>
+    private ValueTask<ReadAnswer> BarrierAsync(CallContext call)
     {
         call.Token.ThrowIfCancellationRequested();
-        return call.AwaitAsync(SubmitBarrier(call.Left, call.Token), call.Token);
+        return call.AwaitAsync(SubmitBarrier(call.Remaining, call.Token), call.Token);
     }
 }

@@ -6,39 +6,71 @@ using RaftActors.Internal.Client.Requests;
 using RaftActors.Internal.Diagnostics.LogLines;
 using RaftActors.Internal.Host.Restores;
 using RaftActors.Internal.Members;
+using RaftActors.Sqlite.Clients;
 
 namespace RaftActors.EntityFrameworkCore.Client;
 
 /// <summary>
-/// Leads from a connection to its database. It starts the stream if the host has not, and waits for its first leader.
+/// Resolves a database's name to its <see cref="DatabaseClient"/>, for the connections of one actor system. It starts the stream if the
+/// host has not, and waits for the stream's first leader.
 /// </summary>
 internal sealed class DatabaseSource(ActorSystem system, string name, HostedStreams.Started hosted)
 {
+    /// <summary>The sources of each actor system, by the name of their database. The table does not keep a system alive.</summary>
     private static readonly ConditionalWeakTable<ActorSystem, ConcurrentDictionary<string, DatabaseSource>> ByName = [];
-    private static readonly ConditionalWeakTable<StreamLink, DatabaseClient> Clients = [];
-    private static readonly ConditionalWeakTable<ActorSystem, StartupLock> StartupLocks = [];
-    private static readonly AsyncLocal<DatabaseSource?> Chosen = new();
-    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(50);
-    private static readonly TimeSpan Attempt = TimeSpan.FromSeconds(5);
-    private static readonly TimeSpan ReportEvery = TimeSpan.FromSeconds(10);
-    private static readonly TimeSpan DeploymentDoubt = TimeSpan.FromSeconds(3);
 
+    /// <summary>The one client of each local member. All sources of a database share it, and so share one write lock.</summary>
+    private static readonly ConditionalWeakTable<StreamLink, DatabaseClient> Clients = [];
+
+    /// <summary>The one start-up lock of each actor system, which all its databases share.</summary>
+    private static readonly ConditionalWeakTable<ActorSystem, StartupLock> StartupLocks = [];
+
+    /// <summary>
+    /// The source that <see cref="Choose"/> has selected for the current asynchronous flow; null if none. A connection that has only a name
+    /// uses it, instead of searching the hosts of the process.
+    /// </summary>
+    private static readonly AsyncLocal<DatabaseSource?> Chosen = new();
+
+    /// <summary>The pause between two test reads while a database does not answer yet.</summary>
+    private static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(50);
+
+    /// <summary>The timeout of each test read of a call that waits without a limit. A wait is first logged after this time.</summary>
+    private static readonly TimeSpan AttemptTimeout = TimeSpan.FromSeconds(5);
+
+    /// <summary>How often a continuing wait for the database is logged.</summary>
+    private static readonly TimeSpan ReportInterval = TimeSpan.FromSeconds(10);
+
+    /// <summary>
+    /// How long a database must seem to await a rolling deployment before a node starts without it. In a new cluster, one stream may just
+    /// get its first leader a little later than the others.
+    /// </summary>
+    private static readonly TimeSpan RolloutGracePeriod = TimeSpan.FromSeconds(3);
+
+    /// <summary>
+    /// True while this thread looks up the actor system, which may create it and run the callback of AddAkka. It detects a use of the
+    /// database from within that callback.
+    /// </summary>
     [ThreadStatic]
     private static bool _isCreatingSystem;
 
     public ILoggingAdapter Log => Logging.GetLogger(system, typeof(DatabaseClient));
 
+    /// <summary>The registry of all Raft streams on this node.</summary>
     public RaftStreams Node => RaftStreams.Get(system);
 
+    /// <summary>The migrations that a restore has undone, and that this node must not repeat until an operator releases them.</summary>
     public MigrationHolds Holds => MigrationHolds.Of(system);
 
     private string Name => name;
 
+    /// <summary>True if the stream belongs to a .NET host that has not finished starting, so the caller counts as start-up code.</summary>
     private bool IsHostStarting => hosted.HostStarted is { CanBeCanceled: true, IsCancellationRequested: false };
 
+    /// <summary>Creates the source for a stream that the application has started itself. It has no host, and so no start-up lock.</summary>
     public static DatabaseSource Of(RaftStream stream, ActorSystem system) =>
         new(system, DatabaseClient.NameOf(stream), new(Task.FromResult(stream), default, default));
 
+    /// <summary>Finds the source of a declared database by its name, and starts its stream if that is not running yet.</summary>
     /// <param name="services">The application's services; null to look for the database in all hosts of this process.</param>
     /// <param name="name">The database's name.</param>
     /// <exception cref="InvalidOperationException">No host has that stream, or it is unclear which one is meant.</exception>
@@ -57,27 +89,40 @@ internal sealed class DatabaseSource(ActorSystem system, string name, HostedStre
             return chosen;
         }
 
-        return In(SystemOf(services, name) ?? throw (services is null ? NotFound(name) : NotDeclared(name)), name);
+        if (SystemOf(services, name) is not { } system)
+        {
+            throw services is null ? NotFound(name) : NotDeclared(name);
+        }
+
+        return GetOrStart(system, name);
     }
 
-    /// <summary>For the rest of the calling asynchronous method, code that knows only the name means this database.</summary>
+    /// <summary>
+    /// Makes this the database that a lookup by name alone finds, for the rest of the calling asynchronous method. Several hosts in one
+    /// process may have databases of the same name.
+    /// </summary>
     public void Choose() => Chosen.Value = this;
 
-    /// <summary>Before the host has started, this also waits for the <see cref="StartupLock"/>, if the application has one.</summary>
+    /// <summary>
+    /// Returns the database's client once the database has answered a read. Before the host has started, this also waits for the
+    /// <see cref="StartupLock"/>, if the application has one. If the node was replaced, it connects to the successor.
+    /// </summary>
     /// <param name="call">The call that needs the database.</param>
-    /// <param name="isMigration">It waits without a limit, as does a host that has not started: its peers may start later.</param>
-    public async ValueTask<DatabaseClient> ConnectAsync(Call call, bool isMigration)
+    /// <param name="isMigration">
+    /// True waits without a timeout, as does any call before the host has started: the peers may start later.
+    /// </param>
+    public async ValueTask<DatabaseClient> ConnectAsync(CallContext call, bool isMigration)
     {
-        call = isMigration || IsHostStarting ? call.Restart(Call.Unlimited) : call;
+        call = isMigration || IsHostStarting ? call.Restart(CallContext.Unlimited) : call;
         StartupLock? startup = PrepareStartup();
         using IDisposable? waiting = startup?.BeginCall();
         DatabaseClient client = await ClientAsync(call).ConfigureAwait(false);
         if (client.HasStopped && hosted.Successor?.Invoke() is { } successor)
         {
-            return await In(successor, name).ConnectAsync(call, isMigration).ConfigureAwait(false);
+            return await GetOrStart(successor, name).ConnectAsync(call, isMigration).ConfigureAwait(false);
         }
 
-        startup?.Needed = client;
+        startup?.LastRequestedDatabase = client;
         if (!client.HasAnswered || isMigration)
         {
             await AwaitAnswerAsync(client, call, givesUp: static () => false).ConfigureAwait(false);
@@ -93,12 +138,13 @@ internal sealed class DatabaseSource(ActorSystem system, string name, HostedStre
     }
 
     /// <summary>
-    /// For one of the <see cref="OwnDatabases"/>: waits without a limit for a majority. Null if a rolling deployment is adding the database
-    /// to a cluster that serves. It is founded only with the last node, so the earlier ones must start without it.
+    /// Connects to one of the <see cref="OwnDatabases"/>, and waits without a timeout for its majority. Returns null if a rolling
+    /// deployment is adding that database to a cluster that serves. It is founded only with the last node, so the earlier ones must start
+    /// without it.
     /// </summary>
-    public async ValueTask<DatabaseClient?> ConnectUnlessDeployingAsync(Call call)
+    public async ValueTask<DatabaseClient?> ConnectUnlessDeployingAsync(CallContext call)
     {
-        call = call.Restart(Call.Unlimited);
+        call = call.Restart(CallContext.Unlimited);
         StartAllDatabases();
         DatabaseClient client = await ClientAsync(call).ConfigureAwait(false);
         TimeSpan? deployingSince = null;
@@ -108,25 +154,41 @@ internal sealed class DatabaseSource(ActorSystem system, string name, HostedStre
         bool IsDeploying()
         {
             bool othersServe = RaftStreams.Get(system).All.Any(static other => other.Link.Status.Leader is { Leader.IsNone: false });
-            deployingSince = client.Link.Status.AwaitsRollout && othersServe ? deployingSince ?? call.Elapsed : null;
-            return call.Elapsed - deployingSince >= DeploymentDoubt;
+            if (!client.Link.Status.AwaitsRollout || !othersServe)
+            {
+                deployingSince = null;
+                return false;
+            }
+
+            deployingSince ??= call.Elapsed;
+            return call.Elapsed - deployingSince >= RolloutGracePeriod;
         }
     }
 
-    /// <summary>Waits only until the stream has started.</summary>
-    public async ValueTask<DatabaseClient> ClientAsync(Call call)
+    /// <summary>
+    /// Returns the database's client as soon as its stream has started; it may have no leader yet. The client is registered to give up its
+    /// write lock before the member shuts down.
+    /// </summary>
+    public async ValueTask<DatabaseClient> ClientAsync(CallContext call)
     {
-        RaftStream stream = await call.WaitAsync(hosted.Stream, call.Left).ConfigureAwait(false)
-            ? await hosted.Stream.ConfigureAwait(false)
-            : throw Failures.ReadEnded("the stream has not started yet");
+        if (!await call.WaitAsync(hosted.Stream, call.Remaining).ConfigureAwait(false))
+        {
+            throw Failures.ReadEnded("the stream has not started yet");
+        }
+
+        RaftStream stream = await hosted.Stream.ConfigureAwait(false);
         DatabaseClient client = Clients.GetOrAdd(stream.Link, static (_, of) => new(of.stream, of.system), (stream, system));
         stream.Link.BeforeShutdown ??= client.CloseAsync;
         return client;
     }
 
-    /// <summary>Tells operators why the host has not started its other streams; null when this database is no longer the cause.</summary>
+    /// <summary>
+    /// Publishes why start-up code waits for this database, so that operators see why the host has not started its other streams. Null
+    /// clears the reason, as does any call after the host has started.
+    /// </summary>
     public void NoteWait(string? reason) => Node.Environment.Absent.SetWait(name, IsHostStarting ? reason : null);
 
+    /// <summary>Cancels the caller's wait if the host is stopping, or the actor system has terminated.</summary>
     public void ThrowIfStopping()
     {
         if (IsStopping())
@@ -135,18 +197,33 @@ internal sealed class DatabaseSource(ActorSystem system, string name, HostedStre
         }
     }
 
-    /// <inheritdoc cref="HostedStreams.Started.FirstKeyIn"/>
+    /// <summary>
+    /// Returns the means to create the first data protection key, if the host stores its keys in this type of context. Returns null for
+    /// other types, after the first call, and once the actor system has terminated.
+    /// </summary>
     public HostedStreams.IFirstKey? FirstKeyIn(Type context) =>
         system.WhenTerminated.IsCompleted ? null : hosted.FirstKeyIn?.Invoke(context);
 
-    private static DatabaseSource In(ActorSystem system, string name) =>
+    /// <summary>
+    /// Returns the cached source of a database in an actor system. The first call starts its stream, or throws if no such stream is
+    /// declared.
+    /// </summary>
+    private static DatabaseSource GetOrStart(ActorSystem system, string name) =>
         ByName.GetValue(system, static _ => new(StringComparer.Ordinal)).GetOrAdd(
             name, static (name, system) => new(system, name, HostedStreams.Start(system, name) ?? throw NotDeclared(name)), system);
 
-    // An exception in start-up code would end the process before its member has fetched the state, or has been told to skip.
-    private static bool MayPass(ReadFailed failure, DatabaseClient client) =>
+    /// <summary>
+    /// True if a failed read is worth waiting out: it can be retried, or the member has stopped in a way that can be repaired while the
+    /// process runs. An exception in start-up code would end the process before its member has fetched the state, or has been told to skip
+    /// an entry.
+    /// </summary>
+    private static bool IsTransient(ReadFailed failure, DatabaseClient client) =>
         failure.CanRetry || (failure.IsMemberStopped && client.Link.Status.IsStopRepairable && !client.HasStopped);
 
+    /// <summary>
+    /// Returns the actor system that has the database, from the services or from the hosts of this process; null if there is none. The
+    /// lookup may create the system, so it refuses a nested call from the callback of AddAkka.
+    /// </summary>
     private static ActorSystem? SystemOf(IServiceProvider? services, string name)
     {
         if (_isCreatingSystem)
@@ -165,10 +242,12 @@ internal sealed class DatabaseSource(ActorSystem system, string name, HostedStre
         }
     }
 
+    /// <summary>Creates the error for a database that the application's services do not declare.</summary>
     private static InvalidOperationException NotDeclared(string name) => new(
         $"The database \"{name}\" is not declared. Call Services.AddRaftDatabase(\"{name}\"), or add it in AddAkka: "
         + $"akka.WithRaft(...).WithRaftStream<RaftDatabase>(\"{name}\").");
 
+    /// <summary>Creates the error for a database that was looked up without services, and that no host in this process has.</summary>
     private static InvalidOperationException NotFound(string name) => new(
         $"No node in this process has the database \"{name}\": it is not declared with AddRaftDatabase or with "
         + $"WithRaftStream<RaftDatabase>(\"{name}\") in AddAkka, or its host has stopped, or is not built yet. Before Build, and without "
@@ -177,7 +256,8 @@ internal sealed class DatabaseSource(ActorSystem system, string name, HostedStre
         + "package RaftActors.Hosting, call app.Services.GetRequiredService<ActorSystem>() first.");
 
     /// <summary>
-    /// Null if the host has started, or has no start-up lock. EF Core's tools never start the host, and run no start-up code.
+    /// Returns the node's start-up lock, after starting all databases that its holder may need. Returns null if the host has started or has
+    /// no such lock, and under EF Core's tools, which never start the host and run no start-up code.
     /// </summary>
     private StartupLock? PrepareStartup()
     {
@@ -187,43 +267,52 @@ internal sealed class DatabaseSource(ActorSystem system, string name, HostedStre
         }
 
         StartAllDatabases();
-        return StartupLocks.GetValue(system, _ => new(In(system, OwnDatabases.Startup), hosted, Log));
+        return StartupLocks.GetValue(system, _ => new(GetOrStart(system, OwnDatabases.Startup), hosted, Log));
     }
 
-    /// <summary>The node with the start-up lock may need any database, whose founding or majority needs the nodes that wait.</summary>
+    /// <summary>
+    /// Starts the streams of all declared databases. The node that has the start-up lock may need any of them, and their founding or their
+    /// majority needs the nodes that wait for that lock.
+    /// </summary>
     private void StartAllDatabases()
     {
         foreach ((string declared, Type stateMachine) in hosted.Declared)
         {
             if (stateMachine.IsAssignableTo(typeof(RaftDatabase)))
             {
-                _ = In(system, declared);
+                _ = GetOrStart(system, declared);
             }
         }
     }
 
-    /// <summary>Reads once. A call without a limit repeats that until it succeeds, or the result is false because it gives up.</summary>
-    private async ValueTask<bool> AwaitAnswerAsync(DatabaseClient client, Call call, Func<bool> givesUp)
+    /// <summary>
+    /// Waits until the database answers a test read. A call with a timeout reads once. A call without one retries transient failures, and
+    /// reports its wait. Returns true after a successful read, and false if <paramref name="givesUp"/> ends the wait.
+    /// </summary>
+    private async ValueTask<bool> AwaitAnswerAsync(DatabaseClient client, CallContext call, Func<bool> givesUp)
     {
-        TimeSpan reportAt = Attempt;
+        bool isUnlimited = call.Limit == CallContext.Unlimited;
+        TimeSpan reportAt = AttemptTimeout;
         while (!givesUp())
         {
             try
             {
-                (await client.OpenViewAsync(call.Limit == Call.Unlimited ? call.Restart(Attempt) : call).ConfigureAwait(false)).Return();
+                CallContext attempt = isUnlimited ? call.Restart(AttemptTimeout) : call;
+                ClientView view = await client.OpenViewAsync(attempt).ConfigureAwait(false);
+                view.Return();
                 EndWait();
                 return true;
             }
-            catch (QueryFailedException e) when (MayPass(e.Answer, client) && call.Limit == Call.Unlimited && !IsStopping())
+            catch (QueryFailedException e) when (IsTransient(e.Answer, client) && isUnlimited && !IsStopping())
             {
                 if (call.Elapsed >= reportAt)
                 {
                     StoreQueryLogLines.AwaitsDatabase(client.Log, client.Name, e.Answer.Reason);
                     NoteWait(e.Answer.Reason);
-                    reportAt = call.Elapsed + ReportEvery;
+                    reportAt = call.Elapsed + ReportInterval;
                 }
 
-                await call.PauseAsync(Pause).ConfigureAwait(false);
+                await call.PauseAsync(RetryDelay).ConfigureAwait(false);
             }
         }
 
@@ -232,12 +321,13 @@ internal sealed class DatabaseSource(ActorSystem system, string name, HostedStre
 
         void EndWait()
         {
-            if (reportAt > Attempt)
+            if (reportAt > AttemptTimeout)
             {
                 NoteWait(null);
             }
         }
     }
 
+    /// <summary>True if the host has been told to stop, or the actor system has terminated.</summary>
     private bool IsStopping() => hosted.HostStopping.IsCancellationRequested || system.WhenTerminated.IsCompleted;
 }

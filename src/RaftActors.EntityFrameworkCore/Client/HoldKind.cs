@@ -3,15 +3,15 @@ namespace RaftActors.EntityFrameworkCore.Client;
 /// <summary>What a <see cref="LockHold"/> is for.</summary>
 internal enum HoldKind
 {
-    /// <summary>It shares its turn with the node's other transactions.</summary>
+    /// <summary>An ordinary transaction. It shares its turn with the node's other transactions.</summary>
     Transaction,
 
-    /// <summary>It has a whole turn, however long that takes.</summary>
+    /// <summary>A migration. It has a whole turn to itself, however long that takes.</summary>
     Migration,
 
-    /// <summary>A transaction in the turn of a migration, which stays the holder of that.</summary>
+    /// <summary>A transaction that runs inside the turn of a migration. The migration stays the holder of the turn.</summary>
     WithinMigration,
 
-    /// <summary>It has a whole turn for the <see cref="StartupLock"/>.</summary>
+    /// <summary>A hold for the <see cref="StartupLock"/>. It has a whole turn to itself.</summary>
     Startup,
 }

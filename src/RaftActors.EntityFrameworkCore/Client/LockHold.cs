@@ -4,56 +4,87 @@ using RaftActors.Sqlite.Clients;
 
 namespace RaftActors.EntityFrameworkCore.Client;
 
-/// <summary>One writer's part of a <see cref="NodeTurn"/>. Disposing it admits the node's next writer.</summary>
-/// <param name="turn">The turn.</param>
-/// <param name="pass">Its place among the writers of this node, or among those of a migration.</param>
+/// <summary>
+/// One writer's hold on the write lock, within its node's <see cref="NodeTurn"/>. The writer is a transaction, a migration or the start-up
+/// lock. Disposing the hold admits the node's next writer.
+/// </summary>
+/// <param name="turn">The turn in which the writer has the lock.</param>
+/// <param name="pass">The writer's place among the writers of this node, or among those of a migration.</param>
 /// <param name="owner">The name of the context, for health and the log.</param>
-/// <param name="kind">What it is for.</param>
+/// <param name="kind">What kind of writer has the hold.</param>
 internal sealed class LockHold(NodeTurn turn, FifoGate.Pass pass, string owner, HoldKind kind) : IDisposable
 {
-    private long _usedAt = Stopwatch.GetTimestamp();
+    /// <summary>
+    /// The <see cref="Stopwatch"/> timestamp from which <see cref="IdleTime"/> is measured. It is in the future while a statement runs that
+    /// is known to take long.
+    /// </summary>
+    private long _lastActiveAt = Stopwatch.GetTimestamp();
+
+    /// <summary>1 once the hold is disposed, and 0 before. It is exchanged atomically, so that only one thread releases the lock.</summary>
     private int _hasEnded;
 
-    // The turn's draft has this transaction's writes, and the log may not.
+    /// <summary>
+    /// True from the moment the transaction commits on the draft until the log has acknowledged that commit. If it is still true when the
+    /// hold is disposed, the draft may differ from the replicated state, so the turn has to end.
+    /// </summary>
     private bool _awaitsAcknowledgement;
 
+    /// <summary>The turn of this node in which the writer has the lock.</summary>
     public NodeTurn Turn => turn;
 
+    /// <summary>The name of the writer's DbContext or other origin, for health warnings and log lines.</summary>
     public string Owner => owner;
 
     public HoldKind Kind => kind;
 
-    /// <summary>Only for a transaction: the view whose draft it runs on, until <see cref="EndTransaction"/>.</summary>
+    /// <summary>
+    /// The view that owns the transaction's <see cref="Draft"/>. It is set when a transaction begins, and may be used until
+    /// <see cref="EndTransaction"/>. Other kinds of hold have none.
+    /// </summary>
     public ClientView View { get; private set; } = null!;
 
-    /// <summary>Only for a transaction, until <see cref="EndTransaction"/>.</summary>
+    /// <summary>
+    /// The private copy of the database that the transaction runs on, borrowed from the turn. It is set when a transaction begins, and may
+    /// be used until <see cref="EndTransaction"/>. Other kinds of hold have none.
+    /// </summary>
     public Draft Draft { get; private set; } = null!;
 
-    /// <summary>Only for a migration: its transactions take turns here, as they would on one file.</summary>
+    /// <summary>
+    /// For a migration: the mutex that admits its own transactions one at a time, as one SQLite file would. Null for other kinds of hold.
+    /// </summary>
     public FifoGate? Inner { get; } = kind == HoldKind.Migration ? new() : null;
 
     /// <summary>
-    /// Only for the start-up lock, whose holder decides by itself when it hangs. It is asked while others wait, with the time that they
-    /// have waited. Any answer but null ends the hold.
+    /// A callback that decides whether the holder hangs. Only the start-up lock sets one. <see cref="TurnKeeper"/> calls it while other
+    /// writers wait, with the time that they have waited. It returns null to keep the lock, or the reason to end the hold.
     /// </summary>
     public Func<TimeSpan, string?>? WhyHung { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
 
+    /// <summary>True once the hold is disposed. The lock may have been lost before that: see <see cref="NodeTurn.IsHeld"/>.</summary>
     public bool HasEnded => Volatile.Read(ref _hasEnded) != 0;
 
-    /// <summary>Other writers of this node wait for it.</summary>
-    public bool HasFollowers => pass.HasFollowers;
+    /// <summary>True if other writers of this node have queued behind this one.</summary>
+    public bool HasLocalWaiters => pass.HasWaiters;
 
-    /// <summary>The time since the last <see cref="NoteUse"/>.</summary>
-    public TimeSpan IdleTime => Stopwatch.GetElapsedTime(Volatile.Read(ref _usedAt));
+    /// <summary>
+    /// The time since the last <see cref="MarkActive"/>. A transaction that is idle for too long while others wait loses the lock.
+    /// </summary>
+    public TimeSpan IdleTime => Stopwatch.GetElapsedTime(Volatile.Read(ref _lastActiveAt));
 
-    private bool TurnContinues => kind == HoldKind.Transaction && turn.MayContinue(HasFollowers);
+    /// <summary>
+    /// True if the node should keep the lock after this hold, for its next transaction. Only an ordinary transaction passes its turn on.
+    /// </summary>
+    private bool TurnContinues => kind == HoldKind.Transaction && turn.MayContinue(HasLocalWaiters);
 
-    /// <summary>Takes the turn's draft. False if the turn or the draft has ended meanwhile.</summary>
+    /// <summary>
+    /// Brings the turn's draft up to date, and borrows it for this hold's transaction. Returns false if the turn has ended or the draft was
+    /// closed meanwhile; the caller may then try again.
+    /// </summary>
     /// <inheritdoc cref="NodeTurn.PrepareDraftAsync"/>
-    public async ValueTask<bool> TryBeginTransactionAsync(string signature, long arrival, Call call)
+    public async ValueTask<bool> TryBeginTransactionAsync(string signature, long arrival, CallContext call)
     {
         await turn.PrepareDraftAsync(signature, arrival, call).ConfigureAwait(false);
-        NoteUse();
+        MarkActive();
         if (turn.TryAdmitWithDraft(this) is not { } lent)
         {
             return false;
@@ -64,12 +95,15 @@ internal sealed class LockHold(NodeTurn turn, FifoGate.Pass pass, string owner, 
         return true;
     }
 
-    /// <summary>Restarts the <see cref="IdleTime"/>.</summary>
-    /// <param name="expected">How long its next statement is known to need. The idle time begins after that.</param>
-    public void NoteUse(TimeSpan expected = default) =>
-        Volatile.Write(ref _usedAt, Stopwatch.GetTimestamp() + (long)(expected.TotalSeconds * Stopwatch.Frequency));
+    /// <summary>Records that the holder is working, which restarts its <see cref="IdleTime"/>.</summary>
+    /// <param name="expected">How long the holder's next statement is known to need. The idle time begins after that.</param>
+    public void MarkActive(TimeSpan expected = default) =>
+        Volatile.Write(ref _lastActiveAt, Stopwatch.GetTimestamp() + (long)(expected.TotalSeconds * Stopwatch.Frequency));
 
-    /// <summary>Gives the draft back. After a commit, the turn goes on only if that is acknowledged.</summary>
+    /// <summary>
+    /// Gives the draft back to the turn when the transaction ends. After a commit, the turn continues only if <see cref="WriteAsync"/> gets
+    /// that commit acknowledged.
+    /// </summary>
     public void EndTransaction(DraftEnd end)
     {
         _awaitsAcknowledgement = end != DraftEnd.RollBack;
@@ -82,18 +116,29 @@ internal sealed class LockHold(NodeTurn turn, FifoGate.Pass pass, string owner, 
         }
     }
 
+    /// <summary>
+    /// Proposes a write under this hold's lock, and waits for its outcome. If the turn is to end with this transaction, the same log entry
+    /// also releases the lock.
+    /// </summary>
     /// <exception cref="Microsoft.Data.Sqlite.SqliteException">The lock is lost, and nothing was written.</exception>
-    public async ValueTask<Outcome> WriteAsync(WriteRequest write, Call call)
+    public async ValueTask<Outcome> WriteAsync(WriteRequest write, CallContext call)
     {
         bool keepsLock = kind != HoldKind.Transaction || TurnContinues;
-        Outcome outcome = await turn.WriteAsync(write with { KeepsLock = keepsLock }, () => NoteUse(), call).ConfigureAwait(false);
+        Outcome outcome = await turn.WriteAsync(write with { KeepsLock = keepsLock }, () => MarkActive(), call).ConfigureAwait(false);
         _awaitsAcknowledgement &= outcome.Verdict != Verdict.Done;
         return outcome;
     }
 
-    /// <summary>Admits the node's next writer, although this one may still run. Its turn has ended, so it can do no harm.</summary>
+    /// <summary>
+    /// Called when the turn ends under this holder. It admits the node's next writer, although this one may still run: without its turn it
+    /// can write nothing.
+    /// </summary>
     public void OnTurnEnded() => pass.Dispose();
 
+    /// <summary>
+    /// Releases the hold, and admits the node's next writer. The node keeps its turn only if it may continue and the last commit was
+    /// acknowledged. A transaction within a migration leaves the turn to the migration. Further calls do nothing.
+    /// </summary>
     public void Dispose()
     {
         if (Interlocked.Exchange(ref _hasEnded, 1) != 0)

@@ -6,8 +6,9 @@ using RaftActors.Threads;
 namespace RaftActors.EntityFrameworkCore.Client;
 
 /// <summary>
-/// The time for which a ticket of this node is the head of the <see cref="WriteQueue"/>. Meanwhile the replicated state is the first state
-/// of its <see cref="Draft"/> plus the acknowledged commits.
+/// One period in which this node holds the write lock, because its ticket is the head of the replicated <see cref="WriteQueue"/>. The
+/// node's transactions run one after another within it. Meanwhile the replicated state is the first state of the turn's <see cref="Draft"/>
+/// plus the turn's acknowledged commits.
 /// </summary>
 /// <remarks>
 /// One writer at a time uses it, but any thread may end it. Safety depends on no clock: a write with its ticket is refused once the ticket
@@ -15,31 +16,64 @@ namespace RaftActors.EntityFrameworkCore.Client;
 /// </remarks>
 internal sealed class NodeTurn
 {
-    /// <summary>How long it admits further transactions while other nodes wait, and how long it waits for one while they do not.</summary>
-    public static readonly TimeSpan Length = TimeSpan.FromMilliseconds(20);
+    /// <summary>
+    /// How long a turn admits further transactions while other nodes wait for the lock. It is also how long an unused turn lingers for a
+    /// next transaction while nobody waits.
+    /// </summary>
+    public static readonly TimeSpan TimeSlice = TimeSpan.FromMilliseconds(20);
 
+    /// <summary>
+    /// Guards changes of <see cref="_hasEnded"/> and <see cref="_holder"/>, so that no writer is admitted to a turn that has ended.
+    /// </summary>
     private readonly Lock _gate = new();
+
+    /// <summary>Completed when the turn ends, which stops its <see cref="TurnKeeper"/>.</summary>
     private readonly TaskCompletionSource _ended = new();
+
+    /// <summary>Tracks which waiting transactions still need a read barrier before they may read the draft.</summary>
     private readonly TurnBarriers _barriers;
+
+    /// <summary>
+    /// The random ID of this turn in the replicated queue. Its writes carry it, and are applied only while it is the head. It is never 0,
+    /// which is the ticket of the shared turn.
+    /// </summary>
     private readonly long _ticket = Random.Shared.NextInt64(1, long.MaxValue);
 
-    // The ticket of this node's previous turn, if that was in use a moment before this one was asked for.
+    /// <summary>
+    /// The ticket of this node's previous turn, if that was in use less than a <see cref="TimeSlice"/> before this one was created;
+    /// otherwise null.
+    /// </summary>
     private readonly long? _recentTicket;
 
-    // The version of the queue that the ticket has joined, once the join is answered.
+    /// <summary>
+    /// The version of the queue right after the ticket has joined it; the maximum until the join is answered. A local queue with a lower
+    /// version lacks the ticket only because it lags.
+    /// </summary>
     private long _joinedVersion = long.MaxValue;
 
-    // When its first transaction has got the draft. Over a long link, the barrier before that would use up the whole Length.
+    /// <summary>
+    /// The <see cref="Stopwatch"/> timestamp at which the turn's first transaction got the draft; null until then. The
+    /// <see cref="TimeSlice"/> runs from here, because over a slow link the read barrier before that would use all of it.
+    /// </summary>
     private long? _beganAt;
 
+    /// <summary>Sends this turn's commits that are too large for one log entry; null until the first of them.</summary>
     private PartSender? _parts;
+
+    /// <summary>
+    /// True once an acknowledged commit has also removed the ticket from the queue. The turn then holds no lock, and needs no separate
+    /// request to leave.
+    /// </summary>
     private volatile bool _hasLeftWithCommit;
 
-    // The gate guards these.
+    /// <summary>True once the turn has ended, for whatever reason; it then admits no writer. Set under <see cref="_gate"/>.</summary>
     private volatile bool _hasEnded;
+
+    /// <summary>The writer that is using the turn; null between writers. Set under <see cref="_gate"/>.</summary>
     private volatile LockHold? _holder;
 
-    /// <param name="client">The database.</param>
+    /// <summary>Creates a turn with a new ticket. It holds the lock only after <see cref="JoinAsync"/>.</summary>
+    /// <param name="client">The client of the database to lock.</param>
     /// <param name="recent">This node's previous turn, if that was in use a moment ago.</param>
     public NodeTurn(DatabaseClient client, NodeTurn? recent)
     {
@@ -51,45 +85,67 @@ internal sealed class NodeTurn
 
     public DatabaseClient Client { get; }
 
+    /// <summary>The private copy of the database that the turn lends to one transaction after another.</summary>
     public TurnDraft Draft { get; }
 
-    /// <summary>Why the lock was not granted, so that its one transaction can only read; null if it was.</summary>
+    /// <summary>
+    /// Why the stream did not grant the lock; null if it did. A turn with a refusal serves one transaction that can only read: its commit
+    /// throws this exception.
+    /// </summary>
     public ProposalFailedException? Refusal { get; private init; }
 
-    /// <summary>Null unless it has ended against the will of its holder.</summary>
+    /// <summary>
+    /// Why the turn was ended against the will of its holder, for the transaction's error; null while it lasts, and after a normal end.
+    /// </summary>
     public string? WhyLost { get; private set; }
 
-    /// <summary>Null between two transactions.</summary>
+    /// <summary>The writer that is using the turn; null between two transactions.</summary>
     public LockHold? Holder => _holder;
 
-    /// <summary>The timestamp at which its last holder has left.</summary>
+    /// <summary>
+    /// The <see cref="Stopwatch"/> timestamp at which the last holder left the turn or, before that, at which the turn got the lock. It
+    /// shows how long the turn has been unused.
+    /// </summary>
     public long ReleasedAt { get => Volatile.Read(ref field); private set => Volatile.Write(ref field, value); }
 
+    /// <summary>Completes when the turn has ended.</summary>
     public Task Ended => _ended.Task;
 
-    /// <summary>False once it has ended, or this node has learned that it was lost.</summary>
+    /// <summary>
+    /// True while the turn holds the write lock, as far as this node knows: it may have been evicted without knowing yet. False once it has
+    /// ended or left the queue with a commit, and if the lock was refused.
+    /// </summary>
     public bool IsHeld => !_hasEnded && !_hasLeftWithCommit && Refusal is null;
 
-    /// <summary>Another node waits for the lock, or a write outside of a transaction does.</summary>
-    public bool IsAwaited => Client.Queue.Published.Queue.Turns.Length > 1;
+    /// <summary>True if the local member's queue has a waiter behind the head: another node, or writes outside of transactions.</summary>
+    public bool IsContended => Client.Queue.Published.Queue.Turns.Length > 1;
 
-    /// <summary>This member has applied the ticket's removal from the queue.</summary>
+    /// <summary>True if the local member has applied the ticket's join, and then its removal from the queue.</summary>
     public bool IsOutOfQueue => Client.Queue.Published.Queue is var queue && queue.Version >= _joinedVersion && !queue.Has(_ticket);
 
-    /// <summary>It has followed closely on another turn of this node, so more transactions are likely to come soon.</summary>
+    /// <summary>
+    /// True if this turn has followed closely on another turn of this node. More transactions are then likely to come soon, so the turn may
+    /// linger for them.
+    /// </summary>
     public bool FollowsOwnTurn => _recentTicket is not null;
 
-    /// <summary>For one transaction on a stream that takes no writes.</summary>
+    /// <summary>
+    /// Creates a turn that holds no lock, for one transaction on a stream that takes no writes. That transaction can read, and gets the
+    /// refusal if it commits a write.
+    /// </summary>
     public static NodeTurn WithoutLock(DatabaseClient client, ProposalFailedException refusal) => new(client, null) { Refusal = refusal };
 
-    /// <summary>Waits until its ticket is the head. If that fails, it has ended.</summary>
-    public async ValueTask JoinAsync(Call call)
+    /// <summary>
+    /// Acquires the lock: adds the ticket to the replicated queue, and waits until it is the head. Then starts the
+    /// <see cref="TurnKeeper"/>, which renews it. If this throws, the turn has ended.
+    /// </summary>
+    public async ValueTask JoinAsync(CallContext call)
     {
         try
         {
             while (!await TryJoinAsync(call).ConfigureAwait(false))
             {
-                // It was evicted before it noticed its turn.
+                // The ticket was evicted before this node noticed that it was the head, so it joins again.
             }
 
             ReleasedAt = Stopwatch.GetTimestamp();
@@ -102,37 +158,45 @@ internal sealed class NodeTurn
         }
     }
 
-    /// <summary>Whether it goes on after its present transaction.</summary>
-    /// <param name="hasFollowers">Other writers of this node are waiting.</param>
-    public bool MayContinue(bool hasFollowers)
+    /// <summary>
+    /// True if the node should keep the lock after the current transaction. While others wait for the lock, it does so only for queued
+    /// transactions, and for one <see cref="TimeSlice"/>. Otherwise it does so for queued transactions, or if this node also had the
+    /// previous turn.
+    /// </summary>
+    /// <param name="hasLocalWaiters">True if other writers of this node are waiting.</param>
+    public bool MayContinue(bool hasLocalWaiters)
     {
         if (!IsHeld)
         {
             return false;
         }
 
-        if (IsAwaited)
+        if (IsContended)
         {
-            // It has not begun if its first transaction has failed before it got the draft.
-            return hasFollowers && _beganAt is { } began && Stopwatch.GetElapsedTime(began) < Length;
+            // The time slice has not begun if the first transaction has failed before it got the draft.
+            return hasLocalWaiters && _beganAt is { } began && Stopwatch.GetElapsedTime(began) < TimeSlice;
         }
 
         // A turn that lingers costs the writer of another node a round of consensus. So it does that only while this node writes alone.
-        return hasFollowers || _recentTicket == Client.Queue.Published.PreviousHead;
+        return hasLocalWaiters || _recentTicket == Client.Queue.Published.PreviousHead;
     }
 
-    /// <summary>Makes sure that the draft has every write which was acknowledged before a transaction arrived, or ends the turn.</summary>
+    /// <summary>
+    /// Makes sure that the draft has every write which was acknowledged before a transaction arrived. It passes a read barrier or opens a
+    /// new draft if needed, and ends the turn if the ticket is then no longer the head of the queue.
+    /// </summary>
     /// <param name="signature">The <see cref="OwnFunctions.Signature"/> of the transaction's connection.</param>
     /// <param name="arrival">The transaction's number among the <see cref="WriteLock.Arrivals"/>.</param>
     /// <param name="call">The call that waits.</param>
     /// <exception cref="QueryFailedException">This member cannot serve reads now.</exception>
-    public async ValueTask PrepareDraftAsync(string signature, long arrival, Call call)
+    public async ValueTask PrepareDraftAsync(string signature, long arrival, CallContext call)
     {
         bool hasDraft = Draft.Serves(signature);
         if (!hasDraft || !_barriers.IsConfirmed(arrival))
         {
-            long? passed = hasDraft ? await _barriers.PassAsync(arrival, call).ConfigureAwait(false) : null;
-            _barriers.Confirm(passed ?? await ReplaceDraftAsync(signature, call).ConfigureAwait(false));
+            long? confirmed = hasDraft ? await _barriers.PassAsync(arrival, call).ConfigureAwait(false) : null;
+            confirmed ??= await ReplaceDraftAsync(signature, call).ConfigureAwait(false);
+            _barriers.Confirm(confirmed.Value);
         }
 
         // If the member has restarted since the barrier, this may be an older queue. But then the draft is closed, and is not lent.
@@ -142,10 +206,10 @@ internal sealed class NodeTurn
             return;
         }
 
-        _barriers.BeginAhead(arrival, call);
+        _barriers.PrefetchBarrier(arrival, call);
     }
 
-    /// <summary>Makes a migration or the start-up lock its holder. False if it has ended.</summary>
+    /// <summary>Makes a migration or the start-up lock the holder of the turn. Returns false if the turn has ended.</summary>
     public bool TryAdmit(LockHold hold)
     {
         lock (_gate)
@@ -155,7 +219,10 @@ internal sealed class NodeTurn
         }
     }
 
-    /// <summary>Lends a transaction the draft, and makes it the holder, unless a migration is. Null if either has ended.</summary>
+    /// <summary>
+    /// Lends a transaction the draft, and makes it the holder of the turn, unless a migration is the holder. Returns null if the turn has
+    /// ended, or has no usable draft.
+    /// </summary>
     public TurnDraft.OpenDraft? TryAdmitWithDraft(LockHold hold)
     {
         lock (_gate)
@@ -171,12 +238,15 @@ internal sealed class NodeTurn
         }
     }
 
-    /// <summary>Sends a write with its ticket, in parts if it is large.</summary>
-    /// <param name="write">The write.</param>
+    /// <summary>
+    /// Proposes a write with the turn's ticket, and waits for its outcome. A commit that is too large for one log entry is first sent in
+    /// parts.
+    /// </summary>
+    /// <param name="write">The write. Its ticket is set here.</param>
     /// <param name="onProgress">Called after each part of a large commit.</param>
     /// <param name="call">The call that waits.</param>
     /// <exception cref="Microsoft.Data.Sqlite.SqliteException">The lock is lost, and nothing was written.</exception>
-    public async ValueTask<Outcome> WriteAsync(WriteRequest write, Action onProgress, Call call)
+    public async ValueTask<Outcome> WriteAsync(WriteRequest write, Action onProgress, CallContext call)
     {
         if (Refusal is not null)
         {
@@ -186,7 +256,12 @@ internal sealed class NodeTurn
         if (write.Draft is not null && Client.NeedsParts(write))
         {
             _parts ??= new(Client, _ticket);
-            Upload upload = await _parts.SendAsync(write.Steps, onProgress, call).ConfigureAwait(false) ?? throw Failures.LockLost(WhyLost);
+            Upload? upload = await _parts.SendAsync(write.Steps, onProgress, call).ConfigureAwait(false);
+            if (upload is null)
+            {
+                throw Failures.LockLost(WhyLost);
+            }
+
             write = write with { Steps = [], Upload = upload };
 
             // Reading the parts takes the members about as long as storing them.
@@ -205,10 +280,14 @@ internal sealed class NodeTurn
         return outcome.Verdict == Verdict.Blocked ? throw Failures.LockLost(WhyLost) : outcome;
     }
 
+    /// <summary>
+    /// Proposes a renewal of the ticket, which shows waiters that this node is alive, so that they do not evict it. It does not wait for
+    /// the answer.
+    /// </summary>
     public void Renew() => Client.Post(LockAction.Renew, new(_ticket));
 
-    /// <summary>Its holder leaves.</summary>
-    /// <param name="continues">False ends the turn.</param>
+    /// <summary>Called when the holder has finished: records the time, and frees the turn for the node's next writer or ends it.</summary>
+    /// <param name="continues">True keeps the lock for this node's next transaction; false ends the turn.</param>
     public void Release(bool continues)
     {
         ReleasedAt = Stopwatch.GetTimestamp();
@@ -223,14 +302,22 @@ internal sealed class NodeTurn
         }
     }
 
-    /// <summary>Gives up the ticket and the draft, and admits this node's next writer. Further calls do nothing.</summary>
-    /// <param name="whyLost">Completes "the transaction was rolled back:", if the holder has not asked for it.</param>
+    /// <summary>Ends the turn: gives up the ticket and the draft, and admits this node's next writer. Further calls do nothing.</summary>
+    /// <param name="whyLost">
+    /// Null for a normal end. Otherwise the reason for the holder, which completes "the transaction was rolled back:".
+    /// </param>
     public void End(string? whyLost = null) => EndIf(static _ => true, whyLost);
 
-    /// <summary>Like <see cref="End"/>, unless another holder has come since the caller has looked.</summary>
+    /// <summary>
+    /// Ends the turn like <see cref="End"/>, but only if its holder is still the given one (null: nobody). So a decision about one holder
+    /// never hits a writer that was admitted since.
+    /// </summary>
     public void EndIfHolderIs(LockHold? holder, string? whyLost) => EndIf(current => current == holder, whyLost);
 
-    /// <summary>Ends it, and waits a short time for its ticket to leave the queue, while the member can still send that.</summary>
+    /// <summary>
+    /// Ends the turn because the member is about to stop. The task waits a short time for the ticket to leave the queue, while the member
+    /// can still send that request.
+    /// </summary>
     public Task LeaveBeforeStopAsync()
     {
         End(Failures.Stopped);
@@ -239,7 +326,11 @@ internal sealed class NodeTurn
             : Client.Propose(new LockRequest(LockAction.Leave, new(_ticket)), Client.Link.Settings.ElectionTimeoutMin);
     }
 
-    private async ValueTask<bool> TryJoinAsync(Call call)
+    /// <summary>
+    /// Proposes to add the ticket to the queue, and waits for its turn. Returns true if the ticket is the head, and false if it was evicted
+    /// before this node noticed.
+    /// </summary>
+    private async ValueTask<bool> TryJoinAsync(CallContext call)
     {
         Client.ThrowIfStopped();
         Outcome joined = await Client.SendAsync(new LockRequest(LockAction.Join, new(_ticket)), call).ConfigureAwait(false);
@@ -248,13 +339,19 @@ internal sealed class NodeTurn
             await Client.WaitForTurnAsync(_ticket, joined.Version, call).ConfigureAwait(false);
         }
 
-        // The answer counts only until this member has applied the join.
         _joinedVersion = joined.Version;
         WriteQueue queue = Client.Queue.Published.Queue;
-        return (joined.Verdict == Verdict.Done && queue.Version < joined.Version) || queue.Head.Ticket == _ticket;
+
+        // The leader's answer counts only until this member has applied the join. From then on the local queue is newer.
+        bool isHeadByAnswer = joined.Verdict == Verdict.Done && queue.Version < joined.Version;
+        return isHeadByAnswer || queue.Head.Ticket == _ticket;
     }
 
-    private async ValueTask<Outcome> SendAsync(WriteRequest write, Call call)
+    /// <summary>
+    /// Proposes a write and waits for its outcome. If the outcome is unknown, the turn ends, because nobody knows which state a next
+    /// transaction should see.
+    /// </summary>
+    private async ValueTask<Outcome> SendAsync(WriteRequest write, CallContext call)
     {
         try
         {
@@ -262,20 +359,27 @@ internal sealed class NodeTurn
         }
         catch (DbOutcomeUnknownException)
         {
-            // It may still be applied, at any time before the ticket leaves. So not even a migration may go on with that ticket.
+            // The write may still be applied, at any time before the ticket leaves. So not even a migration may keep that ticket.
             End("the outcome of an earlier commit of its migration is unknown");
             throw;
         }
     }
 
-    /// <summary>Returns the <see cref="WriteLock.Arrivals"/> from before the barrier of the new draft.</summary>
-    private async ValueTask<long> ReplaceDraftAsync(string signature, Call call)
+    /// <summary>
+    /// Passes a read barrier, and opens a new draft on the state after it. Returns the highest arrival number that the barrier covers: the
+    /// <see cref="WriteLock.Arrivals"/> from before it.
+    /// </summary>
+    private async ValueTask<long> ReplaceDraftAsync(string signature, CallContext call)
     {
         long arrivals = Client.Lock.Arrivals;
         await Draft.ReplaceAsync(signature, isUnderLock: Refusal is null, call).ConfigureAwait(false);
         return arrivals;
     }
 
+    /// <summary>
+    /// Ends the turn, unless it has ended or its holder fails the predicate. It withdraws the ticket if that is still in the queue, closes
+    /// the draft, and admits the node's next writer. Any thread may call it.
+    /// </summary>
     private void EndIf(Func<LockHold?, bool> isHolder, string? whyLost)
     {
         LockHold? holder;

@@ -5,11 +5,14 @@ namespace RaftActors.EntityFrameworkCore.Client;
 /// </summary>
 internal static class OwnDatabases
 {
-    /// <summary>Its write lock is the <see cref="StartupLock"/>. That lock is in use wherever this database is declared.</summary>
+    /// <summary>
+    /// The name of the database whose write lock is the <see cref="StartupLock"/>. That lock is in use wherever this database is declared.
+    /// </summary>
     public const string Startup = "raft-startup";
 
-    /// <summary>It has the keys of data protection.</summary>
+    /// <summary>The name of the database that stores the keys of ASP.NET Core's data protection.</summary>
     public const string Keys = "raft-keys";
 
+    /// <summary>True if the name is that of one of the library's own databases, whose use never takes the start-up lock.</summary>
     public static bool Contains(string name) => name is Startup or Keys;
 }

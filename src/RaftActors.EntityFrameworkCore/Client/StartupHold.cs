@@ -12,18 +12,37 @@ namespace RaftActors.EntityFrameworkCore.Client;
 /// Code that has lost the lock may have read "there are no products", and may seed them when it continues. To prevent that, the lock's
 /// database counts the holds that have written. If the count has changed between two holds of a node, that node writes no more.
 /// </remarks>
-[SuppressMessage("Design", "MA0042", Justification = "It also serves blocking calls; see Call.")]
+[SuppressMessage("Design", "MA0042", Justification = "It also serves blocking calls; see CallContext.")]
 internal sealed class StartupHold : IDisposable
 {
+    /// <summary>SQL that creates the one-row table in which the lock's database counts the holds that have written.</summary>
     private const string CreateCount = "CREATE TABLE IF NOT EXISTS writers (id INTEGER PRIMARY KEY, total INTEGER NOT NULL);";
+
+    /// <summary>SQL that counts one more hold that has written. Each hold runs it before its first commit.</summary>
     private const string RaiseCount = "INSERT INTO writers VALUES (1, 1) ON CONFLICT (id) DO UPDATE SET total = total + 1;";
+
+    /// <summary>SQL that reads how many holds of the start-up lock have written, on all nodes.</summary>
     private const string ReadCount = "SELECT coalesce(max(total), 0) FROM writers";
 
+    /// <summary>The hold on the write lock of the start-up database. Holding it is what holding the start-up lock means.</summary>
     private readonly LockHold _lock;
+
+    /// <summary>For how long after a confirmation the lock counts as certainly held. It is far shorter than the eviction timeout.</summary>
     private readonly TimeSpan _validity;
-    private readonly ConcurrentDictionary<DatabaseClient, bool> _awaited = new();
-    private long _writers;
+
+    /// <summary>The databases for which this hold has already waited out the commits of earlier holders. It is used as a set.</summary>
+    private readonly ConcurrentDictionary<DatabaseClient, bool> _drained = new();
+
+    /// <summary>
+    /// How many holds had written, on all nodes and including this one, when this hold last read that count. The node's next hold compares
+    /// it with its own to detect another node's writes.
+    /// </summary>
+    private long _writerCount;
+
+    /// <summary>The <see cref="Stopwatch"/> timestamp at which the last request was sent that has confirmed this hold.</summary>
     private long _confirmedAt;
+
+    /// <summary>True once this hold has raised the count of writers, which it does before its first commit.</summary>
     private volatile bool _hasWritten;
 
     private StartupHold(LockHold held, TimeSpan validity)
@@ -32,19 +51,25 @@ internal sealed class StartupHold : IDisposable
         _validity = validity;
     }
 
-    /// <summary>False once this node knows that the hold has ended.</summary>
+    /// <summary>True while this node has the start-up lock, as far as it knows. <see cref="ConfirmAsync"/> makes sure.</summary>
     public bool IsHeld => _lock.Turn.IsHeld;
 
-    /// <summary>Another node's start-up code has written since this node's first hold began.</summary>
+    /// <summary>
+    /// True if another node's start-up code has written since this node's first hold began. What this node's code has read may then be
+    /// outdated, so it must write no more.
+    /// </summary>
     public bool IsOutdated { get; private set; }
 
-    /// <summary>Waits without a limit for the lock.</summary>
+    /// <summary>
+    /// Acquires the start-up lock, and reads the count of writers to find out whether another node has written since this node's previous
+    /// hold. The caller passes a call without a timeout.
+    /// </summary>
     /// <param name="client">The client of <see cref="OwnDatabases.Startup"/>.</param>
     /// <param name="previous">This node's last hold; null if it has had none.</param>
     /// <param name="whyHung">See <see cref="LockHold.WhyHung"/>.</param>
     /// <param name="call">The call that waits.</param>
     public static async ValueTask<StartupHold> AcquireAsync(
-        DatabaseClient client, StartupHold? previous, Func<TimeSpan, string?> whyHung, Call call)
+        DatabaseClient client, StartupHold? previous, Func<TimeSpan, string?> whyHung, CallContext call)
     {
         // Others evict a holder only after twelve such intervals without a renewal, and each confirmation is one.
         TimeSpan validity = 2 * WriteLock.RenewalInterval(client.Link.Settings);
@@ -54,7 +79,10 @@ internal sealed class StartupHold : IDisposable
         try
         {
             await hold.RunAsync(CreateCount + ReadCount, call).ConfigureAwait(false);
-            hold.IsOutdated = previous is not null && (previous.IsOutdated || Volatile.Read(ref previous._writers) != hold._writers);
+            if (previous is not null)
+            {
+                hold.IsOutdated = previous.IsOutdated || Volatile.Read(ref previous._writerCount) != hold._writerCount;
+            }
             return hold;
         }
         catch
@@ -64,16 +92,19 @@ internal sealed class StartupHold : IDisposable
         }
     }
 
-    /// <summary>Whether the lack of a majority, or the loss of the lock, can cause it.</summary>
+    /// <summary>
+    /// True if the error can come from a missing majority or from the loss of the lock, so that another attempt may succeed.
+    /// </summary>
     public static bool IsTransient(Exception e) =>
         e is ProposalFailedException or DbOutcomeUnknownException or SqliteException { SqliteErrorCode: ResultCodes.Busy };
 
     /// <summary>
-    /// Whether the lock is certainly still held. A process that was paused would otherwise not know yet that it has lost it.
+    /// Returns true if the start-up lock is certainly still held. Unless it was confirmed a moment ago, this sends a request through the
+    /// log, because a process that was paused would not know yet that it has lost the lock.
     /// </summary>
-    /// <param name="isForWrite">The caller is about to commit. The first such call raises the count.</param>
+    /// <param name="isForWrite">True if the caller is about to commit. The first such call raises the count of writers.</param>
     /// <param name="call">The call that waits.</param>
-    public async ValueTask<bool> ConfirmAsync(bool isForWrite, Call call)
+    public async ValueTask<bool> ConfirmAsync(bool isForWrite, CallContext call)
     {
         bool mustCount = isForWrite && !_hasWritten;
         try
@@ -93,12 +124,13 @@ internal sealed class StartupHold : IDisposable
     }
 
     /// <summary>
-    /// Before the first read of a database, waits until a commit that an earlier holder has sent is either applied or refused for good.
-    /// Start-up code commits under the database's write lock, so it is enough to pass through that. False if the call is to be repeated.
+    /// Before this hold's first read of a database, waits until any commit that an earlier holder has sent is either applied or refused for
+    /// good. Start-up code commits under the database's write lock, so it is enough to acquire and release that. Returns false after a
+    /// transient failure, when the caller should try again.
     /// </summary>
-    public async ValueTask<bool> TryAwaitEarlierCommitsAsync(DatabaseClient database, Call call)
+    public async ValueTask<bool> TryAwaitEarlierCommitsAsync(DatabaseClient database, CallContext call)
     {
-        if (_awaited.ContainsKey(database) || database.Lock.IsInMigration)
+        if (_drained.ContainsKey(database) || database.Lock.IsInMigration)
         {
             return true;
         }
@@ -110,29 +142,33 @@ internal sealed class StartupHold : IDisposable
             {
                 (await database.Lock.ForWholeTurnAsync(nameof(StartupLock), HoldKind.Startup, call).ConfigureAwait(false)).Dispose();
             }
-
-            return _awaited[database] = true;
         }
         catch (ProposalFailedException e) when (WriteLock.IsUnavailable(e))
         {
-            // An earlier commit is refused for the same reason.
-            return _awaited[database] = true;
+            // The stream takes no writes, so an earlier commit is refused too.
         }
         catch (Exception e) when ((IsTransient(e) || e is QueryFailedException { Answer.CanRetry: true }) && !database.HasStopped)
         {
             return false;
         }
+
+        _drained[database] = true;
+        return true;
     }
 
+    /// <summary>Releases the start-up lock, so that the next node's start-up code can run.</summary>
     public void Dispose() => _lock.Dispose();
 
-    /// <summary>Runs SQL that ends by reading the count. It is applied only while this hold lasts, and renews it.</summary>
-    private async ValueTask RunAsync(string sql, Call call)
+    /// <summary>
+    /// Runs SQL on the start-up database that ends by reading the count of writers, and records that count. The SQL is applied only while
+    /// this hold has the lock, so its success confirms and renews the hold.
+    /// </summary>
+    private async ValueTask RunAsync(string sql, CallContext call)
     {
         long sentAt = Stopwatch.GetTimestamp();
         WriteRequest write = new([new Step(sql, [], [])]) { ChangesSchema = sql.StartsWith(CreateCount, StringComparison.Ordinal) };
-        Outcome outcome = await _lock.WriteAsync(write, Call.Begin(call.IsAsync, seconds: null, call.Token)).ConfigureAwait(false);
-        Volatile.Write(ref _writers, (long)outcome.Results[0].Checked().Sets[^1].Rows[0][0]);
+        Outcome outcome = await _lock.WriteAsync(write, CallContext.Begin(call.IsAsync, seconds: null, call.Token)).ConfigureAwait(false);
+        Volatile.Write(ref _writerCount, (long)outcome.Results[0].ThrowIfFailed().Sets[^1].Rows[0][0]);
         Volatile.Write(ref _confirmedAt, sentAt);
     }
 }

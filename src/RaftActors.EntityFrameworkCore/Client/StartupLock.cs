@@ -15,33 +15,72 @@ namespace RaftActors.EntityFrameworkCore.Client;
 /// A node that is silent or hangs loses the lock, and takes it again if it continues. <see cref="StartupHold"/> then decides whether it may
 /// still write.
 /// </remarks>
-[SuppressMessage("Design", "MA0042", Justification = "It also serves blocking calls; see Call.")]
+[SuppressMessage("Design", "MA0042", Justification = "It also serves blocking calls; see CallContext.")]
 [SuppressMessage("Design", "CA1001", Justification = "The token source has no timer, and lives as long as the host's tokens.")]
 internal sealed class StartupLock
 {
-    // These limits apply only while another node waits.
+    /// <summary>
+    /// How long start-up code may leave its databases unused before it loses the lock. It applies only while another node waits.
+    /// </summary>
     private static readonly TimeSpan MaxIdle = TimeSpan.FromMinutes(1);
-    private static readonly TimeSpan MaxDuration = TimeSpan.FromMinutes(10);
-    private static readonly TimeSpan MaxRolloutWait = TimeSpan.FromSeconds(10);
-    private static readonly TimeSpan ReportEvery = TimeSpan.FromSeconds(10);
-    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(100);
 
+    /// <summary>How long start-up code may keep another node waiting before it loses the lock, unless it is running a migration.</summary>
+    private static readonly TimeSpan MaxDuration = TimeSpan.FromMinutes(10);
+
+    /// <summary>
+    /// How long start-up code may keep another node waiting while it needs a database that a rolling deployment has not brought to enough
+    /// nodes. The deployment cannot go on while they wait.
+    /// </summary>
+    private static readonly TimeSpan MaxRolloutWait = TimeSpan.FromSeconds(10);
+
+    /// <summary>How often a node logs that it is still waiting for the start-up lock.</summary>
+    private static readonly TimeSpan ReportInterval = TimeSpan.FromSeconds(10);
+
+    /// <summary>The pause before the next attempt to get the lock, after a transient failure.</summary>
+    private static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(100);
+
+    /// <summary>The source of <see cref="OwnDatabases.Startup"/>, the database whose write lock this is.</summary>
     private readonly DatabaseSource _source;
+
     private readonly ILoggingAdapter _log;
+
+    /// <summary>Cancelled when the host has started, which is the end of its start-up code.</summary>
     private readonly CancellationToken _hostStarted;
+
+    /// <summary>Cancelled when the host has started or is stopping. That releases the lock, and ends all waits for it.</summary>
     private readonly CancellationTokenSource _ended;
+
+    /// <summary>Lets only one of this node's callers at a time acquire or confirm the lock.</summary>
     private readonly FifoGate _gate = new();
 
-    // The latest hold, which may have been lost. Only the caller within the gate sets it.
+    /// <summary>
+    /// This node's latest hold, which may have been lost; null before the first, and after <see cref="ReleaseUntilNextUse"/>. Only the
+    /// caller inside <see cref="_gate"/> sets a new one.
+    /// </summary>
     private volatile StartupHold? _hold;
-    private volatile bool _isUnused;
-    private int _openCalls;
-    private int _openMigrations;
-    private long _usedAt = Stopwatch.GetTimestamp();
 
+    /// <summary>
+    /// True once this node has decided to start without the lock, because the lock's database is not deployed yet or takes no writes.
+    /// </summary>
+    private volatile bool _isBypassed;
+
+    /// <summary>
+    /// How many calls of the start-up code are using or waiting for a database. While there is one, the code is not idle.
+    /// </summary>
+    private int _openCalls;
+
+    /// <summary>How many migrations the start-up code is running. While there is one, <see cref="MaxDuration"/> does not apply.</summary>
+    private int _openMigrations;
+
+    /// <summary>
+    /// The <see cref="Stopwatch"/> timestamp at which the start-up code's last database call ended. Its idle time runs from here.
+    /// </summary>
+    private long _lastActiveAt = Stopwatch.GetTimestamp();
+
+    /// <summary>Creates the lock of one node, not yet held. It is released by itself when the host has started or is stopping.</summary>
     /// <param name="source">The source of <see cref="OwnDatabases.Startup"/>.</param>
     /// <param name="hosted">The life cycle of the host.</param>
-    /// <param name="log">Learns of waits, and of start-up code that runs without the lock.</param>
+    /// <param name="log">The log for waits, and for start-up code that runs without the lock.</param>
     public StartupLock(DatabaseSource source, HostedStreams.Started hosted, ILoggingAdapter log)
     {
         _source = source;
@@ -51,47 +90,59 @@ internal sealed class StartupLock
         _ended.Token.Register(() => _hold?.Dispose());
     }
 
-    /// <summary>False once the host has started, and if this node has to start without the lock.</summary>
-    public bool IsActive => !_isUnused && !_hostStarted.IsCancellationRequested;
+    /// <summary>
+    /// True while uses of a database have to take this lock. False once the host has started, and if this node has to start without the
+    /// lock.
+    /// </summary>
+    public bool IsActive => !_isBypassed && !_hostStarted.IsCancellationRequested;
 
-    /// <summary>The database that the start-up code has asked for last.</summary>
-    public DatabaseClient? Needed { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
+    /// <summary>
+    /// The database that the start-up code has connected to last; null before the first. If that one awaits a rolling deployment, the lock
+    /// is given up early.
+    /// </summary>
+    public DatabaseClient? LastRequestedDatabase { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
 
-    /// <summary>Until the result is disposed, the start-up code is waiting for a database, and so does not count as idle.</summary>
+    /// <summary>
+    /// Marks a database call of the start-up code as running, until the result is disposed. Meanwhile the code does not count as idle, and
+    /// so does not lose the lock for that.
+    /// </summary>
     public IDisposable BeginCall()
     {
         Interlocked.Increment(ref _openCalls);
         return new Scope(() =>
         {
-            Volatile.Write(ref _usedAt, Stopwatch.GetTimestamp());
+            Volatile.Write(ref _lastActiveAt, Stopwatch.GetTimestamp());
             Interlocked.Decrement(ref _openCalls);
         });
     }
 
-    /// <summary>Until the result is disposed, the start-up code may take longer than <see cref="MaxDuration"/>.</summary>
+    /// <summary>
+    /// Marks a migration as running, until the result is disposed. Meanwhile the start-up code may keep the lock for longer than
+    /// <see cref="MaxDuration"/>.
+    /// </summary>
     public IDisposable BeginMigration()
     {
         Interlocked.Increment(ref _openMigrations);
         return new Scope(() => Interlocked.Decrement(ref _openMigrations));
     }
 
-    /// <summary>Whether the start-up code has lost the lock, or has not used a database for so long.</summary>
+    /// <summary>True if the start-up code does not hold the lock, or has used no database for the given time.</summary>
     public bool IsStalled(TimeSpan limit) => _hold?.IsHeld != true || IsIdle(limit);
 
-    /// <summary>Waits without a limit until this node has the lock, or no longer needs it.</summary>
+    /// <summary>Waits without a timeout until this node has the start-up lock, or no longer needs it.</summary>
     /// <param name="database">The database that the caller is about to use.</param>
     /// <param name="call">The call that waits.</param>
     /// <exception cref="OperationCanceledException">The call is cancelled, or the host has been told to stop.</exception>
-    public async ValueTask EnterAsync(DatabaseClient database, Call call)
+    public async ValueTask EnterAsync(DatabaseClient database, CallContext call)
     {
         using CancellationTokenSource either = CancellationTokenSource.CreateLinkedTokenSource(call.Token, _ended.Token);
-        Call waiting = new(call.IsAsync, Call.Unlimited, either.Token);
+        CallContext waiting = new(call.IsAsync, CallContext.Unlimited, either.Token);
         try
         {
             using FifoGate.Pass pass = await _gate.EnterAsync(waiting).ConfigureAwait(false);
             while (IsActive && !await TryEnterAsync(database, waiting).ConfigureAwait(false))
             {
-                await waiting.PauseAsync(Pause).ConfigureAwait(false);
+                await waiting.PauseAsync(RetryDelay).ConfigureAwait(false);
             }
         }
         catch (OperationCanceledException) when (!IsActive && !call.Token.IsCancellationRequested)
@@ -100,13 +151,16 @@ internal sealed class StartupLock
         }
     }
 
-    /// <summary>Releases the lock while the start-up code waits for an operator. Its next statement takes it anew.</summary>
-    public void Yield() => Interlocked.Exchange(ref _hold, null)?.Dispose();
+    /// <summary>Releases the lock while the start-up code waits for an operator. The code's next statement acquires it again.</summary>
+    public void ReleaseUntilNextUse() => Interlocked.Exchange(ref _hold, null)?.Dispose();
 
-    /// <summary>Called before each commit, under the write lock of its database. So it does not wait for a lock that was lost.</summary>
+    /// <summary>
+    /// Checks that start-up code may still commit: it holds the start-up lock, and has not read outdated data. It is called before each
+    /// commit, under the write lock of that database, so it fails rather than wait for a start-up lock that was lost.
+    /// </summary>
     /// <exception cref="InvalidOperationException">Another node's start-up code has written since this one's first read.</exception>
     /// <exception cref="SqliteException">This node has lost the lock since the transaction began.</exception>
-    public async ValueTask ConfirmWriteAsync(Call call)
+    public async ValueTask ConfirmWriteAsync(CallContext call)
     {
         StartupHold? hold = _hold;
         if (hold is { IsOutdated: true })
@@ -114,16 +168,27 @@ internal sealed class StartupLock
             throw Failures.StartupOutdated();
         }
 
-        if (hold is not null && !await hold.ConfirmAsync(isForWrite: true, call).ConfigureAwait(false) && IsActive)
+        if (hold is null)
+        {
+            return;
+        }
+
+        bool isHeld = await hold.ConfirmAsync(isForWrite: true, call).ConfigureAwait(false);
+        if (!isHeld && IsActive)
         {
             throw Failures.LockLost("this node has lost the start-up lock to another node");
         }
     }
 
+    /// <summary>True if the start-up code has no database call running, and has had none for the given time.</summary>
     private bool IsIdle(TimeSpan limit) =>
-        Volatile.Read(ref _openCalls) == 0 && Stopwatch.GetElapsedTime(Volatile.Read(ref _usedAt)) > limit;
+        Volatile.Read(ref _openCalls) == 0 && Stopwatch.GetElapsedTime(Volatile.Read(ref _lastActiveAt)) > limit;
 
-    private async ValueTask<bool> TryEnterAsync(DatabaseClient database, Call call)
+    /// <summary>
+    /// Makes one attempt to get ready to use a database: confirms or acquires the lock, and waits out the commits of earlier holders.
+    /// Returns false if this node does not have the lock, or has to try again.
+    /// </summary>
+    private async ValueTask<bool> TryEnterAsync(DatabaseClient database, CallContext call)
     {
         if (_hold is not { } hold || !await hold.ConfirmAsync(isForWrite: false, call).ConfigureAwait(false))
         {
@@ -133,11 +198,15 @@ internal sealed class StartupLock
         return _hold is { IsHeld: true } held && await held.TryAwaitEarlierCommitsAsync(database, call).ConfigureAwait(false);
     }
 
-    private async ValueTask TryAcquireAsync(Call call)
+    /// <summary>
+    /// Makes one attempt to acquire the lock, and stores the new hold. If the lock's database is not deployed yet or takes no writes, this
+    /// node continues without the lock. After a transient failure, the caller tries again.
+    /// </summary>
+    private async ValueTask TryAcquireAsync(CallContext call)
     {
         if (await _source.ConnectUnlessDeployingAsync(call).ConfigureAwait(false) is not { } client)
         {
-            GoWithout("the deployment that adds the start-up lock has not reached all nodes");
+            ContinueWithoutLock("the deployment that adds the start-up lock has not reached all nodes");
             return;
         }
 
@@ -156,7 +225,7 @@ internal sealed class StartupLock
         catch (ProposalFailedException e) when (WriteLock.IsUnavailable(e))
         {
             // A node whose database is up to date must start all the same.
-            GoWithout(e.Message.TrimEnd('.'));
+            ContinueWithoutLock(e.Message.TrimEnd('.'));
         }
         catch (Exception e) when (StartupHold.IsTransient(e) && !client.HasStopped)
         {
@@ -168,11 +237,12 @@ internal sealed class StartupLock
         }
     }
 
+    /// <summary>Logs periodically that this node is waiting for the start-up lock, until the token is cancelled.</summary>
     private async Task ReportWaitAsync(CancellationToken waited)
     {
         while (true)
         {
-            await Task.Delay(ReportEvery, waited).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await Task.Delay(ReportInterval, waited).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             if (waited.IsCancellationRequested)
             {
                 return;
@@ -182,7 +252,10 @@ internal sealed class StartupLock
         }
     }
 
-    /// <summary>Null while the lock may be kept. Any other answer ends the hold.</summary>
+    /// <summary>
+    /// Decides whether this node's start-up code has held up other nodes for too long. Returns null while it may keep the lock. Otherwise
+    /// it logs and returns the reason, which ends the hold.
+    /// </summary>
     /// <param name="waited">How long other nodes have been waiting.</param>
     private string? WhyHung(TimeSpan waited)
     {
@@ -191,7 +264,7 @@ internal sealed class StartupLock
         {
             reason = $"it has not used a database for {MaxIdle.TotalSeconds} s, while they were waiting";
         }
-        else if (waited > MaxRolloutWait && Needed is { Link.Status.AwaitsRollout: true } missing)
+        else if (waited > MaxRolloutWait && LastRequestedDatabase is { Link.Status.AwaitsRollout: true } missing)
         {
             // The deployment cannot reach the other nodes while they wait.
             reason = $"it needs the database {missing.Name}, which not all nodes have yet";
@@ -209,12 +282,14 @@ internal sealed class StartupLock
         return reason;
     }
 
-    private void GoWithout(string reason)
+    /// <summary>Lets this node's start-up code run without the lock from now on, and logs why.</summary>
+    private void ContinueWithoutLock(string reason)
     {
-        _isUnused = true;
+        _isBypassed = true;
         StoreQueryLogLines.StartupLockUnused(_log, reason);
     }
 
+    /// <summary>Runs an action when it is disposed.</summary>
     private sealed class Scope(Action end) : IDisposable
     {
         public void Dispose() => end();

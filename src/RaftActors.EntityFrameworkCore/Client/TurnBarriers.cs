@@ -8,46 +8,79 @@ namespace RaftActors.EntityFrameworkCore.Client;
 /// </summary>
 /// <remarks>
 /// Transactions are known by their numbers among the <see cref="WriteLock.Arrivals"/>. One barrier serves all that wait when it begins, and
-/// so does a commit that is acknowledged. Only the writer whose turn it is uses this.
+/// so does a commit that is acknowledged. Only the writer that is next in the turn uses this, so it needs no lock.
 /// </remarks>
 internal sealed class TurnBarriers(DatabaseClient client)
 {
+    /// <summary>
+    /// The highest arrival number that is confirmed: the transactions up to it were already waiting when a successful read barrier or
+    /// commit began, and so need no barrier of their own.
+    /// </summary>
     private long _confirmed;
-    private Barrier? _ahead;
 
+    /// <summary>
+    /// A read barrier that <see cref="PrefetchBarrier"/> has started for transactions that are still queued; null if there is none.
+    /// </summary>
+    private Barrier? _prefetched;
+
+    /// <summary>
+    /// True if the transaction with this arrival number needs no read barrier, because a barrier or commit that began after its arrival has
+    /// succeeded.
+    /// </summary>
     public bool IsConfirmed(long arrival) => arrival <= _confirmed;
 
-    /// <summary>The transactions up to this number need no further barrier. Each still has to find the ticket at the head.</summary>
+    /// <summary>
+    /// Records that the transactions up to this arrival number need no further read barrier. Each still has to find the node's ticket at
+    /// the head of the queue.
+    /// </summary>
     public void Confirm(long arrivals) => _confirmed = Math.Max(_confirmed, arrivals);
 
-    /// <summary>Returns the number to <see cref="Confirm"/>; null if the barrier has failed.</summary>
-    public async ValueTask<long?> PassAsync(long arrival, Call call)
+    /// <summary>
+    /// Waits for a read barrier that began after the given transaction arrived: the prefetched one if it qualifies, or a new one. Returns
+    /// the highest arrival number that the barrier covers, for <see cref="Confirm"/>; null if it has failed or timed out.
+    /// </summary>
+    public async ValueTask<long?> PassAsync(long arrival, CallContext call)
     {
-        Barrier barrier = _ahead is { } ahead && arrival <= ahead.Arrivals ? ahead : Begin(call);
-        _ahead = null;
-        bool isAnswered = await call.WaitAsync(barrier.Answer, call.Left).ConfigureAwait(false);
-        return isAnswered && await barrier.Answer.ConfigureAwait(false) is not ReadFailed ? barrier.Arrivals : null;
+        Barrier barrier = _prefetched is { } prefetched && arrival <= prefetched.Arrivals ? prefetched : Begin(call);
+        _prefetched = null;
+        bool isAnswered = await call.WaitAsync(barrier.Answer, call.Remaining).ConfigureAwait(false);
+        if (!isAnswered)
+        {
+            return null;
+        }
+
+        ReadAnswer answer = await barrier.Answer.ConfigureAwait(false);
+        return answer is ReadFailed ? null : barrier.Arrivals;
     }
 
-    /// <summary>Once half of the queue needs a barrier, begins one. It is then answered while the other half runs.</summary>
-    /// <param name="arrival">The number of the transaction that is about to run.</param>
-    /// <param name="call">Its call.</param>
-    public void BeginAhead(long arrival, Call call)
+    /// <summary>
+    /// Starts a read barrier in advance once more than half of the queued transactions need one. The barrier is then answered while the
+    /// confirmed transactions run, so the others need not wait for it.
+    /// </summary>
+    /// <param name="arrival">The arrival number of the transaction that is about to run.</param>
+    /// <param name="call">That transaction's call, whose remaining time limits the barrier.</param>
+    public void PrefetchBarrier(long arrival, CallContext call)
     {
         long confirmedWaiters = _confirmed - arrival;
         long otherWaiters = client.Lock.Arrivals - _confirmed;
-        if (otherWaiters > confirmedWaiters && (_ahead is null || IsConfirmed(_ahead.Arrivals)))
+        if (otherWaiters > confirmedWaiters && (_prefetched is null || IsConfirmed(_prefetched.Arrivals)))
         {
-            _ahead = Begin(call);
+            _prefetched = Begin(call);
         }
     }
 
-    // It serves other callers too, so this one's token must not cancel it.
-    private Barrier Begin(Call call)
+    /// <summary>
+    /// Starts a read barrier that covers all transactions which have arrived so far. It serves other callers too, so this call's token must
+    /// not cancel it.
+    /// </summary>
+    private Barrier Begin(CallContext call)
     {
         long arrivals = client.Lock.Arrivals;
-        return new(client.SubmitBarrier(call.Left, CancellationToken.None), arrivals);
+        return new(client.SubmitBarrier(call.Remaining, CancellationToken.None), arrivals);
     }
 
+    /// <summary>A read barrier that has been submitted.</summary>
+    /// <param name="Answer">Completes when the barrier has passed or failed.</param>
+    /// <param name="Arrivals">The highest arrival number that the barrier covers: the count of arrivals when it began.</param>
     private sealed record Barrier(Task<ReadAnswer> Answer, long Arrivals);
 }

@@ -5,29 +5,45 @@ using RaftActors.Sqlite.Clients;
 namespace RaftActors.EntityFrameworkCore.Client;
 
 /// <summary>
-/// The draft that the transactions of one <see cref="NodeTurn"/> borrow, one after another. It is dropped whenever it cannot serve the
-/// next, which then opens another. Any thread may close it, at any time.
+/// Owns the <see cref="Draft"/> (a private, writable copy of the database) that the transactions of one <see cref="NodeTurn"/> borrow, one
+/// after another. The draft is dropped whenever it cannot serve the next transaction, which then opens another. Any thread may close this,
+/// at any time.
 /// </summary>
 internal sealed class TurnDraft(DatabaseClient client)
 {
-    // A draft keeps SQLite's WAL from being checkpointed, so a turn that nobody else waits for still moves on to a newer state.
+    /// <summary>
+    /// How long one draft serves transactions before it is replaced with one of a newer state. An open draft keeps SQLite's WAL from being
+    /// checkpointed, so even a turn that nobody else waits for must replace it.
+    /// </summary>
     private static readonly TimeSpan MaxAge = TimeSpan.FromMilliseconds(100);
 
+    /// <summary>Guards changes of <see cref="_open"/>, <see cref="_borrower"/> and <see cref="_isClosed"/>.</summary>
     private readonly Lock _gate = new();
+
+    /// <summary>The current draft and its view, also while it is lent; null before the first, and after it was dropped or closed.</summary>
     private volatile OpenDraft? _open;
 
-    // The name of the context whose transaction has the draft; null between transactions.
+    /// <summary>The name of the context whose transaction has borrowed the draft; null between transactions.</summary>
     private string? _borrower;
+
+    /// <summary>True once the turn has ended. A draft that was being opened at that moment is then not kept.</summary>
     private bool _isClosed;
 
+    /// <summary>
+    /// True if the current draft can serve another transaction: it is usable, is younger than <see cref="MaxAge"/>, and was opened for the
+    /// same user-defined functions.
+    /// </summary>
     /// <param name="signature">The <see cref="OwnFunctions.Signature"/> of a transaction's connection.</param>
-    public bool Serves(string signature) => _open is { IsYoung: true, View.IsUsable: true } open && open.View.Signature == signature;
+    public bool Serves(string signature) => _open is { IsFresh: true, View.IsUsable: true } open && open.View.Signature == signature;
 
-    /// <summary>Passes a read barrier, and replaces the draft with one of the state after that.</summary>
+    /// <summary>
+    /// Drops the current draft, passes a read barrier, and opens a draft of the state after that barrier. If the turn or the view is closed
+    /// meanwhile, there is no draft afterwards.
+    /// </summary>
     /// <param name="signature">The <see cref="OwnFunctions.Signature"/> of the transaction's connection.</param>
     /// <param name="isUnderLock">See <see cref="ClientView.IsUnderLock"/>.</param>
     /// <param name="call">The call that waits.</param>
-    public async ValueTask ReplaceAsync(string signature, bool isUnderLock, Call call)
+    public async ValueTask ReplaceAsync(string signature, bool isUnderLock, CallContext call)
     {
         Drop();
         ClientView view = await client.OpenViewAsync(call, signature, isForDraft: true).ConfigureAwait(false);
@@ -46,7 +62,10 @@ internal sealed class TurnDraft(DatabaseClient client)
         }
     }
 
-    /// <summary>Gives a transaction the draft, until <see cref="TakeBack"/>. Null if there is none, or its member has closed it.</summary>
+    /// <summary>
+    /// Lends the draft to a transaction of the named context, until <see cref="TakeBack"/>. Returns null if there is no draft, or if it is
+    /// no longer usable, as after its member has stopped.
+    /// </summary>
     public OpenDraft? TryLend(string owner)
     {
         lock (_gate)
@@ -61,7 +80,10 @@ internal sealed class TurnDraft(DatabaseClient client)
         }
     }
 
-    /// <summary>Ends the transaction on the view that it has borrowed, and keeps that for the next if it can.</summary>
+    /// <summary>
+    /// Takes the draft back from a transaction that ends, and keeps or undoes that transaction's changes. The draft is dropped if it cannot
+    /// serve the next transaction, or is too old.
+    /// </summary>
     public void TakeBack(ClientView view, DraftEnd end)
     {
         bool isReusable = view.TryEndTransaction(keepChanges: end == DraftEnd.Commit) && end != DraftEnd.CommitOfTrial;
@@ -70,14 +92,16 @@ internal sealed class TurnDraft(DatabaseClient client)
             _borrower = null;
         }
 
-        // An old draft may precede a large commit, during which it is to hold neither memory nor the WAL.
-        if (!isReusable || _open is { IsYoung: false })
+        // An old draft is dropped now, not at the next transaction: a large commit may follow, and must not find memory and WAL held.
+        if (!isReusable || _open is { IsFresh: false })
         {
             Drop();
         }
     }
 
-    /// <summary>Returns its view to the pool. Only while it is not lent.</summary>
+    /// <summary>
+    /// Gives up the current draft, if there is one, and returns its view to the pool. Must not be called while the draft is lent.
+    /// </summary>
     public void Drop()
     {
         OpenDraft? dropped;
@@ -90,7 +114,10 @@ internal sealed class TurnDraft(DatabaseClient client)
         dropped?.View.Return();
     }
 
-    /// <summary>Drops it for good. If a transaction has it, that is interrupted.</summary>
+    /// <summary>
+    /// Gives up the draft for good, because the turn has ended. If a transaction has borrowed it, that transaction is interrupted, and the
+    /// reason is logged.
+    /// </summary>
     /// <param name="why">Completes "the transaction was rolled back:".</param>
     public void Close(string why)
     {
@@ -114,6 +141,9 @@ internal sealed class TurnDraft(DatabaseClient client)
         closed?.View.Close(why);
     }
 
+    /// <summary>
+    /// Makes a newly opened draft the current one. Returns false if the turn has ended meanwhile; the caller then returns its view.
+    /// </summary>
     private bool TryKeep(OpenDraft opened)
     {
         lock (_gate)
@@ -126,8 +156,10 @@ internal sealed class TurnDraft(DatabaseClient client)
     /// <summary>A draft, and the view that it belongs to.</summary>
     public sealed record OpenDraft(ClientView View, Draft Draft)
     {
+        /// <summary>The <see cref="Stopwatch"/> timestamp at which the draft got its state.</summary>
         private readonly long _openedAt = Stopwatch.GetTimestamp();
 
-        public bool IsYoung => Stopwatch.GetElapsedTime(_openedAt) < MaxAge;
+        /// <summary>True until the draft has reached <see cref="MaxAge"/>, after which no further transaction begins on it.</summary>
+        public bool IsFresh => Stopwatch.GetElapsedTime(_openedAt) < MaxAge;
     }
 }

@@ -9,34 +9,55 @@ namespace RaftActors.EntityFrameworkCore.Client;
 /// </summary>
 internal sealed class TurnKeeper(NodeTurn turn)
 {
+    /// <summary>How long other writers may wait for one holder of the lock before this node's health shows a warning.</summary>
     private static readonly TimeSpan WarnAfter = TimeSpan.FromSeconds(10);
 
-    // Less than the default timeout of those who wait, so that only the idle transaction fails.
+    /// <summary>
+    /// How long a holder may be idle while other writers wait, before it loses the lock. It is less than the default timeout of the
+    /// waiters, so that only the idle transaction fails.
+    /// </summary>
     private static readonly TimeSpan MaxIdle = TimeSpan.FromSeconds(20);
 
     private readonly DatabaseClient _client = turn.Client;
+
+    /// <summary>
+    /// The <see cref="Stopwatch"/> timestamp at which the ticket's last renewal was sent, or at which this keeper was created.
+    /// </summary>
     private long _renewedAt = Stopwatch.GetTimestamp();
 
-    // The holder at the last look, and the timestamp since which other writers have been waiting for it.
+    /// <summary>
+    /// The turn's holder at the last check; null if it had none. A different holder restarts the measurement of the wait.
+    /// </summary>
     private LockHold? _holder;
-    private long? _awaitedSince;
+
+    /// <summary>
+    /// The <see cref="Stopwatch"/> timestamp since which other writers have been waiting for the current holder; null while none waits.
+    /// </summary>
+    private long? _contendedSince;
+
+    /// <summary>True while the health warning about a slow holder is set, which this keeper then has to clear.</summary>
     private bool _hasWarned;
 
+    /// <summary>
+    /// The loop of the keeper's thread: checks the turn periodically until it ends. A turn that may linger is also checked at each change
+    /// of the queue.
+    /// </summary>
     public void Run()
     {
         while (!turn.Ended.IsCompleted)
         {
             // A turn that may linger has to notice at once that another node joins the queue.
             StoredQueue.Publication published = _client.Queue.Published;
-            Look();
-            Task signal = turn.FollowsOwnTurn && !turn.IsAwaited ? published.Replaced.Task : turn.Ended;
+            CheckTurn();
+            Task signal = turn.FollowsOwnTurn && !turn.IsContended ? published.Replaced.Task : turn.Ended;
             bool isLongHold = _holder is { Kind: not HoldKind.Transaction };
-            signal.Wait(isLongHold ? WriteLock.RenewalInterval(_client.Link.Settings) : NodeTurn.Length, CancellationToken.None);
+            signal.Wait(isLongHold ? WriteLock.RenewalInterval(_client.Link.Settings) : NodeTurn.TimeSlice, CancellationToken.None);
         }
 
         ClearWarning();
     }
 
+    /// <summary>Returns the text of the health warning about a holder that has kept other writers waiting for too long.</summary>
     private static string DescribeDelay(LockHold holder) => holder.Kind switch
     {
         HoldKind.Startup => "the start-up code of this node has held up that of other nodes for over 10 s",
@@ -44,12 +65,16 @@ internal sealed class TurnKeeper(NodeTurn turn)
         _ => $"a transaction of {holder.Owner} on this node has held up all other writers for over 10 s",
     };
 
-    private void Look()
+    /// <summary>
+    /// Checks the turn once. It ends the turn if the member has stopped, if the ticket was evicted, or if the turn is unused and has
+    /// lingered long enough or is wanted by others. Otherwise it checks the holder, and keeps the ticket renewed.
+    /// </summary>
+    private void CheckTurn()
     {
         if (turn.Holder != _holder)
         {
             _holder = turn.Holder;
-            _awaitedSince = null;
+            _contendedSince = null;
             ClearWarning();
         }
 
@@ -63,9 +88,9 @@ internal sealed class TurnKeeper(NodeTurn turn)
         }
         else if (_holder is not null)
         {
-            Watch(_holder);
+            CheckHolder(_holder);
         }
-        else if (_client.Lock.IsIdle && (turn.IsAwaited || Stopwatch.GetElapsedTime(turn.ReleasedAt) >= NodeTurn.Length))
+        else if (_client.Lock.IsIdle && !MayLinger())
         {
             turn.EndIfHolderIs(holder: null, whyLost: null);
         }
@@ -75,10 +100,18 @@ internal sealed class TurnKeeper(NodeTurn turn)
         }
     }
 
-    private void Watch(LockHold holder)
+    /// <summary>True if an unused turn may keep the lock for a next transaction: nobody else waits, and its last use was recent.</summary>
+    private bool MayLinger() => !turn.IsContended && Stopwatch.GetElapsedTime(turn.ReleasedAt) < NodeTurn.TimeSlice;
+
+    /// <summary>
+    /// Checks the writer that holds the lock. If it hangs while others wait, the turn ends. Otherwise the ticket is renewed, and a holder
+    /// that has kept others waiting for long causes a health warning.
+    /// </summary>
+    private void CheckHolder(LockHold holder)
     {
-        _awaitedSince = turn.IsAwaited || holder.HasFollowers ? _awaitedSince ?? Stopwatch.GetTimestamp() : null;
-        if (_awaitedSince is not { } since)
+        bool hasWaiters = turn.IsContended || holder.HasLocalWaiters;
+        _contendedSince = hasWaiters ? _contendedSince ?? Stopwatch.GetTimestamp() : null;
+        if (_contendedSince is not { } since)
         {
             // An idle holder that nobody waits for is not worth an entry in the log.
             if (!IsIdle(holder))
@@ -107,6 +140,10 @@ internal sealed class TurnKeeper(NodeTurn turn)
         }
     }
 
+    /// <summary>
+    /// True if the holder has shown no activity for <see cref="MaxIdle"/>. A migration counts as idle only when its start-up code has
+    /// stalled. The start-up lock never does, because it has its own <see cref="LockHold.WhyHung"/>.
+    /// </summary>
     private bool IsIdle(LockHold holder) => holder.Kind switch
     {
         // Without the start-up lock, nothing tells a seeding that hangs from a long statement.
@@ -115,6 +152,7 @@ internal sealed class TurnKeeper(NodeTurn turn)
         _ => holder.IdleTime > MaxIdle,
     };
 
+    /// <summary>Renews the ticket if the renewal interval has passed, so that waiting nodes do not evict it.</summary>
     private void RenewIfDue()
     {
         if (Stopwatch.GetElapsedTime(_renewedAt) >= WriteLock.RenewalInterval(_client.Link.Settings))
@@ -124,6 +162,7 @@ internal sealed class TurnKeeper(NodeTurn turn)
         }
     }
 
+    /// <summary>Removes the health warning about a slow holder, if this keeper has set it.</summary>
     private void ClearWarning()
     {
         if (_hasWarned)

@@ -7,16 +7,28 @@ using RaftActors.Sqlite.Plans;
 
 namespace RaftActors.EntityFrameworkCore.Client;
 
-/// <summary>Finds the <see cref="WriteKind"/> of a write. It caches the portable texts, so that most need no view. Thread-safe.</summary>
+/// <summary>
+/// Finds the <see cref="WriteKind"/> of a write outside of a transaction, which decides whether it can go straight to the log. It caches
+/// the portable texts, so that most writes need no read view for that. Thread-safe.
+/// </summary>
 internal sealed class WriteClassifier
 {
+    /// <summary>The cache is cleared when the SQL that was added to it exceeds this many characters, which bounds its memory.</summary>
     private const int MaxCachedCharacters = 1 << 20;
 
-    // By a text and its parameters of type REAL: the hash of the schema for which it is portable.
+    /// <summary>
+    /// The cache of portable SQL. The key is a text and which of its parameters are of type REAL; the value is the hash of the schema on
+    /// which that was found to be portable.
+    /// </summary>
     private readonly ConcurrentDictionary<(string Sql, string Reals), ulong> _portable = new();
+
+    /// <summary>The total length of the SQL that was added to the cache since it was last cleared.</summary>
     private int _characters;
 
-    /// <summary>Null if this member cannot tell without catching up. The result may be for an outdated schema.</summary>
+    /// <summary>
+    /// Classifies a write without a read barrier, from the cache or on the local replica as it is. So the result may be for an outdated
+    /// schema. Returns null if no view is available, or a step cannot be prepared on it.
+    /// </summary>
     public Result? TryClassify(Step[] steps, ViewPool? views)
     {
         if (FindCached(steps) is { } schema)
@@ -27,7 +39,10 @@ internal sealed class WriteClassifier
         return views?.TryRent() is { } view ? TryClassify(steps, view) : null;
     }
 
-    /// <summary>Returns the view to its pool. Null if a step cannot be prepared on it.</summary>
+    /// <summary>
+    /// Classifies a write on the given view, updates the cache, and returns the view to its pool. The write has the most demanding kind of
+    /// its steps. Returns null if a step cannot be prepared on the view.
+    /// </summary>
     public Result? TryClassify(Step[] steps, ClientView view)
     {
         try
@@ -53,6 +68,10 @@ internal sealed class WriteClassifier
         }
     }
 
+    /// <summary>
+    /// Returns a step's key in the cache: its SQL, and which of its parameters are of type REAL. The same SQL may be portable with other
+    /// values and not with those, because versions of SQLite convert them to text differently.
+    /// </summary>
     private static (string Sql, string Reals) KeyOf(Step step)
     {
         bool hasReals = Array.Exists(step.Values, static value => value is double);
@@ -61,7 +80,10 @@ internal sealed class WriteClassifier
         static string MarkReal(string name, object? value) => value is double ? $"{name}=" : "";
     }
 
-    /// <summary>The schema for which all steps are known to be portable; null if there is none.</summary>
+    /// <summary>
+    /// Returns the hash of the schema on which the cache knows all steps to be portable; null if a step is not cached, or if they were
+    /// cached for different schemas.
+    /// </summary>
     private ulong? FindCached(Step[] steps)
     {
         ulong? common = null;
@@ -78,6 +100,10 @@ internal sealed class WriteClassifier
         return common;
     }
 
+    /// <summary>
+    /// Updates the cache with a step's classification: adds a portable step, and removes any other. A cache that has grown too large is
+    /// cleared.
+    /// </summary>
     private void Remember(Step step, WriteKind kind, ulong schema)
     {
         if (kind != WriteKind.Portable)

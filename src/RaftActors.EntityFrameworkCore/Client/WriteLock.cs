@@ -6,45 +6,69 @@ using RaftActors.Protocol;
 namespace RaftActors.EntityFrameworkCore.Client;
 
 /// <summary>
-/// This node's way to the database's write lock. Its writers queue here, and follow each other within a <see cref="NodeTurn"/>. So a node
-/// has one place in the replicated queue, and delays the others only once if it dies. Thread-safe.
+/// This node's side of the database's cluster-wide write lock; each <see cref="DatabaseClient"/> has one. The node's writers queue here,
+/// and follow each other within a <see cref="NodeTurn"/>. So a node has only one ticket in the replicated <see cref="WriteQueue"/>, and
+/// delays the other nodes only once if it dies. Thread-safe.
 /// </summary>
 internal sealed class WriteLock(DatabaseClient client)
 {
-    private static readonly AsyncLocal<LockHold?> Migrating = new();
+    /// <summary>
+    /// The lock hold of the migration that the current asynchronous flow runs in; null outside of migrations. It lets other contexts in
+    /// that flow use the migration's turn, instead of waiting for it for ever.
+    /// </summary>
+    private static readonly AsyncLocal<LockHold?> MigrationOfFlow = new();
 
+    /// <summary>Admits this node's writers one at a time, in the order of their arrival.</summary>
     private readonly FifoGate _gate = new();
 
-    // The latest turn, which may still be joining the queue, or may have ended. Only the caller within the gate sets it.
+    /// <summary>
+    /// This node's latest turn; null before the first. It may still be joining the queue, or may have ended. Only the writer inside
+    /// <see cref="_gate"/> sets it.
+    /// </summary>
     private volatile NodeTurn? _turn;
+
+    /// <summary>The counter behind <see cref="Arrivals"/>. Each transaction increments it when it begins to wait for the lock.</summary>
     private long _arrivals;
 
-    /// <summary>How many transactions have begun to wait so far. Each has the next number.</summary>
+    /// <summary>
+    /// How many transactions of this node have asked for the lock so far. A transaction's arrival number is the count including itself.
+    /// <see cref="TurnBarriers"/> use these numbers to tell which transactions were waiting when a read barrier began.
+    /// </summary>
     public long Arrivals => Interlocked.Read(ref _arrivals);
 
-    /// <summary>No writer of this node holds the lock or waits for it.</summary>
+    /// <summary>True if no writer of this node holds the lock or waits for it.</summary>
     public bool IsIdle => _gate.IsFree;
 
-    /// <summary>The calling code runs within a migration, as seeding through another context does.</summary>
+    /// <summary>True if the calling code runs within a migration of this database, as seeding through another context does.</summary>
     public bool IsInMigration => Migration is not null;
 
-    private LockHold? Migration => Migrating.Value is { HasEnded: false } hold && hold.Turn.Client == client ? hold : null;
+    /// <summary>The lock hold of the running migration of this database in the caller's asynchronous flow; null if there is none.</summary>
+    private LockHold? Migration => MigrationOfFlow.Value is { HasEnded: false } hold && hold.Turn.Client == client ? hold : null;
 
+    /// <summary>How often the node that holds the lock renews its ticket, to show the waiters that it is alive.</summary>
     public static TimeSpan RenewalInterval(StreamSettings settings) => settings.ElectionTimeoutMax / 8;
 
-    /// <summary>How long a head may be silent: for a node's turn, longer than an election. The shared turn loses only its place.</summary>
-    public static TimeSpan PatienceWith(Turn head, StreamSettings settings) =>
+    /// <summary>
+    /// How long a waiter lets the head of the queue stay unchanged before it evicts that head. For a node's turn this is longer than an
+    /// election, during which the node cannot renew. For the shared turn it is short, because its writes lose only their place.
+    /// </summary>
+    public static TimeSpan EvictionTimeoutOf(Turn head, StreamSettings settings) =>
         head.Ticket == Turn.Shared ? RenewalInterval(settings) / 2 : settings.ElectionTimeoutMax * 1.5;
 
-    /// <summary>Whether the stream has refused a request because it takes no writes at present.</summary>
+    /// <summary>
+    /// True if the stream has refused a request because it takes no writes at present: it is read-only, or a disk is full.
+    /// </summary>
     public static bool IsUnavailable(ProposalFailedException failure) =>
         failure.Answer is ProposalRefused { Code: RefusalCode.ReadOnly or RefusalCode.DiskFull };
 
-    /// <summary>Returns a hold with a draft that has every write which was acknowledged before this call.</summary>
+    /// <summary>
+    /// Acquires the write lock for a transaction: waits behind this node's other writers, and then for the node's turn. The returned hold
+    /// has a draft with every write that was acknowledged before this call. Within a migration, it uses the migration's turn.
+    /// </summary>
     /// <param name="owner">The name of the context, for health and the log.</param>
     /// <param name="signature">The <see cref="Sqlite.Clients.OwnFunctions.Signature"/> of the transaction's connection.</param>
     /// <param name="call">The call that waits.</param>
-    public async ValueTask<LockHold> ForTransactionAsync(string owner, string signature, Call call)
+    public async ValueTask<LockHold> ForTransactionAsync(string owner, string signature, CallContext call)
     {
         using IDisposable? waiting = client.Startup?.BeginCall();
         long arrival = Interlocked.Increment(ref _arrivals);
@@ -62,7 +86,9 @@ internal sealed class WriteLock(DatabaseClient client)
                     return hold;
                 }
 
-                if (turn.Refusal is not null || (migration is not null && !turn.IsHeld) || call.IsOver)
+                // The turn or its draft has ended meanwhile. The loop tries again, unless no new turn can be had.
+                bool hasMigrationLostLock = migration is not null && !turn.IsHeld;
+                if (turn.Refusal is not null || hasMigrationLostLock || call.HasTimedOut)
                 {
                     throw Failures.LockLost(turn.WhyLost);
                 }
@@ -70,18 +96,21 @@ internal sealed class WriteLock(DatabaseClient client)
         }
         catch
         {
-            // This also decides whether the turn goes on. Otherwise a node whose callers all give up would keep it for ever.
+            // Disposing also decides whether the turn continues. Otherwise a node whose callers all give up would keep it for ever.
             hold?.Dispose();
             pass.Dispose();
             throw;
         }
     }
 
-    /// <summary>Returns a hold that has a turn of its own, and no draft. That turn ends with the hold.</summary>
+    /// <summary>
+    /// Acquires the write lock for a migration or the start-up lock: ends this node's current turn, and waits for a new one. The returned
+    /// hold has that turn to itself, and no draft. The turn ends with the hold.
+    /// </summary>
     /// <param name="owner">The name of the context, for health and the log.</param>
-    /// <param name="kind">Any kind that is no transaction.</param>
+    /// <param name="kind"><see cref="HoldKind.Migration"/> or <see cref="HoldKind.Startup"/>.</param>
     /// <param name="call">The call that waits.</param>
-    public async ValueTask<LockHold> ForWholeTurnAsync(string owner, HoldKind kind, Call call)
+    public async ValueTask<LockHold> ForWholeTurnAsync(string owner, HoldKind kind, CallContext call)
     {
         using IDisposable? waiting = client.Startup?.BeginCall();
         FifoGate.Pass pass = await _gate.EnterAsync(call).ConfigureAwait(false);
@@ -104,8 +133,11 @@ internal sealed class WriteLock(DatabaseClient client)
         }
     }
 
-    /// <summary>Runs work that no other writer may interleave with, however long it takes. Its transactions commit one by one.</summary>
-    public async ValueTask<T> MigrateAsync<T>(string owner, Call call, Func<ValueTask<T>> work)
+    /// <summary>
+    /// Runs a migration under the write lock, so that no other writer interleaves with it, however long it takes. Its transactions commit
+    /// one by one. It waits for the lock without a timeout; a nested migration has the lock already.
+    /// </summary>
+    public async ValueTask<T> MigrateAsync<T>(string owner, CallContext call, Func<ValueTask<T>> work)
     {
         if (IsInMigration)
         {
@@ -113,12 +145,15 @@ internal sealed class WriteLock(DatabaseClient client)
         }
 
         using IDisposable? migration = client.Startup?.BeginMigration();
-        using LockHold hold = await ForWholeTurnAsync(owner, HoldKind.Migration, call.Restart(Call.Unlimited)).ConfigureAwait(false);
-        Migrating.Value = hold;
+        using LockHold hold = await ForWholeTurnAsync(owner, HoldKind.Migration, call.Restart(CallContext.Unlimited)).ConfigureAwait(false);
+        MigrationOfFlow.Value = hold;
         return await work().ConfigureAwait(false);
     }
 
-    /// <summary>Ends a turn that only waits for this node's next transaction.</summary>
+    /// <summary>
+    /// Ends this node's turn if no writer uses it, and it only lingers for a next transaction. A write outside of a transaction calls this
+    /// first, because the turn would block it.
+    /// </summary>
     public void EndIdleTurn()
     {
         if (_turn is { IsHeld: true } turn && IsIdle)
@@ -127,11 +162,17 @@ internal sealed class WriteLock(DatabaseClient client)
         }
     }
 
-    /// <summary>Gives up this node's ticket, which would otherwise hold up the other nodes until they evict it.</summary>
+    /// <summary>
+    /// Withdraws this node's ticket from the queue before the member stops. The ticket would otherwise hold up the other nodes until they
+    /// evict it.
+    /// </summary>
     public Task LeaveBeforeStopAsync() => _turn?.LeaveBeforeStopAsync() ?? Task.CompletedTask;
 
-    /// <summary>While the stream takes no writes, a transaction runs without the lock. Some applications open one for each query.</summary>
-    private async ValueTask<NodeTurn> TurnForTransactionAsync(FifoGate.Pass pass, Call call)
+    /// <summary>
+    /// Returns this node's turn if it still holds the lock, and otherwise waits for a new one. While the stream takes no writes, it returns
+    /// a turn without the lock, in which the transaction can only read: some applications open a transaction for each query.
+    /// </summary>
+    private async ValueTask<NodeTurn> TurnForTransactionAsync(FifoGate.Pass pass, CallContext call)
     {
         try
         {
@@ -144,9 +185,13 @@ internal sealed class WriteLock(DatabaseClient client)
         }
     }
 
-    private async ValueTask<NodeTurn> JoinAsync(Call call)
+    /// <summary>
+    /// Creates a new turn for this node, and waits until its ticket is the head of the replicated queue. The new turn is told of the
+    /// previous one if that was in use a moment ago, which lets it linger between transactions.
+    /// </summary>
+    private async ValueTask<NodeTurn> JoinAsync(CallContext call)
     {
-        NodeTurn? recent = _turn is { } last && Stopwatch.GetElapsedTime(last.ReleasedAt) < NodeTurn.Length ? last : null;
+        NodeTurn? recent = _turn is { } last && Stopwatch.GetElapsedTime(last.ReleasedAt) < NodeTurn.TimeSlice ? last : null;
         NodeTurn turn = new(client, recent);
         _turn = turn;
         await turn.JoinAsync(call).ConfigureAwait(false);

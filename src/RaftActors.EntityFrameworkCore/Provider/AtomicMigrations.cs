@@ -11,7 +11,7 @@ namespace RaftActors.EntityFrameworkCore.Provider;
 /// Runs each migration in one transaction. EF Core would commit in the middle of one that rebuilds a table, because a plain file cannot
 /// turn foreign keys off within a transaction.
 /// </summary>
-[SuppressMessage("Design", "MA0042", Justification = "It also serves blocking calls; see Call.")]
+[SuppressMessage("Design", "MA0042", Justification = "It also serves blocking calls; see CallContext.")]
 internal sealed class AtomicMigrations : IMigrationCommandExecutor
 {
     public void ExecuteNonQuery(IEnumerable<MigrationCommand> migrationCommands, IRelationalConnection connection) =>
@@ -23,7 +23,7 @@ internal sealed class AtomicMigrations : IMigrationCommandExecutor
         MigrationExecutionState executionState,
         bool commitTransaction,
         IsolationLevel? isolationLevel = null) =>
-        Call.ResultOf(RunAsync(migrationCommands, connection, executionState, isAsync: false, default));
+        CallContext.ResultOf(RunAsync(migrationCommands, connection, executionState, isAsync: false, default));
 
     public Task ExecuteNonQueryAsync(
         IEnumerable<MigrationCommand> migrationCommands, IRelationalConnection connection, CancellationToken cancellationToken = default) =>

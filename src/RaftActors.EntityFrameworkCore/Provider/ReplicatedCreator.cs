@@ -12,7 +12,7 @@ namespace RaftActors.EntityFrameworkCore.Provider;
 /// stands for a file that does not exist. Deleting the database drops them, and resets <c>user_version</c> and
 /// <c>application_id</c>.
 /// </summary>
-[SuppressMessage("Design", "MA0042", Justification = "It also serves blocking calls; see Call.")]
+[SuppressMessage("Design", "MA0042", Justification = "It also serves blocking calls; see CallContext.")]
 internal sealed class ReplicatedCreator(RelationalDatabaseCreatorDependencies dependencies) : RelationalDatabaseCreator(dependencies)
 {
     // Returns a script. Virtual tables come first, because they drop the tables of their indexes.
@@ -24,7 +24,7 @@ internal sealed class ReplicatedCreator(RelationalDatabaseCreatorDependencies de
 
     private ReplicatedConnection Link => ReplicatedExtension.ConnectionOf(Dependencies.Connection);
 
-    public override bool Exists() => Call.ResultOf(ExistsAsync(isAsync: false, default));
+    public override bool Exists() => CallContext.ResultOf(ExistsAsync(isAsync: false, default));
 
     public override Task<bool> ExistsAsync(CancellationToken cancellationToken = default) =>
         ExistsAsync(isAsync: true, cancellationToken).AsTask();
@@ -33,17 +33,17 @@ internal sealed class ReplicatedCreator(RelationalDatabaseCreatorDependencies de
     {
     }
 
-    public override bool CanConnect() => Call.ResultOf(CanConnectAsync(isAsync: false, default));
+    public override bool CanConnect() => CallContext.ResultOf(CanConnectAsync(isAsync: false, default));
 
     public override Task<bool> CanConnectAsync(CancellationToken cancellationToken = default) =>
         CanConnectAsync(isAsync: true, cancellationToken).AsTask();
 
-    public override bool HasTables() => Call.ResultOf(HasTablesAsync(isAsync: false, default));
+    public override bool HasTables() => CallContext.ResultOf(HasTablesAsync(isAsync: false, default));
 
     public override Task<bool> HasTablesAsync(CancellationToken cancellationToken = default) =>
         HasTablesAsync(isAsync: true, cancellationToken).AsTask();
 
-    public override bool EnsureCreated() => Call.ResultOf(CreateAsync(() => new(base.EnsureCreated()), isAsync: false, default));
+    public override bool EnsureCreated() => CallContext.ResultOf(CreateAsync(() => new(base.EnsureCreated()), isAsync: false, default));
 
     public override Task<bool> EnsureCreatedAsync(CancellationToken cancellationToken = default) =>
         CreateAsync(() => new(base.EnsureCreatedAsync(cancellationToken)), isAsync: true, cancellationToken).AsTask();
@@ -52,7 +52,7 @@ internal sealed class ReplicatedCreator(RelationalDatabaseCreatorDependencies de
 
     public override Task DeleteAsync(CancellationToken cancellationToken = default) => EnsureDeletedAsync(cancellationToken);
 
-    public override bool EnsureDeleted() => Call.ResultOf(DeleteAsync(isAsync: false, default));
+    public override bool EnsureDeleted() => CallContext.ResultOf(DeleteAsync(isAsync: false, default));
 
     public override Task<bool> EnsureDeletedAsync(CancellationToken cancellationToken = default) =>
         DeleteAsync(isAsync: true, cancellationToken).AsTask();

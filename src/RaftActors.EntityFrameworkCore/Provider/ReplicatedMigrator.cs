@@ -7,10 +7,10 @@ using RaftActors.EntityFrameworkCore.Client;
 namespace RaftActors.EntityFrameworkCore.Provider;
 
 /// <summary>Migrates under the write lock, so that each migration and the seeding run on one node at a time.</summary>
-[SuppressMessage("Design", "MA0042", Justification = "It also serves blocking calls; see Call.")]
+[SuppressMessage("Design", "MA0042", Justification = "It also serves blocking calls; see CallContext.")]
 internal sealed class ReplicatedMigrator(IMigrator migrator, DbContext context) : IMigrator
 {
-    public void Migrate(string? targetMigration = null) => Call.ResultOf(MigrateAsync(targetMigration, isAsync: false, default));
+    public void Migrate(string? targetMigration = null) => CallContext.ResultOf(MigrateAsync(targetMigration, isAsync: false, default));
 
     public Task MigrateAsync(string? targetMigration = null, CancellationToken cancellationToken = default) =>
         MigrateAsync(targetMigration, isAsync: true, cancellationToken).AsTask();
@@ -24,7 +24,7 @@ internal sealed class ReplicatedMigrator(IMigrator migrator, DbContext context) 
     private async ValueTask<bool> MigrateAsync(string? target, bool isAsync, CancellationToken token)
     {
         ReplicatedConnection connection = ReplicatedExtension.ConnectionOf(context.GetService<IRelationalConnection>());
-        Call call = connection.BeginCall(isAsync, token);
+        CallContext call = connection.BeginCall(isAsync, token);
         RestoreGuard guard = new(context, connection.Source, call);
 
         // Within a transaction of the application, the connection does not ask whether the work is needed.

@@ -9,8 +9,8 @@ using RaftActors.Protocol;
 namespace RaftActors.EntityFrameworkCore.Provider;
 
 /// <summary>Keeps start-up code from migrating restored data: the restore may have been meant to escape that migration.</summary>
-[SuppressMessage("Design", "MA0042", Justification = "It also serves blocking calls; see Call.")]
-internal sealed class RestoreGuard(DbContext context, DatabaseSource source, Call call)
+[SuppressMessage("Design", "MA0042", Justification = "It also serves blocking calls; see CallContext.")]
+internal sealed class RestoreGuard(DbContext context, DatabaseSource source, CallContext call)
 {
     private const int PausesPerReport = 10;
 
@@ -21,14 +21,14 @@ internal sealed class RestoreGuard(DbContext context, DatabaseSource source, Cal
     /// <param name="target">The migration that the caller asks for; null for the latest.</param>
     public async ValueTask<bool> MayMigrateAsync(string? target)
     {
-        DatabaseClient client = await source.ClientAsync(call.Restart(Call.Unlimited)).ConfigureAwait(false);
+        DatabaseClient client = await source.ClientAsync(call.Restart(CallContext.Unlimited)).ConfigureAwait(false);
         if (!client.Link.Definition.IsInCopy)
         {
             if (client.Link.Status.Leader is { } leader && Epochs.IsAfterLeap(leader.Term)
                 && await PendingAsync(target).ConfigureAwait(false) is [_, ..] pending)
             {
                 Task adopting = PeerHolds.AdoptAsync(source.Node, client.Link.Id, pending);
-                await call.WaitAsync(adopting, Call.Unlimited).ConfigureAwait(false);
+                await call.WaitAsync(adopting, CallContext.Unlimited).ConfigureAwait(false);
                 await adopting.ConfigureAwait(false);
                 await AwaitReleaseAsync(client, target).ConfigureAwait(false);
             }
@@ -69,8 +69,8 @@ internal sealed class RestoreGuard(DbContext context, DatabaseSource source, Cal
                 }
 
                 // Nodes with another build must be able to start meanwhile.
-                client.Startup?.Yield();
-                await call.Restart(Call.Unlimited).PauseAsync(Pause).ConfigureAwait(false);
+                client.Startup?.ReleaseUntilNextUse();
+                await call.Restart(CallContext.Unlimited).PauseAsync(Pause).ConfigureAwait(false);
                 source.ThrowIfStopping();
             }
         }

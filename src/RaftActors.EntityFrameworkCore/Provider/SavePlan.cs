@@ -11,11 +11,22 @@ namespace RaftActors.EntityFrameworkCore.Provider;
 /// </summary>
 internal sealed class SavePlan(IUpdateAdapter tracker, DbCommand parameters)
 {
+    /// <summary>
+    /// The values that the planned steps will generate, by their entity and property: a reference to the step's result, and the column that
+    /// it is read from.
+    /// </summary>
     private readonly Dictionary<(IUpdateEntry, IProperty), (Step.Generated Value, IColumnModification Column)> _generated = [];
+
+    /// <summary>The entities for which a planned step generates a value. A later row of such an entity cannot be planned.</summary>
     private readonly HashSet<IUpdateEntry> _withGenerated = [];
+
+    /// <summary>The properties that the current search for a generated value has passed, so that a cycle of foreign keys ends it.</summary>
     private readonly HashSet<(IUpdateEntry, IProperty)> _visited = [];
 
-    /// <summary>Null if a row depends on an earlier result in any other way, as that of a derived type with its own table does.</summary>
+    /// <summary>
+    /// Plans a save: returns one step for each of EF Core's batches. Returns null if a row depends on an earlier result otherwise than
+    /// through a generated key, as that of a derived type with its own table does.
+    /// </summary>
     public static Step[]? TryCreate(List<ModificationCommandBatch> batches, IUpdateAdapter tracker)
     {
         using ReplicatedCommand parameters = new();
@@ -34,10 +45,18 @@ internal sealed class SavePlan(IUpdateAdapter tracker, DbCommand parameters)
         return steps;
     }
 
+    /// <summary>
+    /// True if a column can take the value that another column generates, without conversion: it gets its value from a parameter, and both
+    /// have the same store type and the same kind of converter.
+    /// </summary>
     private static bool CanTakeFrom(IColumnModification origin, IColumnModification column) => column.UseCurrentValueParameter
         && origin.TypeMapping!.StoreType == column.TypeMapping!.StoreType
         && origin.TypeMapping.Converter?.GetType() == column.TypeMapping.Converter?.GetType();
 
+    /// <summary>
+    /// Builds the step for one row, whose index in the save is given, and records the values that it generates. A foreign key to an earlier
+    /// row gets a reference to that row's step. Returns null if the row needs a value that no such reference can give.
+    /// </summary>
     private Step? TryAdd(RowBatch batch, int index)
     {
         IReadOnlyModificationCommand row = batch.ModificationCommands[0];
@@ -51,19 +70,21 @@ internal sealed class SavePlan(IUpdateAdapter tracker, DbCommand parameters)
         foreach (IColumnModification column in row.ColumnModifications)
         {
             (Step.Generated Value, IColumnModification Column)? source = column.IsRead || column.IsWrite ? SourceOf(column) : null;
-            if (source is { Column: var origin } ? !CanTakeFrom(origin, column) : IsUnresolved(column))
+            bool hasValue = source is { Column: var origin } ? CanTakeFrom(origin, column) : !IsUnresolved(column);
+            if (!hasValue)
             {
                 return null;
             }
 
             if (column.UseCurrentValueParameter)
             {
-                arguments.Add((column.ParameterName, source?.Value ?? Stored(column, column.UseCurrentValue ? column.Value : null)));
+                object? value = source?.Value ?? ToStoredValue(column, column.UseCurrentValue ? column.Value : null);
+                arguments.Add((column.ParameterName, value));
             }
 
             if (column.UseOriginalValueParameter)
             {
-                arguments.Add((column.OriginalParameterName, Stored(column, column.OriginalValue)));
+                arguments.Add((column.OriginalParameterName, ToStoredValue(column, column.OriginalValue)));
             }
 
             if (column.IsRead)
@@ -84,16 +105,25 @@ internal sealed class SavePlan(IUpdateAdapter tracker, DbCommand parameters)
             column is { IsWrite: true, Entry: { } entry, Property: { } property } && entry.HasTemporaryValue(property);
     }
 
-    private object? Stored(IColumnModification column, object? value) =>
+    /// <summary>
+    /// Converts a property's value to what SQLite stores for that column, through EF Core's type mapping and value converter.
+    /// </summary>
+    private object? ToStoredValue(IColumnModification column, object? value) =>
         ClientValues.ToStored(column.TypeMapping!.CreateParameter(parameters, "", value, column.IsNullable));
 
+    /// <summary>
+    /// Finds the generated value of an earlier step that a column has to get, and the column that generates it; null if there is none.
+    /// </summary>
     private (Step.Generated, IColumnModification)? SourceOf(IColumnModification column)
     {
         _visited.Clear();
         return _generated.Count > 0 && column is { Entry: { } entry, Property: { } property } ? SourceOf(entry, property) : null;
     }
 
-    // A key may itself be a foreign key, as that of an owned type is.
+    /// <summary>
+    /// Finds the generated value of an earlier step that an entity's property has to get; null if there is none. It follows foreign keys to
+    /// their principals recursively, because a key may itself be a foreign key, as that of an owned type is.
+    /// </summary>
     private (Step.Generated, IColumnModification)? SourceOf(IUpdateEntry entry, IProperty property)
     {
         if (_generated.TryGetValue((entry, property), out (Step.Generated, IColumnModification) source))
@@ -101,7 +131,18 @@ internal sealed class SavePlan(IUpdateAdapter tracker, DbCommand parameters)
             return source;
         }
 
-        return !property.IsForeignKey() || !_visited.Add((entry, property)) ? null : property.GetContainingForeignKeys()
+        if (!property.IsForeignKey())
+        {
+            return null;
+        }
+
+        bool isFirstVisit = _visited.Add((entry, property));
+        if (!isFirstVisit)
+        {
+            return null;
+        }
+
+        return property.GetContainingForeignKeys()
             .Where(key => key.DeclaringEntityType.IsAssignableFrom(entry.EntityType))
             .Select(key => tracker.FindPrincipal(entry, key) is { } principal
                 ? SourceOf(principal, key.PrincipalKey.Properties[key.Properties.Index().First(p => p.Item == property).Index])

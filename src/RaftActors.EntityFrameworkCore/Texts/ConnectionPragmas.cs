@@ -21,7 +21,7 @@ internal sealed class ConnectionPragmas(ReplicatedConnection connection)
 
     private readonly Dictionary<string, object> _tuning = new(StringComparer.Ordinal);
 
-    private ClientState State => connection.Client;
+    private ClientState State => connection.ClientState;
 
     /// <summary>It needs the cluster, or some of its values are refused.</summary>
     public static bool MayFail(Pragma pragma) => pragma.Name is "data_version" or "schema_version" || Fixed.ContainsKey(pragma.Name);
@@ -31,7 +31,7 @@ internal sealed class ConnectionPragmas(ReplicatedConnection connection)
         is "foreign_keys" or "defer_foreign_keys" or "legacy_alter_table" or "recursive_triggers" or "query_only" or "database_list"
         or "data_version";
 
-    public async ValueTask<StepResult> RunAsync(Pragma pragma, Call call)
+    public async ValueTask<StepResult> RunAsync(Pragma pragma, CallContext call)
     {
         if (pragma.Name != "data_version")
         {

@@ -9,15 +9,22 @@ using RaftActors.Sqlite.Sql;
 
 namespace RaftActors.EntityFrameworkCore.Texts;
 
-/// <summary>Runs a connection's command texts. Most have one part, whose rows are streamed. Others run whole before they return.</summary>
-[SuppressMessage("Design", "MA0042", Justification = "It also serves blocking calls; see Call.")]
+/// <summary>
+/// Runs a connection's command texts. Most are plain SQL, whose rows are streamed. A text with pragmas, transaction statements or
+/// <c>VACUUM</c> has several parts, and runs to its end before its reader is returned.
+/// </summary>
+[SuppressMessage("Design", "MA0042", Justification = "It also serves blocking calls; see CallContext.")]
 internal sealed class TextRunner(ReplicatedConnection connection)
 {
+    /// <summary>Carries out the pragmas that concern the connection, which SQLite never sees.</summary>
     private ConnectionPragmas Pragmas => field ??= new(connection);
 
     private TransactionControl Transactions => connection.Transactions;
 
-    public ValueTask<ReplicatedReader> RunAsync(string sql, StateParameters parameters, Call call)
+    /// <summary>
+    /// Parses a command's text, runs it, and returns its reader. Plain SQL streams its rows; any other text runs to its end first.
+    /// </summary>
+    public ValueTask<ReplicatedReader> RunAsync(string sql, StateParameters parameters, CallContext call)
     {
         List<TextPart> parts = TextParser.Parse(sql);
         return parts is [SqlText { PragmaTables: [] } only]
@@ -25,7 +32,11 @@ internal sealed class TextRunner(ReplicatedConnection connection)
             : RunWholeAsync(parts, parameters, call);
     }
 
-    private async ValueTask<ReplicatedReader> RunWholeAsync(List<TextPart> parts, StateParameters parameters, Call call)
+    /// <summary>
+    /// Runs all parts of a text, and returns a reader over their collected results. Outside of a transaction the text is atomic, unless it
+    /// has transaction statements or <c>VACUUM INTO</c>.
+    /// </summary>
+    private async ValueTask<ReplicatedReader> RunWholeAsync(List<TextPart> parts, StateParameters parameters, CallContext call)
     {
         bool isAtomic = Transactions.Current is null
             && !parts.Exists(static part => part is TransactionStatement or Vacuum { Target: { } });
@@ -35,10 +46,13 @@ internal sealed class TextRunner(ReplicatedConnection connection)
         return new(new ResultReader(result));
     }
 
-    /// <summary>A text that fails leaves nothing, not even foreign keys that it has turned off and meant to turn on again.</summary>
-    private async ValueTask<StepResult> RunAtomicallyAsync(List<TextPart> parts, StateParameters parameters, Call call)
+    /// <summary>
+    /// Runs the parts of a text so that all or none take effect, in an implicit transaction if that is needed. A text that fails leaves
+    /// nothing, not even foreign keys that it has turned off and meant to turn on again.
+    /// </summary>
+    private async ValueTask<StepResult> RunAtomicallyAsync(List<TextPart> parts, StateParameters parameters, CallContext call)
     {
-        SqlOptions options = connection.Client.Options;
+        SqlOptions options = connection.ClientState.Options;
 
         // A write is atomic by itself only if nothing that could fail follows it. Queries before it have to see the same state.
         int write = parts.FindIndex(static part => part is SqlText { IsQuery: false });
@@ -59,12 +73,16 @@ internal sealed class TextRunner(ReplicatedConnection connection)
         catch
         {
             Transactions.Rollback();
-            connection.Client.Options = options;
+            connection.ClientState.Options = options;
             throw;
         }
     }
 
-    private async ValueTask<StepResult> RunEachAsync(List<TextPart> parts, StateParameters parameters, Call call)
+    /// <summary>
+    /// Runs the parts of a text in order, each with the full timeout, and combines their results. Once a part has written, the rest cannot
+    /// be cancelled, and an error of the cluster is reported as an unknown outcome.
+    /// </summary>
+    private async ValueTask<StepResult> RunEachAsync(List<TextPart> parts, StateParameters parameters, CallContext call)
     {
         List<StepResult> results = [];
         long writtenBefore = connection.AppliedWrites;
@@ -72,7 +90,7 @@ internal sealed class TextRunner(ReplicatedConnection connection)
         {
             // Callers take a cancellation, and most errors of the cluster, to mean that nothing was written.
             bool hasWritten = connection.AppliedWrites != writtenBefore;
-            Call next = call.Restart(call.Limit) with { Token = hasWritten ? default : call.Token };
+            CallContext next = call.Restart(call.Limit) with { Token = hasWritten ? default : call.Token };
             try
             {
                 results.Add(await RunAsync(part, parameters, next).ConfigureAwait(false));
@@ -87,7 +105,11 @@ internal sealed class TextRunner(ReplicatedConnection connection)
         return StepResult.Concat(results);
     }
 
-    private async ValueTask<StepResult> RunAsync(TextPart part, StateParameters parameters, Call call)
+    /// <summary>
+    /// Runs one part of a text to its end: SQL, a pragma, a transaction statement or <c>VACUUM INTO</c>. A plain <c>VACUUM</c> does
+    /// nothing.
+    /// </summary>
+    private async ValueTask<StepResult> RunAsync(TextPart part, StateParameters parameters, CallContext call)
     {
         switch (part)
         {
@@ -108,13 +130,17 @@ internal sealed class TextRunner(ReplicatedConnection connection)
         return StepResult.Unchanged;
     }
 
-    private async ValueTask<StepResult> RunWithPragmaTablesAsync(SqlText query, StateParameters parameters, Call call)
+    /// <summary>
+    /// Runs a query that reads pragmas of the connection as tables (<c>pragma_...</c>). It runs each such pragma first, and gives the query
+    /// its answer, unless the application has a table of that name.
+    /// </summary>
+    private async ValueTask<StepResult> RunWithPragmaTablesAsync(SqlText query, StateParameters parameters, CallContext call)
     {
         Dictionary<string, StepResult> answers = new(StringComparer.Ordinal);
         foreach (string pragma in query.PragmaTables)
         {
             StepResult namesake = await RunAsync(PragmaTables.FindNamesake(pragma), parameters, call).ConfigureAwait(false);
-            if (namesake.Sets[0].Rows is [] && !connection.Client.NeedsTemporary(PragmaTables.Prefix + pragma))
+            if (namesake.Sets[0].Rows is [] && !connection.ClientState.NeedsTemporary(PragmaTables.Prefix + pragma))
             {
                 answers[pragma] = await RunAsync(TextParser.Parse($"PRAGMA {pragma}")[0], parameters, call).ConfigureAwait(false);
             }
@@ -123,7 +149,11 @@ internal sealed class TextRunner(ReplicatedConnection connection)
         return await RunAsync(PragmaTables.Define(query, answers), parameters, call).ConfigureAwait(false);
     }
 
-    private async ValueTask VacuumIntoAsync(string target, StateParameters parameters, Call call)
+    /// <summary>
+    /// Carries out <c>VACUUM INTO</c>: evaluates the target's expression to a path, and writes the current state there as a plain SQLite
+    /// file, on this node only.
+    /// </summary>
+    private async ValueTask VacuumIntoAsync(string target, StateParameters parameters, CallContext call)
     {
         if (Transactions.IsExplicit)
         {

@@ -4,18 +4,28 @@ using RaftActors.Sqlite.Sql;
 
 namespace RaftActors.EntityFrameworkCore.Writes;
 
-/// <summary>What the steps of a commit have done in their draft. Each member reaches this result, or does not apply the commit.</summary>
+/// <summary>
+/// The result that the steps of a commit had on their draft. Each member reaches this same result, or does not apply the commit.
+/// </summary>
 /// <param name="Library">The <see cref="SqliteLibrary.Version"/> of the draft's node.</param>
-/// <param name="DigestChange">By how much the steps change the digest of the state.</param>
+/// <param name="DigestChange">By how much the steps change the digest (the checksum) of the database's content.</param>
 internal sealed record DraftResult(int Library, ulong DigestChange)
 {
-    /// <summary>The same effect as changes of single rows; null if the commit cannot carry those.</summary>
+    /// <summary>
+    /// The commit's effect as changes of single rows with plain values, for a member on which the SQL would give another result or take
+    /// long. Null if rows cannot express it, or would be too large.
+    /// </summary>
     public Step[]? Rows { get; init; }
 
-    /// <inheritdoc cref="Sqlite.Clients.WriteCost.IsSlow"/>
+    /// <summary>
+    /// True if the SQL took so long on the draft that members should apply the <see cref="Rows"/> instead of repeating it.
+    /// </summary>
     public bool IsSlow { get; init; }
 
-    /// <summary>Applies the commit within a command.</summary>
+    /// <summary>
+    /// Applies the commit on a member, within a command, and checks the result against the draft's digest. It runs the changed rows in
+    /// place of the SQL if it has them, and the SQL was slow, ran on another version of SQLite, or gives another result here.
+    /// </summary>
     /// <exception cref="CommandAbortedException">
     /// This member cannot reach the result. A rejection would be wrong, because other members may apply the commit.
     /// </exception>
@@ -44,7 +54,7 @@ internal sealed record DraftResult(int Library, ulong DigestChange)
         }
     }
 
-    /// <summary>Returns why a step has failed; null if none has.</summary>
+    /// <summary>Runs the steps until one fails. Returns the reason of that failure; null if all have succeeded.</summary>
     private static string? Run(IEnumerable<Step> steps, WriteSession session)
     {
         foreach (Step step in steps)
@@ -59,12 +69,24 @@ internal sealed record DraftResult(int Library, ulong DigestChange)
         return null;
     }
 
+    /// <summary>
+    /// Compares the digest of the member's content with the expected one. Returns the reason for an error message if they differ; null if
+    /// they are equal.
+    /// </summary>
     private static string? Verify(ulong digest, WriteSession session) =>
         session.Digest.ComputeValue() == digest ? null : "it leads to other data.";
 
+    /// <summary>
+    /// Applies the changed <see cref="Rows"/>, with triggers and checks off, because the rows include their effects. Returns why that has
+    /// failed; null if it has succeeded.
+    /// </summary>
     private string? RunRows(WriteSession session) => session.WriteRows(() => Run(Rows!, session));
 
-    /// <summary>The same library may still give another result: on another platform, or if either file has a damaged row.</summary>
+    /// <summary>
+    /// Runs the SQL, and if that misses the draft's result, undoes it and applies the changed rows instead. Even the same version of SQLite
+    /// may give another result: on another platform, or if either file has a damaged row. Returns why the rows have failed; null on
+    /// success.
+    /// </summary>
     private string? RunStepsOrRows(IEnumerable<Step> steps, ulong digest, WriteSession session)
     {
         WriteSession.NestedStart attempt = session.BeginNested();

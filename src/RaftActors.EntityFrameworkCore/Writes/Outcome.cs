@@ -2,19 +2,26 @@ using RaftActors.Sqlite.Operators;
 
 namespace RaftActors.EntityFrameworkCore.Writes;
 
-/// <summary>The answer to a <see cref="Request"/>.</summary>
-/// <param name="Verdict">Only <see cref="Verdict.Done"/> has changed any rows.</param>
+/// <summary>The state machine's answer to a <see cref="Request"/>, which goes back to the node that has proposed it.</summary>
+/// <param name="Verdict">What has become of the request. Only with <see cref="Verdict.Done"/> can it have changed rows.</param>
 /// <param name="Version">For a request that has changed the <see cref="WriteQueue"/> or is blocked: the queue's version afterwards.</param>
 internal sealed record Outcome(Verdict Verdict, long Version = 0)
 {
+    /// <summary>The prefix of a rejection's message that carries an encoded outcome; see <see cref="AsRejection"/>.</summary>
     private const string RejectionTag = "outcome:";
 
-    /// <summary>Those of the steps, up to the first error.</summary>
+    /// <summary>
+    /// The results of the write's steps, up to the first SQL error. Empty for a successful commit, whose client has them from its draft,
+    /// and for requests that run no SQL.
+    /// </summary>
     public StepResult[] Results { get; init; } = [];
 
-    /// <inheritdoc cref="WriteRequest.Counters"/>
+    /// <summary>
+    /// What <c>changes()</c> and <c>last_insert_rowid()</c> return after the write. The client's connection takes these values over.
+    /// </summary>
     public (long Changes, long LastRowid) Counters { get; init; }
 
+    /// <summary>Decodes the bytes that <see cref="Encode"/> has made.</summary>
     public static Outcome Decode(byte[] bytes) => Binary.Read(bytes, static from =>
         new Outcome((Verdict)from.ReadByte(), from.Read7BitEncodedInt64())
         {
@@ -22,14 +29,22 @@ internal sealed record Outcome(Verdict Verdict, long Version = 0)
             Results = from.ReadMany(StepResult.Read),
         });
 
-    /// <summary>Null if it is not from <see cref="AsRejection"/>.</summary>
-    public static Outcome? In(CommandRejectedException rejection) => rejection.Message.StartsWith(RejectionTag, StringComparison.Ordinal)
-        ? Decode(Convert.FromBase64String(rejection.Message[RejectionTag.Length..]))
-        : null;
+    /// <summary>
+    /// Extracts the outcome that <see cref="AsRejection"/> has put into a rejection's message; null for any other rejection.
+    /// </summary>
+    public static Outcome? FromRejection(CommandRejectedException rejection) =>
+        rejection.Message.StartsWith(RejectionTag, StringComparison.Ordinal)
+            ? Decode(Convert.FromBase64String(rejection.Message[RejectionTag.Length..]))
+            : null;
 
+    /// <summary>
+    /// Wraps the outcome of a failed write in a rejection. Throwing that makes the member undo the command, and its message carries the
+    /// results to the client.
+    /// </summary>
     public CommandRejectedException AsRejection() => new(RejectionTag + Convert.ToBase64String(Encode()));
 
-    /// <exception cref="CommandRejectedException">It could not be delivered, so the write must not be applied.</exception>
+    /// <summary>Encodes the outcome as the command's result.</summary>
+    /// <exception cref="CommandRejectedException">The results are too large to be delivered, so the write must not be applied.</exception>
     public byte[] Encode() => Binary.Write(this, static (to, outcome) =>
     {
         to.Write((byte)outcome.Verdict);
@@ -48,12 +63,15 @@ internal sealed record Outcome(Verdict Verdict, long Version = 0)
 /// <summary>What has become of a <see cref="Request"/>.</summary>
 internal enum Verdict : byte
 {
+    /// <summary>The write is applied, or the part is stored. For a lock request: its ticket is the head of the queue.</summary>
     Done = 0,
 
-    /// <summary>Its ticket is not the head of the <see cref="WriteQueue"/>.</summary>
+    /// <summary>
+    /// The request's ticket is not the head of the <see cref="WriteQueue"/>. A write or a part is not applied; a join has to wait.
+    /// </summary>
     Blocked = 1,
 
-    /// <summary>A step has failed, and all are undone.</summary>
+    /// <summary>A step of the write has failed, and all its steps are undone.</summary>
     Failed = 2,
 
     /// <summary>Nothing has run, because the database no longer has the request's <see cref="WriteRequest.Schema"/>.</summary>

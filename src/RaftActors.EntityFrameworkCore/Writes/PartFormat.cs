@@ -2,20 +2,24 @@ using RaftActors.EntityFrameworkCore.Client;
 
 namespace RaftActors.EntityFrameworkCore.Writes;
 
-/// <summary>The steps of a commit that is too large for one entry, as bytes that are cut into parts at any position.</summary>
+/// <summary>The format of a commit that is too large for one log entry: its encoded steps, cut into parts at any position.</summary>
 /// <remarks>
 /// The bytes are groups of steps in the <see cref="WriteFormat"/>, and then an empty group. Each group has its own table of texts, so a
 /// member needs only one of them in memory.
 /// </remarks>
 internal static class PartFormat
 {
-    /// <summary>The size of the largest write.</summary>
+    /// <summary>The size limit of one write that is sent in parts: 512 MiB.</summary>
     public const int MaxBytes = 512 << 20;
 
-    // A group ends with the step that brings its texts and values to about this size.
+    /// <summary>
+    /// The size at which a group of steps ends: with the step that brings its texts and values to about this many bytes. A member decodes
+    /// one group at a time.
+    /// </summary>
     private const int GroupBytes = 1 << 20;
 
-    /// <exception cref="ProposalFailedException">They exceed <see cref="MaxBytes"/>.</exception>
+    /// <summary>Encodes the steps, and cuts the bytes into parts of the given size. Only the last part may be shorter.</summary>
+    /// <exception cref="ProposalFailedException">The encoded steps exceed <see cref="MaxBytes"/>.</exception>
     public static List<byte[]> Split(Step[] steps, int partBytes)
     {
         List<byte[]> parts = [];
@@ -52,7 +56,9 @@ internal static class PartFormat
         }
     }
 
-    /// <summary>Reads each part only when its steps are needed.</summary>
+    /// <summary>
+    /// Decodes the steps from the parts that <see cref="Split"/> has made. It is lazy, and reads each part only when its steps are needed.
+    /// </summary>
     public static IEnumerable<Step> Join(IEnumerable<byte[]> parts)
     {
         using IEnumerator<byte[]> source = parts.GetEnumerator();
@@ -66,6 +72,7 @@ internal static class PartFormat
         }
     }
 
+    /// <summary>Divides the steps into consecutive groups of about <see cref="GroupBytes"/> each.</summary>
     private static IEnumerable<Step[]> GroupsOf(Step[] steps)
     {
         int start = 0;
@@ -82,6 +89,7 @@ internal static class PartFormat
         }
     }
 
+    /// <summary>Estimates the encoded size of a parameter's value, in bytes.</summary>
     private static long SizeOf(object? value) => value switch
     {
         string text => text.Length,

@@ -1,11 +1,18 @@
 namespace RaftActors.EntityFrameworkCore.Writes;
 
-/// <summary>One part of a large commit, which members keep until that is applied. It may be sent more than once.</summary>
-/// <param name="Ticket">It is kept only while this is the head of the <see cref="WriteQueue"/>.</param>
-/// <param name="Before">The parts that come before it.</param>
-/// <param name="Bytes">Its share of the <see cref="PartFormat"/>.</param>
+/// <summary>
+/// The command that stores one part of a large commit. Members keep the part until that commit is applied. It may be sent more than once.
+/// </summary>
+/// <param name="Ticket">
+/// The ticket of the sender's turn. The part is kept only while this is the head of the <see cref="WriteQueue"/>.
+/// </param>
+/// <param name="Before">The commit's number, and how many of its parts come before this one.</param>
+/// <param name="Bytes">This part's share of the encoded steps; see <see cref="PartFormat"/>.</param>
 internal sealed record PartRequest(long Ticket, Upload Before, byte[] Bytes) : Request
 {
+    /// <summary>
+    /// Reads a part that <see cref="Write"/> has written. The length is checked first, so that damaged bytes cause no huge allocation.
+    /// </summary>
     public static PartRequest Read(BinaryReader from)
     {
         long ticket = from.ReadInt64();
@@ -15,6 +22,7 @@ internal sealed record PartRequest(long Ticket, Upload Before, byte[] Bytes) : R
         return isWhole ? new(ticket, before, from.ReadBytes(length)) : throw new EndOfStreamException();
     }
 
+    /// <summary>Writes the part's ticket, its position and its bytes, for the log.</summary>
     public void Write(BinaryWriter to)
     {
         to.Write(Ticket);

@@ -6,9 +6,13 @@ namespace RaftActors.EntityFrameworkCore.Writes;
 /// <summary>Reads the parts of a commit as one sequence of bytes, and holds only one of them at a time.</summary>
 internal sealed class PartStream(IEnumerator<byte[]> parts) : Stream
 {
+    /// <summary>
+    /// The size of the largest value that is read as an ordinary string or array. A larger one is read into pinned memory, which SQLite
+    /// uses without a copy.
+    /// </summary>
     private const int MaxCopiedBytes = 1 << 20;
 
-    // What has not been read of the current part.
+    /// <summary>The bytes of the current part that have not been read yet.</summary>
     private ReadOnlyMemory<byte> _rest;
 
     public override bool CanRead => true;
@@ -17,12 +21,15 @@ internal sealed class PartStream(IEnumerator<byte[]> parts) : Stream
 
     public override bool CanWrite => false;
 
-    /// <summary>An upper bound, against which counts are checked.</summary>
+    /// <summary>Not the real length, which is unknown, but the size of the largest write. Decoders check counts against it.</summary>
     public override long Length => PartFormat.MaxBytes;
 
     public override long Position { get => throw new NotSupportedException(); set => throw new NotSupportedException(); }
 
-    /// <summary>Returns a string or bytes, or a <see cref="PinnedValue"/> if copies would take much memory.</summary>
+    /// <summary>
+    /// Reads a text or blob value of the given length in bytes. Returns a string or an array, or a <see cref="PinnedValue"/> if copies of
+    /// it would take much memory.
+    /// </summary>
     public object ReadValue(int length, bool isText)
     {
         if (length > MaxCopiedBytes)
@@ -37,6 +44,7 @@ internal sealed class PartStream(IEnumerator<byte[]> parts) : Stream
         return isText ? Encoding.UTF8.GetString(bytes) : bytes;
     }
 
+    /// <summary>Reads from the current part, and loads the next part when that is used up. Returns 0 after the last part.</summary>
     public override int Read(Span<byte> buffer)
     {
         while (_rest.IsEmpty && parts.MoveNext())

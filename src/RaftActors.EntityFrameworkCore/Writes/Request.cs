@@ -1,16 +1,27 @@
 namespace RaftActors.EntityFrameworkCore.Writes;
 
-/// <summary>A command of a <see cref="RaftDatabase"/>. Logs keep it, so its bytes never change.</summary>
+/// <summary>
+/// A command of a <see cref="RaftDatabase"/>, as it is stored in the Raft log. Logs and backups keep it, so its byte format never changes.
+/// </summary>
 /// <remarks>
 /// A byte 0 and a <see cref="WriteRequest"/>; or a <see cref="LockAction"/>, the ticket in 8 bytes, and the count. From version 2 on, also
 /// a byte 5 and a <see cref="PartRequest"/>; or a byte 6, an <see cref="Upload"/>, and a write without steps.
 /// </remarks>
 internal abstract record Request
 {
+    /// <summary>
+    /// The first byte of an encoded <see cref="WriteRequest"/> that carries its own steps. The values 1 to 4 are those of
+    /// <see cref="LockAction"/>.
+    /// </summary>
     private const byte WriteKind = 0;
+
+    /// <summary>The first byte of an encoded <see cref="PartRequest"/>.</summary>
     private const byte PartKind = 5;
+
+    /// <summary>The first byte of an encoded <see cref="WriteRequest"/> whose steps were sent before, in parts.</summary>
     private const byte UploadedKind = 6;
 
+    /// <summary>Decodes a log entry's command. Its first byte says which kind of request it is.</summary>
     /// <exception cref="CommandRejectedException">The bytes are no request.</exception>
     public static Request Decode(byte[] bytes)
     {
@@ -32,9 +43,10 @@ internal abstract record Request
         }
     }
 
+    /// <summary>Returns the request's bytes for the log.</summary>
     public byte[] Encode() => Binary.Write(this, Write);
 
-    /// <summary>The length that <see cref="Encode"/> would return, found without that memory.</summary>
+    /// <summary>Returns the length of the encoded request, without allocating memory for its bytes.</summary>
     public long CountBytes()
     {
         using SinkStream counter = new();
@@ -43,12 +55,17 @@ internal abstract record Request
         return counter.Length;
     }
 
+    /// <summary>
+    /// Reads the commit of a large write: the <see cref="Upload"/> that has its steps, and then the write itself. That must be a draft's
+    /// commit without changed rows; anything else is a format error.
+    /// </summary>
     private static WriteRequest ReadUploaded(BinaryReader from)
     {
         Upload upload = Upload.Read(from);
         return WriteFormat.Read(from) is { Draft.Rows: null } commit ? commit with { Upload = upload } : throw new FormatException();
     }
 
+    /// <summary>Writes a request: one byte for its kind, and then its content.</summary>
     private static void Write(BinaryWriter to, Request request)
     {
         switch (request)

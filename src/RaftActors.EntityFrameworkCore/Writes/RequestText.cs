@@ -5,18 +5,30 @@ namespace RaftActors.EntityFrameworkCore.Writes;
 /// <summary>Describes a <see cref="Request"/> for an operator. Whoever prints the text escapes it.</summary>
 internal static class RequestText
 {
-    /// <summary>After so many characters, only statements of a new kind are shown, so that a search finds each kind.</summary>
+    /// <summary>
+    /// Once a description has this many characters, it shows only statements whose SQL it has not shown yet, so that a search finds each
+    /// kind.
+    /// </summary>
     private const int MaxRepeated = 4096;
 
+    /// <summary>Once a description has this many characters, it shows no further statement, and only counts them.</summary>
     private const int MaxLength = 4 * MaxRepeated;
 
-    /// <summary>Null if the bytes are no request.</summary>
+    /// <summary>
+    /// Describes a log entry's command for an operator: its SQL, or what it does to the write lock. Returns null if the bytes are not
+    /// exactly one request.
+    /// </summary>
     public static string? Of(byte[] command)
     {
         try
         {
             Request request = Request.Decode(command);
-            return request.CountBytes() != command.Length ? null : request switch
+            if (request.CountBytes() != command.Length)
+            {
+                return null;
+            }
+
+            return request switch
             {
                 LockRequest { Action: LockAction.Join } => "(asks for the write lock)",
                 LockRequest { Action: LockAction.Renew } => "(renews the write lock)",
@@ -33,6 +45,9 @@ internal static class RequestText
         }
     }
 
+    /// <summary>
+    /// Renders steps as SQL with their values. A long list is cut, repeated statements first, and ends with the number of those left out.
+    /// </summary>
     private static string Describe(IEnumerable<Step> steps)
     {
         StringBuilder text = new();
@@ -40,7 +55,8 @@ internal static class RequestText
         int omitted = 0;
         foreach (Step step in steps)
         {
-            if (text.Length < (kinds.Add(step.Sql) ? MaxLength : MaxRepeated))
+            bool isNewKind = kinds.Add(step.Sql);
+            if (text.Length < (isNewKind ? MaxLength : MaxRepeated))
             {
                 text.Append(text.Length == 0 ? "" : " ").Append(StepText.Of(step));
             }
@@ -53,6 +69,7 @@ internal static class RequestText
         return omitted == 0 ? text.ToString() : $"{text} … and {omitted} more statements";
     }
 
+    /// <summary>Decodes the steps that are complete within the first part of a large commit, to show what that commit does.</summary>
     private static List<Step> FirstStepsOf(PartRequest part) => Binary.Read(part.Bytes, static from =>
     {
         List<Step> steps = [];

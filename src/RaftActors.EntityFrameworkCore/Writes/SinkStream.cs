@@ -1,9 +1,10 @@
 namespace RaftActors.EntityFrameworkCore.Writes;
 
-/// <summary>Counts the bytes that are written to it, and keeps none.</summary>
-/// <param name="onBytes">Gets them; null if only their number matters.</param>
+/// <summary>A write-only stream that counts the bytes written to it, and keeps none.</summary>
+/// <param name="onBytes">Is called with the bytes of each write; null if only their number matters.</param>
 internal sealed class SinkStream(Action<ReadOnlySpan<byte>>? onBytes = null) : Stream
 {
+    /// <summary>The number of bytes written so far.</summary>
     private long _length;
 
     public override bool CanRead => false;
@@ -16,6 +17,7 @@ internal sealed class SinkStream(Action<ReadOnlySpan<byte>>? onBytes = null) : S
 
     public override long Position { get => _length; set => throw new NotSupportedException(); }
 
+    /// <summary>Counts the bytes, and passes them to the callback if there is one.</summary>
     public override void Write(ReadOnlySpan<byte> buffer)
     {
         _length += buffer.Length;

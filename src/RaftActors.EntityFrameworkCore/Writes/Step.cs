@@ -6,25 +6,44 @@ using RaftActors.Sqlite.Sql;
 
 namespace RaftActors.EntityFrameworkCore.Writes;
 
-/// <summary>One command text of a <see cref="WriteRequest"/>.</summary>
+/// <summary>One command text of a <see cref="WriteRequest"/>, with the values of its parameters.</summary>
 /// <param name="Sql">One or more statements.</param>
-/// <param name="Names">Those of the parameters; empty for <c>?</c>.</param>
-/// <param name="Values">Null, a long, a double, a string, bytes or a <see cref="Generated"/>.</param>
+/// <param name="Names">The names of the parameters; an empty one for <c>?</c>.</param>
+/// <param name="Values">The value for each name: null, a long, a double, a string, bytes or a <see cref="Generated"/>.</param>
 internal sealed record Step(string Sql, string[] Names, object?[] Values)
 {
-    /// <summary>The request fails unless the step changes exactly one row.</summary>
+    /// <summary>
+    /// True if the whole request fails unless this step changes exactly one row, as EF Core's check for concurrency conflicts demands.
+    /// </summary>
     public bool ExpectsOneRow { get; init; }
 
-    /// <summary>Null unless it has run in a transaction, whose results it must have again.</summary>
+    /// <summary>
+    /// The time, the random seed and the options with which the step has run in a transaction's draft. Members adopt them, so that it has
+    /// the same results again. Null for a step that has not run on a draft.
+    /// </summary>
     public StatementContext? Context { get; init; }
 
-    /// <summary>Whether it makes its request fail.</summary>
-    public bool HasFailed(StepResult result) =>
-        result.Error is not null || (ExpectsOneRow && (result.Changes != 1 || result.Sets is [{ Rows: [] }, ..]));
+    /// <summary>
+    /// True if this result makes the whole request fail: it is a SQL error, or the step <see cref="ExpectsOneRow"/> and has changed another
+    /// number of rows or has returned none.
+    /// </summary>
+    public bool HasFailed(StepResult result)
+    {
+        if (result.Error is not null)
+        {
+            return true;
+        }
 
+        return ExpectsOneRow && (result.Changes != 1 || result.Sets is [{ Rows: [] }, ..]);
+    }
+
+    /// <summary>
+    /// Runs the step's SQL to its end, and returns all its results. An error of the statement, or a parameter without a value, is returned
+    /// as <see cref="StepResult.Error"/> and not thrown.
+    /// </summary>
     /// <param name="session">A member's session within a command, or a draft.</param>
-    /// <param name="earlier">The results of the steps before it.</param>
-    /// <param name="isKnownValid">Its node has prepared the text on the same schema.</param>
+    /// <param name="earlier">The results of the steps before this one, which its <see cref="Generated"/> values refer to.</param>
+    /// <param name="isKnownValid">True if the proposing node has prepared the text on the same schema.</param>
     /// <exception cref="CommandAbortedException">This member's SQLite cannot prepare a text that is known to be valid.</exception>
     public StepResult RunOn(WriteSession session, List<StepResult> earlier, bool isKnownValid = false)
     {
@@ -55,6 +74,9 @@ internal sealed record Step(string Sql, string[] Names, object?[] Values)
         }
     }
 
+    /// <summary>
+    /// Builds the parameters to bind. Each <see cref="Generated"/> value is replaced with what the earlier step has returned.
+    /// </summary>
     public StateParameters ParametersAfter(List<StepResult> earlier)
     {
         StateParameters parameters = new();
@@ -66,10 +88,17 @@ internal sealed record Step(string Sql, string[] Names, object?[] Values)
         return parameters;
     }
 
-    /// <summary>A value in the first row that an earlier step has returned, such as a key.</summary>
+    /// <summary>
+    /// A placeholder for a value that an earlier step of the same write returns in its first row, such as a generated key.
+    /// </summary>
+    /// <param name="Step">The index of that step.</param>
+    /// <param name="Column">The index of the column in its first result.</param>
     public sealed record Generated(int Step, int Column)
     {
-        /// <summary>Null if that step has returned none, and so has failed.</summary>
+        /// <summary>
+        /// Looks up the generated value in the results of the earlier steps. Returns null if its step has returned no row, and so has
+        /// failed.
+        /// </summary>
         public object? ValueIn(List<StepResult> results) =>
             results.ElementAtOrDefault(Step)?.Sets is [{ Rows: [var row, ..] }, ..] ? row.ElementAtOrDefault(Column) : null;
     }

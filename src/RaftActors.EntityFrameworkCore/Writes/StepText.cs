@@ -3,13 +3,24 @@ using System.Text.RegularExpressions;
 
 namespace RaftActors.EntityFrameworkCore.Writes;
 
-/// <summary>The SQL of a <see cref="Step"/> with its values in place of the parameters. It is for reading: long parts are cut.</summary>
+/// <summary>
+/// Renders a <see cref="Step"/> for an operator to read: its SQL, with its values in place of the parameters. Long texts and values are
+/// cut.
+/// </summary>
 internal static partial class StepText
 {
+    /// <summary>How many characters of a step's SQL are shown. With its values, the result may be twice as long.</summary>
     private const int MaxSql = 2000;
+
+    /// <summary>How many characters of a text value are shown.</summary>
     private const int MaxText = 200;
+
+    /// <summary>How many bytes of a blob value are shown.</summary>
     private const int MaxBlob = 32;
 
+    /// <summary>
+    /// Returns the step's SQL for display, with literals in place of its parameters, white space collapsed, and a final semicolon.
+    /// </summary>
     public static string Of(Step step)
     {
         Queue<int> unnamed = new(Enumerable.Range(0, step.Names.Length).Where(i => step.Names[i] is ""));
@@ -25,8 +36,10 @@ internal static partial class StepText
         return $"{Cut(sql, 2 * MaxSql).TrimEnd(' ', ';').TrimStart()};";
     }
 
+    /// <summary>Shortens a text to the given length, and marks the cut with an ellipsis.</summary>
     private static string Cut(string text, int length) => text.Length <= length ? text : $"{text.AsSpan(0, length)}…";
 
+    /// <summary>Renders a parameter's value like a SQL literal, for display. Long texts and blobs are cut.</summary>
     private static string Literal(object? value) => value switch
     {
         null or DBNull => "NULL",
@@ -37,7 +50,10 @@ internal static partial class StepText
         _ => string.Create(CultureInfo.InvariantCulture, $"{value}"),
     };
 
-    // Literals, quoted names and comments, which may hold what looks like a parameter; parameters; and white space.
+    /// <summary>
+    /// Matches the tokens of SQL that rendering has to tell apart: parameters, white space, and the literals, quoted names and comments
+    /// that may contain what looks like a parameter.
+    /// </summary>
     [GeneratedRegex(
         """'[^']*'?|"[^"]*"?|`[^`]*`?|\[[^\]]*\]?|--.*|/\*(?s:.*?)(?:\*/|$)|[@:$]\w+|\?[0-9]*|\s+""", RegexOptions.None, Timeout.Infinite)]
     private static partial Regex Tokens();

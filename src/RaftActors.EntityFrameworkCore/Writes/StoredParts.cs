@@ -9,23 +9,25 @@ namespace RaftActors.EntityFrameworkCore.Writes;
 /// restart and are in copies of the state. Only the queue says how many of them count.
 /// </summary>
 /// <param name="store">The member's store.</param>
-/// <param name="count">How many it has.</param>
+/// <param name="count">How many parts the store has when it is opened.</param>
 internal sealed class StoredParts(SqliteStore store, int count)
 {
-    // The store has no record from this index on.
+    /// <summary>One more than the highest index of a stored part: the store has no part from this index on.</summary>
     private int _end = count;
 
+    /// <summary>Stores the part with this index, in place of any earlier one.</summary>
     public void Put(int index, byte[] bytes)
     {
         store.PutBuffered(KeyOf(index), bytes);
         _end = Math.Max(_end, index + 1);
     }
 
-    /// <exception cref="CommandAbortedException">One is missing. Other members may have it, so this is no rejection.</exception>
+    /// <summary>Reads the first so many parts from the store, lazily and in order.</summary>
+    /// <exception cref="CommandAbortedException">A part is missing. Other members may have it, so this is no rejection.</exception>
     public IEnumerable<byte[]> Read(int parts) => Enumerable.Range(0, parts).Select(index =>
         store.Get(KeyOf(index)) ?? throw new CommandAbortedException($"Part {index} of a large write is missing on this member."));
 
-    /// <summary>Deletes all but the first ones.</summary>
+    /// <summary>Deletes all stored parts except the first so many.</summary>
     public void Truncate(int parts)
     {
         if (_end > parts)
@@ -35,5 +37,6 @@ internal sealed class StoredParts(SqliteStore store, int count)
         }
     }
 
+    /// <summary>Returns the key of the record that holds the part with this index.</summary>
     private static byte[] KeyOf(int index) => RecordKeys.Of(RecordKeys.WriteParts, index);
 }

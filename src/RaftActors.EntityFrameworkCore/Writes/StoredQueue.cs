@@ -10,42 +10,71 @@ namespace RaftActors.EntityFrameworkCore.Writes;
 /// </summary>
 internal sealed class StoredQueue : IWriteBuffer
 {
+    /// <summary>The queue as of the last command that has changed it. The applying thread replaces it, and clients read it.</summary>
     private volatile Publication _published = new(WriteQueue.Empty, Turn.Shared);
+
+    /// <summary>The member's store, which holds the queue's record; null until <see cref="Load"/>.</summary>
     private volatile SqliteStore? _store;
+
+    /// <summary>
+    /// The queue as it was last loaded from the store or written to it. While <see cref="Current"/> is another object, a write is due.
+    /// </summary>
     private WriteQueue _stored = WriteQueue.Empty;
+
+    /// <summary>The counter behind <see cref="Writes"/>.</summary>
     private long _writes;
 
-    /// <summary>For the running command.</summary>
+    /// <summary>
+    /// The queue as the running command sees and changes it. Only the applying thread uses it; clients read <see cref="Published"/>.
+    /// </summary>
     public WriteQueue Current { get; set; } = WriteQueue.Empty;
 
-    /// <summary>For the running command. It is set once the store is open.</summary>
+    /// <summary>The stored parts of the head's large commit. Only the applying thread uses it. It is set once the store is open.</summary>
     public StoredParts Parts { get; private set; } = null!;
 
-    /// <summary>Thread-safe.</summary>
+    /// <summary>
+    /// The queue after the last applied command, with signals for its next change. This node's clients read it, on any thread.
+    /// </summary>
     public Publication Published => _published;
 
-    /// <inheritdoc cref="SqliteStore.Views"/>
+    /// <summary>The pool of read connections to the member's database; null while that is not open.</summary>
     public ViewPool? Views => _store?.Views;
 
-    /// <summary>Rises whenever this member's data may change. It is local to this object, and thread-safe.</summary>
+    /// <summary>
+    /// A counter that rises whenever this member's data may have changed. An unchanged value shows that no write was applied in between. It
+    /// is local to this object, not replicated, and thread-safe.
+    /// </summary>
     public long Writes => Interlocked.Read(ref _writes);
 
+    /// <summary>
+    /// True if this write buffer has nothing to write: the queue is unchanged since it was last stored. It does not mean that the queue has
+    /// no turns.
+    /// </summary>
     public bool IsEmpty => ReferenceEquals(Current, _stored);
 
+    /// <summary>The key of the queue's record among the runtime's records in the store.</summary>
     private static ReadOnlySpan<byte> Key => [RecordKeys.WriteQueue];
 
+    /// <summary>
+    /// Reads the queue from a store that was opened or replaced, and publishes it. A store without the record has an empty queue.
+    /// </summary>
     public void Load(SqliteStore store)
     {
-        Current = _stored = store.Get(Key) is { } bytes ? WriteQueue.Decode(bytes) : WriteQueue.Empty;
+        _stored = store.Get(Key) is { } bytes ? WriteQueue.Decode(bytes) : WriteQueue.Empty;
+        Current = _stored;
         Parts = new(store, Current.Upload.Parts);
         _store = store;
         CountWrite();
         EndCommand(keepChanges: true);
     }
 
+    /// <summary>Raises <see cref="Writes"/>, because the member's data may change.</summary>
     public void CountWrite() => Interlocked.Increment(ref _writes);
 
-    /// <summary>For the running command. Members of release 0.6.0 apply the same log until version 2 is in effect.</summary>
+    /// <summary>
+    /// While version 1 of the commands is in effect, removes the shared turn if it is alone in the queue. Members of release 0.6.0 do that,
+    /// and may apply the same log. Called after each command.
+    /// </summary>
     public void DropLoneSharedTurnUnderVersion1()
     {
         if (_store!.EffectiveVersion < 2)
@@ -54,41 +83,66 @@ internal sealed class StoredQueue : IWriteBuffer
         }
     }
 
+    /// <summary>
+    /// Writes the queue to the store, and deletes the stored parts that it no longer counts. The store calls this before it commits a
+    /// batch.
+    /// </summary>
     public void Write()
     {
-        _store!.PutBuffered(Key, (_stored = Current).Encode());
+        _stored = Current;
+        _store!.PutBuffered(Key, _stored.Encode());
         Parts.Truncate(Current.Upload.Parts);
     }
 
+    /// <summary>
+    /// Called after each command. Publishes the command's change of the queue to this node's clients, or discards it if the command was
+    /// undone.
+    /// </summary>
     public void EndCommand(bool keepChanges)
     {
         Publication last = _published;
         Current = keepChanges ? Current : last.Queue;
         if (!ReferenceEquals(Current, last.Queue))
         {
-            bool hasSameHead = Current.Head == last.Queue.Head;
-            bool hasHeadLeft = !last.Queue.Turns.IsEmpty && Current.Head.Ticket != last.Queue.Head.Ticket;
-            long previousHead = hasHeadLeft ? last.Queue.Head.Ticket : last.PreviousHead;
-            _published = hasSameHead ? new(Current, previousHead) { HeadChanged = last.HeadChanged } : new(Current, previousHead);
-            last.Replaced.SetResult();
-            if (!hasSameHead)
-            {
-                last.HeadChanged.SetResult();
-            }
+            PublishAfter(last);
         }
     }
 
-    // Load follows.
+    /// <summary>
+    /// Called when the open batch is discarded. Leaves nothing to write, because <see cref="Load"/> follows and reads the queue again.
+    /// </summary>
     public void Clear() => _stored = Current;
+
+    /// <summary>
+    /// Replaces the last publication with one of the current queue, and wakes the clients that wait for the last one's signals.
+    /// </summary>
+    private void PublishAfter(Publication last)
+    {
+        bool hasSameHead = Current.Head == last.Queue.Head;
+        bool hasHeadLeft = !last.Queue.Turns.IsEmpty && Current.Head.Ticket != last.Queue.Head.Ticket;
+        long previousHead = hasHeadLeft ? last.Queue.Head.Ticket : last.PreviousHead;
+        _published = hasSameHead ? new(Current, previousHead) { HeadChanged = last.HeadChanged } : new(Current, previousHead);
+        last.Replaced.SetResult();
+        if (!hasSameHead)
+        {
+            last.HeadChanged.SetResult();
+        }
+    }
 
     /// <summary>The queue after a command, and the signal that a later command has changed it.</summary>
     /// <param name="Queue">The queue.</param>
     /// <param name="PreviousHead">The ticket of the last turn that this member has seen end.</param>
     public sealed record Publication(WriteQueue Queue, long PreviousHead)
     {
+        /// <summary>
+        /// Completed when a later command has changed the queue in any way, and a newer publication has replaced this one.
+        /// </summary>
         public TaskCompletionSource Replaced { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-        /// <summary>Writers wait for this signal, so that each one that joins the queue does not wake all the others.</summary>
+        /// <summary>
+        /// Completed when the head of the queue has changed: another ticket, or another count. Waiting writers use this signal, so that
+        /// each one that joins the queue does not wake all the others.
+        /// </summary>
         public TaskCompletionSource HeadChanged { get; init; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
     }
 }

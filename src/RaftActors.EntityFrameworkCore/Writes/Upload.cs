@@ -1,12 +1,18 @@
 namespace RaftActors.EntityFrameworkCore.Writes;
 
-/// <summary>The first parts of a commit that is too large for one entry.</summary>
-/// <param name="Number">Rises with each such commit of one ticket, because a migration may have several.</param>
-/// <param name="Parts">How many parts.</param>
+/// <summary>
+/// Identifies the first parts of a commit that is too large for one log entry: those that are stored so far, or all of them.
+/// </summary>
+/// <param name="Number">
+/// The commit's number among the large commits of its ticket, from 1. One turn may have several, as a migration does.
+/// </param>
+/// <param name="Parts">The number of parts.</param>
 internal readonly record struct Upload(int Number, int Parts)
 {
+    /// <summary>Reads the commit's number and its count of parts, as <see cref="Write"/> has written them.</summary>
     public static Upload Read(BinaryReader from) => new(from.Read7BitEncodedInt(), from.Read7BitEncodedInt());
 
+    /// <summary>Writes the commit's number and its count of parts, each in seven-bit encoding.</summary>
     public void Write(BinaryWriter to)
     {
         to.Write7BitEncodedInt(Number);

@@ -3,27 +3,44 @@ using RaftActors.Sqlite.Sql;
 
 namespace RaftActors.EntityFrameworkCore.Writes;
 
-/// <summary>The bytes of a <see cref="WriteRequest"/>. Release 0.6.0 ignores the flags from 8 on, and all that follows the steps.</summary>
+/// <summary>
+/// Encodes and decodes a <see cref="WriteRequest"/> for the log. Release 0.6.0 ignores the flags from 8 on, and all that follows the steps.
+/// </summary>
 internal static class WriteFormat
 {
-    // Two of the types of SqlAnswer's values, and one after those.
+    /// <summary>The type tag of a text value, the same as in <see cref="SqlAnswer"/>.</summary>
     private const byte TextType = 3;
+
+    /// <summary>The type tag of a blob value, the same as in <see cref="SqlAnswer"/>.</summary>
     private const byte BlobType = 4;
+
+    /// <summary>The type tag of a <see cref="Step.Generated"/> value. It follows the tags of <see cref="SqlAnswer"/>.</summary>
     private const byte GeneratedType = 5;
 
-    // Each number of a step's context is stored as its exclusive or with that of the previous step, which is mostly small.
+    /// <summary>
+    /// How many numbers a step's context has: the time, the random seed, and three counters of SQLite. Each is stored as its XOR with that
+    /// of the previous step, which is mostly small.
+    /// </summary>
     private const int ContextNumbers = 5;
 
-    // The flags of a step have its SqlOptions from this bit on.
+    /// <summary>The first bit of a step's <see cref="SqlOptions"/> within its byte of flags.</summary>
     private const int OptionsShift = 2;
 
-    // What a request, a step or a value has at most in flags, numbers and lengths.
-    private const int MostFixedBytes = 96;
-    private const int MostBytesPerCharacter = 3;
+    /// <summary>An upper bound for the bytes that one request, step or value needs for flags, numbers and lengths.</summary>
+    private const int MaxFixedBytes = 96;
 
+    /// <summary>The most bytes that one UTF-16 character needs in UTF-8.</summary>
+    private const int MaxBytesPerCharacter = 3;
+
+    /// <summary>
+    /// Reads a write that <see cref="Write"/> has written. The bits of its first byte say which options are set, and which optional parts
+    /// follow the steps.
+    /// </summary>
     public static WriteRequest Read(BinaryReader from)
     {
-        (byte flags, long ticket, (long, long) counters) = (from.ReadByte(), from.Read7BitEncodedInt64(), from.ReadCounters());
+        byte flags = from.ReadByte();
+        long ticket = from.Read7BitEncodedInt64();
+        (long, long) counters = from.ReadCounters();
         return new(ReadSteps(from))
         {
             Ticket = ticket,
@@ -37,6 +54,9 @@ internal static class WriteFormat
         };
     }
 
+    /// <summary>
+    /// Writes a write's flags, ticket, counters and steps, and then its schema's hash and its draft's result if it has them.
+    /// </summary>
     public static void Write(BinaryWriter to, WriteRequest write)
     {
         to.Write(Bits(
@@ -55,27 +75,29 @@ internal static class WriteFormat
         }
     }
 
-    /// <summary>An upper bound of its length, which is far cheaper than encoding it.</summary>
-    public static long MostBytesOf(WriteRequest write) => MostFixedBytes + MostBytesOf(write.Steps) + MostBytesOf(write.Draft?.Rows ?? []);
+    /// <summary>Returns an upper bound of a write's encoded length, which is far cheaper than encoding it.</summary>
+    public static long MaxBytesOf(WriteRequest write) => MaxFixedBytes + MaxBytesOf(write.Steps) + MaxBytesOf(write.Draft?.Rows ?? []);
 
-    private static long MostBytesOf(Step[] steps)
+    /// <summary>Returns an upper bound of the encoded length of these steps, from the lengths of their SQL, names and values.</summary>
+    private static long MaxBytesOf(Step[] steps)
     {
         long characters = 0;
         long bytes = 0;
         foreach (Step step in steps)
         {
             characters += step.Sql.Length;
-            bytes += MostFixedBytes;
+            bytes += MaxFixedBytes;
             for (int i = 0; i < step.Names.Length; i++)
             {
                 characters += step.Names[i].Length + ((step.Values[i] as string)?.Length ?? 0);
-                bytes += MostFixedBytes + ((step.Values[i] as byte[])?.Length ?? 0);
+                bytes += MaxFixedBytes + ((step.Values[i] as byte[])?.Length ?? 0);
             }
         }
 
-        return bytes + (characters * MostBytesPerCharacter);
+        return bytes + (characters * MaxBytesPerCharacter);
     }
 
+    /// <summary>Reads the draft's result of a commit, as <see cref="WriteDraft"/> has written it.</summary>
     private static DraftResult ReadDraft(BinaryReader from)
     {
         byte flags = from.ReadByte();
@@ -86,6 +108,9 @@ internal static class WriteFormat
         };
     }
 
+    /// <summary>
+    /// Writes the draft's result of a commit: flags, the version of SQLite, the change of the digest, and the changed rows if it has them.
+    /// </summary>
     private static void WriteDraft(BinaryWriter to, DraftResult draft)
     {
         to.Write(Bits(draft.IsSlow, draft.Rows is not null));
@@ -97,6 +122,7 @@ internal static class WriteFormat
         }
     }
 
+    /// <summary>Reads a list of steps that <see cref="WriteSteps"/> has written.</summary>
     public static Step[] ReadSteps(BinaryReader from)
     {
         List<string> texts = [];
@@ -104,7 +130,10 @@ internal static class WriteFormat
         return from.ReadMany(_ => ReadStep(from, texts, numbers));
     }
 
-    /// <summary>The same one by one, for bytes that may end within a step.</summary>
+    /// <summary>
+    /// Reads a list of steps like <see cref="ReadSteps"/>, but yields them one by one. So a caller gets the complete steps from bytes that
+    /// end within a step.
+    /// </summary>
     public static IEnumerable<Step> EnumerateSteps(BinaryReader from)
     {
         List<string> texts = [];
@@ -115,6 +144,7 @@ internal static class WriteFormat
         }
     }
 
+    /// <summary>Writes a count and then the steps. Each distinct SQL text or parameter name is written only once in the list.</summary>
     public static void WriteSteps(BinaryWriter to, Step[] steps)
     {
         Dictionary<string, int> texts = new(StringComparer.Ordinal);
@@ -126,6 +156,7 @@ internal static class WriteFormat
         }
     }
 
+    /// <summary>Packs up to eight flags into a byte, the first one as the lowest bit.</summary>
     private static byte Bits(params ReadOnlySpan<bool> flags)
     {
         int bits = 0;
@@ -137,12 +168,18 @@ internal static class WriteFormat
         return (byte)bits;
     }
 
+    /// <summary>Reads one step that <see cref="WriteStep"/> has written.</summary>
+    /// <param name="from">The source.</param>
+    /// <param name="texts">The SQL texts and names that the list has had so far. New ones are added.</param>
+    /// <param name="numbers">The numbers of the previous step's context. They are updated to those of this step.</param>
     private static Step ReadStep(BinaryReader from, List<string> texts, long[] numbers)
     {
         byte flags = from.ReadByte();
-        (string sql, string[] names) = (ReadText(from, texts), from.ReadMany(from => ReadText(from, texts)));
+        bool hasContext = (flags & 2) != 0;
+        string sql = ReadText(from, texts);
+        string[] names = from.ReadMany(from => ReadText(from, texts));
         object?[] values = Array.ConvertAll(names, _ => ReadValue(from));
-        for (int i = 0; i < ContextNumbers && (flags & 2) != 0; i++)
+        for (int i = 0; i < ContextNumbers && hasContext; i++)
         {
             numbers[i] ^= from.Read7BitEncodedInt64();
         }
@@ -150,13 +187,17 @@ internal static class WriteFormat
         return new(sql, names, values)
         {
             ExpectsOneRow = (flags & 1) != 0,
-            Context = (flags & 2) == 0 ? null : new StatementContext(
+            Context = !hasContext ? null : new StatementContext(
                 new DateTimeOffset(numbers[0], TimeSpan.Zero),
                 ((ulong)numbers[1], numbers[2], numbers[3], numbers[4]),
                 (SqlOptions)(flags >> OptionsShift)),
         };
     }
 
+    /// <summary>
+    /// Reads one parameter's value, by its type tag. In the parts of a large commit, a text or blob is read so that a large one is not
+    /// copied.
+    /// </summary>
     private static object? ReadValue(BinaryReader from) => from.ReadByte() switch
     {
         GeneratedType => new Step.Generated(from.Read7BitEncodedInt(), from.Read7BitEncodedInt()),
@@ -165,6 +206,11 @@ internal static class WriteFormat
         var type => SqlAnswer.ReadValue(from, type),
     };
 
+    /// <summary>Writes one step: its flags, SQL, parameter names and values, and then its context if it has one.</summary>
+    /// <param name="to">The target.</param>
+    /// <param name="step">The step.</param>
+    /// <param name="texts">The number of each SQL text and name that the list has had so far. New ones are added.</param>
+    /// <param name="numbers">The numbers of the previous step's context, with which this step's are XORed. They are updated.</param>
     private static void WriteStep(BinaryWriter to, Step step, Dictionary<string, int> texts, long[] numbers)
     {
         StatementContext context = step.Context.GetValueOrDefault();
@@ -199,7 +245,10 @@ internal static class WriteFormat
         }
     }
 
-    // A text is its number in the order of first use, and follows that number only then.
+    /// <summary>
+    /// Reads a SQL text or a name that <see cref="WriteText"/> has written: its number in the list's table of texts, followed by the text
+    /// only if it is new.
+    /// </summary>
     private static string ReadText(BinaryReader from, List<string> texts)
     {
         int number = from.Read7BitEncodedInt();
@@ -211,6 +260,10 @@ internal static class WriteFormat
         return texts[number];
     }
 
+    /// <summary>
+    /// Writes a SQL text or a name as its number in the order of first use. The text itself follows only at that first use, so repeated
+    /// statements stay small.
+    /// </summary>
     private static void WriteText(BinaryWriter to, string text, Dictionary<string, int> texts)
     {
         bool isNew = texts.TryAdd(text, texts.Count);

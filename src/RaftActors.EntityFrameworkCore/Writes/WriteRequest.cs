@@ -6,53 +6,85 @@ using RaftActors.Sqlite.Sql;
 
 namespace RaftActors.EntityFrameworkCore.Writes;
 
-/// <summary>Steps that are applied together or not at all.</summary>
+/// <summary>
+/// The command that writes to the database: SQL steps that are applied together or not at all. It is either the commit of a transaction,
+/// which has already run on a draft, or a write outside of a transaction.
+/// </summary>
 internal sealed partial record WriteRequest(Step[] Steps) : Request
 {
-    /// <summary>More than a ticket and the envelope of a command add to a request's own bytes.</summary>
+    /// <summary>The bytes to reserve in a log entry beside a request's own: more than a ticket and the envelope of a command add.</summary>
     public const int EnvelopeBytes = 256;
 
+    /// <summary>
+    /// The most time that a transaction's writes may have spent in slow regular expressions, if its commit makes every member repeat them.
+    /// </summary>
     private static readonly TimeSpan MaxRepeatedBacktracking = TimeSpan.FromSeconds(1);
 
-    /// <summary>It is applied only if this is the head of the <see cref="WriteQueue"/>.</summary>
+    /// <summary>
+    /// The ticket of the sender's turn; <see cref="Turn.Shared"/> for a write outside of a transaction. The write is applied only if this
+    /// is the head of the <see cref="WriteQueue"/>.
+    /// </summary>
     public long Ticket { get; init; } = Turn.Shared;
 
-    /// <summary>The ticket stays the head afterwards.</summary>
+    /// <summary>
+    /// True if the ticket stays the head after this write; false if the write also releases the lock, which saves a log entry.
+    /// </summary>
     public bool KeepsLock { get; init; }
 
-    /// <summary>It was blocked before, and is counted in the shared turn.</summary>
+    /// <summary>
+    /// True if this write outside of a transaction was blocked before, and so is counted in the shared turn. Applying it lowers that count.
+    /// </summary>
     public bool HasWaited { get; init; }
 
-    /// <summary>Only for steps that have run in a transaction, because these have no limit on their work.</summary>
+    /// <summary>
+    /// True if members have to run the steps under the rules of a migration, which allow changes of the schema and of options. Those have
+    /// no limit on work, so an application's SQL gets this only after it has run to its end in a transaction.
+    /// </summary>
     public bool ChangesSchema { get; init; }
 
-    /// <inheritdoc cref="Session.FollowsSqlite"/>
+    /// <summary>
+    /// True if the SQL has the meaning that it has on a plain SQLite file; false for the meaning that release 0.6.0 gave it, with which old
+    /// entries must replay.
+    /// </summary>
     public bool FollowsSqlite { get; init; }
 
-    /// <inheritdoc cref="Session.Counters"/>
+    /// <summary>
+    /// What <c>changes()</c> and <c>last_insert_rowid()</c> return on the client's connection before this write. Members start from these
+    /// values, so that the SQL sees them.
+    /// </summary>
     public (long Changes, long LastRowid) Counters { get; init; }
 
     /// <summary>
-    /// For a write that has not run on a draft: the hash of the schema for which its node has found it to be portable. It is applied only
-    /// on that schema.
+    /// For a write that has not run on a draft: the hash of the schema for which its node has found it to be portable. Members run it only
+    /// on that schema. Null for a commit, and under version 1 of the commands.
     /// </summary>
     public ulong? Schema { get; init; }
 
-    /// <summary>For a commit, unless release 0.6.0 has written it.</summary>
+    /// <summary>
+    /// For a commit: the result that the steps had on their draft, which each member has to reproduce. Null for other writes, and for
+    /// commits that release 0.6.0 has written.
+    /// </summary>
     public DraftResult? Draft { get; init; }
 
-    /// <summary>For a commit that is too large for one entry: the parts that hold its steps. It then has none of its own.</summary>
+    /// <summary>
+    /// For a commit that is too large for one log entry: the stored parts that hold its steps, in place of <see cref="Steps"/>. Null for
+    /// any other write.
+    /// </summary>
     public Upload? Upload { get; init; }
 
-    /// <summary>It is a commit that would leave the database as it is.</summary>
+    /// <summary>True for a commit that would leave the database as it is, because it has no steps or has changed no row.</summary>
     public bool ChangesNothing => Steps is [] || Draft is { Rows: [] };
 
-    /// <summary>It is a commit that drops or alters a table which exists, as migrations do.</summary>
+    /// <summary>True for a commit that drops or alters an existing table, as migrations do.</summary>
     public bool AltersTables => ChangesSchema && Draft is { DigestChange: not 0 } && Steps.Any(static s => TableChange().IsMatch(s.Sql));
 
-    /// <summary>The request that repeats the writes of a finished draft. The caller holds its gate.</summary>
-    /// <param name="draft">The draft.</param>
-    /// <param name="maxBytes">The size of the largest entry. The changed rows are left out if they would exceed it.</param>
+    /// <summary>
+    /// Builds the commit of a transaction: the request that repeats the writes of its finished draft. The caller holds the draft's gate.
+    /// </summary>
+    /// <param name="draft">The draft on which the transaction has run.</param>
+    /// <param name="maxBytes">
+    /// The size of the largest log entry. The changed rows are left out if the commit would exceed it with them.
+    /// </param>
     /// <exception cref="Microsoft.Data.Sqlite.SqliteException">All members would have to repeat a slow regular expression.</exception>
     public static WriteRequest CommitOf(Draft draft, int maxBytes)
     {
@@ -68,8 +100,7 @@ internal sealed partial record WriteRequest(Step[] Steps) : Request
             ChangesSchema = draft.Log.Entries.Any(static entry => entry.ChangesSchema),
             Draft = new(SqliteLibrary.Version, draft.ComputeDigestChange()) { Rows = rows, IsSlow = draft.Cost.IsSlow },
         };
-        int room = maxBytes - EnvelopeBytes;
-        if (rows is not null && (WriteFormat.MostBytesOf(commit) <= room || commit.CountBytes() <= room))
+        if (rows is not null && commit.FitsIn(maxBytes - EnvelopeBytes))
         {
             return commit;
         }
@@ -83,9 +114,12 @@ internal sealed partial record WriteRequest(Step[] Steps) : Request
         return commit with { Draft = commit.Draft with { Rows = null } };
     }
 
-    /// <summary>Within a command or a draft, which the caller undoes if the outcome is <see cref="Verdict.Failed"/>.</summary>
-    /// <param name="session">The session.</param>
-    /// <param name="uploaded">The steps of its <see cref="Upload"/>, if it has one.</param>
+    /// <summary>
+    /// Runs the write's steps on a member's connection or on a draft. A commit has to reproduce its draft's result; any other write returns
+    /// the results of its steps. The caller undoes the changes if the verdict is <see cref="Verdict.Failed"/>.
+    /// </summary>
+    /// <param name="session">A member's session within a command, or a draft.</param>
+    /// <param name="uploaded">The steps of the write's <see cref="Upload"/>, if it has one.</param>
     public Outcome RunOn(WriteSession session, IEnumerable<Step>? uploaded = null)
     {
         if (ChangesSchema)
@@ -97,20 +131,32 @@ internal sealed partial record WriteRequest(Step[] Steps) : Request
         session.Counters = Counters;
         if (Draft is not null)
         {
-            // The draft has counted the steps, and has left out those for the size of the values.
+            // The draft has already enforced the limit on SQLite's steps, without counting those for the size of the values.
             session.IsUnlimited |= FollowsSqlite;
             Draft.Reproduce(uploaded ?? Steps, session);
             return new(Verdict.Done);
         }
 
+        return RunSteps(session);
+    }
+
+    /// <summary>
+    /// Runs the steps of a write that has no draft's result, up to the first SQL error, and checks the deferred foreign keys. It continues
+    /// after an unexpected number of changed rows, so that a client which tolerates such conflicts learns of all at once.
+    /// </summary>
+    private Outcome RunSteps(WriteSession session)
+    {
         List<StepResult> results = [];
         bool hasFailed = false;
-
-        // It goes on after an unexpected number of rows, so that a client which tolerates those learns of all at once.
-        for (int i = 0; i < Steps.Length && results is not [.., { Error: not null }]; i++)
+        foreach (Step step in Steps)
         {
-            results.Add(Steps[i].RunOn(session, results, isKnownValid: Schema is not null));
-            hasFailed |= Steps[i].HasFailed(results[i]);
+            StepResult result = step.RunOn(session, results, isKnownValid: Schema is not null);
+            results.Add(result);
+            hasFailed |= step.HasFailed(result);
+            if (result.Error is not null)
+            {
+                break;
+            }
         }
 
         if (!hasFailed && session.Database.HasDeferredViolations)
@@ -128,12 +174,18 @@ internal sealed partial record WriteRequest(Step[] Steps) : Request
         };
     }
 
+    /// <summary>True if the encoded request has at most so many bytes. A cheap upper bound spares most requests the exact count.</summary>
+    private bool FitsIn(int bytes) => WriteFormat.MaxBytesOf(this) <= bytes || CountBytes() <= bytes;
+
+    /// <summary>Matches SQL that drops or alters a table.</summary>
     [GeneratedRegex(@"\b(DROP|ALTER)\s+TABLE\b", RegexOptions.IgnoreCase | RegexOptions.ExplicitCapture, Timeout.Infinite)]
     private static partial Regex TableChange();
 
+    /// <summary>Converts a statement that a draft has recorded into a step, with the time and the random seed that it had there.</summary>
     private static Step StepOf(DraftLog.Entry entry) =>
         new(entry.Sql, Array.ConvertAll(entry.Names, static name => name ?? ""), entry.Values) { Context = entry.Context };
 
+    /// <summary>Converts one changed row into a step with positional parameters, which must change exactly one row.</summary>
     private static Step StepOf(RowChange row) =>
         new(row.Sql, Array.ConvertAll(row.Values, static _ => ""), row.Values) { ExpectsOneRow = true };
 }

@@ -11,33 +11,86 @@ using RaftActors.Threads;
 
 namespace RaftActors.Sqlite.Clients;
 
-/// <summary>One committed state on a read connection of the <see cref="ViewPool"/>. Any thread may close it, at any time.</summary>
+/// <summary>
+/// A read connection of the <see cref="ViewPool"/>, on which a client reads one committed state of the database. It can also lend a
+/// writable copy of that state, a <see cref="Draft"/>. Any thread may close it, at any time.
+/// </summary>
 [SuppressMessage("Design", "CA1001", Justification = "Close releases all that it holds.")]
 internal sealed class ClientView : IRunningQuery
 {
-    // A million steps. Shorter SQL runs to its end, and so costs neither the other readers their view nor a transaction its draft.
+    /// <summary>
+    /// How many progress checks (a million steps of SQLite) a statement may still run after its cancellation. Shorter SQL runs to its end,
+    /// because an interruption would cost the other readers their view, or a transaction its draft.
+    /// </summary>
     private const int ChecksBeforeInterrupt = 1000;
 
-    // The same for SQL that spends its time in a function, and takes few steps.
+    /// <summary>
+    /// How long a statement may still run after its cancellation. It limits SQL that spends its time in a function, and so takes too few
+    /// steps to reach <see cref="ChecksBeforeInterrupt"/>.
+    /// </summary>
     private static readonly TimeSpan TimeBeforeInterrupt = TimeSpan.FromSeconds(3);
 
     private readonly ViewPool _pool;
+
+    /// <summary>Cancelled when the view is closed, which interrupts its running SQL and that of its draft.</summary>
     private readonly CancellationTokenSource _closing = new();
-    private readonly CancellationTokenRegistration _withStore;
+
+    /// <summary>The registration that closes this view when its store closes.</summary>
+    private readonly CancellationTokenRegistration _storeClosing;
+
+    /// <summary>Owns the SQLite connection and its session, and records their failure.</summary>
     private readonly QueryView _view;
+
+    /// <summary>Lets the connection call the user-defined functions of the client that has rented the view.</summary>
     private readonly FunctionBridge _bridge;
+
+    /// <summary>The prepared statement <c>BEGIN</c>, which opens the read transaction that pins a state.</summary>
     private readonly nint _begin;
+
+    /// <summary>The prepared statement <c>COMMIT</c>, which ends the read transaction and so releases its state.</summary>
     private readonly nint _commit;
+
+    /// <summary>
+    /// The prepared statement <c>PRAGMA schema_version</c>. Running it takes the snapshot, and shows whether the schema has changed.
+    /// </summary>
     private readonly nint _schemaVersion;
+
+    /// <summary>
+    /// SQLite's schema version at the last <see cref="Pin"/>; -1 before the first. The cached statements, the plan and the draft are valid
+    /// for it.
+    /// </summary>
     private long _knownSchema = -1;
+
+    /// <summary>The first reason for which the view was closed; null while it is open.</summary>
     private volatile string? _whyClosed;
+
+    /// <summary>
+    /// The view's writable copy, in use or suspended; null if it has none. It is kept between rentals, because opening one parses the whole
+    /// schema.
+    /// </summary>
     private Draft? _draft;
+
+    /// <summary>True from <see cref="TryBeginDraft"/> until <see cref="Return"/>, which then has to suspend or close the draft.</summary>
     private bool _isDraftActive;
+
+    /// <summary>How many progress checks have found the current token cancelled; see <see cref="ChecksBeforeInterrupt"/>.</summary>
     private int _checks;
+
+    /// <summary>The <see cref="Stopwatch"/> timestamp of the first progress check that has found the current token cancelled.</summary>
     private long _firstCheckAt;
+
+    /// <summary>
+    /// Classifies writes on the current schema; null until <see cref="Classify"/> needs it, and after a change of the schema.
+    /// </summary>
     private WritePlan? _plan;
+
+    /// <summary>True once the current schema is known not to use the name of any of the client's user-defined functions.</summary>
     private bool _hasCheckedFunctions;
 
+    /// <summary>
+    /// Wraps a new read connection, which the view then owns, for clients whose user-defined functions have this signature. It pins no
+    /// state before <see cref="TryBegin"/>, and is closed when the store's token is cancelled.
+    /// </summary>
     public ClientView(ViewPool pool, Database db, string signature, FailureLatch ofStore, CancellationToken closing)
     {
         _pool = pool;
@@ -47,40 +100,55 @@ internal sealed class ClientView : IRunningQuery
         // A write that is classified here must be prepared as the store will prepare it.
         db.EnforceForeignKeys(true);
         db.BeDefensive();
-        (_begin, _commit, _schemaVersion) = (db.Keep("BEGIN"), db.Keep("COMMIT"), db.Keep("PRAGMA schema_version"));
+        _begin = db.Keep("BEGIN");
+        _commit = db.Keep("COMMIT");
+        _schemaVersion = db.Keep("PRAGMA schema_version");
         _view = new QueryView(db, this, this, ofStore, pool.OnReadEnded, _closing.Token);
         _bridge = new(db, Session.Interrupt);
         Session.IsOfClient = true;
-        _withStore = closing.Register(() => Interrupt("this node's member has stopped, or is replacing its state"));
+        _storeClosing = closing.Register(() => Interrupt("this node's member has stopped, or is replacing its state"));
     }
 
+    /// <summary>The session that runs queries on the view's connection. Its gate also guards the view and its draft.</summary>
     public Session Session => _view.Session;
 
-    /// <summary>The <see cref="OwnFunctions.Signature"/> of the clients that it serves.</summary>
+    /// <summary>
+    /// Identifies the set of user-defined functions that this connection serves; see <see cref="OwnFunctions.Signature"/>. The pool rents
+    /// the view only to clients with the same one.
+    /// </summary>
     public string Signature { get; }
 
-    /// <summary>Cancelled when it is closed. Work that holds the gate of its session must end then.</summary>
+    /// <summary>Cancelled when the view is closed. Work that holds the gate of its session must end then.</summary>
     public CancellationToken Closing => _closing.Token;
 
-    /// <summary>That of the last <see cref="Watch"/>.</summary>
+    /// <summary>The token that may interrupt the running SQL: that of the last <see cref="SetCancellation"/>.</summary>
     public CancellationToken Cancellation { get; private set; }
 
-    /// <summary>Null while it is open.</summary>
+    /// <summary>Why the view was closed, for the client's error message; null while it is open.</summary>
     public string? WhyClosed => _whyClosed;
 
-    /// <summary>Its client holds the write lock, so the WAL hardly grows under it.</summary>
+    /// <summary>
+    /// True if the view's client holds the write lock. The WAL then hardly grows under it, so the pool does not close it for its age.
+    /// </summary>
     public bool IsUnderLock { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
 
-    /// <summary>It has a draft, or keeps a suspended one for its next <see cref="TryBeginDraft"/>.</summary>
+    /// <summary>True if the view has a draft, in use or suspended for its next <see cref="TryBeginDraft"/>.</summary>
     public bool HasDraft => _draft is not null;
 
-    /// <summary>Neither closed, nor interrupted, nor failed.</summary>
+    /// <summary>True if the view can still run SQL: it is not closed, and its connection was neither interrupted nor has failed.</summary>
     public bool IsUsable => _whyClosed is null && _view.Failure is null;
 
-    /// <summary>The token interrupts the SQL that follows if that takes long. The view and its draft cannot be used afterwards.</summary>
-    public void Watch(CancellationToken token) => (Cancellation, _checks) = (token, 0);
+    /// <summary>
+    /// Sets the token that may cancel the SQL that follows. It interrupts only SQL that runs long, because the view and its draft cannot be
+    /// used after an interruption.
+    /// </summary>
+    public void SetCancellation(CancellationToken token)
+    {
+        Cancellation = token;
+        _checks = 0;
+    }
 
-    /// <summary>False if it is closed.</summary>
+    /// <summary>Pins the newest committed state, when the view is rented. Returns false if the view is closed.</summary>
     public bool TryBegin()
     {
         lock (Session.Gate)
@@ -95,7 +163,9 @@ internal sealed class ClientView : IRunningQuery
         }
     }
 
-    /// <summary>Lets its queries call these functions, which have its <see cref="Signature"/>. The caller holds the gate.</summary>
+    /// <summary>
+    /// Lets the view's queries call these user-defined functions, which have its <see cref="Signature"/>. The caller holds the gate.
+    /// </summary>
     /// <exception cref="SqliteException">The schema uses the name of one of them.</exception>
     public void Use(OwnFunctions functions)
     {
@@ -108,7 +178,10 @@ internal sealed class ClientView : IRunningQuery
         _bridge.Use(functions);
     }
 
-    /// <summary>Moves on to the newest state, and lends a writable copy of it until <see cref="Return"/>. Null if it is closed.</summary>
+    /// <summary>
+    /// Pins the newest committed state, and lends a writable copy of it until <see cref="Return"/>. It resumes the view's suspended draft
+    /// if it can, and otherwise opens one. Returns null if the view is closed.
+    /// </summary>
     public Draft? TryBeginDraft()
     {
         lock (Session.Gate)
@@ -135,26 +208,35 @@ internal sealed class ClientView : IRunningQuery
         }
     }
 
-    /// <summary>Prepares its draft for another transaction. False if the view has to be returned instead.</summary>
+    /// <summary>
+    /// Ends a transaction on the view's draft, and prepares that for the next one. Returns false if the view has to be returned instead: it
+    /// or its draft cannot be reused, or the WAL is overdue for a restart.
+    /// </summary>
     /// <inheritdoc cref="Draft.TryEndTransaction" path="/param"/>
     public bool TryEndTransaction(bool keepChanges)
     {
         lock (Session.Gate)
         {
             // The WAL can restart only with a commit that is applied while no view is open.
-            if (!IsUsable || (keepChanges && _pool.IsRestartOverdue) || _draft?.TryEndTransaction(keepChanges) != true)
+            if (!IsUsable || (keepChanges && _pool.IsRestartOverdue))
             {
                 return false;
             }
 
-            Watch(CancellationToken.None);
+            if (_draft?.TryEndTransaction(keepChanges) != true)
+            {
+                return false;
+            }
+
+            SetCancellation(CancellationToken.None);
             _draft.SetQuery(this);
             return true;
         }
     }
 
     /// <summary>
-    /// Classifies a text with these values, without running it. The kind holds for the schema with the returned <see cref="Schema.Hash"/>.
+    /// Finds the <see cref="WriteKind"/> of a text with these values from its bytecode, without running it. The kind holds for the schema
+    /// with the returned <see cref="Schema.Hash"/>.
     /// </summary>
     /// <exception cref="SqliteException">A statement cannot be prepared on this view.</exception>
     /// <exception cref="InvalidOperationException">The view is closed, or a parameter has no value.</exception>
@@ -176,38 +258,31 @@ internal sealed class ClientView : IRunningQuery
         }
     }
 
-    /// <summary>Closes its readers, and gives it back to the pool.</summary>
+    /// <summary>
+    /// Ends the rental: closes the view's readers, suspends or closes its draft, releases its state, and gives it back to the pool. The
+    /// pool closes it if it is no longer usable.
+    /// </summary>
     public void Return()
     {
         bool isReusable;
         lock (Session.Gate)
         {
-            if (_isDraftActive && !(IsUsable && _draft?.TrySuspend() == true))
+            if (_isDraftActive)
             {
-                EndDraft();
+                SuspendOrCloseDraft();
             }
 
             _isDraftActive = false;
-            isReusable = IsUsable;
-            if (isReusable)
-            {
-                (Cancellation, IsUnderLock) = (default, false);
-                Session.SetQuery(this);
-                _bridge.Release();
-                try
-                {
-                    Session.Database.Step(_commit);
-                }
-                catch (SqliteException)
-                {
-                    isReusable = false;
-                }
-            }
+            isReusable = IsUsable && TryReset();
         }
 
         _pool.Return(this, isReusable);
     }
 
+    /// <summary>
+    /// Closes the view for good, from any thread: interrupts its running SQL, and closes its draft and its connection. With user-defined
+    /// functions, that happens on another thread.
+    /// </summary>
     /// <param name="why">Completes "The read was ended, because".</param>
     public void Close(string why)
     {
@@ -225,10 +300,14 @@ internal sealed class ClientView : IRunningQuery
         void CloseNow()
         {
             Interrupt(why);
-            _withStore.Dispose();
+            _storeClosing.Dispose();
         }
     }
 
+    /// <summary>
+    /// Called by SQLite's progress check while SQL runs. Returns true to interrupt it, once it has continued for too many steps or too long
+    /// after its token was cancelled.
+    /// </summary>
     bool IRunningQuery.MustStop(bool seemsEndless)
     {
         if (!Cancellation.IsCancellationRequested)
@@ -236,7 +315,8 @@ internal sealed class ClientView : IRunningQuery
             return false;
         }
 
-        if (++_checks == 1)
+        _checks++;
+        if (_checks == 1)
         {
             _firstCheckAt = Stopwatch.GetTimestamp();
         }
@@ -244,13 +324,18 @@ internal sealed class ClientView : IRunningQuery
         return _checks > ChecksBeforeInterrupt || Stopwatch.GetElapsedTime(_firstCheckAt) > TimeBeforeInterrupt;
     }
 
+    /// <summary>Always null: a client's query has a connection of its own already, and never moves to another.</summary>
     IStoreView? IRunningQuery.TryBeginMove() => null;
 
+    /// <summary>Is never called, because a client's query never moves to another connection.</summary>
     void IRunningQuery.OnMoved()
     {
     }
 
-    // Lazily, because a statement after a change of the schema cannot be prepared yet.
+    /// <summary>
+    /// Prepares each statement of a script and binds its parameters, without running it. It is lazy, because a statement after a change of
+    /// the schema cannot be prepared yet.
+    /// </summary>
     private IEnumerable<Statement> BindEach(Script script, StateParameters parameters)
     {
         for (int i = 0; Session.Prepare(script, i) is { } statement; i++)
@@ -260,11 +345,47 @@ internal sealed class ClientView : IRunningQuery
         }
     }
 
+    /// <summary>Suspends the draft, so that the view's next transaction can reuse it, or closes it if that is not possible.</summary>
+    private void SuspendOrCloseDraft()
+    {
+        bool isSuspended = IsUsable && _draft?.TrySuspend() == true;
+        if (!isSuspended)
+        {
+            EndDraft();
+        }
+    }
+
+    /// <summary>
+    /// Clears all that the last client has left in the view, and ends its read transaction. Returns false if SQLite fails to end that, so
+    /// the view cannot be reused.
+    /// </summary>
+    private bool TryReset()
+    {
+        Cancellation = default;
+        IsUnderLock = false;
+        Session.SetQuery(this);
+        _bridge.Release();
+        try
+        {
+            Session.Database.Step(_commit);
+            return true;
+        }
+        catch (SqliteException)
+        {
+            return false;
+        }
+    }
+
+    /// <summary>
+    /// Begins a read transaction, which pins the newest committed state. If the schema has changed since the last one, all that depends on
+    /// it is dropped: the cached statements, the draft and the plan.
+    /// </summary>
     private void Pin()
     {
         Database db = Session.Database;
         db.Step(_begin);
-        if (db.Number(_schemaVersion) is var schema && schema != _knownSchema)
+        long schema = db.Number(_schemaVersion);
+        if (schema != _knownSchema)
         {
             // A statement knows its columns from when it was prepared, and SQLite reads a new schema only when one runs.
             Session.Cache.Clear();
@@ -276,6 +397,9 @@ internal sealed class ClientView : IRunningQuery
         }
     }
 
+    /// <summary>
+    /// Records the reason, interrupts the running SQL, waits until that has released the gate, and closes the draft and the connection.
+    /// </summary>
     private void Interrupt(string why)
     {
         _whyClosed ??= why;
@@ -288,6 +412,7 @@ internal sealed class ClientView : IRunningQuery
         _view.Dispose();
     }
 
+    /// <summary>Closes the view's draft, if it has one. The caller holds the gate.</summary>
     private void EndDraft()
     {
         _draft?.Close();

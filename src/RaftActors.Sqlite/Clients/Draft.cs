@@ -8,8 +8,9 @@ using RaftActors.Sqlite.Sql;
 namespace RaftActors.Sqlite.Clients;
 
 /// <summary>
-/// A private, writable copy of one committed state, which costs only the pages that it changes. It follows the rules of commands, and
-/// records its writes, so that a command can repeat them on the same state with the same results.
+/// A private, writable copy of one committed state of the database, on which a client's transactions run. It costs only the pages that they
+/// change. It follows the rules of commands, and records its writes, so that a command can repeat them on the same state with the same
+/// results.
 /// </summary>
 /// <remarks>
 /// Opening one parses the whole schema. So it serves one transaction after another, and can move on to a later state with that schema.
@@ -17,31 +18,67 @@ namespace RaftActors.Sqlite.Clients;
 /// </remarks>
 internal sealed class Draft : WriteSession
 {
+    /// <summary>SQL that sets one AUTOINCREMENT counter. A commit's changed rows include it for each counter that has changed.</summary>
     private const string SetSequence = "REPLACE INTO sqlite_sequence(rowid,name,seq) VALUES(?,?,?)";
 
+    /// <summary>The virtual files under the draft's connection: the pinned pages, and a private WAL.</summary>
     private readonly DraftFiles _files;
+
+    /// <summary>Lets the draft's connection call the user-defined functions of the transaction's client.</summary>
     private readonly FunctionBridge _bridge;
+
+    /// <summary>The read connection of the draft's view. It shows the state that the draft began with, without any of its writes.</summary>
     private readonly Database _base;
 
-    // The Signature of the functions that its transactions are expected to have, and whether the schema is known not to use their names.
+    /// <summary>
+    /// The <see cref="OwnFunctions.Signature"/> of the user-defined functions that the draft's transactions are expected to have: that of
+    /// its view.
+    /// </summary>
     private readonly string _signature;
+
+    /// <summary>
+    /// True if the schema is known not to use the names of the expected user-defined functions, so that later transactions skip that check.
+    /// </summary>
     private bool _hasCheckedFunctions;
 
-    // A transaction has set an option, has created temporary objects, or has had other functions.
+    /// <summary>
+    /// True once a transaction has left state in the connection: it has set an option, created temporary objects, or had unexpected
+    /// functions. The draft then serves no further transaction.
+    /// </summary>
     private bool _hasOwnState;
 
+    /// <summary>The state of the client's connection, as of the last <see cref="Adopt"/>. It is empty between transactions.</summary>
     private ClientState _client = new();
-    private SqlOptions _options;
-    private OwnFunctions _functions = OwnFunctions.None;
-    private DraftTemporaries? _temporaries;
-    private bool _isUnnoticed;
 
-    // The digest and the counters of AUTOINCREMENT before the transaction's first write; null until then.
+    /// <summary>The options, such as foreign keys off, that are now set on the draft's connection.</summary>
+    private SqlOptions _options;
+
+    /// <summary>
+    /// The user-defined functions of the running transaction's client, which its writes must not use. None between transactions.
+    /// </summary>
+    private OwnFunctions _functions = OwnFunctions.None;
+
+    /// <summary>Tracks which of the client's temporary objects the draft has; null until the transaction's first text.</summary>
+    private DraftTemporaries? _temporaries;
+
+    /// <summary>True during <see cref="WriteInternally"/>, whose statements skip the checks for the application's writes.</summary>
+    private bool _isInternalWrite;
+
+    /// <summary>
+    /// The content's digest and the AUTOINCREMENT counters before the transaction's first write; null until then. The commit is described
+    /// as the difference from these.
+    /// </summary>
     private (ulong Digest, List<object[]> Sequences)? _before;
 
-    // The meter's steps at the start of the running write; null between writes.
+    /// <summary>
+    /// The work meter's count of steps at the start of the running write; null between writes. Only writes count toward the limit on steps.
+    /// </summary>
     private long? _writeStart;
 
+    /// <summary>
+    /// Sets up the session on a connection that <see cref="Open"/> has made. It runs under the rules of a version raise, so that a
+    /// transaction may change the schema.
+    /// </summary>
     private Draft(DraftFiles files, Database db, DraftLog log, long maxSteps, ClientView view)
         : base(db, view.Session.Gate, new ContentDigest(db) { Rows = new(db) }, log, maxSteps, new FailureLatch(), view.Closing)
     {
@@ -56,31 +93,47 @@ internal sealed class Draft : WriteSession
         EndWrites(keepChanges: true);
     }
 
-    /// <summary>That of the running transaction.</summary>
+    /// <summary>The writes of the running transaction, which its commit sends to the members.</summary>
     public DraftLog Log { get; }
 
-    /// <summary>That of the running transaction.</summary>
+    /// <summary>Decides whether the foreign keys allow the running transaction's commit. Each transaction gets a new one.</summary>
     public ForeignKeyCheck ForeignKeys { get; private set; }
 
-    /// <summary>That of the running transaction.</summary>
+    /// <summary>The steps and the time that the running transaction's writes have taken. Each transaction gets a new one.</summary>
     public WriteCost Cost { get; private set; } = new();
 
-    /// <summary>It holds the writes of earlier transactions, which the state of its view lacks.</summary>
+    /// <summary>True if the draft holds the committed writes of earlier transactions, which the state of its view lacks.</summary>
     public bool HasCommits { get; private set; }
 
+    /// <summary>
+    /// True if the running transaction's client has user-defined functions, so that its SQL may be inside the application's code.
+    /// </summary>
     public bool HasOwnFunctions => !_functions.IsEmpty;
 
-    private bool IsReusable => HasOnlyChangedRows && IsSmall && !IsInDoubt;
+    /// <summary>
+    /// True if the draft can serve another transaction or a later state: transactions have changed only rows, it holds few resources, and
+    /// no error has left it in doubt.
+    /// </summary>
+    private bool IsReusable => HasOnlyChangedRows && IsSmall && !MayBeInconsistent;
 
+    /// <summary>
+    /// True if transactions have left nothing in the connection that a rollback would not undo: no option or temporary object, no change of
+    /// the schema or its statistics, and no setting of a full-text index.
+    /// </summary>
     private bool HasOnlyChangedRows => !_hasOwnState && !HasRunDefinition && !Digest.HasChangedIndexSetting;
 
-    /// <summary>Keeping it holds neither a scratch file nor much memory.</summary>
-    private bool IsSmall => !_files.HasWal && !Log.HasBeenLong;
+    /// <summary>True if keeping the draft would hold neither a scratch file nor much memory.</summary>
+    private bool IsSmall => !_files.HasWal && !Log.HasLargeCapacity;
 
-    private bool IsInDoubt => FatalError is not null || Failure.First is not null || !Digest.IsExact;
+    /// <summary>
+    /// True if the connection was interrupted or has failed, or the digest may lack a change. The draft's content or digest can then not be
+    /// trusted for another transaction.
+    /// </summary>
+    private bool MayBeInconsistent => FatalError is not null || Failure.First is not null || !Digest.IsExact;
 
-    /// <param name="pages">The state.</param>
-    /// <param name="file">The store's file.</param>
+    /// <summary>Opens a draft: a new SQLite connection, in a write transaction that never commits, on top of the pinned pages.</summary>
+    /// <param name="pages">The committed state to copy.</param>
+    /// <param name="file">The path of the store's file, from which that of the draft's scratch file is derived.</param>
     /// <param name="options">The store's options.</param>
     /// <param name="view">The view that has pinned the pages. The draft shares its gate, and is interrupted when that closes.</param>
     public static Draft Open(PinnedPages pages, string file, StoreOptions options, ClientView view)
@@ -105,7 +158,10 @@ internal sealed class Draft : WriteSession
         }
     }
 
-    /// <summary>Sets <see cref="Session.FollowsSqlite"/> for a transaction, before its first statement.</summary>
+    /// <summary>
+    /// Begins a transaction, before its first statement: sets whether its SQL has SQLite's own meaning or that of release 0.6.0. See
+    /// <see cref="Session.FollowsSqlite"/>.
+    /// </summary>
     public void Begin(bool followsSqlite)
     {
         // The statements of earlier transactions were admitted under the other rules.
@@ -116,7 +172,10 @@ internal sealed class Draft : WriteSession
         }
     }
 
-    /// <summary>Gives it the state of the client's connection, as far as a text needs that. Call it before each text.</summary>
+    /// <summary>
+    /// Gives the draft the state of the client's connection: its functions, its options, and the temporary objects that this text needs.
+    /// Call it before each text.
+    /// </summary>
     /// <exception cref="SqliteException">The schema uses the name of one of the client's functions.</exception>
     public void Adopt(ClientState client, string sql)
     {
@@ -132,7 +191,8 @@ internal sealed class Draft : WriteSession
     }
 
     /// <summary>
-    /// Prepares the commit. Afterwards the log has all that members must repeat, and nothing if only temporary objects have changed.
+    /// Prepares the commit, and checks the foreign keys. Afterwards <see cref="Log"/> has all that members must repeat, and nothing if only
+    /// temporary objects have changed.
     /// </summary>
     /// <returns>The temporary objects that the client has once the commit is applied; null if no text has run.</returns>
     /// <exception cref="SqliteException">A foreign key is violated. The draft can still be used then.</exception>
@@ -148,8 +208,13 @@ internal sealed class Draft : WriteSession
         return _temporaries?.Finish(isReplicated);
     }
 
-    /// <summary>Ends the running transaction, and prepares for the next. False if it cannot serve another, and has to be closed.</summary>
-    /// <param name="keepChanges">The caller sends the writes as a commit, and uses the draft again only if that is acknowledged.</param>
+    /// <summary>
+    /// Ends the running transaction, and resets the draft for the next. Returns false if the draft cannot serve another, and has to be
+    /// closed.
+    /// </summary>
+    /// <param name="keepChanges">
+    /// False undoes the writes. True keeps them: the caller sends them as a commit, and uses the draft again only if that is acknowledged.
+    /// </param>
     public bool TryEndTransaction(bool keepChanges)
     {
         CloseReaders();
@@ -180,7 +245,10 @@ internal sealed class Draft : WriteSession
         return true;
     }
 
-    /// <summary>Forgets all writes and pages, and keeps the parsed schema and statements. False if it has to be closed instead.</summary>
+    /// <summary>
+    /// Prepares the draft for waiting in the pool: it forgets all writes and cached pages, and keeps the parsed schema and statements.
+    /// Returns false if it has to be closed instead.
+    /// </summary>
     public bool TrySuspend()
     {
         if (!TryEndTransaction(keepChanges: false) || !TryExecute("ROLLBACK"))
@@ -192,7 +260,10 @@ internal sealed class Draft : WriteSession
         return Database.TryDropCachedPages();
     }
 
-    /// <summary>After <see cref="TrySuspend"/>, makes it a copy of these pages. False if it has to be closed instead.</summary>
+    /// <summary>
+    /// Makes a suspended draft a copy of these pages. Returns false if it has to be closed instead, as after a change of the planner's
+    /// statistics.
+    /// </summary>
     /// <param name="pages">A state with the same version of the schema.</param>
     public bool TryResume(PinnedPages pages)
     {
@@ -200,44 +271,61 @@ internal sealed class Draft : WriteSession
         return TryExecute("BEGIN IMMEDIATE") && Digest.TryLoadSums();
     }
 
-    /// <summary>Runs writes that the application has not asked for, with foreign keys off. They leave its counters as they are.</summary>
-    public void WriteUnnoticed(Action<Draft> write)
+    /// <summary>
+    /// Runs writes that the application has not asked for, such as those that create or drop its temporary objects. Foreign keys are off
+    /// for them, and they leave <c>changes()</c> and <c>last_insert_rowid()</c> as they are.
+    /// </summary>
+    public void WriteInternally(Action<Draft> write)
     {
         (long, long) counters = Counters;
         BufferReaders();
         SetOptions(_options | SqlOptions.IgnoresForeignKeys);
-        _isUnnoticed = true;
+        _isInternalWrite = true;
         try
         {
             write(this);
         }
         finally
         {
-            _isUnnoticed = false;
+            _isInternalWrite = false;
         }
 
         Counters = counters;
     }
 
+    /// <summary>
+    /// Releases or rolls back a savepoint. Temporary objects whose creation was rolled back are then known to be absent again.
+    /// </summary>
     public override void EndNested(NestedStart start, bool keepChanges)
     {
         base.EndNested(start, keepChanges);
         _temporaries?.OnRolledBack();
     }
 
-    // Reads are not repeated, so they may use the local time zone.
+    /// <summary>
+    /// Returns the phase whose rules a statement has to follow. A read follows only those of a query: members do not repeat it, so it may
+    /// use what differs between them, such as the local time zone.
+    /// </summary>
     public override Phase PhaseOf(Statement statement) => statement.Writes || statement.ChangesSchema ? Phase : Phase.Reading;
 
+    /// <summary>
+    /// Gives the statement that is about to run the present time. A write is recorded with that time, so that members repeat it alike.
+    /// </summary>
     public override void Start(Statement statement)
     {
         Now = DateTimeOffset.UtcNow;
         base.Start(statement);
     }
 
+    /// <summary>
+    /// Checks and runs a writing statement, which is recorded for the commit, and adds its steps and time to <see cref="Cost"/>. It refuses
+    /// one that uses a user-defined function, which the other nodes lack.
+    /// </summary>
+    /// <returns>The number of changed rows; -1 for a change of the schema or its statistics.</returns>
     public override int Write(Statement statement, out Queue<object[]>? rows)
     {
         _functions.RefuseInWrite(statement.Text);
-        if (!_isUnnoticed)
+        if (!_isInternalWrite)
         {
             Admit(statement);
         }
@@ -260,10 +348,16 @@ internal sealed class Draft : WriteSession
         }
     }
 
-    /// <summary>By how much the transaction, which has written, has changed the digest of the state.</summary>
+    /// <summary>
+    /// Returns by how much the transaction has changed the digest of the content, which members check when they repeat it. The transaction
+    /// must have written.
+    /// </summary>
     public ulong ComputeDigestChange() => Digest.ComputeValue() - _before!.Value.Digest;
 
-    /// <summary>The whole effect of its writes as changes of single rows; null if it is too large for that, or is more than rows.</summary>
+    /// <summary>
+    /// Returns the whole effect of the transaction as changes of single rows. Returns null if there are too many, or if rows cannot express
+    /// it, as for a change of the schema.
+    /// </summary>
     public RowChange[]? CollectRows()
     {
         if (Log.HasChangedPlans || Log.Entries.Any(static entry => entry.ChangesSchema))
@@ -276,7 +370,7 @@ internal sealed class Draft : WriteSession
         return Digest.Rows!.Changes is { } changes ? [.. ChangedSequences(), .. changes] : null;
     }
 
-    /// <summary>Discards it. The caller holds the gate.</summary>
+    /// <summary>Discards the draft with all its changes, and closes its connection and its files. The caller holds the gate.</summary>
     public void Close()
     {
         Dispose();
@@ -284,14 +378,27 @@ internal sealed class Draft : WriteSession
         _files.Dispose();
     }
 
-    // No other member has to agree, so it is an ordinary error of the statement.
+    /// <summary>
+    /// Does nothing when a function has run out of time. On a member that aborts the command, but on a draft no other member has to agree,
+    /// so it is an ordinary error of the statement.
+    /// </summary>
     protected override void OnTimeout(string message)
     {
     }
 
+    /// <summary>
+    /// Returns the error that interrupts the running SQL; null lets it continue. Beside the usual reasons, it stops a write once the
+    /// transaction's writes together have exceeded the limit on steps, which keeps endless SQL out of the log.
+    /// </summary>
     protected override Exception? WhyStop()
     {
-        if (IsUnlimited || _writeStart is not { } start || Cost.Steps + Meter.Steps - start - Cost.FreeSteps <= MaxSteps)
+        if (IsUnlimited || _writeStart is not { } start)
+        {
+            return base.WhyStop();
+        }
+
+        long countedSteps = Cost.Steps + Meter.Steps - start - Cost.FreeSteps;
+        if (countedSteps <= MaxSteps)
         {
             return base.WhyStop();
         }
@@ -301,7 +408,10 @@ internal sealed class Draft : WriteSession
             $"its SQL was interrupted after {MaxSteps} steps. If it is not endless, split the write or raise MaxCommandSteps."));
     }
 
-    /// <summary>Checks and notes a write of the application.</summary>
+    /// <summary>
+    /// Refuses a write of the application that the connection's settings do not allow, and notes an allowed one for the checks at the
+    /// commit. A write that is typical of a migration lifts the transaction's limit on steps.
+    /// </summary>
     private void Admit(Statement statement)
     {
         if (_client.IsQueryOnly)
@@ -316,10 +426,14 @@ internal sealed class Draft : WriteSession
 
         ForeignKeys.OnWrite(statement, _options);
         _temporaries?.OnWrite(statement);
-        IsUnlimited |= !statement.IsTemporary
-            && (statement.ChangesSchema || statement.NeedsVersionRaise || _options.HasFlag(SqlOptions.IgnoresForeignKeys));
+        bool isOfMigration = statement.ChangesSchema || statement.NeedsVersionRaise || _options.HasFlag(SqlOptions.IgnoresForeignKeys);
+        IsUnlimited |= isOfMigration && !statement.IsTemporary;
     }
 
+    /// <summary>
+    /// Registers the client's user-defined functions on the draft, after checking that the schema does not use their names. Functions other
+    /// than the expected ones keep the draft from being reused.
+    /// </summary>
     private void UseFunctions(OwnFunctions functions)
     {
         bool isExpected = functions.Signature == _signature;
@@ -334,6 +448,10 @@ internal sealed class Draft : WriteSession
         _functions = functions;
     }
 
+    /// <summary>
+    /// Sets the options of the draft's connection, if they differ. That keeps the draft from being reused. Open readers are buffered first,
+    /// because the change would abort them.
+    /// </summary>
     private void SetOptions(SqlOptions options)
     {
         if (options == _options)
@@ -352,6 +470,7 @@ internal sealed class Draft : WriteSession
         _options = options;
     }
 
+    /// <summary>Runs one of the draft's own statements. Returns false if SQLite fails it.</summary>
     private bool TryExecute(string sql)
     {
         try
@@ -365,9 +484,15 @@ internal sealed class Draft : WriteSession
         }
     }
 
+    /// <summary>
+    /// Reads all AUTOINCREMENT counters, each as its rowid, its table's name and its value. Empty if the database has never had one.
+    /// </summary>
     private List<object[]> ReadSequences() => Digest.HasSequences ? Database.Query("SELECT rowid, name, seq FROM sqlite_sequence") : [];
 
-    // The hook does not see these counters, and they also rise for a row that is ignored as a duplicate.
+    /// <summary>
+    /// Returns a row change for each AUTOINCREMENT counter that the transaction has changed. The pre-update hook does not see these
+    /// counters, and they also rise for a row that is ignored as a duplicate.
+    /// </summary>
     private IEnumerable<RowChange> ChangedSequences() => _before?.Sequences is not { } before ? [] : ReadSequences()
         .Where((counter, i) => i >= before.Count || !counter.SequenceEqual(before[i]))
         .Select(static counter => new RowChange(SetSequence, counter));

@@ -7,37 +7,62 @@ namespace RaftActors.Sqlite.Clients;
 /// <summary>Decides whether the foreign keys allow the commit of a transaction on a <see cref="Draft"/>.</summary>
 /// <remarks>
 /// As on a plain file, a connection that has turned them off may leave orphans: rows that refer to missing rows. A table with a deferred
-/// key must have none, though. SQLite counts the violations of such keys across a whole batch, and mending an old orphan would let a later
+/// key must have none, though. SQLite counts the violations of such keys across a whole batch, and fixing an old orphan would let a later
 /// command of that batch pass with a new one.
 /// </remarks>
 /// <param name="draft">The draft.</param>
 /// <param name="before">A connection on the state that the draft began with.</param>
 internal sealed class ForeignKeyCheck(Draft draft, Database before)
 {
+    /// <summary>
+    /// SQL that counts the orphans of the whole database (rows that violate a foreign key), and names one table that has some.
+    /// </summary>
     private const string CountOrphans = "SELECT count(*), min(\"table\") FROM pragma_foreign_key_check";
 
+    /// <summary>
+    /// True if the transaction has made writes whose violations SQLite has not counted, because foreign keys were off or their deferral was
+    /// ended. The commit may then have to search for orphans.
+    /// </summary>
     private bool _hasUncheckedWrites;
+
+    /// <summary>True if the transaction has changed the schema, which may have given a deferred key to a table that has orphans.</summary>
     private bool _hasChangedSchema;
 
-    // The most orphans that the commit may leave, beside the limit that the draft's first state sets. Null if it may leave any number.
+    /// <summary>
+    /// The most orphans that the commit may leave; null if it may leave any number. If it is set, the number in the draft's first state is
+    /// a limit too.
+    /// </summary>
     private long? _maxOrphans;
 
     /// <summary>
-    /// The application has turned foreign keys off within its transaction. A plain file ignores that, and so would get no new orphans.
+    /// Makes the commit fail if it leaves more orphans than there were before. Called when the application turns foreign keys off within
+    /// its transaction: a plain file ignores that, and so would get no new orphans.
     /// </summary>
-    /// <remarks>Earlier commits of the draft may have mended some of the orphans that it began with, so they are counted anew.</remarks>
+    /// <remarks>
+    /// Earlier commits of the draft may have fixed some of the orphans that it began with, so they are counted again then.
+    /// </remarks>
     public void RefuseNewOrphans() => _maxOrphans ??= draft.HasCommits ? draft.Database.Number(CountOrphans) : long.MaxValue;
 
-    /// <summary>SQLite forgets all deferred violations when <c>defer_foreign_keys</c> is turned off.</summary>
+    /// <summary>
+    /// Called when <c>defer_foreign_keys</c> is turned off. SQLite then forgets all deferred violations, so the transaction's writes count
+    /// as unchecked.
+    /// </summary>
     public void OnViolationsForgotten() => _hasUncheckedWrites = true;
 
+    /// <summary>
+    /// Notes whether a write runs with foreign keys off, or changes the schema. Writes of temporary objects do not count.
+    /// </summary>
     public void OnWrite(Statement statement, SqlOptions options)
     {
         _hasUncheckedWrites |= !statement.IsTemporary && options.HasFlag(SqlOptions.IgnoresForeignKeys);
         _hasChangedSchema |= !statement.IsTemporary && statement.ChangesSchema;
     }
 
-    /// <exception cref="SqliteException">They do not.</exception>
+    /// <summary>
+    /// Checks the foreign keys before the commit: there is no deferred violation, no new orphan where those are refused, and no orphan in a
+    /// table with a deferred key.
+    /// </summary>
+    /// <exception cref="SqliteException">A foreign key is violated.</exception>
     public void Run()
     {
         if (draft.Database.HasDeferredViolations)
@@ -45,10 +70,7 @@ internal sealed class ForeignKeyCheck(Draft draft, Database before)
             throw ResultCodes.ForeignKeyViolation();
         }
 
-        // A member of release 0.6.0 aborts a commit that leaves any orphan.
-        if (_hasUncheckedWrites && (_maxOrphans is not null || !draft.FollowsSqlite)
-            && draft.Database.Query(CountOrphans) is [[long count, string table]]
-            && (!draft.FollowsSqlite || count > _maxOrphans || count > before.Number(CountOrphans)))
+        if (_hasUncheckedWrites && FindRefusedOrphans() is { } table)
         {
             throw Orphans($"rows of {table} refer to missing rows");
         }
@@ -59,9 +81,29 @@ internal sealed class ForeignKeyCheck(Draft draft, Database before)
         }
     }
 
+    /// <summary>Creates SQLite's error for a violated foreign key, with a description of the rows.</summary>
     private static SqliteException Orphans(string what) =>
         ResultCodes.ExceptionOf(ResultCodes.ForeignKey, $"FOREIGN KEY constraint failed: {what}");
 
+    /// <summary>Returns the name of a table with orphans if the commit would leave more of them than it may; otherwise null.</summary>
+    private string? FindRefusedOrphans()
+    {
+        // A member of release 0.6.0 aborts a commit that leaves any orphan.
+        bool refusesAll = !draft.FollowsSqlite;
+        if (_maxOrphans is null && !refusesAll)
+        {
+            return null;
+        }
+
+        if (draft.Database.Query(CountOrphans) is not [[long count, string table]])
+        {
+            return null;
+        }
+
+        return refusesAll || count > _maxOrphans || count > before.Number(CountOrphans) ? table : null;
+    }
+
+    /// <summary>True if this table of the draft has a row that refers to a missing row.</summary>
     private bool HasOrphans(string table) =>
         draft.Database.Query($"SELECT 1 FROM pragma_foreign_key_check({Database.Literal(table)}, 'main') LIMIT 1") is not [];
 }

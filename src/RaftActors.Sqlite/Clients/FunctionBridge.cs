@@ -12,13 +12,25 @@ namespace RaftActors.Sqlite.Clients;
 /// <param name="onCollationFailed">Has to stop the running statement, because a collation cannot report an error to SQLite.</param>
 internal sealed unsafe class FunctionBridge(Database db, Action<SqliteException> onCollationFailed)
 {
+    /// <summary>SQLite's flag <c>SQLITE_UTF8</c>: the function or collation takes its texts in UTF-8.</summary>
     private const int Utf8Text = 1;
+
+    /// <summary>SQLite's flag <c>SQLITE_DETERMINISTIC</c>: the function always has the same result for the same arguments.</summary>
     private const int Deterministic = 0x800;
 
+    /// <summary>
+    /// The functions that are registered on the connection, by their signature. A registration stays, and each client puts its own delegate
+    /// into the slot.
+    /// </summary>
     private readonly Dictionary<string, Slot> _slots = new(StringComparer.Ordinal);
+
+    /// <summary>True while <c>PRAGMA case_sensitive_like</c> is on in the native connection.</summary>
     private bool _isLikeCaseSensitive;
 
-    /// <summary>Registers those that the connection does not have yet. SQLite then prepares its statements again by itself.</summary>
+    /// <summary>
+    /// Makes the connection call this client's functions. It registers those that the connection does not have yet; SQLite then prepares
+    /// its statements again by itself.
+    /// </summary>
     public void Use(OwnFunctions functions)
     {
         if (functions.IsLikeCaseSensitive != _isLikeCaseSensitive)
@@ -40,7 +52,9 @@ internal sealed unsafe class FunctionBridge(Database db, Action<SqliteException>
         }
     }
 
-    /// <summary>Lets go of the client's delegates, which may refer to its context.</summary>
+    /// <summary>
+    /// Drops the last client's delegates, so that a pooled connection does not keep its DbContext alive. The registrations stay.
+    /// </summary>
     public void Release()
     {
         foreach (Slot slot in _slots.Values)
@@ -49,9 +63,11 @@ internal sealed unsafe class FunctionBridge(Database db, Action<SqliteException>
         }
     }
 
+    /// <summary>Returns the client's function that SQLite is calling, from SQLite's context of that call.</summary>
     private static T FunctionOf<T>(nint context)
         where T : OwnFunction => (T)Database.Target<Slot>(sqlite3_user_data(context)).Function!;
 
+    /// <summary>Copies the arguments of a call from SQLite's native values to .NET objects.</summary>
     private static object[] ValuesOf(int count, nint* arguments)
     {
         object[] values = new object[count];
@@ -63,6 +79,9 @@ internal sealed unsafe class FunctionBridge(Database db, Action<SqliteException>
         return values;
     }
 
+    /// <summary>
+    /// SQLite's callback for a scalar function: calls the client's delegate. An exception becomes an error of the statement.
+    /// </summary>
     [UnmanagedCallersOnly(CallConvs = [typeof(CallConvCdecl)])]
     private static void Call(nint context, int count, nint* arguments)
     {
@@ -76,7 +95,10 @@ internal sealed unsafe class FunctionBridge(Database db, Action<SqliteException>
         }
     }
 
-    // SQLite keeps a handle of the accumulator for each group, and calls Finish for it even after an error.
+    /// <summary>
+    /// SQLite's callback for each row of an aggregate: passes the group's accumulator through the client's step. SQLite keeps a handle of
+    /// the accumulator for each group, and calls <see cref="Finish"/> for it even after an error.
+    /// </summary>
     [UnmanagedCallersOnly(CallConvs = [typeof(CallConvCdecl)])]
     private static void Step(nint context, int count, nint* arguments)
     {
@@ -100,6 +122,10 @@ internal sealed unsafe class FunctionBridge(Database db, Action<SqliteException>
         }
     }
 
+    /// <summary>
+    /// SQLite's callback at the end of an aggregate's group: returns the client's result for the accumulator, or for the seed if there was
+    /// no row, and frees the accumulator's handle.
+    /// </summary>
     [UnmanagedCallersOnly(CallConvs = [typeof(CallConvCdecl)])]
     private static void Finish(nint context)
     {
@@ -123,6 +149,10 @@ internal sealed unsafe class FunctionBridge(Database db, Action<SqliteException>
         }
     }
 
+    /// <summary>
+    /// SQLite's callback for a collation: compares two UTF-8 texts with the client's delegate. A collation cannot report an error to
+    /// SQLite, so an exception interrupts the statement instead.
+    /// </summary>
     [UnmanagedCallersOnly(CallConvs = [typeof(CallConvCdecl)])]
     private static int Compare(nint state, int leftLength, byte* left, int rightLength, byte* right)
     {
@@ -140,7 +170,10 @@ internal sealed unsafe class FunctionBridge(Database db, Action<SqliteException>
         static string TextOf(byte* text, int length) => Encoding.UTF8.GetString(new ReadOnlySpan<byte>(text, length));
     }
 
-    // A function that sets no result returns NULL. A null pointer would mean the same, so an empty value needs another one.
+    /// <summary>
+    /// Gives SQLite the result of a function call. Setting no result means NULL. A null pointer would mean NULL too, so an empty blob is
+    /// passed with another pointer.
+    /// </summary>
     private static void Return(nint context, object? value)
     {
         switch (value)
@@ -169,7 +202,10 @@ internal sealed unsafe class FunctionBridge(Database db, Action<SqliteException>
         }
     }
 
-    // The code is always that of a statement's error. One that means damage would make the member discard its state.
+    /// <summary>
+    /// Reports a function's exception to SQLite, always as an ordinary error of the statement. A code that means damage would make the
+    /// member discard its state.
+    /// </summary>
     private static void Fail(nint context, Exception error)
     {
         fixed (byte* message = Utf8(error.Message))
@@ -178,6 +214,10 @@ internal sealed unsafe class FunctionBridge(Database db, Action<SqliteException>
         }
     }
 
+    /// <summary>
+    /// Registers a function or collation on the native connection. SQLite passes the slot's handle to each callback, which finds the
+    /// current client's delegate there.
+    /// </summary>
     private void Register(OwnFunction function, nint slot)
     {
         delegate* unmanaged[Cdecl]<nint, int, nint*, void> call = &Call, step = &Step;
@@ -196,11 +236,15 @@ internal sealed unsafe class FunctionBridge(Database db, Action<SqliteException>
         }
     }
 
-    /// <summary>What SQLite knows as one function. Each client fills it with its own delegate.</summary>
+    /// <summary>
+    /// One registration of a function or collation with SQLite. Each client that uses the connection fills it with its own delegate.
+    /// </summary>
     private sealed class Slot(Action<SqliteException> onFailed)
     {
+        /// <summary>The current client's function; null while no client uses the connection.</summary>
         public OwnFunction? Function { get; set; }
 
+        /// <summary>Stops the running statement with this error, when a collation has thrown.</summary>
         public Action<SqliteException> OnFailed => onFailed;
     }
 }

@@ -6,11 +6,12 @@ using RaftActors.Sqlite.Sql;
 namespace RaftActors.Sqlite.Clients;
 
 /// <summary>
-/// The functions and collations that the application has added to a connection. Other nodes do not have them, so only queries may use
-/// them. Immutable.
+/// The user-defined functions and collations that the application has added to a connection. Other nodes do not have them, so only queries
+/// may use them. Immutable.
 /// </summary>
 internal sealed class OwnFunctions
 {
+    /// <summary>Creates the set, and computes its <see cref="Signature"/>, which does not depend on the order of the functions.</summary>
     private OwnFunctions(ImmutableArray<OwnFunction> all, bool isLikeCaseSensitive)
     {
         All = all;
@@ -19,23 +20,37 @@ internal sealed class OwnFunctions
             + (isLikeCaseSensitive ? "\0LIKE" : "");
     }
 
+    /// <summary>The empty set: that of a connection to which the application has added nothing.</summary>
     public static OwnFunctions None { get; } = new([], isLikeCaseSensitive: false);
 
+    /// <summary>The functions and collations, in the order in which they were added.</summary>
     public ImmutableArray<OwnFunction> All { get; }
 
-    /// <summary>What <c>PRAGMA case_sensitive_like</c> has set. SQLite replaces its function <c>like</c> for that.</summary>
+    /// <summary>
+    /// True if <c>PRAGMA case_sensitive_like</c> is on. SQLite replaces its function <c>like</c> for that, so it counts as a user-defined
+    /// function.
+    /// </summary>
     public bool IsLikeCaseSensitive { get; }
 
-    /// <summary>SQLite cannot restore a built-in function that was replaced. So a native connection serves only one signature.</summary>
+    /// <summary>
+    /// A key that is equal for sets whose functions have the same names and kinds; empty for the empty set. Native connections are pooled
+    /// by it, because SQLite cannot restore a built-in function that was replaced.
+    /// </summary>
     public string Signature { get; }
 
+    /// <summary>True if the connection has no user-defined function or collation, and the usual LIKE.</summary>
     public bool IsEmpty => Signature.Length == 0;
 
+    /// <summary>Returns the set with this function added, in place of one that it replaces.</summary>
     public OwnFunctions With(OwnFunction added) => new(All.RemoveAll(added.Replaces).Add(added), IsLikeCaseSensitive);
 
+    /// <summary>Returns the set with <c>PRAGMA case_sensitive_like</c> turned on or off.</summary>
     public OwnFunctions WithCaseSensitiveLike(bool isOn) => new(All, isOn);
 
-    /// <summary>Describes the first one that the text names; null if it names none.</summary>
+    /// <summary>
+    /// Finds the first of these functions or collations that the SQL uses. Returns its kind and name for an error message; null if the SQL
+    /// uses none.
+    /// </summary>
     public string? FindIn(string sql)
     {
         List<string> tokens = IsEmpty ? [] : SqlTokens.Of(Sqlite3.Utf8(sql));
@@ -56,6 +71,9 @@ internal sealed class OwnFunctions
         return null;
     }
 
+    /// <summary>
+    /// Refuses a writing statement that uses one of these functions or collations, because the other nodes could not repeat it.
+    /// </summary>
     /// <exception cref="SqliteException">The statement names one of them.</exception>
     public void RefuseInWrite(string sql)
     {
@@ -67,7 +85,10 @@ internal sealed class OwnFunctions
         }
     }
 
-    /// <summary>An index that was built with SQLite's function of that name would give wrong results with the application's.</summary>
+    /// <summary>
+    /// Refuses these functions and collations if the database's schema uses one of their names. An index that was built with SQLite's
+    /// function of that name would give wrong results with the application's.
+    /// </summary>
     /// <exception cref="SqliteException">The schema names one of them.</exception>
     public void RefuseInSchemaOf(Database db)
     {
@@ -84,14 +105,21 @@ internal sealed class OwnFunctions
         }
     }
 
-    // These four operators call the function of their name.
+    /// <summary>
+    /// True if the token at this index calls a function: it is a name before a parenthesis and no table, or one of the four operators that
+    /// call the function of their name.
+    /// </summary>
     private static bool IsCall(List<string> tokens, int i) =>
         tokens[i] is "LIKE" or "GLOB" or "REGEXP" or "MATCH" || (tokens.ElementAtOrDefault(i + 1) == "(" && !IsTable(tokens, i));
 
-    // A name before a parenthesis may also be that of a table with its columns.
+    /// <summary>
+    /// True if the name at this index, which is before a parenthesis, is that of a table with its columns, and not of a function. The token
+    /// before it tells.
+    /// </summary>
     private static bool IsTable(List<string> tokens, int i) => tokens[i - 1] is "INTO" or "TABLE" or "REFERENCES" or "EXISTS" or "."
         || (tokens is ["CREATE", "INDEX" or "UNIQUE", ..] && tokens[i - 1] == "ON");
 
+    /// <summary>True if a call of this name reaches a user-defined function, or the case-sensitive LIKE.</summary>
     private bool HasFunction(string name) =>
         (IsLikeCaseSensitive && name == "LIKE") || All.Any(own => own is OwnFunction.Callable && own.HasName(name));
 }

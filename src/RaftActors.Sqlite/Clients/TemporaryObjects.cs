@@ -12,20 +12,27 @@ namespace RaftActors.Sqlite.Clients;
 /// </summary>
 internal sealed class TemporaryObjects
 {
-    // A text that has one of these names may list all objects.
+    /// <summary>
+    /// The names of SQLite's tables and pragmas that list objects. A text that has one of them needs all temporary objects.
+    /// </summary>
     private static readonly string[] Catalogs =
         ["sqlite_temp_master", "sqlite_temp_schema", "sqlite_master", "sqlite_schema", "table_list", "pragma_table_list"];
 
+    /// <summary>
+    /// The objects, in the order in which they were first created. They are created again in that order, so a table gets its rows before
+    /// its triggers, and each name means what it did.
+    /// </summary>
     private readonly List<Item> _items;
 
-    // They are created again in their first order. So a table gets its rows before its triggers, and each name means what it did.
+    /// <summary>Creates a set of these objects, in this order.</summary>
     private TemporaryObjects(IEnumerable<Item> items) => _items = [.. items];
 
+    /// <summary>The empty set: that of a connection without temporary objects.</summary>
     public static TemporaryObjects None { get; } = new([]);
 
     public bool IsEmpty => _items is [];
 
-    /// <summary>Copies those that a draft has now.</summary>
+    /// <summary>Copies the temporary objects that a draft's connection has now, with the rows of its tables.</summary>
     public static TemporaryObjects Of(Database db)
     {
         const string Objects = """
@@ -39,11 +46,16 @@ internal sealed class TemporaryObjects
         }));
     }
 
+    /// <summary>Returns these objects, followed by the others.</summary>
     public TemporaryObjects With(TemporaryObjects others) => others.IsEmpty ? this : new(_items.Concat(others._items));
 
+    /// <summary>Returns these objects, except for the others.</summary>
     public TemporaryObjects Without(TemporaryObjects others) => others.IsEmpty ? this : new(_items.Except(others._items));
 
-    /// <summary>Those that a text names, all triggers, and all that are connected with one of these through a definition.</summary>
+    /// <summary>
+    /// Returns the objects that a draft must have to run this text: those that it names, all triggers, and all that are connected with one
+    /// of these through a definition. It may return more than is needed, never less.
+    /// </summary>
     public TemporaryObjects NeededBy(string sql)
     {
         if (IsEmpty || Array.Exists(Catalogs, catalog => HasName(sql, catalog)))
@@ -60,10 +72,12 @@ internal sealed class TemporaryObjects
         return new(_items.Intersect(needed));
     }
 
-    /// <summary>The draft must not enforce foreign keys meanwhile.</summary>
+    /// <summary>Creates these objects in a draft, with their rows. The draft must not enforce foreign keys meanwhile.</summary>
     public void CreateIn(Draft draft) => _items.ForEach(item => item.CreateIn(draft));
 
-    /// <summary>Removes them from a draft, so that no member keeps them after its commit.</summary>
+    /// <summary>
+    /// Drops these objects from a draft, in reverse order. Members repeat that, and so keep none of them after the commit.
+    /// </summary>
     public void DropIn(Draft draft)
     {
         foreach (Item item in Enumerable.Reverse(_items))
@@ -72,7 +86,10 @@ internal sealed class TemporaryObjects
         }
     }
 
-    /// <summary>False only if the text certainly lacks the name. A string or a column that equals it costs only time.</summary>
+    /// <summary>
+    /// True if the SQL may mention the name as a whole word; false only if it certainly does not. A string or a column that equals the name
+    /// is a false match, which costs only time.
+    /// </summary>
     private static bool HasName(string sql, string name)
     {
         // A quote within a name is doubled in the text.
@@ -81,7 +98,7 @@ internal sealed class TemporaryObjects
             return true;
         }
 
-        for (int at = -1; (at = sql.IndexOf(name, at + 1, StringComparison.OrdinalIgnoreCase)) >= 0;)
+        for (int at = IndexFrom(0); at >= 0; at = IndexFrom(at + 1))
         {
             if (!IsOfWord(at - 1) && !IsOfWord(at + name.Length))
             {
@@ -91,10 +108,15 @@ internal sealed class TemporaryObjects
 
         return false;
 
+        int IndexFrom(int start) => sql.IndexOf(name, start, StringComparison.OrdinalIgnoreCase);
+
         bool IsOfWord(int position) =>
             position >= 0 && position < sql.Length && (char.IsAsciiLetterOrDigit(sql[position]) || sql[position] == '_');
     }
 
+    /// <summary>
+    /// Runs a statement with positional values on a draft, like one of the application, so that it is recorded for the commit.
+    /// </summary>
     private static void Run(Draft draft, string sql, object[] values)
     {
         StateParameters parameters = new();
@@ -106,15 +128,20 @@ internal sealed class TemporaryObjects
         new StateReader(draft, sql, parameters).Close();
     }
 
-    /// <summary>One object. A table also has the statements that insert its rows.</summary>
+    /// <summary>One temporary object: its definition and, for a table, the statements that insert its rows.</summary>
     private sealed record Item(SchemaObject Definition, List<(string Sql, object[] Values)> Rows)
     {
+        /// <summary>Copies one temporary object from a connection, with its rows if it is a table.</summary>
         public static Item Of(SchemaObject definition, Database db) =>
             new(definition, definition.Type == "table" ? RowsOf(definition, db) : []);
 
+        /// <summary>True if the definition of either object may mention the other, so that a draft needs both or neither.</summary>
         public bool IsConnectedWith(Item other) =>
             HasName(Definition.Sql, other.Definition.Name) || HasName(other.Definition.Sql, Definition.Name);
 
+        /// <summary>
+        /// Creates this object in a draft as a temporary one, and inserts its rows. A trigger whose table no longer exists is skipped.
+        /// </summary>
         public void CreateIn(Draft draft)
         {
             // SQLite stores each definition as "CREATE ...", without TEMP. An index belongs to the database of its table.
@@ -131,6 +158,7 @@ internal sealed class TemporaryObjects
             Rows.ForEach(row => Run(draft, row.Sql, row.Values));
         }
 
+        /// <summary>Reads all rows of a temporary table, each as an INSERT statement with its values.</summary>
         private static List<(string Sql, object[] Values)> RowsOf(SchemaObject table, Database db)
         {
             // SQLite looks for a name among the temporary tables first.
@@ -163,6 +191,9 @@ internal sealed class TemporaryObjects
             static object Copy(nint value) => IsInvalidText(value) ? Sqlite3.BytesOf(value).ToArray() : Database.ObjectOf(value);
         }
 
+        /// <summary>
+        /// True if one of SQLite's values is a text that is not valid UTF-8, which a .NET string cannot hold without changing it.
+        /// </summary>
         private static bool IsInvalidText(nint value) =>
             Sqlite3.sqlite3_value_type(value) == Sqlite3.Text && !Utf8.IsValid(Sqlite3.BytesOf(value));
     }

@@ -7,7 +7,10 @@ namespace RaftActors.Sqlite.Clients;
 /// <summary>Writes the state of a view as a plain database, without the runtime's records. The file appears only when complete.</summary>
 internal static class VacuumInto
 {
-    /// <summary>It blocks, and fails with the errors of SQLite's own statement.</summary>
+    /// <summary>
+    /// Carries out <c>VACUUM INTO</c>: copies the view's state to a new file. It blocks, and fails with the errors that SQLite's own
+    /// statement would have.
+    /// </summary>
     /// <param name="view">The state.</param>
     /// <param name="name">A path or a <c>file:</c> URI.</param>
     /// <param name="cancellation">Ends the copy, as closing the view does.</param>
@@ -45,7 +48,10 @@ internal static class VacuumInto
         }
     }
 
-    /// <summary>Null for a database that SQLite would discard at once.</summary>
+    /// <summary>
+    /// Returns the full path for a file name or a <c>file:</c> URI. Returns null for an in-memory or unnamed database, which SQLite would
+    /// discard at once.
+    /// </summary>
     private static string? PathOf(string name)
     {
         if (name.StartsWith("file:", StringComparison.Ordinal))

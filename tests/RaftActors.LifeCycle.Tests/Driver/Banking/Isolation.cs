@@ -82,7 +82,7 @@ internal sealed class Isolation(Cluster cluster, Calm calm, ServiceNode node, Fu
         new(to.Get<ActorSystem>().GetRaftStream(Bank.Name), to.Get<ActorSystem>());
 
     private static async Task<Verdict> SendAsync(DatabaseClient client, LockAction action, Turn turn, CancellationToken token) =>
-        (await client.SendAsync(new LockRequest(action, turn), Call.Begin(isAsync: true, seconds: 5, token))).Verdict;
+        (await client.SendAsync(new LockRequest(action, turn), CallContext.Begin(isAsync: true, seconds: 5, token))).Verdict;
 
     private async Task<long> AddAsync(Bank bank, CancellationToken token)
     {
