@@ -30,7 +30,7 @@ internal sealed class WeekOfFiles(string folder, long end)
     /// <summary>Returns the number of log files.</summary>
     public async Task<int> WriteAsync()
     {
-        Chain chain = new(0, 0, new Chain.Root(0, Start, 0, 0, null), 0);
+        Chain chain = new(0, 0, new Chain.WholeBackup(0, Start, 0, 0, null), 0);
         int files = 0;
         for (long time = Start + Interval; time <= end; time += Interval)
         {
@@ -107,7 +107,7 @@ internal sealed class WeekOfFiles(string folder, long end)
         });
         await writer.WriteSnapshotAsync(state);
         await writer.EndAsync();
-        return chain with { Whole = new Chain.Root(chain.End, time, 0, state.Length, name), Bytes = 0 };
+        return chain with { Whole = new Chain.WholeBackup(chain.End, time, 0, state.Length, name), Bytes = 0 };
     }
 
     private sealed class Node(string name)

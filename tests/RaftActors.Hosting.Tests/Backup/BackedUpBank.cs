@@ -84,7 +84,7 @@ internal sealed class BackedUpBank : IAsyncDisposable
 
     /// <summary>A file with entries of <see cref="Main"/> that later files follow.</summary>
     public async Task<string> RecentLogFileAsync() => Assert.Single((await FolderIndex.ReadAsync([Folder], false, null, default)).Histories)
-        .Timelines.Single(stream => stream.Label == Main).Segments[^1].Pieces[^3].Stored.Path;
+        .Timelines.Single(stream => stream.Label == Main).Segments[^1].Slices[^3].Stored.Path;
 
     public async Task<BackedUpBank> StartAsync()
     {

@@ -56,7 +56,7 @@ public sealed class LostBackupSpec
         await bank.DepositAsync(900, "busy");
         await bank.KillAsync(losesDisks: true);
         History history = Assert.Single((await FolderIndex.ReadAsync([bank.Folder], false, null, default)).Histories);
-        string file = history.Timelines.Single(stream => stream.Label == Main).Segments[^1].Pieces[^1].Stored.Path;
+        string file = history.Timelines.Single(stream => stream.Label == Main).Segments[^1].Slices[^1].Stored.Path;
 
         File.WriteAllBytes(file, []);
         if (isDeleted)

@@ -6,17 +6,25 @@ using RaftActors.Internal.Scheduling;
 
 namespace RaftActors.Internal.Members.Node;
 
-/// <summary>Tells a member's <see cref="BackupTail"/> where the member is, and when its commit index has moved.</summary>
+/// <summary>
+/// Publishes a member's position and commit times to its <see cref="BackupTail"/>, from which the continuous backup reads them. The node's
+/// actor owns it, and calls it before and after each message.
+/// </summary>
 internal sealed class BackupFeed(INode node, RaftClock clock, MemberHealth health, MachineView machine, FeatureHost features)
 {
     /// <summary>
     /// The date at which the current message was taken up. A commit gets this date: by the end of the message, another thread may have
     /// answered the caller, and a restore to a moment between the two would lack an acknowledged write.
     /// </summary>
-    private DateTimeOffset _began;
+    private DateTimeOffset _messageDate;
 
-    public void BeforeMessage() => _began = node.Link.BackupTail is null ? default : clock.Date;
+    /// <summary>Records the date before the actor handles a message, as the time of any commit that the message causes.</summary>
+    public void BeforeMessage() => _messageDate = node.Link.BackupTail is null ? default : clock.Date;
 
+    /// <summary>
+    /// Publishes the member's current position to the tail, with a <see cref="CommitMark"/> if the commit index has advanced. Does nothing
+    /// on a node without a backup folder.
+    /// </summary>
     public void AfterMessage()
     {
         if (node.Link.BackupTail is not { } tail)
@@ -47,11 +55,24 @@ internal sealed class BackupFeed(INode node, RaftClock clock, MemberHealth healt
             IsTyped = machine.Traits.IsTyped,
             Version = features.EffectiveVersion,
         };
-        bool hasMoved = core.CommitIndex > tail.Marked;
-        tail.Publish(position, hasMoved ? Mark(tail.Marked.Next, isUpToDate) : null, hasMoved ? node.Now : default);
+        if (core.CommitIndex > tail.Marked)
+        {
+            tail.Publish(position, NewCommitMark(tail.Marked.Next, isUpToDate), node.Now);
+        }
+        else
+        {
+            tail.Publish(position, mark: null, now: default);
+        }
     }
 
-    /// <summary>The folder's writer runs on while this actor is held up, and must not take an old position for the present one.</summary>
+    /// <summary>
+    /// The time on the node's clock until which a follower may assume that its leader has committed nothing more. The backup loop keeps
+    /// running while this actor is stalled, and must not mistake an old position for the current one.
+    /// </summary>
+    /// <returns>
+    /// A time that has passed if the log has uncommitted entries; no limit if the stream is quiesced; otherwise one election timeout from
+    /// now.
+    /// </returns>
     private TimeSpan KnownUntil()
     {
         if (node.Core.LastEntry.Index > node.Core.CommitIndex)
@@ -62,15 +83,31 @@ internal sealed class BackupFeed(INode node, RaftClock clock, MemberHealth healt
         return node.Core.IsQuiescent ? TimeSpan.MaxValue : node.Now + node.Link.Settings.ElectionTimeoutMin;
     }
 
-    /// <summary>Only an entry's own leader knows when it was committed. A follower learns that within an election timeout.</summary>
-    private CommitMark Mark(LogIndex first, bool isUpToDate)
+    /// <summary>Creates the mark that dates the newly committed entries, from <paramref name="first"/> up to the commit index.</summary>
+    private CommitMark NewCommitMark(LogIndex first, bool isUpToDate)
+    {
+        int slack = SlackOf(first, isUpToDate);
+        long roundedUp = _messageDate.AddTicks(TimeSpan.TicksPerMillisecond - 1).ToUnixTimeMilliseconds();
+        return new CommitMark(node.Core.CommitIndex.Value, roundedUp, slack);
+    }
+
+    /// <summary>
+    /// How many milliseconds before this member learned of it an entry may have been committed. Only the leader of the entry's own term
+    /// knows the exact time. A follower that is up to date learns of a commit within an election timeout.
+    /// </summary>
+    private int SlackOf(LogIndex entry, bool isUpToDate)
     {
         RaftCore core = node.Core;
-        int slack = core.TermAt(first) != core.Term ? CommitMark.Unknown
-            : core.Role == Role.Leader ? 0
-            : isUpToDate ? (int)node.Link.Settings.ElectionTimeoutMin.TotalMilliseconds
-            : CommitMark.Unknown;
-        long roundedUp = _began.AddTicks(TimeSpan.TicksPerMillisecond - 1).ToUnixTimeMilliseconds();
-        return new CommitMark(core.CommitIndex.Value, roundedUp, slack);
+        if (core.TermAt(entry) != core.Term)
+        {
+            return CommitMark.Unknown;
+        }
+
+        if (core.Role == Role.Leader)
+        {
+            return 0;
+        }
+
+        return isUpToDate ? (int)node.Link.Settings.ElectionTimeoutMin.TotalMilliseconds : CommitMark.Unknown;
     }
 }

@@ -7,19 +7,26 @@ using RaftActors.Internal.Operations.Nodes;
 
 namespace RaftActors.Internal.Operations.Backup;
 
-/// <summary>The asking side of <see cref="BackupRequests"/>: an operator, or a node that backs up the whole cluster.</summary>
+/// <summary>
+/// Downloads a backup from a node, whose <see cref="BackupRequests"/> serves it. An operator's tool uses it, and so does a node that backs
+/// up the whole cluster.
+/// </summary>
 internal sealed class BackupDownload(ActorSystem system, Address node, TimeSpan timeout, Action<string?>? onCopying)
 {
-    /// <summary>Requests in flight, so that the round-trip time does not limit the throughput.</summary>
-    private const int Window = 8;
+    /// <summary>How many requests for chunks are outstanding at once, so that the round-trip time does not limit the throughput.</summary>
+    private const int MaxRequestsInFlight = 8;
 
+    /// <summary>The most bytes of the backup that one request asks for, even if the transport's frames are larger.</summary>
     private const int MaxChunkBytes = 256 * 1024;
 
-    /// <summary>Room in a frame for Akka.Remote's envelope and the reply's own fields.</summary>
+    /// <summary>The bytes of a frame that are reserved for Akka.Remote's envelope and the reply's own fields.</summary>
     private const int EnvelopeBytes = 4096;
 
+    /// <summary>The actor on the remote node that answers operators' requests.</summary>
     private readonly ActorSelection _supervisor = system.ActorSelection($"{node}/user/raft");
-    private readonly string _silence =
+
+    /// <summary>The text of the error when the node does not answer a request in time.</summary>
+    private readonly string _timeoutMessage =
         string.Create(CultureInfo.InvariantCulture, $"{node} has not answered for {timeout.TotalSeconds:0.#} s during the backup.");
 
     /// <summary>A producer for <see cref="BackupFile.SaveAsync"/> that waits for the node to answer, and then downloads.</summary>
@@ -31,6 +38,9 @@ internal sealed class BackupDownload(ActorSystem system, Address node, TimeSpan 
             await new BackupDownload(channel.System, node, timeout, onCopying).RunAsync(streams, to, token).ConfigureAwait(false);
         };
 
+    /// <summary>
+    /// Downloads a backup of these streams of the node, or of the whole cluster if they are null, and writes it to a pipe.
+    /// </summary>
     public async Task RunAsync(StreamId[]? streams, PipeWriter to, CancellationToken cancellationToken)
     {
         AdminReply begun = await AskAsync($"backup begin {(streams is null ? "cluster" : string.Join(',', streams))}", cancellationToken)
@@ -46,7 +56,8 @@ internal sealed class BackupDownload(ActorSystem system, Address node, TimeSpan 
         await ReceiveAsync(begun, to, cancellationToken).ConfigureAwait(false);
     }
 
-    /// <summary>One stream by its name or id, wherever it runs. False if the node's release is 0.4.0 or earlier.</summary>
+    /// <summary>Downloads the backup of one stream by its name or id, from wherever in the cluster it runs.</summary>
+    /// <returns>False, with nothing written, if the node does not know that request: its release is 0.4.0 or earlier.</returns>
     public async Task<bool> TryRunNamedAsync(string stream, PipeWriter to, CancellationToken cancellationToken)
     {
         AdminReply begun = await AskAsync($"backup begin named {Uri.EscapeDataString(stream)}", cancellationToken).ConfigureAwait(false);
@@ -59,9 +70,16 @@ internal sealed class BackupDownload(ActorSystem system, Address node, TimeSpan 
         return true;
     }
 
+    /// <summary>
+    /// True if the node has refused a request with a usage text that starts this way, as an older release does with a new request.
+    /// </summary>
     private static bool IsUsage(AdminReply reply, string start) =>
         reply is { Accepted: false, Lines: [var usage] } && usage.StartsWith(start, StringComparison.Ordinal);
 
+    /// <summary>
+    /// Reads all chunks of the backup that the node has begun, checks that none is lost, and writes them to a pipe. At the end, also after
+    /// a failure, it tells the node to release the backup. It throws if <c>begun</c> is a refusal.
+    /// </summary>
     private async Task ReceiveAsync(AdminReply begun, PipeWriter to, CancellationToken cancellationToken)
     {
         if (begun is not { Accepted: true, Lines: [var id, ..] })
@@ -73,10 +91,12 @@ internal sealed class BackupDownload(ActorSystem system, Address node, TimeSpan 
         }
 
         using CancellationTokenSource reading = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        (string read, long received) = ($"backup read {id} {ChunkBytes()}", 0);
+        string read = $"backup read {id} {ChunkBytes()}";
+        long received = 0;
         try
         {
-            AdminReply last = await LongRequest.PollAsync(() => AskAsync(read, reading.Token), TakeAsync, Window).ConfigureAwait(false);
+            AdminReply last =
+                await LongRequest.PollAsync(() => AskAsync(read, reading.Token), TakeAsync, MaxRequestsInFlight).ConfigureAwait(false);
             if (!last.Accepted)
             {
                 throw new BackupException($"The backup failed on {node}. {string.Join(' ', last.Lines)}");
@@ -106,14 +126,18 @@ internal sealed class BackupDownload(ActorSystem system, Address node, TimeSpan 
         }
     }
 
-    /// <summary>True also if the node does not say.</summary>
+    /// <summary>
+    /// Asks the node's status whether its release supports backups, to explain a refusal. True also if the status does not say.
+    /// </summary>
     private async Task<bool> HasBackupsAsync(CancellationToken cancellationToken) =>
         await AskAsync(AdminRequest.Status, cancellationToken).ConfigureAwait(false) is not { Accepted: true, Lines: [var first, ..] }
         || MemberReport.TryRead(first) is not { HasBackups: false };
 
+    /// <summary>Sends one operator request to the node. The timeout allows for the time that the node may hold back a long poll.</summary>
     private Task<AdminReply> AskAsync(string verb, CancellationToken cancellationToken) =>
-        AdminChannel.FetchAsync(_supervisor, verb, timeout + LongRequest.MaxWait, _silence, cancellationToken);
+        AdminChannel.FetchAsync(_supervisor, verb, timeout + LongRequest.MaxWait, _timeoutMessage, cancellationToken);
 
+    /// <summary>How many bytes to ask for in one request, so that the reply fits into a frame of this actor system's transport.</summary>
     private int ChunkBytes()
     {
         string transport = system.Settings.Config.GetStringList("akka.remote.enabled-transports", []).FirstOrDefault("");

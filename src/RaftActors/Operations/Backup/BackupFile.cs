@@ -6,12 +6,16 @@ using RaftActors.Threads;
 
 namespace RaftActors.Internal.Operations.Backup;
 
-/// <summary>Backups on disk.</summary>
+/// <summary>Saves backups to files, and reads and verifies such files.</summary>
 internal static class BackupFile
 {
+    /// <summary>The buffer size for reading and writing backup files.</summary>
     private const int BufferBytes = 64 * 1024;
 
-    /// <summary>Verifies what a producer writes on its way to a temporary file, and renames that file once it is durable.</summary>
+    /// <summary>
+    /// Saves the backup that a producer writes: verifies it on its way to a temporary file, and renames that once it is durable. A backup
+    /// that lacks streams never replaces an existing file, but gets the suffix <c>.incomplete</c>.
+    /// </summary>
     /// <exception cref="BackupException">Also when the file was written, but lacks streams.</exception>
     public static async Task<IReadOnlyList<StreamBackup>> SaveAsync(
         string path, Func<PipeWriter, CancellationToken, Task> produce, IProgress<BackupProgress>? progress, CancellationToken cancellation)
@@ -59,12 +63,13 @@ internal static class BackupFile
         }
     }
 
-    /// <summary>Reads and checks whole files.</summary>
+    /// <summary>Reads backup files to their ends, verifies them, and returns what a restore from them would contain.</summary>
     /// <exception cref="BackupException">A file cannot be read, is no backup, or is truncated or damaged.</exception>
     public static Task<RestorePlan> VerifyAsync(string[] paths, IProgress<BackupProgress>? progress, CancellationToken cancellation) =>
         RestorePlan.VerifyAsync(
             [.. paths.Select<string, BackupInput>(path => (to, read) => ReadAsync(path, to, read))], progress, cancellation);
 
+    /// <summary>Opens a backup file, calls <paramref name="read"/> with a reader at its start, and closes the file afterwards.</summary>
     /// <exception cref="BackupException">The file cannot be read.</exception>
     public static async Task<T> ReadAsync<T>(string path, IProgress<BackupProgress>? progress, Func<BackupReader, Task<T>> read)
     {
@@ -84,6 +89,10 @@ internal static class BackupFile
         }
     }
 
+    /// <summary>
+    /// Runs a producer, and copies its backup into a file while verifying every record. Before each stream, it checks that the disk has
+    /// enough space. Returns the reader, which then knows the backup's streams and gaps.
+    /// </summary>
     private static Task<BackupReader> CopyAsync(
         Func<PipeWriter, CancellationToken, Task> produce, FileStream to, IProgress<BackupProgress>? progress, CancellationToken token) =>
         BackupPipe.ReadAsync(
@@ -102,6 +111,7 @@ internal static class BackupFile
             },
             token);
 
+    /// <summary>Creates a new file that only its owner can read, because a backup holds all data of its streams.</summary>
     private static FileStream Create(string path) =>
         OwnerOnly.Open(path, FileMode.CreateNew, FileAccess.Write, FileShare.Read, BufferBytes);
 }

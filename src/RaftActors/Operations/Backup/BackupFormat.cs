@@ -12,30 +12,53 @@ namespace RaftActors.Internal.Operations.Backup;
 /// </remarks>
 internal static class BackupFormat
 {
+    /// <summary>The format version that this release writes, and the only one that it reads.</summary>
     public const int Version = 1;
+
+    /// <summary>The bytes at the start of a backup file: the magic and the version.</summary>
     public const int PreambleSize = 12;
+
+    /// <summary>The bytes before each record's payload: its kind, its length, and the checksum of those.</summary>
     public const int HeadSize = 12;
+
+    /// <summary>The bytes of the CRC-32C that follows a record's head, and of the one that follows its payload.</summary>
     public const int ChecksumSize = 4;
 
-    /// <summary>Above the largest batch that the settings allow.</summary>
+    /// <summary>The largest payload of a record that a reader accepts. It is above the largest batch that the settings allow.</summary>
     public const int MaxPayloadBytes = (1 << 30) + (1 << 28);
 
+    /// <summary>The kind of the record that begins a stream and describes it, as a <see cref="StreamBackup"/>.</summary>
     public const byte StreamRecord = 1;
+
+    /// <summary>The kind of a record that holds one batch of the current stream's log entries.</summary>
     public const byte EntriesRecord = 2;
+
+    /// <summary>The kind of a record that holds the next part of the current stream's snapshot. These follow all its entries.</summary>
     public const byte SnapshotRecord = 3;
+
+    /// <summary>The kind of a backup's last record, which holds its <see cref="BackupGaps"/>. A file without it is truncated.</summary>
     public const byte EndRecord = 4;
 
     /// <summary>
-    /// Only on the way to a file, never in one: the current stream could not be finished. Its bytes and these are dropped, and the
-    /// checksum continues from before them.
+    /// The kind of a record that cancels the current stream, which could not be finished. It occurs only on the way to a file, never in
+    /// one: the stream's bytes and this record are dropped, and the checksum continues from before them.
     /// </summary>
     public const byte DiscardRecord = 5;
 
+    /// <summary>The bytes of the fixed fields of a stream record, which the stream's name follows.</summary>
     private const int StreamFieldsSize = 88;
+
+    /// <summary>
+    /// The bytes of the fixed fields that describe a stream's catalog: its first and last id, and the length of its name.
+    /// </summary>
     private const int CatalogFieldsSize = 12;
 
+    /// <summary>The first bytes of every backup file.</summary>
     public static ReadOnlySpan<byte> Magic => "RAFTBKUP"u8;
 
+    /// <summary>
+    /// Encodes the payload of a stream record: the fixed fields, the name, and optionally the catalog and the SQLite version.
+    /// </summary>
     public static byte[] Encode(StreamBackup stream)
     {
         byte[] name = Encoding.UTF8.GetBytes(stream.Name ?? "");
@@ -64,7 +87,9 @@ internal static class BackupFormat
         return [.. bytes, .. catalog ?? new byte[CatalogFieldsSize], .. Encoding.UTF8.GetBytes(stream.SqliteVersion), 0];
     }
 
-    /// <summary>Null when the contents are impossible. Bytes after the known fields are skipped.</summary>
+    /// <summary>
+    /// Decodes the payload of a stream record; null if its values are impossible. Bytes after the known fields are ignored.
+    /// </summary>
     public static StreamBackup? DecodeStream(ReadOnlySpan<byte> at)
     {
         if (at.Length < StreamFieldsSize)
@@ -106,6 +131,7 @@ internal static class BackupFormat
         return isPossible ? stream : null;
     }
 
+    /// <summary>Encodes a stream's catalog for its stream record: the catalog's range of ids, and its name.</summary>
     private static byte[] Encode(CatalogKey catalog)
     {
         byte[] name = Encoding.UTF8.GetBytes(catalog.Name);
@@ -116,7 +142,8 @@ internal static class BackupFormat
         return [.. fields, .. name];
     }
 
-    /// <param name="at">Starts with the catalog, which the version follows.</param>
+    /// <summary>Decodes the zero-terminated SQLite version at the end of a stream record; null if the record has none.</summary>
+    /// <param name="at">The record from the fields of the catalog on, which the version follows.</param>
     private static string? DecodeSqliteVersion(ReadOnlySpan<byte> at)
     {
         int name = at.Length < CatalogFieldsSize ? -1 : BinaryPrimitives.ReadInt32LittleEndian(at[8..]);
@@ -125,6 +152,7 @@ internal static class BackupFormat
         return length > 0 ? Encoding.UTF8.GetString(rest[..length]) : null;
     }
 
+    /// <summary>Decodes the catalog that follows the name in a stream record; null if the record has none, or one without a name.</summary>
     private static CatalogKey? DecodeCatalog(ReadOnlySpan<byte> at)
     {
         int length = at.Length < CatalogFieldsSize ? 0 : BinaryPrimitives.ReadInt32LittleEndian(at[8..]);

@@ -7,6 +7,7 @@ namespace RaftActors.Internal.Operations.Backup;
 /// <param name="Deleted">Streams that a catalog in the file lists, but that were deleted before their turn came.</param>
 internal sealed record BackupGaps(IReadOnlyList<MissingStream> Missing, IReadOnlyList<StreamId> Deleted)
 {
+    /// <summary>The JSON options of the end record. They reject a payload in which a required value is missing or null.</summary>
     private static readonly JsonSerializerOptions Json = new()
     {
         PropertyNamingPolicy = JsonNamingPolicy.SnakeCaseLower,
@@ -14,18 +15,27 @@ internal sealed record BackupGaps(IReadOnlyList<MissingStream> Missing, IReadOnl
         RespectNullableAnnotations = true,
     };
 
+    /// <summary>The gaps of a complete backup: no stream is missing or deleted.</summary>
     public static BackupGaps None { get; } = new([], []);
 
-    /// <summary>Null when the bytes are impossible.</summary>
+    /// <summary>Decodes the payload of a backup's end record; null if it is invalid. An empty payload means no gaps.</summary>
     public static BackupGaps? Decode(ReadOnlySpan<byte> bytes)
     {
         try
         {
-            return bytes.IsEmpty ? None
-                : JsonSerializer.Deserialize<Stored>(bytes, Json) is { } stored && Array.TrueForAll(stored.Missing, m => m is not null)
-                    ? new([.. stored.Missing.Select(m => new MissingStream(new StreamId(m.Id), m.Name, m.Reason))],
-                        [.. stored.Deleted.Select(id => new StreamId(id))])
-                    : null;
+            if (bytes.IsEmpty)
+            {
+                return None;
+            }
+
+            if (JsonSerializer.Deserialize<Stored>(bytes, Json) is not { } stored || Array.Exists(stored.Missing, m => m is null))
+            {
+                return null;
+            }
+
+            return new BackupGaps(
+                [.. stored.Missing.Select(m => new MissingStream(new StreamId(m.Id), m.Name, m.Reason))],
+                [.. stored.Deleted.Select(id => new StreamId(id))]);
         }
         catch (JsonException)
         {
@@ -33,10 +43,13 @@ internal sealed record BackupGaps(IReadOnlyList<MissingStream> Missing, IReadOnl
         }
     }
 
+    /// <summary>Encodes the payload of a backup's end record: JSON, or no bytes if there are no gaps.</summary>
     public byte[] Encode() => Missing.Count + Deleted.Count == 0 ? [] : JsonSerializer.SerializeToUtf8Bytes(
         new Stored([.. Missing.Select(m => new StoredStream(m.Id.Value, m.Name, m.Reason))], [.. Deleted.Select(id => id.Value)]), Json);
 
+    /// <summary>The gaps as they are stored in JSON. The names of its properties are part of the format.</summary>
     private sealed record Stored(StoredStream[] Missing, uint[] Deleted);
 
+    /// <summary>A missing stream as it is stored in JSON. The names of its properties are part of the format.</summary>
     private sealed record StoredStream(uint Id, string? Name, string Reason);
 }

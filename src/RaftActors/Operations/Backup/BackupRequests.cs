@@ -17,19 +17,27 @@ namespace RaftActors.Internal.Operations.Backup;
 /// </remarks>
 internal sealed class BackupRequests(ActorSystem system, RaftStreams streams)
 {
+    /// <summary>The first word of the operator requests that this class serves.</summary>
     public const string Verb = "backup";
+
+    /// <summary>The word with which a reply says that its data ends the backup.</summary>
     public const string Last = "last";
 
+    /// <summary>How many downloads this node serves at once. Further ones are refused.</summary>
     private const int MaxOpen = 4;
 
-    /// <summary>Room in a frame for the reply's own fields.</summary>
+    /// <summary>The bytes of a frame that are reserved for a reply's own fields, beside the backup's data.</summary>
     private const int ReplyBytes = 256;
 
-    /// <summary>A backup that nobody reads is dropped, because it keeps old snapshots from being deleted.</summary>
+    /// <summary>
+    /// The open downloads by their ids. One that nobody reads for a minute is dropped, because it keeps old snapshots from being deleted.
+    /// </summary>
     public OpenRequests<OutgoingBackup> Downloads { get; } = new(system.Scheduler, MaxOpen, TimeSpan.FromMinutes(1));
 
+    /// <summary>Keeps the snapshots that this node's running backups read from being deleted.</summary>
     public SnapshotPins Pins { get; } = new();
 
+    /// <summary>Creates the producer of a backup of these streams, which must run on this node.</summary>
     /// <exception cref="BackupException">A stream does not run here, or there is none.</exception>
     public BackupSource Source(StreamId[] chosen, Action<string?>? onCopying = null)
     {
@@ -41,6 +49,9 @@ internal sealed class BackupRequests(ActorSystem system, RaftStreams streams)
             : throw new BackupException("There is no stream to back up.");
     }
 
+    /// <summary>
+    /// Answers one <c>backup</c> request, given its words after the verb: begins a download, reads its next bytes, or ends it.
+    /// </summary>
     public async Task<AdminReply> RunAsync(string[] words)
     {
         try
@@ -62,15 +73,22 @@ internal sealed class BackupRequests(ActorSystem system, RaftStreams streams)
         }
     }
 
+    /// <summary>Parses a comma-separated list of stream ids; null if one is not a number.</summary>
     private static StreamId[]? TryReadIds(string list)
     {
         uint?[] ids = [.. list.Split(',', StringSplitOptions.RemoveEmptyEntries).Select(AdminWords.Number<uint>)];
         return ids.Contains(null) ? null : [.. ids.Select(id => new StreamId(id!.Value))];
     }
 
+    /// <summary>
+    /// Begins a download that collects streams from the whole cluster: all of them, or only the one with this name or id. Unless it may
+    /// have gaps, the download fails if a stream cannot be copied.
+    /// </summary>
     private AdminReply OpenCluster(string? only, bool mayHaveGaps) =>
         Open(onCopying => new ClusterBackup(system, streams) { Only = only, MayHaveGaps = mayHaveGaps, OnCopying = onCopying }.WriteAsync);
 
+    /// <summary>Begins a download, and replies with its id, or refuses if too many are open.</summary>
+    /// <param name="create">Creates the backup's producer, given the callback for its progress texts.</param>
     private AdminReply Open(Func<Action<string?>, Func<PipeWriter, CancellationToken, Task>> create)
     {
         string id = Guid.NewGuid().ToString("N");
@@ -79,6 +97,10 @@ internal sealed class BackupRequests(ActorSystem system, RaftStreams streams)
             : new AdminReply(true, [id]);
     }
 
+    /// <summary>
+    /// Replies with the next bytes of an open download, as many as were asked for and fit into a frame. While none are ready, the reply is
+    /// empty and may have a progress text.
+    /// </summary>
     private async Task<AdminReply> ReadAsync(string id, int bytes)
     {
         OutgoingBackup backup = Downloads.Find(id)

@@ -21,18 +21,27 @@ namespace RaftActors.Internal.Operations.Backup;
 [LogCategory("RaftActors.Backup")]
 internal sealed class BackupSource(ActorSystem system, NodeEnvironment environment, SnapshotPins pins, RaftStream[] streams)
 {
-    /// <summary>Each lasts <c>snapshot-timeout</c>, which a large state may need several times.</summary>
+    /// <summary>
+    /// How often a backup asks for a snapshot. Each request waits up to <c>snapshot-timeout</c>, and a large state may need several.
+    /// </summary>
     private const int MaxSnapshotWaits = 60;
 
+    /// <summary>The pause before a read barrier that has failed, or a probe of the member's status, is repeated.</summary>
     private static readonly TimeSpan RetryInterval = TimeSpan.FromMilliseconds(100);
 
-    private readonly Guid _id = Guid.NewGuid();
+    /// <summary>The id that all streams of this backup carry. A restore derives their new identities from it.</summary>
+    private readonly Guid _backupId = Guid.NewGuid();
 
-    /// <summary>Hears, in words, how the copy of a state on disk proceeds, and null when it ends. No byte is written meanwhile.</summary>
+    /// <summary>
+    /// Gets texts about the progress of copying a state on disk, during which no byte of the backup is written, and null at its end.
+    /// </summary>
     public Action<string?>? OnCopying { get; init; }
 
     private TimeSpan Now => environment.Clock.Now;
 
+    /// <summary>
+    /// Writes a backup of all the streams to a pipe, one after the other. It fails at the first stream that fails or stops.
+    /// </summary>
     /// <exception cref="BackupException">A stream cannot be backed up here.</exception>
     public async Task WriteAsync(PipeWriter to, CancellationToken cancellation)
     {
@@ -42,7 +51,7 @@ internal sealed class BackupSource(ActorSystem system, NodeEnvironment environme
             using CancellationTokenSource either = CancellationTokenSource.CreateLinkedTokenSource(cancellation, stream.Link.Gate.Finished);
             try
             {
-                StreamBackup backup = await WriteAsync(stream, writer, either.Token).ConfigureAwait(false);
+                StreamBackup backup = await WriteStreamAsync(stream, writer, either.Token).ConfigureAwait(false);
                 BackupLogLines.BackedUp(StreamLog.Of(system, this, stream.Definition), stream.NodeId, backup);
             }
             catch (Exception e) when (!cancellation.IsCancellationRequested)
@@ -58,7 +67,12 @@ internal sealed class BackupSource(ActorSystem system, NodeEnvironment environme
         await writer.EndAsync().ConfigureAwait(false);
     }
 
-    private async Task<StreamBackup> WriteAsync(RaftStream stream, BackupWriter writer, CancellationToken cancellation)
+    /// <summary>
+    /// Writes one stream with every write that was acknowledged before the call: confirms a read index, gets a snapshot or a copy of the
+    /// state on disk, and writes the entries after it and then the snapshot.
+    /// </summary>
+    /// <returns>The stream record that was written.</returns>
+    private async Task<StreamBackup> WriteStreamAsync(RaftStream stream, BackupWriter writer, CancellationToken cancellation)
     {
         DateTimeOffset takenAt = environment.Clock.Date;
         Lazy<SnapshotStorage> storage = SnapshotStorage.Of(stream.Link, environment, system);
@@ -74,7 +88,8 @@ internal sealed class BackupSource(ActorSystem system, NodeEnvironment environme
             : await TryOpenMemoryAsync(stream, storage, needed, cancellation).ConfigureAwait(false);
         if (contents is null)
         {
-            return await WriteAsync(stream, writer, cancellation).ConfigureAwait(false);
+            // The state has moved to disk meanwhile, so it has to be copied from there.
+            return await WriteStreamAsync(stream, writer, cancellation).ConfigureAwait(false);
         }
 
         (StreamStatus status, StoredSnapshotHeader? snapshot, CommittedLog log) = contents;
@@ -91,7 +106,7 @@ internal sealed class BackupSource(ActorSystem system, NodeEnvironment environme
 
         StreamBackup backup = new()
         {
-            BackupId = _id,
+            BackupId = _backupId,
             Id = stream.Id,
             Name = stream.Definition.Name,
             Catalog = environment.Catalogs.Named(stream.Definition.Catalog)?.Key,
@@ -127,10 +142,14 @@ internal sealed class BackupSource(ActorSystem system, NodeEnvironment environme
         return backup;
     }
 
+    /// <summary>
+    /// Has the member copy its state on disk into a snapshot that covers at least this index. Pending deletions are completed first, so
+    /// that the backup does not hold deleted data.
+    /// </summary>
     private async Task<StoreCopy> CopyStoreAsync(RaftStream stream, LogIndex needed, CancellationToken cancellation)
     {
         // A stream that was founded a moment ago has no schema yet, and nothing to copy.
-        await StatusAsync(stream, static s => s.EffectiveVersion > 0, cancellation).ConfigureAwait(false);
+        await WaitForStatusAsync(stream, static s => s.EffectiveVersion > 0, cancellation).ConfigureAwait(false);
         try
         {
             OnCopying?.Invoke($"node {stream.NodeId} is removing deleted data from stream {stream.Definition.Label}");
@@ -153,10 +172,13 @@ internal sealed class BackupSource(ActorSystem system, NodeEnvironment environme
         }
     }
 
-    /// <summary>The member may have taken snapshots and raised its version since the copy began, so the status is corrected.</summary>
+    /// <summary>
+    /// Describes the copy of a state on disk at an index as the contents of a backup, without entries. The member may have taken snapshots
+    /// and raised its version since the copy began, so those fields of its status are set back.
+    /// </summary>
     private async Task<Contents> OpenCopyAsync(RaftStream stream, SnapshotStorage storage, LogIndex index, CancellationToken cancellation)
     {
-        StreamStatus status = await StatusAsync(stream, s => s.CommitIndex >= index, cancellation).ConfigureAwait(false);
+        StreamStatus status = await WaitForStatusAsync(stream, s => s.CommitIndex >= index, cancellation).ConfigureAwait(false);
         StoredSnapshotHeader header = await storage.LoadHeaderAsync(index).WaitAsync(cancellation).ConfigureAwait(false);
         LogRules rules = LogRules.None;
         List<SnapshotSection> sections = [];
@@ -167,16 +189,20 @@ internal sealed class BackupSource(ActorSystem system, NodeEnvironment environme
             : throw new BackupException($"snapshot {index} holds no copy of its state on disk");
     }
 
+    /// <summary>Creates the reader for a member's journal entries after one index, up to and including another.</summary>
     private CommittedLog LogOf(RaftStream stream, LogIndex after, LogIndex last) =>
         new(system, environment.JournalPlugin, PersistenceIds.Of(stream.Id, stream.NodeId), after.Next, last);
 
-    /// <summary>Null if the state has moved to disk meanwhile, so that its newest snapshot has no content.</summary>
+    /// <summary>
+    /// Gets the snapshot and the entries for the backup of a state in memory. Returns null if the state has moved to disk meanwhile, so
+    /// that its newest snapshot has no content.
+    /// </summary>
     private async Task<Contents?> TryOpenMemoryAsync(
         RaftStream stream, Lazy<SnapshotStorage> storage, LogIndex needed, CancellationToken cancellation)
     {
         try
         {
-            return await WithNewSnapshotAsync(stream, storage, needed, cancellation).ConfigureAwait(false);
+            return await OpenMemoryAsync(stream, storage, needed, cancellation).ConfigureAwait(false);
         }
         catch (Exception e) when (e is SnapshotUnusableException or BackupException && stream.Link.Status.IsOnDisk)
         {
@@ -184,12 +210,15 @@ internal sealed class BackupSource(ActorSystem system, NodeEnvironment environme
         }
     }
 
-    /// <summary>An older snapshot and the entries after it would hold what has been deleted since.</summary>
-    private async Task<Contents> WithNewSnapshotAsync(
+    /// <summary>
+    /// Takes a new snapshot, and returns the newest one with the entries after it, which have been scanned for their size. An older
+    /// snapshot would do too, but it and its entries would hold data that has been deleted since.
+    /// </summary>
+    private async Task<Contents> OpenMemoryAsync(
         RaftStream stream, Lazy<SnapshotStorage> storage, LogIndex needed, CancellationToken cancellation)
     {
         await TakeSnapshotAsync(stream, needed, cancellation).ConfigureAwait(false);
-        Contents found = await FindAsync(stream, storage, needed, cancellation).ConfigureAwait(false);
+        Contents found = await NewestContentsAsync(stream, storage, needed, cancellation).ConfigureAwait(false);
         try
         {
             await found.Log.ScanAsync(cancellation).ConfigureAwait(false);
@@ -202,23 +231,29 @@ internal sealed class BackupSource(ActorSystem system, NodeEnvironment environme
         }
     }
 
-    /// <summary>The newest snapshot, and the entries after it that the backup needs.</summary>
-    private async Task<Contents> FindAsync(
+    /// <summary>
+    /// Returns the member's newest snapshot, if any, and the entries after it that the backup needs to cover an index. It waits until those
+    /// entries are decided and durable.
+    /// </summary>
+    private async Task<Contents> NewestContentsAsync(
         RaftStream stream, Lazy<SnapshotStorage> storage, LogIndex needed, CancellationToken cancellation)
     {
-        StreamStatus status = await StatusAsync(stream, s => s.DecidedIndex >= needed, cancellation).ConfigureAwait(false);
+        StreamStatus status = await WaitForStatusAsync(stream, s => s.DecidedIndex >= needed, cancellation).ConfigureAwait(false);
         LogIndex snapshot = status.SnapshotIndex;
 
         // Not just up to the read index: the decision to skip an entry comes after that entry.
         LogIndex last = snapshot >= needed ? snapshot : status.DecidedIndex;
-        await StatusAsync(stream, s => s.DurableIndex >= last, cancellation).ConfigureAwait(false);
+        await WaitForStatusAsync(stream, s => s.DurableIndex >= last, cancellation).ConfigureAwait(false);
         return new Contents(
             status,
             snapshot == LogIndex.Zero ? null : await storage.Value.LoadHeaderAsync(snapshot).WaitAsync(cancellation).ConfigureAwait(false),
             LogOf(stream, snapshot, last));
     }
 
-    /// <summary>An index that covers every acknowledged write, confirmed by a quorum. Waits for an election that is under way.</summary>
+    /// <summary>
+    /// Returns an index that covers every acknowledged write, confirmed by a quorum, after leasing the log that readers hold. It retries
+    /// for twice the client timeout, to outlast an election.
+    /// </summary>
     private async Task<LogIndex> ReadIndexAsync(RaftStream stream, HeldLogExport[] heldLogs, CancellationToken cancellation)
     {
         TimeSpan deadline = Now + (2 * stream.Link.Settings.ClientTimeout);
@@ -248,18 +283,21 @@ internal sealed class BackupSource(ActorSystem system, NodeEnvironment environme
         }
     }
 
-    /// <summary>A failure is no error here: the log holds what the newest snapshot lacks.</summary>
+    /// <summary>
+    /// Asks the member for a snapshot that covers an index, and asks again after a timeout. A failed snapshot is no error here, because the
+    /// log holds what the newest snapshot lacks.
+    /// </summary>
     private async Task TakeSnapshotAsync(RaftStream stream, LogIndex needed, CancellationToken cancellation)
     {
-        bool mayBeEarlier = true;
+        bool mayHaveJoinedEarlier = true;
         for (int waits = 0; waits < MaxSnapshotWaits; waits++)
         {
             TimeSpan asked = Now;
             SnapshotAnswer answer = await stream.TakeSnapshotAsync(cancellation).ConfigureAwait(false);
-            if (answer is SnapshotCompleted completed && completed.Index < needed && mayBeEarlier)
+            if (answer is SnapshotCompleted completed && completed.Index < needed && mayHaveJoinedEarlier)
             {
                 // The request has joined a snapshot that began before the backup.
-                mayBeEarlier = false;
+                mayHaveJoinedEarlier = false;
             }
             else if (answer is SnapshotCompleted || Now - asked < stream.Link.Settings.SnapshotTimeout)
             {
@@ -268,7 +306,8 @@ internal sealed class BackupSource(ActorSystem system, NodeEnvironment environme
         }
     }
 
-    private async Task<StreamStatus> StatusAsync(RaftStream stream, Func<StreamStatus, bool> holds, CancellationToken cancellation)
+    /// <summary>Polls the member's status until a condition holds, and returns that status. It throws after the client timeout.</summary>
+    private async Task<StreamStatus> WaitForStatusAsync(RaftStream stream, Func<StreamStatus, bool> holds, CancellationToken cancellation)
     {
         TimeSpan deadline = Now + stream.Link.Settings.ClientTimeout;
         while (true)
@@ -288,6 +327,9 @@ internal sealed class BackupSource(ActorSystem system, NodeEnvironment environme
         }
     }
 
+    /// <summary>
+    /// What goes into the backup of one stream: the member's status, its snapshot if it has one, and the entries after that.
+    /// </summary>
     private sealed record Contents(StreamStatus Status, StoredSnapshotHeader? Snapshot, CommittedLog Log) : IDisposable
     {
         public void Dispose() => Log.Dispose();

@@ -9,13 +9,18 @@ namespace RaftActors.Internal.Operations.Backup;
 /// <summary>Reads a catalog in a backup, and writes the one of a restored cluster.</summary>
 internal static class CatalogBackups
 {
-    /// <summary>The catalog that a stream belongs to, judging by its id and name. Release 0.3.0 did not record it.</summary>
+    /// <summary>
+    /// Infers a tenant's catalog from its id and name, for backups of release 0.3.0, which did not record it; null if none fits.
+    /// </summary>
     public static CatalogKey? GuessCatalog(StreamId id, string name) => Enumerable.Range(0, name.Length)
         .Where(at => name[at] == '/' && !string.IsNullOrWhiteSpace(name[..at]) && id != RaftSettings.IdOf(name))
         .Select(at => CatalogKey.Of(name[..at], CatalogState.DefaultFirstId(name[..at])))
         .FirstOrDefault(key => key.Owns(id, name));
 
-    /// <summary>Replays a stream. Null if it is no catalog, or one that knows no nodes yet.</summary>
+    /// <summary>
+    /// Replays a stream's snapshot and commands in a catalog's state machine, and returns what the catalog lists. Null if the stream is no
+    /// catalog, or one that knows no nodes yet.
+    /// </summary>
     /// <exception cref="BackupException">It is a catalog that this release cannot read.</exception>
     public static async Task<CatalogListing?> ReadAsync(
         StreamBackup backup, Stream? state, IEnumerable<(LogIndex Index, byte[] Data)> commands)
@@ -54,7 +59,10 @@ internal static class CatalogBackups
         };
     }
 
-    /// <summary>Places the listed streams on the listed nodes. The result depends on nothing but the arguments.</summary>
+    /// <summary>
+    /// Places a restored catalog's tenants on the nodes of its listing, round robin. The result depends on nothing but the arguments, so
+    /// every node of the new cluster gets the same.
+    /// </summary>
     /// <returns>The catalog's state at <paramref name="index"/>, and the members of each stream.</returns>
     public static (byte[] State, Dictionary<StreamId, ImmutableArray<Member>> Members) Place(CatalogListing listing, LogIndex index)
     {

@@ -12,6 +12,6 @@ namespace RaftActors.Internal.Operations.Backup;
 internal sealed record CatalogListing(
     CatalogKey Key, uint NextId, int Replicas, ImmutableSortedDictionary<StreamId, string> Streams, ImmutableArray<Member> Nodes)
 {
-    /// <summary>Neither the backup nor the history after it can have given out a large fencing token.</summary>
+    /// <summary>True if neither the backed-up catalog nor the history after it can have issued a large fencing token.</summary>
     public bool HasSmallTokens { get; init; }
 }

@@ -12,25 +12,49 @@ namespace RaftActors.Internal.Operations.Backup;
 /// </remarks>
 internal sealed class ClusterBackup
 {
+    /// <summary>How long a backup that runs on a node waits for another node's answer. In a tool, how long it retries streams.</summary>
     private static readonly TimeSpan NodeTimeout = TimeSpan.FromSeconds(10);
+
+    /// <summary>The pause before the streams that could not be copied are tried again. It doubles after each round.</summary>
     private static readonly TimeSpan FirstPause = TimeSpan.FromMilliseconds(100);
+
+    /// <summary>The limit of the doubling pause between rounds of retries.</summary>
     private static readonly TimeSpan LongestPause = TimeSpan.FromSeconds(2);
 
-    /// <summary>A failure that takes this long was a wait for a node or a quorum, so the survey is out of date.</summary>
+    /// <summary>A copy that fails after this long has waited for a node or a quorum, so the survey of the cluster is repeated.</summary>
     private static readonly TimeSpan SlowFailure = TimeSpan.FromSeconds(1);
 
+    /// <summary>Knows which nodes run which streams, and fetches a stream from one of them.</summary>
     private readonly ClusterSurvey _survey;
-    private readonly RaftClock _clock;
-    private readonly TimeSpan _retryTimeout;
-    private readonly IReadOnlyList<CatalogKey> _localCatalogs;
-    private readonly AbsentStreams? _absent;
-    private readonly SortedDictionary<StreamId, Wanted> _wanted = [];
-    private readonly Dictionary<CatalogKey, Wanted> _copiedCatalogs = [];
 
-    // Sets of voters that were waited for in vain. Hundreds of streams may share one, and waiting for each would take hours.
+    private readonly RaftClock _clock;
+
+    /// <summary>How long streams are retried without any being copied, before they count as missing.</summary>
+    private readonly TimeSpan _retryTimeout;
+
+    /// <summary>
+    /// The catalogs that this node runs, by which their tenants are recognized before a catalog is copied. Empty in a tool.
+    /// </summary>
+    private readonly IReadOnlyList<CatalogKey> _localCatalogs;
+
+    /// <summary>The declared streams that this node has not started yet or has stopped for its shutdown; null in a tool.</summary>
+    private readonly AbsentStreams? _absent;
+
+    /// <summary>The streams that belong in the backup, as far as they are known, each with what has become of it.</summary>
+    private readonly SortedDictionary<StreamId, WantedStream> _wanted = [];
+
+    /// <summary>
+    /// The catalogs that have been copied. From then on, their copies say which tenants are wanted, and the survey does not.
+    /// </summary>
+    private readonly Dictionary<CatalogKey, WantedStream> _copiedCatalogs = [];
+
+    /// <summary>
+    /// The sets of voters, as text, whose quorum was waited for in vain. Hundreds of streams may share one, and waiting for each would take
+    /// hours.
+    /// </summary>
     private readonly HashSet<string> _withoutQuorum = new(StringComparer.Ordinal);
 
-    /// <summary>On a node.</summary>
+    /// <summary>Creates a backup that runs on a node, and fetches from other nodes what is better copied there.</summary>
     public ClusterBackup(ActorSystem system, RaftStreams streams)
     {
         _survey = new(system, streams, ((ExtendedActorSystem)system).Provider.DefaultAddress, NodeTimeout);
@@ -40,7 +64,9 @@ internal sealed class ClusterBackup
         _absent = streams.Environment.Absent;
     }
 
-    /// <summary>In a tool, in place of a node of release 0.3.0.</summary>
+    /// <summary>
+    /// Creates a backup that runs in an operator's tool, because the given node has release 0.3.0 and backs up only its own streams.
+    /// </summary>
     public ClusterBackup(ActorSystem system, Address node, TimeSpan timeout)
     {
         _survey = new(system, null, node, timeout);
@@ -49,6 +75,7 @@ internal sealed class ClusterBackup
         _localCatalogs = [];
     }
 
+    /// <summary>What has become of a wanted stream: not copied yet, copied, deleted before its turn, or given up.</summary>
     private enum Outcome
     {
         Open,
@@ -57,22 +84,31 @@ internal sealed class ClusterBackup
         Missing,
     }
 
-    /// <summary>False to fail if a stream is missing, for a reader that would not notice.</summary>
+    /// <summary>
+    /// True if the backup may lack streams, which its end record then lists. False makes it fail instead, for a reader that would not
+    /// notice.
+    /// </summary>
     public bool MayHaveGaps { get; init; } = true;
 
-    /// <summary>The name or id of the one stream to back up, with the catalog that says where it runs. Null for all.</summary>
+    /// <summary>
+    /// The name or id of the only stream to back up; null for all. A tenant's catalog, which says where it runs, is included.
+    /// </summary>
     public string? Only { get; init; }
 
     /// <inheritdoc cref="BackupSource.OnCopying"/>
     public Action<string?>? OnCopying { get; init; }
 
+    /// <summary>
+    /// Surveys the cluster, and writes every wanted stream to a pipe, catalogs before their tenants. The end record lists the streams that
+    /// are missing or were deleted meanwhile.
+    /// </summary>
     /// <exception cref="BackupException">No stream could be copied.</exception>
     public async Task WriteAsync(PipeWriter to, CancellationToken cancellation)
     {
         BackupWriter writer = new(to, cancellation);
         try
         {
-            await SurveyFirstAsync(cancellation).ConfigureAwait(false);
+            await FirstSurveyAsync(cancellation).ConfigureAwait(false);
             while (NextGroup() is [_, ..] group)
             {
                 await CopyAllAsync(group, writer, cancellation).ConfigureAwait(false);
@@ -84,19 +120,25 @@ internal sealed class ClusterBackup
             throw new BackupException($"The backup failed: {e.FullMessage()}", e);
         }
 
-        MissingStream[] missing = [.. With(Outcome.Missing).Select(s => new MissingStream(s.Id, s.Name, WhyMissing(s)))];
-        if (!With(Outcome.Copied).Any() || (missing.Length > 0 && !MayHaveGaps))
+        MissingStream[] missing = [.. StreamsWith(Outcome.Missing).Select(s => new MissingStream(s.Id, s.Name, WhyMissing(s)))];
+        if (!StreamsWith(Outcome.Copied).Any() || (missing.Length > 0 && !MayHaveGaps))
         {
-            throw new BackupException(missing is [var one, ..]
-                ? $"Stream {one.Name ?? one.Id.ToString()} cannot be backed up. {one.Reason}"
-                : Only is null ? "There is no stream to back up." : $"No node that answers runs a stream '{Only}'.");
+            if (missing is [var first, ..])
+            {
+                throw new BackupException($"Stream {first.Name ?? first.Id.ToString()} cannot be backed up. {first.Reason}");
+            }
+
+            throw new BackupException(Only is null ? "There is no stream to back up." : $"No node that answers runs a stream '{Only}'.");
         }
 
-        await writer.EndAsync(new BackupGaps(missing, [.. With(Outcome.Deleted).Select(s => s.Id)])).ConfigureAwait(false);
+        await writer.EndAsync(new BackupGaps(missing, [.. StreamsWith(Outcome.Deleted).Select(s => s.Id)])).ConfigureAwait(false);
     }
 
-    /// <summary>While all nodes start or stop, a stream may run on none. The file would lack it, and look complete.</summary>
-    private async Task SurveyFirstAsync(CancellationToken cancellation)
+    /// <summary>
+    /// Surveys the cluster, and refuses a full backup if a stream that this node declares runs on no node that answers. That happens while
+    /// all nodes start or stop, and the file would lack the stream but look complete.
+    /// </summary>
+    private async Task FirstSurveyAsync(CancellationToken cancellation)
     {
         string[] absent = _absent?.Names ?? [];
         await _survey.RefreshAsync(cancellation).ConfigureAwait(false);
@@ -107,9 +149,11 @@ internal sealed class ClusterBackup
         }
     }
 
-    private IEnumerable<Wanted> With(Outcome outcome) => _wanted.Values.Where(s => s.Outcome == outcome);
+    /// <summary>The wanted streams that have this outcome so far, in the order of their ids.</summary>
+    private IEnumerable<WantedStream> StreamsWith(Outcome outcome) => _wanted.Values.Where(s => s.Outcome == outcome);
 
-    private void Want(Wanted stream)
+    /// <summary>Adds a stream to the wanted ones, unless the backup is of one other stream. That stream's catalog is wanted too.</summary>
+    private void AddIfWanted(WantedStream stream)
     {
         if (Only is null || Only == stream.Id.ToString() || $"{Only}/".StartsWith($"{stream.Name}/", StringComparison.Ordinal))
         {
@@ -117,36 +161,44 @@ internal sealed class ClusterBackup
         }
     }
 
-    /// <summary>A catalog that this node does not know still comes before its streams, because their names have one more slash.</summary>
-    private List<Wanted> NextGroup()
+    /// <summary>
+    /// Adds the surveyed streams to the wanted ones, and returns the next group to copy; empty at the end. Tenants of known catalogs come
+    /// last. The others go by the slashes in their names, so that an unknown catalog still precedes its tenants.
+    /// </summary>
+    private List<WantedStream> NextGroup()
     {
         foreach (SurveyedReplica found in _survey.Streams.Where(s => !_copiedCatalogs.Keys.Any(c => c.Owns(s.Stream, s.Name))))
         {
             CatalogKey? catalog = _localCatalogs.FirstOrDefault(c => c.Owns(found.Stream, found.Name));
-            Want(new Wanted(found.Stream, found.Name, catalog));
+            AddIfWanted(new WantedStream(found.Stream, found.Name, catalog));
         }
 
-        return [.. With(Outcome.Open).GroupBy(s => s.Catalog is null ? s.Name.AsSpan().Count('/') : int.MaxValue).MinBy(g => g.Key)
-            ?? Enumerable.Empty<Wanted>()];
+        return [.. StreamsWith(Outcome.Open).GroupBy(s => s.Catalog is null ? s.Name.AsSpan().Count('/') : int.MaxValue).MinBy(g => g.Key)
+            ?? Enumerable.Empty<WantedStream>()];
     }
 
-    private async Task CopyAllAsync(List<Wanted> open, BackupWriter writer, CancellationToken cancellation)
+    /// <summary>
+    /// Copies a group of streams, and retries those that fail, with growing pauses and a new survey each time. It returns when each is
+    /// copied, found deleted, or given up as missing.
+    /// </summary>
+    private async Task CopyAllAsync(List<WantedStream> open, BackupWriter writer, CancellationToken cancellation)
     {
         TimeSpan? deadline = null;
         for (TimeSpan pause = FirstPause; ; pause = Backoff.Doubled(pause, LongestPause))
         {
-            foreach (Wanted stream in open)
+            foreach (WantedStream stream in open)
             {
                 if (await TryCopyAsync(stream, writer, cancellation).ConfigureAwait(false) is { } held)
                 {
-                    (stream.Outcome, deadline) = (Outcome.Copied, null);
-                    await TakeListingAsync(stream, held.Listing, cancellation).ConfigureAwait(false);
+                    stream.Outcome = Outcome.Copied;
+                    deadline = null;
+                    await AddTenantsAsync(stream, held.Listing, cancellation).ConfigureAwait(false);
                 }
             }
 
             open.RemoveAll(s => s.Outcome != Outcome.Open);
             await FindDeletedAsync(open, cancellation).ConfigureAwait(false);
-            foreach (Wanted stream in open.Where(s => s.Outcome == Outcome.Open))
+            foreach (WantedStream stream in open.Where(s => s.Outcome == Outcome.Open))
             {
                 // Only a stream of a catalog can turn up on another node.
                 bool isGone = stream.Catalog is null && Array.TrueForAll(_survey.ReplicasOf(stream.Id), r => r.IsLogOnly);
@@ -165,7 +217,11 @@ internal sealed class ClusterBackup
         }
     }
 
-    private async Task TakeListingAsync(Wanted catalog, CatalogListing? listing, CancellationToken cancellation)
+    /// <summary>
+    /// After a catalog has been copied, makes the tenants that its copy lists the wanted ones, in place of those surveyed, and surveys any
+    /// new nodes that it names. Does nothing without a listing.
+    /// </summary>
+    private async Task AddTenantsAsync(WantedStream catalog, CatalogListing? listing, CancellationToken cancellation)
     {
         if (listing is null)
         {
@@ -173,14 +229,14 @@ internal sealed class ClusterBackup
         }
 
         _copiedCatalogs[listing.Key] = catalog;
-        foreach (Wanted surveyed in With(Outcome.Open).Where(s => listing.Key.Owns(s.Id, s.Name)).ToArray())
+        foreach (WantedStream surveyed in StreamsWith(Outcome.Open).Where(s => listing.Key.Owns(s.Id, s.Name)).ToArray())
         {
             _wanted.Remove(surveyed.Id);
         }
 
         foreach ((StreamId id, string name) in listing.Streams)
         {
-            Want(new Wanted(id, name, listing.Key));
+            AddIfWanted(new WantedStream(id, name, listing.Key));
         }
 
         if (_survey.Learn(listing.Nodes))
@@ -189,9 +245,12 @@ internal sealed class ClusterBackup
         }
     }
 
-    private async Task FindDeletedAsync(List<Wanted> open, CancellationToken cancellation)
+    /// <summary>
+    /// Reads the current state of the catalogs whose tenants could not be copied, and marks those no longer listed as deleted.
+    /// </summary>
+    private async Task FindDeletedAsync(List<WantedStream> open, CancellationToken cancellation)
     {
-        foreach ((CatalogKey key, Wanted catalog) in _copiedCatalogs.Where(c => open.Exists(s => s.Catalog == c.Key)))
+        foreach ((CatalogKey key, WantedStream catalog) in _copiedCatalogs.Where(c => open.Exists(s => s.Catalog == c.Key)))
         {
             if (await TryCopyAsync(catalog, null, cancellation).ConfigureAwait(false) is { Listing: { } now })
             {
@@ -200,8 +259,11 @@ internal sealed class ClusterBackup
         }
     }
 
-    /// <summary>Tries each replica once. Without a writer, the stream is only read.</summary>
-    private async Task<HeldStream?> TryCopyAsync(Wanted stream, BackupWriter? writer, CancellationToken cancellation)
+    /// <summary>
+    /// Copies a stream from the first replica that works, trying each once, the most promising first; null if none works. Without a writer,
+    /// the stream is only read.
+    /// </summary>
+    private async Task<HeldStream?> TryCopyAsync(WantedStream stream, BackupWriter? writer, CancellationToken cancellation)
     {
         HashSet<NodeId> tried = [];
         while (Array.Find(_survey.ReplicasOf(stream.Id), IsWorthTrying) is { } replica)
@@ -234,7 +296,12 @@ internal sealed class ClusterBackup
         bool IsWorthTrying(SurveyedReplica r) => !tried.Contains(r.Node) && (r.SeemsToHaveQuorum || !_withoutQuorum.Contains(r.Voters));
     }
 
-    private async Task<HeldStream> CopyAsync(Wanted stream, SurveyedReplica replica, BackupWriter? writer, CancellationToken cancellation)
+    /// <summary>
+    /// Fetches a stream from one replica, and passes its records on to the writer, if there is one. If that fails midway, the records
+    /// written so far are discarded.
+    /// </summary>
+    private async Task<HeldStream> CopyAsync(
+        WantedStream stream, SurveyedReplica replica, BackupWriter? writer, CancellationToken cancellation)
     {
         bool hasBegun = false;
         try
@@ -256,28 +323,40 @@ internal sealed class ClusterBackup
             Task PassOnAsync()
             {
                 hasBegun = true;
-                return reader.Entries is { } batch ? writer!.WriteEntriesAsync(batch)
-                    : !reader.SnapshotData.IsEmpty ? writer!.WriteSnapshotAsync(reader.SnapshotData)
-                    : writer!.BeginStreamAsync(reader.Streams[0] with { Catalog = stream.Catalog ?? reader.Streams[0].Catalog });
+                if (reader.Entries is { } batch)
+                {
+                    return writer!.WriteEntriesAsync(batch);
+                }
+
+                if (!reader.SnapshotData.IsEmpty)
+                {
+                    return writer!.WriteSnapshotAsync(reader.SnapshotData);
+                }
+
+                return writer!.BeginStreamAsync(reader.Streams[0] with { Catalog = stream.Catalog ?? reader.Streams[0].Catalog });
             }
         }
     }
 
-    private string WhyMissing(Wanted stream) => stream.Failure ?? (_survey.ReplicasOf(stream.Id) is [_, ..] replicas
+    /// <summary>Explains why a stream could not be copied: its last failure, or that it has no quorum, or that no node runs it.</summary>
+    private string WhyMissing(WantedStream stream) => stream.Failure ?? (_survey.ReplicasOf(stream.Id) is [_, ..] replicas
         ? $"It has no quorum. Its members that answer: {string.Join(", ", replicas.Select(r => r.Node).Order())}."
         : "No node that answers runs it.");
 
-    private sealed class Wanted(StreamId id, string? name, CatalogKey? catalog)
+    /// <summary>A stream that belongs in the backup, and what has become of it.</summary>
+    private sealed class WantedStream(StreamId id, string? name, CatalogKey? catalog)
     {
         public StreamId Id => id;
 
         public string? Name => name;
 
+        /// <summary>The catalog whose tenant the stream is; null if it is none, or that is not known.</summary>
         public CatalogKey? Catalog => catalog;
 
+        /// <summary>What has become of the stream. It is open until the stream is copied, found deleted, or given up.</summary>
         public Outcome Outcome { get; set; }
 
-        /// <summary>What the most promising replica said in the last attempt.</summary>
+        /// <summary>The error of the most promising replica in the last attempt to copy the stream; null if none has failed.</summary>
         public string? Failure { get; set; }
     }
 }

@@ -18,17 +18,22 @@ namespace RaftActors.Internal.Operations.Backup;
 /// <param name="timeout">How long a node may be silent.</param>
 internal sealed class ClusterSurvey(ActorSystem system, RaftStreams? local, Address first, TimeSpan timeout)
 {
+    /// <summary>The nodes that have been logged as left out of the backup, so that each is logged once.</summary>
     private readonly HashSet<NodeId> _silent = [];
+
+    /// <summary>The known addresses of the cluster's nodes, which the next survey asks.</summary>
     private NodeDirectory _directory = new([]);
+
+    /// <summary>The result of the last survey: the replicas of each stream that have answered, the most promising first.</summary>
     private Dictionary<StreamId, SurveyedReplica[]> _replicas = [];
 
     /// <summary>One replica of each stream that runs on a node that answers.</summary>
     public IEnumerable<SurveyedReplica> Streams => _replicas.Values.Select(replicas => replicas[0]);
 
-    /// <summary>The most promising first.</summary>
+    /// <summary>The replicas of a stream that answered the last survey, the most promising first; empty if none did.</summary>
     public SurveyedReplica[] ReplicasOf(StreamId stream) => _replicas.GetValueOrDefault(stream, []);
 
-    /// <summary>Adds places to look for nodes, after those that are known. True if one of the nodes is new.</summary>
+    /// <summary>Adds these members' addresses to those that a survey asks, after the known ones. True if one of the nodes is new.</summary>
     public bool Learn(IEnumerable<Member> members)
     {
         int known = _directory.Nodes.Count();
@@ -36,6 +41,10 @@ internal sealed class ClusterSurvey(ActorSystem system, RaftStreams? local, Addr
         return _directory.Nodes.Count() > known;
     }
 
+    /// <summary>
+    /// Asks the first node, and then all other known nodes at once, which streams they run. A node that does not answer, or belongs to
+    /// another cluster, is left out and logged.
+    /// </summary>
     /// <exception cref="NodeUnreachableException">The node that a tool was given does not answer.</exception>
     public async Task RefreshAsync(CancellationToken cancellation)
     {
@@ -59,12 +68,15 @@ internal sealed class ClusterSurvey(ActorSystem system, RaftStreams? local, Addr
             .ToDictionary(stream => stream.Key, stream => SurveyedReplica.Ranked([.. stream]));
     }
 
-    /// <summary>Writes a backup of this one replica.</summary>
+    /// <summary>
+    /// Writes a backup of one replica to a pipe: downloaded from its node, or produced here if the replica is on this node.
+    /// </summary>
     public Task FetchAsync(SurveyedReplica replica, PipeWriter to, Action<string?>? onCopying, CancellationToken cancellation) =>
         replica.Address is { } node
             ? new BackupDownload(system, node, timeout, onCopying).RunAsync([replica.Stream], to, cancellation)
             : local!.Backups.Source([replica.Stream], onCopying).WriteAsync(to, cancellation);
 
+    /// <summary>Lists this node's own replicas, and learns the addresses of their other members.</summary>
     private async Task<SurveyedReplica[]> AskSelfAsync(RaftStreams streams, CancellationToken cancellation)
     {
         IReadOnlyList<StreamStatus> all = await streams.ProbeAsync(cancellation).ConfigureAwait(false);
@@ -72,6 +84,10 @@ internal sealed class ClusterSurvey(ActorSystem system, RaftStreams? local, Addr
         return [.. all.Select(s => new SurveyedReplica(MemberReport.Of(s), null))];
     }
 
+    /// <summary>
+    /// Asks one other node for its replicas, trying its addresses in turn, and skipping one at which another cluster answers.
+    /// </summary>
+    /// <returns>The replicas; or none, and the first problem as text.</returns>
     private async Task<(SurveyedReplica[], string?)> AskAsync(
         AdminChannel admin, IEnumerable<Address> addresses, SurveyedReplica[] own, CancellationToken cancellation)
     {
@@ -99,6 +115,7 @@ internal sealed class ClusterSurvey(ActorSystem system, RaftStreams? local, Addr
         static string[] IdentitiesOf(SurveyedReplica[] replicas) => ClusterIdentities.Of(replicas.Select(r => r.Report));
     }
 
+    /// <summary>Asks the node at an address for the status of all its replicas.</summary>
     private async Task<SurveyedReplica[]> AskAsync(AdminChannel admin, Address node, CancellationToken cancellation)
     {
         IReadOnlyList<string> lines = await admin.ProbeAsync(node.ToString(), node.System, timeout, cancellation).ConfigureAwait(false);

@@ -14,17 +14,25 @@ namespace RaftActors.Internal.Operations.Backup;
 /// </remarks>
 internal sealed class CommittedLog(ActorSystem system, string plugin, string persistenceId, LogIndex first, LogIndex last) : IDisposable
 {
-    // Ascending in both: a truncation that reaches further back takes the place of earlier ones.
+    /// <summary>
+    /// The journal events that replaced earlier entries, each with the first index that it replaced; found by the first pass. Both numbers
+    /// ascend, because a truncation that reaches further back takes the place of earlier ones.
+    /// </summary>
     private readonly List<(long SequenceNr, LogIndex From)> _truncations = [];
-    private IActorRef? _reader;
-    private long _highest;
 
+    /// <summary>The actor that reads pages of the journal. <see cref="ScanAsync"/> starts it, unless the range is empty.</summary>
+    private IActorRef? _reader;
+
+    /// <summary>The journal's last event when the first pass began. Both passes stop there, so they see the same events.</summary>
+    private long _highestSequenceNr;
+
+    /// <summary>The index of the last entry of the range.</summary>
     public LogIndex Last => last;
 
     /// <summary>The size of the batches that <see cref="CopyAsync"/> will write; known after the first pass.</summary>
     public long Bytes { get; private set; }
 
-    /// <summary>The first pass.</summary>
+    /// <summary>The first pass over the journal: finds the events that truncate the log, and computes <see cref="Bytes"/>.</summary>
     public async Task ScanAsync(CancellationToken cancellation)
     {
         if (first > last)
@@ -34,7 +42,7 @@ internal sealed class CommittedLog(ActorSystem system, string plugin, string per
 
         IActorRef journal = Akka.Persistence.Persistence.Instance.Apply(system).JournalFor(plugin);
         _reader = system.ActorOf(JournalReader.Props(journal, persistenceId, JournalPages.TimeoutOf(system.Settings.Config, plugin)));
-        _highest = (await AskAsync(new ReadPage(1, 0, 0), cancellation).ConfigureAwait(false)).Highest;
+        _highestSequenceNr = (await AskAsync(new ReadPage(1, 0, 0), cancellation).ConfigureAwait(false)).Highest;
         LogIndex end = LogIndex.Zero;
         long bytes = 0;
         await foreach ((long sequenceNr, EntryBatch batch) in BatchesAsync(cancellation).ConfigureAwait(false))
@@ -62,7 +70,9 @@ internal sealed class CommittedLog(ActorSystem system, string plugin, string per
         Bytes = bytes;
     }
 
-    /// <summary>The second pass.</summary>
+    /// <summary>
+    /// The second pass over the journal: writes the entries of the range to a backup. Call it after <see cref="ScanAsync"/>.
+    /// </summary>
     public async Task CopyAsync(BackupWriter writer, CancellationToken cancellation)
     {
         await foreach (EntryBatch batch in ReadAsync(cancellation).ConfigureAwait(false))
@@ -71,6 +81,7 @@ internal sealed class CommittedLog(ActorSystem system, string plugin, string per
         }
     }
 
+    /// <summary>Stops the actor that reads the journal.</summary>
     public void Dispose()
     {
         if (_reader is not null)
@@ -79,6 +90,10 @@ internal sealed class CommittedLog(ActorSystem system, string plugin, string per
         }
     }
 
+    /// <summary>
+    /// Yields the entries of the range in order, without those that a later event has replaced. It throws if one is missing, because the
+    /// log has been compacted meanwhile.
+    /// </summary>
     private async IAsyncEnumerable<EntryBatch> ReadAsync([EnumeratorCancellation] CancellationToken cancellation)
     {
         LogIndex next = first;
@@ -90,7 +105,8 @@ internal sealed class CommittedLog(ActorSystem system, string plugin, string per
                 truncation++;
             }
 
-            if (Cut(stored, truncation < _truncations.Count ? _truncations[truncation].From.Previous : last) is not { } batch)
+            LogIndex lastNotReplaced = truncation < _truncations.Count ? _truncations[truncation].From.Previous : last;
+            if (Cut(stored, lastNotReplaced) is not { } batch)
             {
                 continue;
             }
@@ -114,16 +130,23 @@ internal sealed class CommittedLog(ActorSystem system, string plugin, string per
         }
     }
 
+    /// <summary>
+    /// The part of a batch from the range's first index up to <paramref name="upTo"/>; null if the batch has none of those entries.
+    /// </summary>
     private EntryBatch? Cut(EntryBatch batch, LogIndex upTo)
     {
-        (LogIndex from, LogIndex to) = (LogIndex.Max(batch.FirstIndex, first), LogIndex.Min(batch.LastIndex, upTo));
+        LogIndex from = LogIndex.Max(batch.FirstIndex, first);
+        LogIndex to = LogIndex.Min(batch.LastIndex, upTo);
         return from <= to ? batch.Slice(from, to) : null;
     }
 
+    /// <summary>
+    /// Reads the journal page by page, and yields every stored batch with its event's number, including batches that were replaced.
+    /// </summary>
     private async IAsyncEnumerable<(long SequenceNr, EntryBatch Batch)> BatchesAsync(
         [EnumeratorCancellation] CancellationToken cancellation)
     {
-        JournalPages pages = new(_highest, checkWriters: false);
+        JournalPages pages = new(_highestSequenceNr, checkWriters: false);
         while (!pages.IsDone)
         {
             JournalPage page = await AskAsync(pages.Next(), cancellation).ConfigureAwait(false);
@@ -143,6 +166,7 @@ internal sealed class CommittedLog(ActorSystem system, string plugin, string per
         }
     }
 
+    /// <summary>Asks the reader for one page of the journal, and throws the journal's failure if it reports one.</summary>
     private async Task<JournalPage> AskAsync(ReadPage request, CancellationToken cancellation)
     {
         // The reader has its own timeout.

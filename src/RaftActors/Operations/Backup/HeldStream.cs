@@ -5,7 +5,7 @@ namespace RaftActors.Internal.Operations.Backup;
 /// <param name="Last">Its last entry.</param>
 internal sealed record HeldStream(StreamBackup Backup, EntryId Last)
 {
-    /// <summary>If the stream is a catalog, what it says at <see cref="Last"/>.</summary>
+    /// <summary>If the stream is a catalog, the tenants and nodes that it lists at its last entry; otherwise null.</summary>
     public CatalogListing? Listing { get; init; }
 
     /// <summary>If the stream is a catalog, the runtime's part of a snapshot at <see cref="Last"/>.</summary>

@@ -18,6 +18,11 @@ namespace RaftActors.Internal.Operations.Backup;
 /// <summary>Restores backups into the empty storage of one node. Every check comes before the first write.</summary>
 internal static class NodeRestore
 {
+    /// <summary>
+    /// Restores this node's share of a backup: verifies the backup with <paramref name="verify"/>, derives the new cluster's memberships,
+    /// checks that the storage is empty, and writes the streams that have this node as a member.
+    /// </summary>
+    /// <returns>The streams that this node now has.</returns>
     public static async Task<IReadOnlyList<StreamBackup>> RunAsync(
         ExtendedActorSystem system,
         Func<Task<RestorePlan>> verify,
@@ -53,7 +58,8 @@ internal static class NodeRestore
             ExtensionSetup.CheckReplayFilter(system, settings, log);
             await databases.PrepareAsync(token).ConfigureAwait(false);
             Dictionary<StreamId, StreamRestore> free =
-                await FindFreeAsync(system, settings, databases.JournalPlugin, node, streams, options, token).ConfigureAwait(false);
+                await FindStreamsToWriteAsync(system, settings, databases.JournalPlugin, node, streams, options, token)
+                    .ConfigureAwait(false);
             CopyMarker.Prepare(settings.StateDirectory, options.Copy);
             await MigrationHolds.Of(system).StoreAsync(states, options.Copy is null ? options.Undone : []).ConfigureAwait(false);
             await WriteAsync(plan.Inputs, cluster.Catalogs, free, progress, token).ConfigureAwait(false);
@@ -79,9 +85,12 @@ internal static class NodeRestore
         return [.. streams.Values.Select(s => s.Backup)];
     }
 
-    /// <summary>The streams to write: all, except those that an interrupted run of the same restore has released.</summary>
+    /// <summary>
+    /// Checks that the node's storage holds no other data, and returns the streams to write: all, except those that an interrupted run of
+    /// the same restore has already released.
+    /// </summary>
     /// <exception cref="BackupException">The storage holds other data.</exception>
-    private static async Task<Dictionary<StreamId, StreamRestore>> FindFreeAsync(
+    private static async Task<Dictionary<StreamId, StreamRestore>> FindStreamsToWriteAsync(
         ActorSystem system, RaftSettings settings, string plugin, NodeId node, Dictionary<StreamId, StreamRestore> streams,
         RestoreOptions options, CancellationToken token)
     {
@@ -119,16 +128,22 @@ internal static class NodeRestore
 
         // A released stream may have taken writes since, so it is never written again.
         bool isRepetition = (free.Count > 0 || options.MayBeComplete) && streams.Values.All(s => s.HasSameIdentity);
-        return streams.Values.Except(free.Values).FirstOrDefault() is { } inUse && !isRepetition
-            ? throw NotEmpty($"stream {inUse.Backup.Label} of node {node}")
-            : free;
+        if (streams.Values.Except(free.Values).FirstOrDefault() is { } inUse && !isRepetition)
+        {
+            throw NotEmpty($"stream {inUse.Backup.Label} of node {node}");
+        }
+
+        return free;
 
         BackupException NotEmpty(string what) => new(
             $"The storage{(inventory is null ? "" : $" at {inventory.Place}")} is not empty: it holds {what}. Nothing was restored. "
             + "Restore into an empty data folder, and keep the old one until the new cluster works.");
     }
 
-    // All streams are marked before the first is filled, and released after the last: none may start empty beside restored ones.
+    /// <summary>
+    /// Writes the streams into the node's storage, from the rebuilt catalogs and the backups. All streams are marked as unfinished before
+    /// the first is filled, and released after the last, so that none can start empty beside restored ones.
+    /// </summary>
     private static async Task WriteAsync(
         IEnumerable<BackupInput> inputs,
         IEnumerable<RestoredCatalog> catalogs,
@@ -149,14 +164,20 @@ internal static class NodeRestore
             await input(progress, FillAsync).ConfigureAwait(false);
         }
 
-        await Task.WhenAll(open.Count == 0 ? streams.Values.Select(s => s.FinishAsync()) : throw Changed()).ConfigureAwait(false);
+        if (open.Count > 0)
+        {
+            throw new BackupException("A backup file was replaced during the restore. Run the restore again.");
+        }
+
+        await Task.WhenAll(streams.Values.Select(s => s.FinishAsync())).ConfigureAwait(false);
 
         // Passes over other nodes' streams, and over copies that the plan has not chosen.
         async Task<BackupReader> FillAsync(BackupReader reader)
         {
             while (await reader.ReadAsync(token).ConfigureAwait(false))
             {
-                if (reader.Streams[^1] is var backup && open.Contains(backup.Id) && streams[backup.Id].Backup == backup)
+                StreamBackup backup = reader.Streams[^1];
+                if (open.Contains(backup.Id) && streams[backup.Id].Backup == backup)
                 {
                     await streams[backup.Id].WriteAsync(reader, token).ConfigureAwait(false);
                     if (reader.IsStreamComplete)
@@ -168,7 +189,5 @@ internal static class NodeRestore
 
             return reader;
         }
-
-        static BackupException Changed() => new("A backup file was replaced during the restore. Run the restore again.");
     }
 }

@@ -8,26 +8,45 @@ namespace RaftActors.Internal.Operations.Backup;
 internal sealed class OutgoingBackup : IDisposable
 {
     private readonly Lock _lock = new();
+
+    /// <summary>Cancels the backup's producer when the download is disposed.</summary>
     private readonly CancellationTokenSource _stop = new();
+
+    /// <summary>The backup's bytes that have been produced and not yet downloaded.</summary>
     private readonly PipeReader _bytes;
+
+    /// <summary>The most recent read. The next one waits for it, so that concurrent requests get consecutive bytes.</summary>
     private Task _lastRead = Task.CompletedTask;
+
+    /// <summary>How many bytes of the backup the reads have returned so far.</summary>
     private long _offset;
+
+    /// <summary>The producer's latest progress text while it copies a state on disk; otherwise null.</summary>
     private volatile string? _copying;
 
+    /// <summary>Starts producing the backup in the background.</summary>
+    /// <param name="create">Creates the producer, given the callback for its progress texts.</param>
     public OutgoingBackup(Func<Action<string?>, Func<PipeWriter, CancellationToken, Task>> create) =>
         _bytes = BackupPipe.Start(create(text => _copying = text), _stop.Token).Bytes;
 
-    /// <summary>The latest text of <see cref="BackupSource.OnCopying"/>.</summary>
+    /// <summary>The producer's latest progress text while it copies a state on disk, for the operator; otherwise null.</summary>
     public string? Copying => _copying;
 
-    /// <summary>The next bytes; none after <see cref="LongRequest.MaxWait"/>. Reads are served in the order of calls.</summary>
+    /// <summary>
+    /// Returns the backup's next bytes with their offset, and whether they are the last. If none are ready within
+    /// <see cref="LongRequest.MaxWait"/>, the data is empty. Reads are served in the order of the calls.
+    /// </summary>
     /// <exception cref="BackupException">Producing the backup has failed.</exception>
     public Task<(long Offset, byte[] Data, bool IsLast)> ReadAsync(int maxBytes)
     {
         lock (_lock)
         {
-            Task<(long, byte[], bool)> read =
-                _stop.IsCancellationRequested ? throw new BackupException("The backup has ended.") : ReadAfterAsync(_lastRead, maxBytes);
+            if (_stop.IsCancellationRequested)
+            {
+                throw new BackupException("The backup has ended.");
+            }
+
+            Task<(long, byte[], bool)> read = ReadAfterAsync(_lastRead, maxBytes);
             _lastRead = read;
             return read;
         }
@@ -42,6 +61,7 @@ internal sealed class OutgoingBackup : IDisposable
         }
     }
 
+    /// <summary>Cancels the producer, and closes the pipe once the last read has returned.</summary>
     private async Task StopAsync(Task lastRead)
     {
         await _stop.CancelAsync().ConfigureAwait(false);
@@ -50,6 +70,8 @@ internal sealed class OutgoingBackup : IDisposable
         _stop.Dispose();
     }
 
+    /// <summary>Waits for the previous read, and then takes the next bytes from the pipe, or none if they are not ready in time.</summary>
+    /// <returns>Their offset in the backup, the bytes, and whether they are the last.</returns>
     private async Task<(long, byte[], bool)> ReadAfterAsync(Task previous, int maxBytes)
     {
         using CancellationTokenSource late = new(LongRequest.MaxWait);

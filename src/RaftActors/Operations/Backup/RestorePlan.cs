@@ -10,10 +10,18 @@ namespace RaftActors.Internal.Operations.Backup;
 /// </summary>
 internal sealed class RestorePlan
 {
+    /// <summary>The copy that is restored of each stream, where the files have several.</summary>
     private readonly Dictionary<StreamId, HeldStream> _chosen = [];
+
+    /// <summary>
+    /// The streams that a file or a catalog reports as missing. Another file may still hold them, which <see cref="Missing"/> allows for.
+    /// </summary>
     private readonly SortedDictionary<StreamId, MissingStream> _missing = [];
+
+    /// <summary>The catalogs to restore, each with its listing corrected to the tenants that the files hold.</summary>
     private readonly List<HeldStream> _catalogs = [];
 
+    /// <summary>Chooses the newest copy of each stream, matches the tenants with their catalogs, and determines what is missing.</summary>
     /// <param name="files">The streams and gaps of each file.</param>
     public RestorePlan(IReadOnlyList<(List<HeldStream> Streams, BackupGaps Gaps)> files)
     {
@@ -26,7 +34,7 @@ internal sealed class RestorePlan
 
         foreach (HeldStream catalog in NewestOfEach(rest.Where(s => s.Listing is not null)))
         {
-            Add(catalog, rest, [.. files.Where(f => f.Streams.Contains(catalog)).SelectMany(f => f.Gaps.Deleted)]);
+            AddCatalog(catalog, rest, [.. files.Where(f => f.Streams.Contains(catalog)).SelectMany(f => f.Gaps.Deleted)]);
             _chosen.Add(catalog.Backup.Id, catalog);
         }
 
@@ -37,7 +45,7 @@ internal sealed class RestorePlan
         ];
         foreach (CatalogKey key in lost)
         {
-            AddLost(key, RaftSettings.IdOf(key.Name), rest);
+            AddLostCatalog(key, RaftSettings.IdOf(key.Name), rest);
         }
 
         foreach (HeldStream stream in NewestOfEach(rest))
@@ -49,18 +57,21 @@ internal sealed class RestorePlan
         Missing = [.. _missing.Values.Where(m => !_chosen.TryGetValue(m.Id, out HeldStream? held) || held.Backup.Name != m.Name)];
     }
 
-    /// <summary>The copies that count.</summary>
+    /// <summary>The copy of each stream that is restored, in the order in which the streams first appear in the files.</summary>
     public IReadOnlyList<StreamBackup> Streams { get; }
 
+    /// <summary>The streams that belong to the backup, but that no file holds, each with the reason.</summary>
     public IReadOnlyList<MissingStream> Missing { get; }
 
-    /// <summary>Each lists only streams of <see cref="Streams"/>. A catalog that is missing is made up from its streams.</summary>
+    /// <summary>
+    /// The catalogs to restore. Each lists only streams of <see cref="Streams"/>. A catalog that is missing is rebuilt from its tenants.
+    /// </summary>
     public IReadOnlyList<HeldStream> Catalogs => _catalogs;
 
-    /// <summary>Where the streams are.</summary>
+    /// <summary>The backups that the plan was made from, which the restore reads again for the data.</summary>
     public IReadOnlyList<BackupInput> Inputs { get; private init; } = [];
 
-    /// <summary>Reads and checks whole backups.</summary>
+    /// <summary>Reads and verifies each backup to its end, and makes the plan from the streams and gaps that they have.</summary>
     /// <exception cref="BackupException">One cannot be read, is no backup, or is truncated or damaged.</exception>
     public static async Task<RestorePlan> VerifyAsync(BackupInput[] inputs, IProgress<BackupProgress>? progress, CancellationToken token)
     {
@@ -74,15 +85,20 @@ internal sealed class RestorePlan
 
         async Task<BackupReader> ScanAsync(BackupReader reader)
         {
-            files.Add((await StreamScan.ReadAllAsync(reader, null, token).ConfigureAwait(false), reader.Gaps));
+            List<HeldStream> streams = await StreamScan.ReadAllAsync(reader, null, token).ConfigureAwait(false);
+            files.Add((streams, reader.Gaps));
             return reader;
         }
     }
 
+    /// <summary>An exception that names the missing streams, for the caller to throw or show; null if none is missing.</summary>
     public BackupException? WhyIncomplete() =>
         Missing.Count == 0 ? null : BackupException.Incomplete(Missing, Streams, "The other streams are intact.");
 
-    // Within one history the log decides. Only between histories, that is across a restore, do clocks.
+    /// <summary>
+    /// Chooses the newest copy of each stream. Among copies with one identity, the last term and index decide. Dates decide only between
+    /// identities, that is across a restore.
+    /// </summary>
     private static HeldStream[] NewestOfEach(IEnumerable<HeldStream> copies) =>
     [
         .. copies.GroupBy(s => s.Backup.Id).OrderBy(stream => stream.Key).Select(stream => stream
@@ -90,8 +106,11 @@ internal sealed class RestorePlan
             .MaxBy(s => (s.Last.Term.Value, s.Last.Index.Value, s.Backup.TakenAt, s.Backup.BackupId))!),
     ];
 
-    /// <summary>Takes the catalog and its streams out of <paramref name="rest"/>.</summary>
-    private void Add(HeldStream catalog, List<HeldStream> rest, HashSet<StreamId> deleted)
+    /// <summary>
+    /// Adds a catalog and its tenants to the plan, and removes their copies from <paramref name="rest"/>. Its listing loses the tenants
+    /// that are deleted or missing, and gains those that were created after it was copied.
+    /// </summary>
+    private void AddCatalog(HeldStream catalog, List<HeldStream> rest, HashSet<StreamId> deleted)
     {
         CatalogListing listing = catalog.Listing!;
         bool IsOwn(HeldStream s) => listing.Key.Owns(s.Backup.Id, s.Backup.Name);
@@ -135,8 +154,11 @@ internal sealed class RestorePlan
         _catalogs.Add(catalog with { Listing = listing with { Streams = streams.ToImmutable(), NextId = next } });
     }
 
-    // Without a catalog, the data would stay on disk unused until a new stream of the same id inherited it.
-    private void AddLost(CatalogKey key, StreamId id, List<HeldStream> rest)
+    /// <summary>
+    /// Rebuilds a catalog that no file holds from its tenants, and reports it as missing. Without a catalog, their data would stay on disk
+    /// unused until a new stream with the same id inherited it.
+    /// </summary>
+    private void AddLostCatalog(CatalogKey key, StreamId id, List<HeldStream> rest)
     {
         StreamBackup[] streams = [.. rest.Select(s => s.Backup).Where(s => key.Owns(s.Id, s.Name))];
         if (streams.Length == 0)
@@ -148,6 +170,6 @@ internal sealed class RestorePlan
         _missing[id] = new MissingStream(id, key.Name, $"it is the catalog of {names}, and any other streams that it has are unknown");
         StreamBackup backup = new() { Id = id, Name = key.Name, Term = streams.Max(s => s.Term), TakenAt = streams.Max(s => s.TakenAt) };
         CatalogListing empty = new(key, key.First, 0, ImmutableSortedDictionary<StreamId, string>.Empty, []);
-        Add(new HeldStream(backup, new EntryId(backup.Term, LogIndex.Zero.Next)) { Listing = empty }, rest, []);
+        AddCatalog(new HeldStream(backup, new EntryId(backup.Term, LogIndex.Zero.Next)) { Listing = empty }, rest, []);
     }
 }

@@ -12,8 +12,10 @@ namespace RaftActors.Internal.Operations.Backup;
 /// </summary>
 internal sealed class RestoredCatalog
 {
+    /// <summary>The catalog's new snapshot: the runtime's prefix, and the state that places its tenants on the new nodes.</summary>
     private readonly byte[] _snapshot;
 
+    /// <summary>Places the catalog's tenants on the new nodes, and builds the snapshot and the stream record with that placement.</summary>
     /// <param name="catalog">One of <see cref="RestorePlan.Catalogs"/>.</param>
     /// <param name="nodes">The members of the catalog's own stream.</param>
     /// <param name="streams">The copies of its streams, in the order of their ids.</param>
@@ -43,11 +45,13 @@ internal sealed class RestoredCatalog
         };
     }
 
+    /// <summary>The stream record of the rebuilt catalog. Its backup id is a hash of those of the catalog and its tenants.</summary>
     public StreamBackup Backup { get; }
 
-    /// <summary>The voters of each of its streams.</summary>
+    /// <summary>The voters on which each of the catalog's tenants is placed in the new cluster.</summary>
     public Dictionary<StreamId, ImmutableArray<Member>> Members { get; }
 
+    /// <summary>Writes a backup that holds only the rebuilt catalog, so that it is restored like any other stream.</summary>
     public async Task WriteAsync(PipeWriter to, CancellationToken cancellation)
     {
         BackupWriter writer = new(to, cancellation);

@@ -5,6 +5,10 @@ namespace RaftActors.Internal.Operations.Backup;
 /// <summary>The streams of the new cluster with their members. Every node derives the same, and writes those that name it.</summary>
 internal sealed class RestoredCluster
 {
+    /// <summary>
+    /// Derives the membership of each stream of a plan: a tenant's from its catalog's new placement, and any other's from the options or
+    /// the node's settings.
+    /// </summary>
     /// <exception cref="BackupException">Streams are missing.</exception>
     /// <exception cref="RaftConfigurationException">The members are impossible, or the cluster does not include this node.</exception>
     public RestoredCluster(RestorePlan plan, NodeId node, RaftSettings settings, RestoreOptions options)
@@ -45,7 +49,9 @@ internal sealed class RestoredCluster
             0, plan.Streams.Where(s => rest.ContainsKey(s.Id)).Select(s => (s, RestoredMembership.Of(s, node, settings, options))));
     }
 
+    /// <summary>Every stream of the new cluster with its founding membership, including those that do not run on this node.</summary>
     public List<(StreamBackup Backup, StreamMembership Membership)> Streams { get; } = [];
 
+    /// <summary>The catalogs, rebuilt for the new nodes. They are restored in place of their copies in the backup.</summary>
     public List<RestoredCatalog> Catalogs { get; } = [];
 }

@@ -10,6 +10,10 @@ namespace RaftActors.Internal.Operations.Backup;
 /// <summary>The founding membership and the identity of a restored stream. Every node of the new cluster derives the same.</summary>
 internal static class RestoredMembership
 {
+    /// <summary>
+    /// The founding membership of a restored stream that no catalog places. Its members come from the restore's options, or else the
+    /// stream's settings, or else they are all configured nodes.
+    /// </summary>
     /// <exception cref="RaftConfigurationException">The members are impossible, or the cluster does not include this node.</exception>
     public static StreamMembership Of(StreamBackup stream, NodeId node, RaftSettings settings, RestoreOptions options)
     {
@@ -45,6 +49,9 @@ internal static class RestoredMembership
             : Of(stream, members, quorum, options.Label);
     }
 
+    /// <summary>
+    /// Validates the members and the quorum rule of a restored stream, and returns them as a membership with its new identity.
+    /// </summary>
     /// <exception cref="RaftConfigurationException">The members are impossible.</exception>
     public static StreamMembership Of(StreamBackup stream, ImmutableArray<Member> members, QuorumRule quorum, string? label)
     {
@@ -55,9 +62,13 @@ internal static class RestoredMembership
             {
                 Identity = IdentityOf(stream, members, label),
             };
-            return (membership.Voters.IsEmpty ? "must contain a voter" : quorum.WhyImpossible(members)) is { } problem
-                ? throw new RaftConfigurationException(key, null, problem)
-                : membership;
+            string? problem = membership.Voters.IsEmpty ? "must contain a voter" : quorum.WhyImpossible(members);
+            if (problem is not null)
+            {
+                throw new RaftConfigurationException(key, null, problem);
+            }
+
+            return membership;
         }
         catch (ArgumentException e)
         {
@@ -66,8 +77,9 @@ internal static class RestoredMembership
     }
 
     /// <summary>
-    /// Derived, not drawn by the first leader: a member without an identity would adopt that of an old node which reaches it first.
-    /// Nodes that are restored by different releases must agree, so this is part of the format.
+    /// Derives a restored stream's new identity from its backup, its members and the label, so that all nodes get the same. It is not left
+    /// to the first leader, because a member without an identity would adopt that of an old node which reaches it first. Nodes that are
+    /// restored by different releases must agree, so this hash is part of the format.
     /// </summary>
     internal static StreamIdentity IdentityOf(StreamBackup stream, IEnumerable<Member> members, string? label)
     {

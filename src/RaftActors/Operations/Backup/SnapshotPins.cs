@@ -10,9 +10,11 @@ namespace RaftActors.Internal.Operations.Backup;
 internal sealed class SnapshotPins
 {
     private readonly Lock _lock = new();
+
+    /// <summary>One pin for each backup that is reading a member's snapshots now. Guarded by the lock.</summary>
     private readonly List<Pin> _pins = [];
 
-    /// <summary>Holds the snapshots under a persistence id until the result is disposed.</summary>
+    /// <summary>Defers the deletion of the snapshots with this persistence id until the result is disposed.</summary>
     public IDisposable Hold(string persistenceId)
     {
         Pin pin = new(this, persistenceId);
@@ -24,7 +26,10 @@ internal sealed class SnapshotPins
         return pin;
     }
 
-    /// <summary>Wraps the way that snapshot stores are asked.</summary>
+    /// <summary>
+    /// Wraps the function that sends requests to snapshot stores, so that a deletion waits until the pins on its snapshots are released.
+    /// All other requests pass at once.
+    /// </summary>
     public Func<IActorRef, object, TimeSpan, Task<object>> Guard(Func<IActorRef, object, TimeSpan, Task<object>> ask)
     {
         return (store, request, timeout) =>
@@ -39,7 +44,10 @@ internal sealed class SnapshotPins
         }
     }
 
-    // A backup that begins later need not be waited for: it reads the newest snapshot, which this deletion keeps.
+    /// <summary>
+    /// Completes when the present pins on these snapshots are released. A backup that begins later need not be waited for: it reads the
+    /// newest snapshot, which the deletion keeps.
+    /// </summary>
     private Task Released(string persistenceId)
     {
         lock (_lock)
@@ -48,14 +56,17 @@ internal sealed class SnapshotPins
         }
     }
 
+    /// <summary>One backup's hold on the snapshots of a persistence id, until it is disposed.</summary>
     private sealed class Pin(SnapshotPins owner, string persistenceId) : IDisposable
     {
         private readonly TaskCompletionSource _released = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
         public string PersistenceId => persistenceId;
 
+        /// <summary>Completes when the pin is disposed, which lets the deferred deletions proceed.</summary>
         public Task Released => _released.Task;
 
+        /// <summary>Removes the pin, and lets the deletions that wait for it proceed.</summary>
         public void Dispose()
         {
             lock (owner._lock)

@@ -9,12 +9,13 @@ namespace RaftActors.Internal.Operations.Backup;
 /// </summary>
 internal sealed class StoreCopy : IDisposable
 {
+    /// <summary>Completed on disposal, which tells the member that it may delete the copy.</summary>
     private readonly TaskCompletionSource _released = new();
 
-    /// <summary>The snapshot that holds the copy.</summary>
+    /// <summary>The log index of the snapshot that holds the copy.</summary>
     public LogIndex Index { get; private set; }
 
-    /// <summary>Waits for a copy that covers an index, however long that takes.</summary>
+    /// <summary>Has the member copy its state on disk, and waits however long that takes for a copy that covers the needed index.</summary>
     /// <exception cref="BackupException">The member cannot copy its state.</exception>
     public static async Task<StoreCopy> TakeAsync(
         RaftStream stream, LogIndex needed, Action<string>? onProgress, CancellationToken cancellation)
@@ -41,8 +42,13 @@ internal sealed class StoreCopy : IDisposable
         }
     }
 
+    /// <summary>Ends the lease, so that the member may delete the copy.</summary>
     public void Dispose() => _released.TrySetResult();
 
+    /// <summary>
+    /// Asks the member once for a copy of its state, which it keeps until this lease is disposed, and returns the copy's index. That may be
+    /// below the needed one, if the request has joined an earlier copy.
+    /// </summary>
     private async Task<LogIndex> AskAsync(RaftStream stream, LogIndex needed, Action<string>? onProgress, CancellationToken cancellation)
     {
         string activity = $"node {stream.NodeId} is copying the state of stream {stream.Definition.Name ?? stream.Id.ToString()}";

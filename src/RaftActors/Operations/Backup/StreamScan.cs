@@ -13,18 +13,35 @@ namespace RaftActors.Internal.Operations.Backup;
 /// </summary>
 internal sealed class StreamScan(StreamBackup backup)
 {
+    /// <summary>How many bytes of the state in a snapshot are enough to tell whether it is a catalog's.</summary>
     private const int StateStartSize = 64;
 
-    /// <summary>A catalog has no timers, idempotency keys or readers.</summary>
+    /// <summary>
+    /// A snapshot whose runtime prefix is larger is not a catalog's, because a catalog has no timers, idempotency keys or readers.
+    /// </summary>
     private const int MaxPrefixBytes = 1 << 20;
 
+    /// <summary>The entries after the snapshot that look like a catalog's commands, which are replayed at the stream's end.</summary>
     private readonly List<(LogIndex Index, byte[] Data)> _commands = [];
+
+    /// <summary>The log rules, such as skip decisions, among the entries of a possible catalog.</summary>
     private readonly List<LogRules> _rules = [];
+
+    /// <summary>The stream's snapshot so far, collected only while the stream may be a catalog.</summary>
     private readonly List<byte> _snapshot = [];
+
+    /// <summary>The stream's last entry so far; at first, the last one that its snapshot covers.</summary>
     private EntryId _last = new(backup.SnapshotTerm, backup.SnapshotIndex);
+
+    /// <summary>
+    /// True while the stream may be a catalog: its id is derived from its name, and its snapshot has not shown otherwise.
+    /// </summary>
     private bool _mayBeCatalog = !string.IsNullOrWhiteSpace(backup.Name) && RaftSettings.IdOf(backup.Name) == backup.Id;
 
-    /// <summary>Reads a backup to its end, and shows each record to <paramref name="onRecord"/>.</summary>
+    /// <summary>
+    /// Reads and verifies a backup to its end, and returns its streams, with the listing of each catalog. It calls
+    /// <paramref name="onRecord"/> after each record of a stream, while that is the reader's current one.
+    /// </summary>
     /// <exception cref="BackupException">The bytes are no backup, or are truncated or damaged.</exception>
     public static async Task<List<HeldStream>> ReadAllAsync(BackupReader reader, Func<Task>? onRecord, CancellationToken cancellation)
     {
@@ -34,7 +51,7 @@ internal sealed class StreamScan(StreamBackup backup)
         {
             await (onRecord?.Invoke() ?? Task.CompletedTask).ConfigureAwait(false);
             scan ??= new StreamScan(reader.Streams[^1]);
-            scan.Take(reader);
+            scan.ScanRecord(reader);
             if (reader.IsStreamComplete)
             {
                 streams.Add(await scan.FinishAsync().ConfigureAwait(false));
@@ -45,12 +62,13 @@ internal sealed class StreamScan(StreamBackup backup)
         return streams;
     }
 
-    private void Take(BackupReader reader)
+    /// <summary>Notes the last entry of the reader's current record, and keeps its contents if the stream may be a catalog.</summary>
+    private void ScanRecord(BackupReader reader)
     {
         if (reader.Entries is { } batch && batch.LastIndex > backup.SnapshotIndex)
         {
             _last = batch.LastId;
-            TakeEntries(batch);
+            ScanEntries(batch);
         }
         else if (_mayBeCatalog && !reader.SnapshotData.IsEmpty)
         {
@@ -59,7 +77,8 @@ internal sealed class StreamScan(StreamBackup backup)
         }
     }
 
-    private void TakeEntries(EntryBatch batch)
+    /// <summary>Keeps the log rules and the catalog commands of a batch, if the stream may be a catalog.</summary>
+    private void ScanEntries(EntryBatch batch)
     {
         if (!_mayBeCatalog)
         {
@@ -80,6 +99,7 @@ internal sealed class StreamScan(StreamBackup backup)
         }
     }
 
+    /// <summary>True if the bytes of the snapshot so far begin like a catalog's, or are still too few to tell.</summary>
     private bool MayBeCatalog(ReadOnlySpan<byte> soFar)
     {
         bool isWhole = soFar.Length == backup.SnapshotBytes;
@@ -93,6 +113,10 @@ internal sealed class StreamScan(StreamBackup backup)
             && ((!isWhole && soFar.Length < state + StateStartSize) || CatalogStateMachine.IsSnapshot(soFar[(int)state..]));
     }
 
+    /// <summary>
+    /// Returns the scanned stream. If it is a catalog, this replays it without the skipped commands, and adds its listing and the runtime's
+    /// prefix for a snapshot at its last entry.
+    /// </summary>
     private async Task<HeldStream> FinishAsync()
     {
         HeldStream held = new(backup, _last);

@@ -14,18 +14,27 @@ internal sealed record SurveyedReplica(MemberReport Report, Address? Address)
 
     public NodeId Node => new(Report.NodeId);
 
-    /// <summary>The ids, as text.</summary>
+    /// <summary>The ids of the stream's voters as text, by which streams with the same voters are recognized.</summary>
     public string Voters => string.Join(',', Report.Membership.Voters ?? []);
 
     public bool IsLogOnly => Report.Membership.KindOf(Report.NodeId) == MemberKind.LogOnly;
 
-    /// <summary>Lower is better: a member that has the state and is ready, on this node, or else a follower.</summary>
+    /// <summary>
+    /// The sort key by which a backup prefers replicas, lowest first: one that has the state, then one that is ready, then one on this
+    /// node, then a follower.
+    /// </summary>
     public (bool, bool, bool, bool) Rank => (IsLogOnly, !Report.IsReady, Address is not null, Report.IsLeader);
 
-    /// <summary>It knows a leader, and enough members answer. A quiesced leader alone may not have noticed that the others died.</summary>
+    /// <summary>
+    /// True if the replica knows a leader, and enough members have answered the survey to commit. Knowing a leader is not enough, because a
+    /// quiesced leader may not have noticed that the others died.
+    /// </summary>
     public bool SeemsToHaveQuorum { get; private init; }
 
-    /// <summary>The replicas of one stream that answer, the most promising first. A backup needs no quorum for an election.</summary>
+    /// <summary>
+    /// Sorts the answering replicas of one stream, the most promising first, and sets <see cref="SeemsToHaveQuorum"/>. That goes by the
+    /// commit quorum, because a backup needs no election.
+    /// </summary>
     public static SurveyedReplica[] Ranked(SurveyedReplica[] answering) => [.. answering
         .Select(r => r with { SeemsToHaveQuorum = r.Report.Leader != 0 && answering.Length >= r.Report.Membership.CommitQuorum })
         .OrderBy(r => (!r.SeemsToHaveQuorum, r.Rank))];

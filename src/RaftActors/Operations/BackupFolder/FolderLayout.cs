@@ -8,43 +8,61 @@ namespace RaftActors.Internal.Operations.BackupFolder;
 /// <remarks>Every method that lists a folder blocks, and finds nothing in one that does not exist.</remarks>
 internal static partial class FolderLayout
 {
+    /// <summary>The name of the subfolder in which a node keeps its whole backups.</summary>
     public const string Wholes = "whole";
 
+    /// <summary>The format of the UTC times in the names of files and folders.</summary>
     private const string TimeFormat = "yyyyMMdd'T'HHmmssfff'Z'";
 
-    public static string NewNode(NodeId node) => $"node-{node}-{Token()}";
+    /// <summary>A unique name for a new folder of a node.</summary>
+    public static string NewNode(NodeId node) => $"node-{node}-{RandomSuffix()}";
 
-    public static string NewSeries(int counter, long time) => FormattableString.Invariant($"log-{counter:D6}-{Format(time)}-{Token()}");
+    /// <summary>A unique name for the folder of a new series of log files, from its counter and its start in Unix milliseconds.</summary>
+    public static string NewSeries(int counter, long time) =>
+        FormattableString.Invariant($"log-{counter:D6}-{Format(time)}-{RandomSuffix()}");
 
+    /// <summary>The name of the log file with this number within its series.</summary>
     public static string LogFile(int number) => FormattableString.Invariant($"{number:D4}.raftlog");
 
+    /// <summary>A unique file name for a whole backup of a stream, from its last index and its time in Unix milliseconds.</summary>
     public static string NewWhole(StreamKey key, long index, long time) =>
-        FormattableString.Invariant($"{key.Id}-{key.Identity}-{key.Generation}-{index}-{Format(time)}-{Token()}.backup.zst");
+        FormattableString.Invariant($"{key.Id}-{key.Identity}-{key.Generation}-{index}-{Format(time)}-{RandomSuffix()}.backup.zst");
 
-    public static string NewPartial() => $".{Token()}.partial";
+    /// <summary>A unique temporary name for a file that is still being written.</summary>
+    public static string NewPartial() => $".{RandomSuffix()}.partial";
 
-    public static string NewHold(long time) => $"restore-{Format(time)}-{Token()}.hold";
+    /// <summary>A unique name for the file with which a restore that begins at this time suspends the retention.</summary>
+    public static string NewHold(long time) => $"restore-{Format(time)}-{RandomSuffix()}.hold";
 
-    public static string NewReceipt(long moment) => $"restored-{Format(moment)}-{Token()}.json";
+    /// <summary>A unique name for the file with which a node records that it was restored to this moment.</summary>
+    public static string NewReceipt(long moment) => $"restored-{Format(moment)}-{RandomSuffix()}.json";
 
-    /// <summary>The backup folder itself, or those directly below a folder into which several were copied.</summary>
+    /// <summary>
+    /// Finds the backup folders at a path: the path itself, or, if it has no node folders, its direct subfolders that have some. The latter
+    /// is for the backups of several nodes that were copied into one place.
+    /// </summary>
     public static string[] RootsIn(string folder) => NodesIn(folder).Any() || !Directory.Exists(folder)
         ? [folder]
         : [.. Directory.GetDirectories(folder).Where(below => Path.GetFileName(below) != "lost+found" && NodesIn(below).Any())];
 
+    /// <summary>True if this has the form of the name of a node's folder.</summary>
     public static bool IsNode(string name) => NodeName().IsMatch(name);
 
-    /// <summary>The folders of the nodes.</summary>
+    /// <summary>Lists the node folders in a backup folder, each with the id of its node.</summary>
     public static IEnumerable<(string Name, NodeId Node)> NodesIn(string root) =>
         from name in Find(root, NodeName(), areFolders: true)
         where uint.TryParse(name.Groups[1].ValueSpan, CultureInfo.InvariantCulture, out _)
         select (name.Value, new NodeId((uint)Number(name, 1)));
 
-    /// <summary>The paths of the nodes' folders in all of <see cref="RootsIn"/>.</summary>
+    /// <summary>
+    /// Lists the paths of all node folders at a path, which is a backup folder or holds several (see <see cref="RootsIn"/>).
+    /// </summary>
     public static IEnumerable<string> NodeFoldersBelow(string folder) =>
         RootsIn(folder).SelectMany(NodesIn, static (root, node) => Path.Combine(root, node.Name));
 
-    /// <summary>A node's series of log files, oldest first.</summary>
+    /// <summary>
+    /// Lists the series of log files in a node's folder, oldest first, each with its counter and its start in Unix milliseconds.
+    /// </summary>
     public static (string Name, int Counter, long Time)[] SeriesIn(string node) =>
     [
         .. from name in Find(node, SeriesName(), areFolders: true)
@@ -54,7 +72,7 @@ internal static partial class FolderLayout
            select (name.Value, (int)Number(name, 1), time.Value),
     ];
 
-    /// <summary>The numbers of the files in a series, ascending.</summary>
+    /// <summary>Lists the numbers of the log files in a series' folder, ascending.</summary>
     /// <remarks>A week has some 200,000 of them, so this uses no regular expression.</remarks>
     public static int[] FilesIn(string series)
     {
@@ -72,6 +90,7 @@ internal static partial class FolderLayout
             && int.TryParse(name[..4], NumberStyles.None, CultureInfo.InvariantCulture, out int number) ? number : -1;
     }
 
+    /// <summary>Lists the whole backups in a node's folder, from their file names alone.</summary>
     public static IEnumerable<WholeFile> WholesIn(string node) =>
         from name in Find(Path.Combine(node, Wholes), WholeName())
         let time = Time(name, 5)
@@ -79,6 +98,9 @@ internal static partial class FolderLayout
         let key = new StreamKey((uint)Number(name, 1), (uint)Number(name, 2), (ulong)Number(name, 3))
         select new WholeFile(Path.Combine(node, Wholes, name.Value), key, Number(name, 4), time.Value);
 
+    /// <summary>
+    /// Lists the paths of the files in a node's folder that are still being written, or that a crash has left unfinished.
+    /// </summary>
     public static IEnumerable<string> PartialsIn(string node) =>
         Find(node, PartialName()).Select(name => Path.Combine(node, name.Value));
 
@@ -93,10 +115,13 @@ internal static partial class FolderLayout
     public static IEnumerable<string> ReceiptsIn(string root, long moment) =>
         Find(root, ReceiptName()).Where(name => Time(name, 1) == moment).Select(name => Path.Combine(root, name.Value));
 
-    /// <summary>A time as it is in names.</summary>
+    /// <summary>Formats a time in Unix milliseconds as it appears in the names of files and folders.</summary>
     public static string Format(long time) =>
         DateTimeOffset.FromUnixTimeMilliseconds(time).ToString(TimeFormat, CultureInfo.InvariantCulture);
 
+    /// <summary>
+    /// Matches the names of a folder's files, or subfolders, against a pattern, in ordinal order; none if the folder is missing.
+    /// </summary>
     private static Match[] Find(string folder, Regex pattern, bool areFolders = false)
     {
         try
@@ -110,33 +135,44 @@ internal static partial class FolderLayout
         }
     }
 
-    private static string Token() => Guid.NewGuid().ToString("N")[..8];
+    /// <summary>Eight random hexadecimal digits, which keep names unique without coordination between the nodes.</summary>
+    private static string RandomSuffix() => Guid.NewGuid().ToString("N")[..8];
 
+    /// <summary>Parses a captured group of a matched name as a number.</summary>
     private static long Number(Match name, int group) => long.Parse(name.Groups[group].ValueSpan, CultureInfo.InvariantCulture);
 
+    /// <summary>Parses a captured group of a matched name as a time in Unix milliseconds; null if it is no valid time.</summary>
     private static long? Time(Match name, int group) => DateTimeOffset.TryParseExact(
         name.Groups[group].ValueSpan, TimeFormat, CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal, out DateTimeOffset time)
             ? time.ToUnixTimeMilliseconds()
             : null;
 
+    /// <summary>Matches the name of a node's folder, and captures the node's id.</summary>
     [GeneratedRegex("^node-([0-9]{1,10})-[0-9a-f]{8}$", RegexOptions.None, Timeout.Infinite)]
     private static partial Regex NodeName();
 
+    /// <summary>Matches the name of a series' folder, and captures its counter and its start time.</summary>
     [GeneratedRegex("^log-([0-9]{6,9})-([0-9TZ]{19})-[0-9a-f]{8}$", RegexOptions.None, Timeout.Infinite)]
     private static partial Regex SeriesName();
 
+    /// <summary>
+    /// Matches the name of a whole backup, and captures the stream's id, identity and generation, the last index and the time.
+    /// </summary>
     [GeneratedRegex(
         @"^([0-9]{1,10})-([0-9]{1,8})-([0-9]{1,18})-([0-9]{1,18})-([0-9TZ]{19})-[0-9a-f]{8}\.backup\.zst$",
         RegexOptions.None,
         Timeout.Infinite)]
     private static partial Regex WholeName();
 
+    /// <summary>Matches the temporary name of a file that is being written.</summary>
     [GeneratedRegex(@"^\.[0-9a-f]{8}\.partial$", RegexOptions.None, Timeout.Infinite)]
     private static partial Regex PartialName();
 
+    /// <summary>Matches the name of a running restore's hold file, and captures when the restore began.</summary>
     [GeneratedRegex(@"^restore-([0-9TZ]{19})-[0-9a-f]{8}\.hold$", RegexOptions.None, Timeout.Infinite)]
     private static partial Regex HoldName();
 
+    /// <summary>Matches the name of a restore's receipt, and captures the moment that was restored.</summary>
     [GeneratedRegex(@"^restored-([0-9TZ]{19})-[0-9a-f]{8}\.json$", RegexOptions.None, Timeout.Infinite)]
     private static partial Regex ReceiptName();
 }

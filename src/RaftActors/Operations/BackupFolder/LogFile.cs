@@ -19,13 +19,19 @@ namespace RaftActors.Internal.Operations.BackupFolder;
 /// </remarks>
 internal static class LogFile
 {
+    /// <summary>The format version that this release writes, and the only one that it reads.</summary>
     private const int Version = 1;
+
+    /// <summary>The bytes before a log file's header: the magic, the version, the header's two lengths, and the checksum.</summary>
     private const int PreambleSize = 24;
+
+    /// <summary>The largest uncompressed header, in bytes. A file that claims more is treated as damaged.</summary>
     private const int MaxHeaderSize = 1 << 30;
 
-    // The fastest level, because the node's writes compete for the processor.
-    private const int Level = 1;
+    /// <summary>The fastest Zstandard level, because the node's writes compete for the processor.</summary>
+    private const int CompressionLevel = 1;
 
+    /// <summary>The JSON options of log file headers and series summaries. They are part of the stored format.</summary>
     public static JsonSerializerOptions Json { get; } = new()
     {
         PropertyNamingPolicy = JsonNamingPolicy.SnakeCaseLower,
@@ -33,13 +39,14 @@ internal static class LogFile
         TypeInfoResolver = new DefaultJsonTypeInfoResolver(),
     };
 
+    /// <summary>The first bytes of every log file.</summary>
     private static ReadOnlySpan<byte> Magic => "RAFTBLOG"u8;
 
-    /// <summary>Everything that precedes the runs.</summary>
+    /// <summary>Encodes the start of a log file, which its runs of entries follow: the preamble and the compressed header.</summary>
     public static byte[] Encode(LogHeader header)
     {
         byte[] json = JsonSerializer.SerializeToUtf8Bytes(header, Json);
-        byte[] bytes = [.. Magic, .. new byte[PreambleSize - Magic.Length], .. Pack(json)];
+        byte[] bytes = [.. Magic, .. new byte[PreambleSize - Magic.Length], .. Compress(json)];
         BinaryPrimitives.WriteInt32LittleEndian(bytes.AsSpan(8), Version);
         BinaryPrimitives.WriteInt32LittleEndian(bytes.AsSpan(12), bytes.Length - PreambleSize);
         BinaryPrimitives.WriteInt32LittleEndian(bytes.AsSpan(16), json.Length);
@@ -47,6 +54,8 @@ internal static class LogFile
         return bytes;
     }
 
+    /// <summary>Encodes and compresses consecutive entries, with the marks that date them, as one run of a log file.</summary>
+    /// <returns>The run's description for the header, and its bytes.</returns>
     public static (StreamRow.Run Run, byte[] Bytes) Encode(List<CommitMark> marks, List<EntryBatch> batches)
     {
         int bound = (32 * (marks.Count + 1)) + batches.Sum(static batch => batch.Encoded.Length + 8);
@@ -69,13 +78,21 @@ internal static class LogFile
         }
 
         int size = (int)to.BaseStream.Position;
-        byte[] bytes = Pack(buffer.AsSpan(0, size));
+        byte[] bytes = Compress(buffer.AsSpan(0, size));
         ArrayPool<byte>.Shared.Return(buffer);
-        (long after, int slack) = (batches[0].FirstIndex.Previous.Value, marks.Max(static mark => mark.Slack));
-        return (new(after, previous.Index, marks[0].Time, previous.Time, slack, size, bytes.Length, Crc32C.Compute(bytes)), bytes);
+        StreamRow.Run run = new(
+            After: batches[0].FirstIndex.Previous.Value,
+            Last: previous.Index,
+            FirstTime: marks[0].Time,
+            LastTime: previous.Time,
+            Slack: marks.Max(static mark => mark.Slack),
+            Size: size,
+            Length: bytes.Length,
+            Checksum: Crc32C.Compute(bytes));
+        return (run, bytes);
     }
 
-    /// <summary>Reads a header. It blocks.</summary>
+    /// <summary>Reads and verifies the header of the log file with this number in a series' folder. It blocks.</summary>
     /// <returns>Null if there is no such file.</returns>
     /// <exception cref="BackupException">It names the file, which is damaged.</exception>
     public static StoredHeader? ReadHeader(string series, int number)
@@ -94,7 +111,7 @@ internal static class LogFile
             byte[] packed = length <= file.Length - PreambleSize ? new byte[length] : throw new EndOfStreamException();
             file.ReadExactly(packed);
             Require(ChecksumOf(preamble, packed) == BinaryPrimitives.ReadUInt32LittleEndian(preamble[20..]), "it has a wrong checksum");
-            LogHeader? header = JsonSerializer.Deserialize<LogHeader>(Unpack(packed, size), Json);
+            LogHeader? header = JsonSerializer.Deserialize<LogHeader>(Decompress(packed, size), Json);
             Require(header?.Number == number, "it has been renamed");
             return new(header, PreambleSize + length, file.Length);
         }
@@ -108,7 +125,7 @@ internal static class LogFile
         }
     }
 
-    /// <summary>The same, but null also for a file that is damaged.</summary>
+    /// <summary>Reads the header of a log file like <see cref="ReadHeader"/>, but returns null also if the file is damaged.</summary>
     public static StoredHeader? TryReadHeader(string series, int number)
     {
         try
@@ -121,7 +138,9 @@ internal static class LogFile
         }
     }
 
-    /// <summary>Reads the runs of a file one by one, and yields the length of each. It blocks.</summary>
+    /// <summary>
+    /// Verifies the checksums of a log file's runs one by one, and yields the length of each, so that the caller sets the pace. It blocks.
+    /// </summary>
     /// <exception cref="InvalidDataException">One has a wrong checksum.</exception>
     public static IEnumerable<int> CheckRuns(string path, StoredHeader stored)
     {
@@ -136,6 +155,7 @@ internal static class LogFile
         }
     }
 
+    /// <summary>Reads, verifies and decodes the run at an offset of a log file: its commit marks and its entries.</summary>
     /// <exception cref="BackupException">It names the file if that is missing or damaged.</exception>
     public static async Task<(List<CommitMark> Marks, List<EntryBatch> Batches)> ReadRunAsync(
         string path, long offset, StreamRow.Run run, CancellationToken cancellation)
@@ -151,7 +171,7 @@ internal static class LogFile
             }
 
             RequireChecksum(packed, run, offset);
-            return Decode(Unpack(packed, run.Size));
+            return Decode(Decompress(packed, run.Size));
         }
         catch (Exception e) when (e is InvalidDataException or IOException)
         {
@@ -163,9 +183,13 @@ internal static class LogFile
         }
     }
 
-    /// <summary>Retention may delete the file while it is open.</summary>
+    /// <summary>Opens a file of a backup folder for reading, in a way that lets the retention delete it meanwhile.</summary>
     public static FileStream Open(string path) => new(path, new FileStreamOptions { Share = FileShare.Read | FileShare.Delete });
 
+    /// <summary>
+    /// Turns an error in reading a file into an exception that names the file as missing, truncated, unreadable or damaged. By its
+    /// <see cref="BackupException.File"/>, a restore can leave that file out and plan again.
+    /// </summary>
     public static BackupException Unusable(string path, Exception cause) => new(
         cause switch
         {
@@ -180,14 +204,18 @@ internal static class LogFile
         File = path,
     };
 
+    /// <summary>Turns a denied access into an exception that tells the operator which user can read the backups.</summary>
     public static BackupException Denied(UnauthorizedAccessException cause) =>
         new($"{cause.Message} Only the user that runs the nodes can read their backups.", cause);
 
+    /// <summary>Decodes the decompressed bytes of a run into its commit marks and entry batches.</summary>
     private static (List<CommitMark>, List<EntryBatch>) Decode(byte[] bytes)
     {
         using MemoryStream content = new(bytes);
         using BinaryReader from = new(content);
-        (List<CommitMark> marks, List<EntryBatch> batches, CommitMark mark) = ([], [], default);
+        List<CommitMark> marks = [];
+        List<EntryBatch> batches = [];
+        CommitMark mark = default;
         for (int left = from.Read7BitEncodedInt(); left > 0; left--)
         {
             mark = new(mark.Index + from.Read7BitEncodedInt64(), mark.Time + from.Read7BitEncodedInt64(), from.Read7BitEncodedInt());
@@ -197,37 +225,50 @@ internal static class LogFile
         while (content.Position < bytes.Length)
         {
             int length = from.Read7BitEncodedInt();
-            batches.Add(EntryBatch.TryDecode(bytes.AsMemory((int)content.Position, length), out EntryBatch? batch, out string? error)
-                ? batch
-                : throw new InvalidDataException(error));
+            if (!EntryBatch.TryDecode(bytes.AsMemory((int)content.Position, length), out EntryBatch? batch, out string? error))
+            {
+                throw new InvalidDataException(error);
+            }
+
+            batches.Add(batch);
             content.Position += length;
         }
 
         return (marks, batches);
     }
 
-    private static byte[] Pack(ReadOnlySpan<byte> data)
+    /// <summary>Compresses data with Zstandard, or copies it unchanged if that would not make it shorter.</summary>
+    private static byte[] Compress(ReadOnlySpan<byte> data)
     {
-        byte[] room = ArrayPool<byte>.Shared.Rent(data.Length);
-        int length = Compressor.Compress(CompressionAlgorithm.Zstd, Level, data, room.AsSpan(0, data.Length - 1));
-        byte[] bytes = length == 0 ? data.ToArray() : room[..length];
-        ArrayPool<byte>.Shared.Return(room);
+        byte[] buffer = ArrayPool<byte>.Shared.Rent(data.Length);
+        int length = Compressor.Compress(CompressionAlgorithm.Zstd, CompressionLevel, data, buffer.AsSpan(0, data.Length - 1));
+        byte[] bytes = length == 0 ? data.ToArray() : buffer[..length];
+        ArrayPool<byte>.Shared.Return(buffer);
         return bytes;
     }
 
-    private static byte[] Unpack(byte[] packed, int size)
+    /// <summary>Reverses <see cref="Compress"/>. Bytes that already have the original size were stored uncompressed.</summary>
+    private static byte[] Decompress(byte[] packed, int size)
     {
-        byte[] bytes = packed.Length == size ? packed : new byte[size];
-        Require(bytes == packed || Compressor.TryDecompress(CompressionAlgorithm.Zstd, packed, bytes), "it cannot be decompressed");
+        if (packed.Length == size)
+        {
+            return packed;
+        }
+
+        byte[] bytes = new byte[size];
+        Require(Compressor.TryDecompress(CompressionAlgorithm.Zstd, packed, bytes), "it cannot be decompressed");
         return bytes;
     }
 
+    /// <summary>The checksum of a log file's start: over the preamble without its checksum field, and the header as it is stored.</summary>
     private static uint ChecksumOf(ReadOnlySpan<byte> preamble, ReadOnlySpan<byte> header) =>
         Crc32C.Compute(header, Crc32C.Compute(preamble[..(PreambleSize - sizeof(uint))]));
 
+    /// <summary>Throws an <see cref="InvalidDataException"/> if a run's stored bytes do not match the checksum in the header.</summary>
     private static void RequireChecksum(byte[] packed, StreamRow.Run run, long offset) =>
         Require(Crc32C.Compute(packed) == run.Checksum, $"the entries at byte {offset} have a wrong checksum");
 
+    /// <summary>Throws an <see cref="InvalidDataException"/> with this description of the damage unless a condition holds.</summary>
     private static void Require([DoesNotReturnIf(false)] bool holds, string problem)
     {
         if (!holds)

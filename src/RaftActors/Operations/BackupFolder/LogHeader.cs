@@ -4,28 +4,35 @@ namespace RaftActors.Internal.Operations.BackupFolder;
 /// <remarks>The first file of a series has a row for each of the node's streams, and the others have the rows that have changed.</remarks>
 internal sealed record LogHeader
 {
-    /// <summary>Its place in its series, from 0.</summary>
+    /// <summary>The file's number within its series, from 0.</summary>
     public required int Number { get; init; }
 
+    /// <summary>When the file was written, in Unix milliseconds. The rows describe their streams as of this time.</summary>
     public required long Time { get; init; }
 
-    /// <summary>When the node's process has started.</summary>
+    /// <summary>When the process that wrote the file started, in Unix milliseconds.</summary>
     public required long Started { get; init; }
 
-    /// <summary>In milliseconds.</summary>
+    /// <summary>How long the writing node is configured to keep its backups, in milliseconds.</summary>
     public required long Retention { get; init; }
 
-    /// <summary>The folders of the nodes that are known to belong to the same cluster.</summary>
+    /// <summary>
+    /// The names of the node folders that the writing node knows to belong to its cluster. Readers group folders by them.
+    /// </summary>
     public required string[] Peers { get; init; }
 
+    /// <summary>The rows of all the node's streams in the first file of a series, and of those that have changed in later files.</summary>
     public required StreamRow[] Streams { get; init; }
 
     /// <summary>The streams that the node has stopped since the previous file; null for none.</summary>
     public StreamKey[]? Stopped { get; init; }
 
-    /// <summary>Only in the first file: the series before this one.</summary>
+    /// <summary>
+    /// In the first file of a series: the series before it, so that a restore notices if that lacks files. Otherwise null.
+    /// </summary>
     public Series? Previous { get; init; }
 
+    /// <summary>A series of log files, which are numbered from 0 within one folder.</summary>
     /// <param name="Name">The name of its folder.</param>
     /// <param name="Files">How many files it has.</param>
     internal sealed record Series(string Name, int Files);

@@ -11,15 +11,17 @@ namespace RaftActors.Internal.Operations.BackupFolder;
 /// <remarks>It is a JSON array of <see cref="StoredHeader"/>, in a Zstandard frame with a checksum.</remarks>
 internal static class SeriesSummary
 {
-    private const int Level = 3;
+    /// <summary>The Zstandard level of a summary.</summary>
+    private const int CompressionLevel = 3;
 
+    /// <summary>The path of the summary file in a series' folder.</summary>
     public static string PathIn(string series) => Path.Combine(series, "headers.json.zst");
 
-    /// <summary>Leaves out the files that cannot be read.</summary>
+    /// <summary>Reads the headers of a series' log files, and returns the bytes of their summary. Unreadable files are left out.</summary>
     public static byte[] Encode(string series)
     {
         using MemoryStream packed = new();
-        using (CompressionStream zstd = new(packed, Level))
+        using (CompressionStream zstd = new(packed, CompressionLevel))
         {
             zstd.SetParameter(ZSTD_cParameter.ZSTD_c_checksumFlag, 1);
             IEnumerable<StoredHeader> headers =
@@ -30,7 +32,9 @@ internal static class SeriesSummary
         return packed.ToArray();
     }
 
-    /// <summary>The headers by the numbers of their files; none if the summary is missing or damaged.</summary>
+    /// <summary>
+    /// Reads a series' summary, and returns the headers by their file numbers; none if the summary is missing or damaged.
+    /// </summary>
     public static Dictionary<int, StoredHeader> Read(string series)
     {
         try

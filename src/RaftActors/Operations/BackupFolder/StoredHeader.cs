@@ -1,12 +1,12 @@
 namespace RaftActors.Internal.Operations.BackupFolder;
 
-/// <summary>The header of a log file, and where its runs are.</summary>
+/// <summary>The header of a log file, and where its runs of entries are.</summary>
 /// <param name="Header">The header.</param>
-/// <param name="RunsAt">Where the first run begins.</param>
+/// <param name="RunsAt">The offset of the first run in the file, in bytes.</param>
 /// <param name="Length">The length of the file.</param>
 internal sealed record StoredHeader(LogHeader Header, long RunsAt, long Length)
 {
-    /// <summary>The runs in the order of the file, each with its offset.</summary>
+    /// <summary>Lists the runs of entries in the order of the file, each with its stream and its offset in bytes.</summary>
     public IEnumerable<(StreamKey Stream, StreamRow.Run Run, long Offset)> Runs()
     {
         long offset = RunsAt;

@@ -3,20 +3,30 @@ using RaftActors.Internal.Members;
 
 namespace RaftActors.Internal.Operations.BackupFolder;
 
-/// <summary>What a log file says about one stream. It holds until a later file of the series has another row.</summary>
+/// <summary>
+/// What the header of a log file says about one stream. It holds until a later file of the series has another row. It is stored as JSON, so
+/// the names of its properties are part of the format.
+/// </summary>
 internal sealed record StreamRow
 {
+    /// <summary>The id, identity and generation of the stream that this row describes.</summary>
     public required StreamKey Key { get; init; }
 
+    /// <summary>The range of entries that the folder holds of the stream, including this file's, and its newest whole backup.</summary>
     public required Chain Chain { get; init; }
 
+    /// <summary>The stream's name; null if it has only an id.</summary>
     public string? Name { get; init; }
 
-    /// <summary>The catalog that has created the stream.</summary>
+    /// <summary>The catalog that has created the stream; null if the stream is no tenant of a catalog.</summary>
     public CatalogKey? Catalog { get; init; }
 
+    /// <summary>True if the stream is a catalog, which lists tenant streams. A restore reads it before those.</summary>
     public bool IsCatalog { get; init; }
 
+    /// <summary>
+    /// True if the stream has a typed state machine, so that its entries hold commands in envelopes rather than plain bytes.
+    /// </summary>
     public bool IsTyped { get; init; }
 
     /// <inheritdoc cref="StreamStatus.SqliteVersion"/>
@@ -25,45 +35,56 @@ internal sealed record StreamRow
     /// <inheritdoc cref="PublishedStatus.MaxSqlSteps"/>
     public long? MaxSqlSteps { get; init; }
 
-    /// <summary>The member's. By it, a node that starts recognizes its own folder.</summary>
+    /// <summary>The incarnation ID of the member that wrote the row. A node that starts recognizes its own folder by it.</summary>
     public ulong Incarnation { get; init; }
 
-    /// <summary>The member has this index on its disk. If it starts with less, its disk is an old copy.</summary>
+    /// <summary>
+    /// The last committed index on the writing member's disk. If the member later starts with less, its disk is an old copy.
+    /// </summary>
     public long Durable { get; init; }
 
-    /// <summary>The term of the leader that the member is up to date with; otherwise 0. Only nodes of one cluster share a term.</summary>
+    /// <summary>
+    /// The term of the leader that the writing member is up to date with; otherwise 0. Nodes recognize their cluster by it, and only a row
+    /// with a term can confirm that nothing else has been committed.
+    /// </summary>
     public long Term { get; init; }
 
-    /// <summary>How many milliseconds after its leader the member may learn of a commit.</summary>
+    /// <summary>How many milliseconds after its leader the writing member may learn of a commit; 0 unless it is a follower.</summary>
     public int Slack { get; init; }
 
-    /// <summary>Set if the member has entries after the chain: they were committed after this time, or it is 0 for not known.</summary>
+    /// <summary>
+    /// Set if the member has committed entries after the chain's end: they were committed after this time in Unix milliseconds, or at an
+    /// unknown time if it is 0. Null if the chain has all its entries.
+    /// </summary>
     public long? BehindSince { get; init; }
 
-    /// <summary>The node is taking a whole backup of the stream, or is about to.</summary>
+    /// <summary>True if the node has claimed the stream's next whole backup, so that the other nodes do not take it too.</summary>
     public bool IsCopying { get; init; }
 
-    /// <summary>The entries in this file; null for none.</summary>
+    /// <summary>The runs of the stream's entries that this file holds; null for none.</summary>
     public Run[]? Runs { get; init; }
 
-    /// <summary>Entries up to the end of the chain that the log has decided to skip.</summary>
+    /// <summary>
+    /// The entries up to the chain's end that the log has decided to skip; null for none. A restore skips them even if it ends before the
+    /// decision.
+    /// </summary>
     public Skip[]? Skips { get; init; }
 
     /// <summary>The migrations among the entries in this file; null for none.</summary>
     public Migration[]? Migrations { get; init; }
 
-    /// <summary>The row without what concerns only the entries in its file.</summary>
+    /// <summary>Returns the row without its runs, skips and migrations, which concern only its own file.</summary>
     public StreamRow WithoutEntries() => this with { Runs = null, Skips = null, Migrations = null };
 
-    /// <summary>Consecutive entries, which are compressed together.</summary>
-    /// <param name="After">The index before the first.</param>
-    /// <param name="Last">The last.</param>
-    /// <param name="FirstTime">The time of the first <see cref="CommitMark"/>.</param>
-    /// <param name="LastTime">The time of the last.</param>
-    /// <param name="Slack">The greatest slack of the marks.</param>
+    /// <summary>Describes consecutive entries that are compressed together in a log file.</summary>
+    /// <param name="After">The index before the first entry.</param>
+    /// <param name="Last">The index of the last entry.</param>
+    /// <param name="FirstTime">The time of the first <see cref="CommitMark"/>, in Unix milliseconds.</param>
+    /// <param name="LastTime">The time of the last mark.</param>
+    /// <param name="Slack">By how many milliseconds the time of a mark may be late, at most.</param>
     /// <param name="Size">The bytes before compression.</param>
     /// <param name="Length">The bytes in the file.</param>
-    /// <param name="Checksum">The checksum of those.</param>
+    /// <param name="Checksum">The CRC-32C of the bytes in the file.</param>
     internal sealed record Run(long After, long Last, long FirstTime, long LastTime, int Slack, int Size, int Length, uint Checksum);
 
     /// <inheritdoc cref="Features.Skips.SkippedEntry"/>

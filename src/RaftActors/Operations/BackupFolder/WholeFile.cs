@@ -8,12 +8,13 @@ namespace RaftActors.Internal.Operations.BackupFolder;
 /// <param name="Path">The file.</param>
 /// <param name="Key">Its stream.</param>
 /// <param name="Index">Its last entry.</param>
-/// <param name="Time">When it was taken. That entry was committed before.</param>
+/// <param name="Time">When it was taken, in Unix milliseconds. Its last entry was committed before.</param>
 internal sealed record WholeFile(string Path, StreamKey Key, long Index, long Time)
 {
+    /// <summary>The most decompressed bytes that one step of <see cref="Check"/> reads.</summary>
     private const int CheckedBytes = 1 << 20;
 
-    /// <summary>Reads the file, and checks the checksum of its frame. It blocks.</summary>
+    /// <summary>True if the whole file can be read and decompressed, and its checksum is right. It blocks.</summary>
     public bool IsIntact()
     {
         try
@@ -26,19 +27,24 @@ internal sealed record WholeFile(string Path, StreamKey Key, long Index, long Ti
         }
     }
 
-    /// <summary>The same in steps, each of which yields how many bytes it has checked. Damage is an exception.</summary>
+    /// <summary>
+    /// Decompresses the file in steps to verify its checksum, and yields the bytes of each step. Damage throws an exception.
+    /// </summary>
     public IEnumerable<int> Check()
     {
         using FileStream file = LogFile.Open(Path);
         using DecompressionStream content = file.Length > 0 ? new(file) : throw new EndOfStreamException();
         byte[] buffer = new byte[Math.Min(CheckedBytes, 4 * file.Length)];
-        for (int length; (length = content.Read(buffer)) > 0;)
+        for (int length = content.Read(buffer); length > 0; length = content.Read(buffer))
         {
             yield return length;
         }
     }
 
-    /// <summary>Opens the file, and passes a reader that is at its stream record.</summary>
+    /// <summary>
+    /// Opens the backup, checks that it holds the stream and index in its name, and calls <paramref name="read"/> with a reader that has
+    /// just read the stream record.
+    /// </summary>
     /// <exception cref="BackupException">It names the file if that is missing or damaged.</exception>
     public async Task ReadAsync(Func<BackupReader, Task> read, CancellationToken cancellation)
     {
@@ -49,9 +55,12 @@ internal sealed record WholeFile(string Path, StreamKey Key, long Index, long Ti
             using DecompressionStream content = new(file);
             BackupReader reader = new(content, Path, null);
             await reader.ReadAsync(cancellation).ConfigureAwait(false);
-            await read(reader.Streams is [var stream] && (stream.Id.Value, stream.LastIndex.Value) == (Key.Id, Index)
-                ? reader
-                : throw new BackupException($"{Path} holds another backup than its name says.")).ConfigureAwait(false);
+            if (reader.Streams is not [var stream] || stream.Id.Value != Key.Id || stream.LastIndex.Value != Index)
+            {
+                throw new BackupException($"{Path} holds another backup than its name says.");
+            }
+
+            await read(reader).ConfigureAwait(false);
         }
         catch (Exception e) when (e is BackupException { File: null } or ZstdException or IOException)
         {

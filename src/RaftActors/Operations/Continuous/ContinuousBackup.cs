@@ -18,59 +18,130 @@ namespace RaftActors.Internal.Operations.Continuous;
 [LogCategory("RaftActors.Backup")]
 internal sealed class ContinuousBackup
 {
-    // A stream that catches up gets its share of each file, so that it does not delay the others.
+    /// <summary>
+    /// The most bytes of entries that one stream adds to a log file, so that a stream which catches up does not delay the others.
+    /// </summary>
     private const long MaxStreamBytes = 16 << 20;
+
+    /// <summary>The approximate limit on the entries of all streams in one log file, before compression.</summary>
     private const long MaxFileBytes = 64 << 20;
 
+    /// <summary>The pause between two rounds of the backup loop, unless a backlog of entries waits or the folder fails.</summary>
     private static readonly TimeSpan Tick = TimeSpan.FromMilliseconds(500);
 
-    /// <summary>How often a node looks at the folder while no entries wait.</summary>
-    private static readonly TimeSpan LookInterval = TimeSpan.FromSeconds(3);
+    /// <summary>How often the node reads what the others have saved while no entries are due, and retries a folder that fails.</summary>
+    private static readonly TimeSpan FolderReadInterval = TimeSpan.FromSeconds(3);
 
     /// <summary>An idle node writes a file this often, so that a restore can tell an idle stream from files that are missing.</summary>
     private static readonly TimeSpan IdleInterval = TimeSpan.FromMinutes(1);
 
+    /// <summary>
+    /// A node that has claimed a whole backup writes a log file this often, to show the others that its claim still holds.
+    /// </summary>
     private static readonly TimeSpan CopyingInterval = TimeSpan.FromSeconds(10);
 
+    /// <summary>How often a node reads the folder while it has had nothing to back up yet, as after a restart without a quorum.</summary>
     private static readonly TimeSpan LeaderlessInterval = TimeSpan.FromSeconds(5);
 
-    /// <summary>How long the first file waits for the declared streams, by which the node recognizes its folder.</summary>
+    /// <summary>
+    /// How long the first log file waits for the declared streams to start. The node recognizes its own folder by their incarnations.
+    /// </summary>
     private static readonly TimeSpan StartTimeout = TimeSpan.FromSeconds(30);
 
-    /// <summary>It has to fit into a phase of Akka's coordinated shutdown.</summary>
+    /// <summary>
+    /// How long a stopping node waits for its last entries to be saved. This has to fit into a phase of coordinated shutdown.
+    /// </summary>
     private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(2);
 
     private readonly RaftStreams _node;
     private readonly BackupSettings _settings;
     private readonly ILoggingAdapter _log;
     private readonly BackupHealth _health;
-    private readonly FolderView _view;
-    private readonly WholeBackups _wholes;
-    private readonly DormantStreams _dormant;
-    private readonly FolderMemo _memo;
-    private readonly FolderAudits _audits;
-    private readonly (long Date, TimeSpan Now) _started;
-    private readonly StrongBox<long> _tailBytes = new();
-    private readonly ConcurrentQueue<RaftStream> _added = new();
-    private readonly TaskCompletionSource _stopping = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private readonly List<StreamBackups> _all = [];
-    private readonly HashSet<string> _foundWholes = [];
-    private readonly HashSet<string> _intactWholes = [];
-    private readonly Task _loop;
-    private Task _expiring = Task.CompletedTask;
-    private SeriesWriter? _writer;
-    private TimeSpan? _writtenAt;
-    private TimeSpan? _expiredAt;
-    private TimeSpan _lookedAt;
-    private bool _isAsked;
-    private bool _hasFailed;
-    private bool _isFull;
 
+    /// <summary>What the nodes of the cluster have saved, according to their latest log files.</summary>
+    private readonly FolderView _view;
+
+    /// <summary>Takes the whole backups that this node has claimed, in the background.</summary>
+    private readonly WholeBackups _wholes;
+
+    /// <summary>The streams that this node should run but does not, and which its log files keep listing.</summary>
+    private readonly DormantStreams _dormant;
+
+    /// <summary>Detects a missing mount of the backup folder, and records on the node's own disk that backups are failing.</summary>
+    private readonly FolderMemo _memo;
+
+    /// <summary>Rereads this node's backup files in the background to find damage.</summary>
+    private readonly FolderAudits _audits;
+
+    /// <summary>When this backup loop was created, as a date in Unix milliseconds and on the node's clock.</summary>
+    private readonly (long Date, TimeSpan Now) _started;
+
+    /// <summary>
+    /// The bytes in the <see cref="BackupTail"/>s of all streams. The tails share this counter to observe one memory limit.
+    /// </summary>
+    private readonly StrongBox<long> _tailBytes = new();
+
+    /// <summary>Streams that other threads have registered with <see cref="Add"/>, until the loop's next round takes them.</summary>
+    private readonly ConcurrentQueue<RaftStream> _added = new();
+
+    /// <summary>Completed by <see cref="StopAsync"/>, which wakes the loop for its final round.</summary>
+    private readonly TaskCompletionSource _stopping = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+    /// <summary>The backup state of each registered stream, including stopped ones whose last entries are not saved yet.</summary>
+    private readonly List<StreamBackups> _streams = [];
+
+    /// <summary>
+    /// The paths of the whole backups whose existence has been checked during the current series, so that each is checked once.
+    /// </summary>
+    private readonly HashSet<string> _checkedWholes = [];
+
+    /// <summary>
+    /// The paths of the whole backups that a retention pass has read and found intact, so that later passes need not read them.
+    /// </summary>
+    private readonly HashSet<string> _intactWholes = [];
+
+    /// <summary>The running <see cref="RunAsync"/>, which <see cref="StopAsync"/> waits for.</summary>
+    private readonly Task _loop;
+
+    /// <summary>The latest background pass that deletes expired files. The next one starts only when it has completed.</summary>
+    private Task _retentionPass = Task.CompletedTask;
+
+    /// <summary>Writes this node's log files. Null until the backup folder has been read, and this node's folder in it chosen.</summary>
+    private SeriesWriter? _writer;
+
+    /// <summary>When this process wrote its latest log file, on the node's clock; null before the first.</summary>
+    private TimeSpan? _writtenAt;
+
+    /// <summary>When the latest retention pass started, on the node's clock; null before the first.</summary>
+    private TimeSpan? _retentionStartedAt;
+
+    /// <summary>When the loop last began to read the backup folder, on the node's clock.</summary>
+    private TimeSpan _folderReadAt;
+
+    /// <summary>
+    /// Set when a restore has placed a new hold in the folder, until the next log file shows it that this cluster still runs.
+    /// </summary>
+    private bool _mustAnswerHold;
+
+    /// <summary>Set when a round has thrown, until a log file has been written again.</summary>
+    private bool _hasFailed;
+
+    /// <summary>
+    /// True if the latest failed round found the disk full or low on space. Files then expire although none can be added.
+    /// </summary>
+    private bool _isDiskFull;
+
+    /// <summary>Starts the backup loop of a node on the thread pool, and connects its health to the node's status.</summary>
     public ContinuousBackup(RaftStreams node, BackupSettings settings)
     {
-        (_node, _settings, _log) = (node, settings, Logging.GetLogger(node.ActorSystem, this));
-        (_started, _lookedAt) = ((Date, Now), Now);
-        (_view, _wholes, _dormant) = (new FolderView(settings.Folder, Date), new WholeBackups(node), new DormantStreams(node));
+        _node = node;
+        _settings = settings;
+        _log = Logging.GetLogger(node.ActorSystem, this);
+        _started = (Date, Now);
+        _folderReadAt = Now;
+        _view = new FolderView(settings.Folder, Date);
+        _wholes = new WholeBackups(node);
+        _dormant = new DormantStreams(node);
         _memo = new FolderMemo(node.Environment.StateDirectory, settings.Folder);
         _audits = new FolderAudits(settings, node.Environment.Clock, _log);
         _health = new BackupHealth(settings.Folder, node.Environment.Clock, _log);
@@ -81,28 +152,40 @@ internal sealed class ContinuousBackup
     /// <inheritdoc cref="FolderView.Foreign"/>
     public string[] ForeignFolders => _view.Foreign;
 
+    /// <summary>The time on the node's monotonic clock, for intervals.</summary>
     private TimeSpan Now => _node.Environment.Clock.Now;
 
+    /// <summary>The node's date in Unix milliseconds, for the times that are written to the folder.</summary>
     private long Date => _node.Environment.Clock.Date.ToUnixTimeMilliseconds();
 
+    /// <summary>Creates the buffer for a member's unsaved entries. All tails of the node share one memory limit.</summary>
     public BackupTail NewTail() => new(_tailBytes);
 
-    /// <summary>Thread-safe.</summary>
+    /// <summary>Registers a stream, which the loop backs up from its next round on. Thread-safe.</summary>
     public void Add(RaftStream stream) => _added.Enqueue(stream);
 
-    /// <summary>Saves what the streams, which have stopped, committed last.</summary>
+    /// <summary>
+    /// Ends the loop with a final round, which saves the last entries of the stopped streams. Waits at most <see cref="StopTimeout"/>.
+    /// </summary>
     public async Task StopAsync()
     {
         _stopping.TrySetResult();
         await _loop.WaitAsync(StopTimeout).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
+    /// <summary>
+    /// The backup loop. It runs a round after each tick, or sooner if a whole backup ends or a backlog waits, until the node stops. A round
+    /// that fails is reported to the health status, and retried.
+    /// </summary>
     private async Task RunAsync()
     {
-        for (bool isFinal = false, isBehind = false; !isFinal && !_node.ActorSystem.WhenTerminated.IsCompleted;)
+        bool isFinal = false;
+        bool isBehind = false;
+        while (!isFinal && !_node.ActorSystem.WhenTerminated.IsCompleted)
         {
-            Task tick = isBehind ? Task.CompletedTask : Task.Delay(_hasFailed ? LookInterval : Tick);
-            await Task.WhenAny(tick, _wholes.Next ?? tick, _stopping.Task).ConfigureAwait(false);
+            TimeSpan pause = _hasFailed ? FolderReadInterval : Tick;
+            Task tick = isBehind ? Task.CompletedTask : Task.Delay(pause);
+            await Task.WhenAny(tick, _wholes.NextCompletion ?? tick, _stopping.Task).ConfigureAwait(false);
             isFinal = _stopping.Task.IsCompleted;
             try
             {
@@ -111,9 +194,11 @@ internal sealed class ContinuousBackup
             catch (Exception e)
             {
                 // Whatever the folder's file system throws, the next round tries again.
-                (isBehind, _hasFailed, _isFull) = (false, true, StorageTrouble.IsFull(e) || _node.Environment.Resources.IsLow);
+                isBehind = false;
+                _hasFailed = true;
+                _isDiskFull = StorageTrouble.IsFull(e) || _node.Environment.Resources.IsLow;
                 _health.OnFailed(e.FullMessage());
-                if (_all.Exists(static stream => stream.Term > 0))
+                if (_streams.Exists(static stream => stream.Term > 0))
                 {
                     await OwnThread.Run(_memo.OnFailed).ConfigureAwait(false);
                 }
@@ -123,97 +208,130 @@ internal sealed class ContinuousBackup
         _audits.End();
     }
 
-    /// <summary>True if the next round is due at once.</summary>
+    /// <summary>
+    /// Runs one round of the loop: saves the entries that are due, starts whole backups, audits and the retention when it is their time,
+    /// and publishes the backups' status.
+    /// </summary>
+    /// <returns>True if a backlog of entries may be left, so that the next round is due at once.</returns>
     private async Task<bool> RunOnceAsync(bool isFinal)
     {
-        List<StreamBackups> streams = Survey();
+        List<StreamBackups> streams = RefreshStreams();
         try
         {
-            if (_writer is null && streams.Count == 0 && Now - _lookedAt >= LeaderlessInterval)
+            if (_writer is null && streams.Count == 0 && Now - _folderReadAt >= LeaderlessInterval)
             {
                 // A node that has restarted without a quorum has nothing to save, but its operator must learn if the folder has more.
-                _lookedAt = Now;
+                _folderReadAt = Now;
                 await OwnThread.Run(() => _view.Refresh(null, long.MaxValue)).ConfigureAwait(false);
             }
 
-            bool isBehind = MustLook(streams, isFinal) && await SaveAsync(streams, isFinal).ConfigureAwait(false);
+            bool isBehind = false;
+            if (MustReadFolder(streams, isFinal))
+            {
+                isBehind = await SaveAsync(streams, isFinal).ConfigureAwait(false);
+            }
+
             if (_writtenAt is not null && !_hasFailed && !isFinal)
             {
-                _wholes.Continue(streams, _writer!);
-                _audits.Continue(streams, _writer!, Date);
+                _wholes.StartNext(streams, _writer!);
+                _audits.Advance(streams, _writer!, Date);
             }
 
             return isBehind;
         }
         finally
         {
-            _all.FindAll(static stream => stream.Stream.Definition.IsDeclared).ForEach(stream => stream.PublishBackedUp(_view));
-            _health.Review(streams, _audits.Problem);
-            Expire(streams);
+            _streams.FindAll(static stream => stream.Stream.Definition.IsDeclared).ForEach(stream => stream.PublishBackedUp(_view));
+            _health.Update(streams, _audits.Problem);
+            StartRetentionIfDue(streams);
         }
     }
 
-    /// <summary>The streams that have something to back up.</summary>
-    private List<StreamBackups> Survey()
+    /// <summary>
+    /// Takes in newly registered streams and the results of whole backups, reads each member's position, and drops the stopped streams that
+    /// have nothing left to save.
+    /// </summary>
+    /// <returns>The streams that have something to back up.</returns>
+    private List<StreamBackups> RefreshStreams()
     {
         while (_added.TryDequeue(out RaftStream? stream))
         {
             CatalogKey? catalog = _node.Environment.Catalogs.Named(stream.Definition.Catalog)?.Key;
-            _all.Add(new StreamBackups(stream, catalog, _settings, _dormant, _log));
+            _streams.Add(new StreamBackups(stream, catalog, _settings, _dormant, _log));
         }
 
-        _wholes.Collect();
-        List<StreamBackups> streams = _all.FindAll(stream => stream.Update());
+        _wholes.CollectResults();
+        List<StreamBackups> streams = _streams.FindAll(stream => stream.RefreshPosition());
 
-        foreach (StreamBackups over in _node.IsShuttingDown ? [] : _all.FindAll(stream => stream.IsOver))
+        foreach (StreamBackups finished in _node.IsShuttingDown ? [] : _streams.FindAll(stream => stream.IsFinished))
         {
-            if (over.LastRow is { } row)
+            if (finished.LastRow is { } row)
             {
                 _dormant.Add(row);
             }
 
-            _all.Remove(over);
-            streams.Remove(over);
-            over.End();
+            _streams.Remove(finished);
+            streams.Remove(finished);
+            finished.End();
         }
 
         return streams;
     }
 
-    private bool MustLook(List<StreamBackups> streams, bool isFinal)
+    /// <summary>
+    /// True if this round has to read the folder and perhaps write to it: entries are due, the read interval has passed, or the node stops.
+    /// The first time waits for the declared streams, by which the node recognizes its own folder.
+    /// </summary>
+    private bool MustReadFolder(List<StreamBackups> streams, bool isFinal)
     {
         TimeSpan now = Now;
-        bool mayWrite = _writer is not null || (streams.Count > 0 && (isFinal || now - _started.Now >= StartTimeout || !IsStarting()));
-        return mayWrite && (isFinal || now - _lookedAt >= LookInterval || streams.Exists(s => s.IsDue(now, isFinal)));
+        if (_writer is null)
+        {
+            bool mayChooseFolder = streams.Count > 0 && (isFinal || now - _started.Now >= StartTimeout || !IsStarting());
+            if (!mayChooseFolder)
+            {
+                return false;
+            }
+        }
 
-        bool IsStarting() =>
-            _node.Environment.Absent.Names.Length > 0 || _all.Exists(s => s.Stream.Definition.IsDeclared && !s.Stream.Link.Gate.HasRun);
+        return isFinal || now - _folderReadAt >= FolderReadInterval || streams.Exists(stream => stream.IsDue(now, isFinal));
+
+        bool IsStarting() => _node.Environment.Absent.Names.Length > 0
+            || _streams.Exists(stream => stream.Stream.Definition.IsDeclared && !stream.Stream.Link.Gate.HasRun);
     }
 
-    /// <summary>Learns what the folder holds, and adds a file if one is due. True if another is due at once.</summary>
+    /// <summary>
+    /// Reads what the folder holds, and then writes one log file if entries are due, a stream has an urgent change, or it is time for a
+    /// regular file.
+    /// </summary>
+    /// <returns>True if the file reached a size limit, so that the next one is due at once.</returns>
     private async Task<bool> SaveAsync(List<StreamBackups> streams, bool isFinal)
     {
         _health.OnBusy();
-        TimeSpan now = _lookedAt = Now;
-        SeriesWriter writer = await OwnThread.Run(() => Look(streams, now, isFinal)).ConfigureAwait(false);
+        TimeSpan now = Now;
+        _folderReadAt = now;
+        SeriesWriter writer = await OwnThread.Run(() => ReadFolder(streams, now, isFinal)).ConfigureAwait(false);
         bool isDue = streams.Exists(stream => stream.IsDue(now, isFinal));
         bool beginsSeries = writer.BeginsSeries(now);
         TimeSpan interval = streams.Exists(stream => stream.IsCopying) ? CopyingInterval : IdleInterval;
-        bool isRegular = _hasFailed || _isAsked || isFinal || beginsSeries || now - _writtenAt >= interval;
-        if (!isDue && !isRegular && !streams.Exists(stream => stream.HasNews))
+        bool isRegular = _hasFailed || _mustAnswerHold || isFinal || beginsSeries || now - _writtenAt >= interval;
+        if (!isDue && !isRegular && !streams.Exists(stream => stream.HasUrgentChange))
         {
             _health.OnWorked();
             return false;
         }
 
         // A row that says that nothing is behind it speaks for this time, so the positions are taken after it.
-        (long time, List<byte[]> runs, List<(StreamBackups Stream, StreamRow Row)> rows, long bytes) = (Date, [], [], 0);
+        long time = Date;
+        List<byte[]> runs = [];
+        List<(StreamBackups Stream, StreamRow Row)> rows = [];
+        long bytes = 0;
 
         // While the folder fails, each attempt compresses only one run.
-        long room = _hasFailed && !isFinal ? 1 : MaxFileBytes;
-        foreach (StreamBackups stream in streams.Where(stream => stream.Update()).OrderBy(stream => stream.UnsavedSince))
+        long maxBytes = _hasFailed && !isFinal ? 1 : MaxFileBytes;
+        foreach (StreamBackups stream in streams.Where(stream => stream.RefreshPosition()).OrderBy(stream => stream.UnsavedSince))
         {
-            long share = stream.Leads || stream.IsDue(now, isFinal) ? Math.Min(room - bytes, MaxStreamBytes) : 0;
+            long share = stream.Leads || stream.IsDue(now, isFinal) ? Math.Min(maxBytes - bytes, MaxStreamBytes) : 0;
             if (await stream.NextRowAsync(share, beginsSeries, Now, runs).ConfigureAwait(false) is { } row)
             {
                 rows.Add((stream, row));
@@ -221,19 +339,10 @@ internal sealed class ContinuousBackup
             }
         }
 
-        _dormant.Review(streams, now - _started.Now < StartTimeout);
+        _dormant.Prune(streams, now - _started.Now < StartTimeout);
         if (rows.Count > 0 || isRegular)
         {
-            LogHeader header = new()
-            {
-                Number = 0,
-                Time = time,
-                Started = _started.Date,
-                Retention = (long)_settings.Retention.TotalMilliseconds,
-                Peers = [.. _view.Cluster.Select(node => node.Name)],
-                Streams = [.. rows.Select(row => row.Row), .. _dormant.NextRows(beginsSeries)],
-                Stopped = _dormant.Stopped.ToArray() is [_, ..] stopped ? stopped : null,
-            };
+            LogHeader header = NewHeader(time, rows.Select(row => row.Row), beginsSeries);
             await OwnThread.Run(() =>
             {
                 writer.Write(header, runs, now);
@@ -244,22 +353,67 @@ internal sealed class ContinuousBackup
             }).ConfigureAwait(false);
             rows.ForEach(row => row.Stream.OnWritten(row.Row));
             _dormant.OnWritten();
-            (_writtenAt, _hasFailed, _isAsked) = (now, false, false);
+            _writtenAt = now;
+            _hasFailed = false;
+            _mustAnswerHold = false;
         }
 
         _health.OnWorked();
-        return bytes >= Math.Min(room, MaxStreamBytes);
+        return bytes >= Math.Min(maxBytes, MaxStreamBytes);
     }
 
-    /// <summary>Brings the streams' chains up to date with the folder. It blocks.</summary>
-    private SeriesWriter Look(List<StreamBackups> streams, TimeSpan now, bool isFinal)
+    /// <summary>Builds the header of the next log file from the rows of the running streams, and those of the dormant ones.</summary>
+    private LogHeader NewHeader(long time, IEnumerable<StreamRow> rows, bool beginsSeries) => new()
+    {
+        Number = 0,
+        Time = time,
+        Started = _started.Date,
+        Retention = (long)_settings.Retention.TotalMilliseconds,
+        Peers = [.. _view.Cluster.Select(node => node.Name)],
+        Streams = [.. rows, .. _dormant.NextRows(beginsSeries)],
+        Stopped = _dormant.Stopped.ToArray() is [_, ..] stopped ? stopped : null,
+    };
+
+    /// <summary>
+    /// Reads the other nodes' new log files, checks for lost files, and brings each stream's chain up to date with the folder. It blocks,
+    /// so it runs on a thread of its own.
+    /// </summary>
+    /// <returns>The writer for this node's folder.</returns>
+    private SeriesWriter ReadFolder(List<StreamBackups> streams, TimeSpan now, bool isFinal)
     {
         _memo.RequireFolder();
         _audits.ForgetMissing();
+        _mustAnswerHold |= _view.HasNewHold();
+        string? lostNodeFolder = _view.Refresh(_writer?.Name, Date - (long)_settings.Retention.TotalMilliseconds);
+        SeriesWriter writer = ChooseWriter(streams);
+        string? lostSeries = writer.FindLoss(now);
+        if ((lostSeries ?? lostNodeFolder) is { } path)
+        {
+            BackupLogLines.FileLost(_log, path);
+            _streams.ForEach(stream => stream.DistrustWholesBefore(Date));
+        }
 
-        // By the file that follows, a restore knows that this cluster still runs.
-        _isAsked |= _view.HasNewHold();
-        string? lost = _view.Refresh(_writer?.Name, Date - (long)_settings.Retention.TotalMilliseconds);
+        if (writer.BeginsSeries(now))
+        {
+            _checkedWholes.Clear();
+        }
+
+        foreach (StreamBackups stream in streams)
+        {
+            stream.UpdateChain(_view.Cluster, now, Date, isFinal);
+            DistrustWholeIfMissing(stream, now, isFinal);
+        }
+
+        return writer;
+    }
+
+    /// <summary>
+    /// Returns the writer for this node's folder, and finds the other folders of the cluster. After a start, the node continues the folder
+    /// that it wrote with the same disk. It begins a new one if there is none, or if the disk is an old copy, so that two different logs
+    /// are never mixed.
+    /// </summary>
+    private SeriesWriter ChooseWriter(List<StreamBackups> streams)
+    {
         if (_writer is null)
         {
             NodeRows? previous = _view.FindOwn(_node.NodeId, streams);
@@ -267,43 +421,16 @@ internal sealed class ContinuousBackup
             _writer = NewWriter(previous?.Name);
         }
 
-        _view.Recognize(_writer.Name, streams);
+        _view.FindClusterFolders(_writer.Name, streams);
         if (Array.Find(_view.Cluster, node => node.Name == _writer.Name) is { } own && streams.Exists(stream => stream.IsRewound(own)))
         {
             BackupLogLines.Rewound(_log, _settings.Folder);
             _node.Environment.Resources.RewoundFrom = DateTimeOffset.FromUnixTimeMilliseconds(own.Last!.Time);
             _writer = NewWriter(null);
             _dormant.Clear();
-            _view.Reset();
-            _view.Recognize(_writer.Name, streams);
-            streams.ForEach(stream => stream.Forget());
-        }
-
-        if ((_writer.FindLoss(now) ?? lost) is { } path)
-        {
-            BackupLogLines.FileLost(_log, path);
-            _all.ForEach(stream => stream.Distrust(Date));
-        }
-
-        if (_writer.BeginsSeries(now))
-        {
-            _foundWholes.Clear();
-        }
-
-        foreach (StreamBackups stream in streams)
-        {
-            stream.Adopt(_view.Cluster, now, Date, isFinal);
-            if (stream.Whole is { } whole && _foundWholes.Add(whole.Path) && !File.Exists(whole.Path))
-            {
-                // A leader may have died between writing the successor and announcing it.
-                if (!_view.HasSuccessorOf(whole))
-                {
-                    BackupLogLines.FileLost(_log, _settings.Folder);
-                }
-
-                stream.DistrustWhole();
-                stream.Adopt(_view.Cluster, now, Date, isFinal);
-            }
+            _view.ForgetClusterFolders();
+            _view.FindClusterFolders(_writer.Name, streams);
+            streams.ForEach(stream => stream.ForgetChain());
         }
 
         return _writer;
@@ -312,36 +439,56 @@ internal sealed class ContinuousBackup
     }
 
     /// <summary>
-    /// Begins a pass of the retention if it is time, and summarizes the series that have ended. While nothing is added, nothing expires,
-    /// unless space has run out.
+    /// Checks, once in each series, that the file of a stream's whole backup still exists. If it is gone, the stream stops relying on it,
+    /// and so gets a new one. It blocks.
     /// </summary>
-    private void Expire(List<StreamBackups> streams)
+    private void DistrustWholeIfMissing(StreamBackups stream, TimeSpan now, bool isFinal)
     {
-        if (_writer is null || streams.Count == 0 || _node.IsShuttingDown || !_expiring.IsCompleted
-            || (_hasFailed && !_isFull) || Now - _expiredAt < _settings.SeriesInterval)
+        if (stream.Whole is not { } whole)
         {
             return;
         }
 
-        HashSet<NodeId> ids = [.. streams.SelectMany(stream => stream.Members).Select(member => member.Id), _node.NodeId];
-        NodeRows[] others =
-        [
-            .. _view.Cluster.Where(node => node.Last is not null && node.Node != _node.NodeId && ids.Contains(node.Node))
-                .GroupBy(node => node.Node, (_, folders) => folders.MaxBy(node => node.Last!.Time)!),
-        ];
-        long longest = others.Select(node => node.Last!.Retention).Append((long)_settings.Retention.TotalMilliseconds).Max();
-        Retention pass = new(
-            _settings with { Retention = TimeSpan.FromMilliseconds(longest) },
-            [.. _view.Cluster.Select(node => node.Name).Union([_writer.Name])],
-            [.. others.Select(node => node.Name), _writer.Name],
-            [.. others.SelectMany(node => node.Rows.Keys), .. streams.Select(stream => stream.Key), .. _dormant.Keys],
-            _intactWholes);
+        bool isFirstCheck = _checkedWholes.Add(whole.Path);
+        if (!isFirstCheck || File.Exists(whole.Path))
+        {
+            return;
+        }
+
+        // A leader may have died between writing the successor and announcing it.
+        if (!_view.HasSuccessorOf(whole))
+        {
+            BackupLogLines.FileLost(_log, _settings.Folder);
+        }
+
+        stream.DistrustCurrentWhole();
+        stream.UpdateChain(_view.Cluster, now, Date, isFinal);
+    }
+
+    /// <summary>
+    /// Starts a background pass that deletes expired files and summarizes the series that have ended, at most once in each series interval.
+    /// While the folder fails, nothing expires, unless the failure is a lack of disk space.
+    /// </summary>
+    private void StartRetentionIfDue(List<StreamBackups> streams)
+    {
+        if (_writer is null || streams.Count == 0 || _node.IsShuttingDown || !_retentionPass.IsCompleted)
+        {
+            return;
+        }
+
+        if ((_hasFailed && !_isDiskFull) || Now - _retentionStartedAt < _settings.SeriesInterval)
+        {
+            return;
+        }
+
+        Retention pass = NewRetentionPass(streams, _writer.Name);
 
         // A restore counts the retention from the newest file. A date that jumps ahead while the process runs expires nothing.
         TimeSpan elapsed = (_hasFailed ? Now : _writtenAt ?? _started.Now) - _started.Now;
         long date = Math.Min(Date, _started.Date + (long)elapsed.TotalMilliseconds);
         SeriesWriter? writer = _hasFailed || _writtenAt is null ? null : _writer;
-        (_expiredAt, _expiring) = (Now, ExpireAsync());
+        _retentionStartedAt = Now;
+        _retentionPass = ExpireAsync();
 
         async Task ExpireAsync()
         {
@@ -358,5 +505,26 @@ internal sealed class ContinuousBackup
                 BackupLogLines.NotExpired(_log, _settings.Folder, e.FullMessage());
             }
         }
+    }
+
+    /// <summary>
+    /// Prepares a retention pass over all folders of this cluster. It uses the longest retention that a current member has, and keeps what
+    /// the streams of any current member need.
+    /// </summary>
+    private Retention NewRetentionPass(List<StreamBackups> streams, string ownFolder)
+    {
+        HashSet<NodeId> members = [.. streams.SelectMany(stream => stream.Members).Select(member => member.Id), _node.NodeId];
+        NodeRows[] others =
+        [
+            .. _view.Cluster.Where(node => node.Last is not null && node.Node != _node.NodeId && members.Contains(node.Node))
+                .GroupBy(node => node.Node, (_, folders) => folders.MaxBy(node => node.Last!.Time)!),
+        ];
+        long longest = others.Select(node => node.Last!.Retention).Append((long)_settings.Retention.TotalMilliseconds).Max();
+        return new Retention(
+            _settings with { Retention = TimeSpan.FromMilliseconds(longest) },
+            nodes: [.. _view.Cluster.Select(node => node.Name).Union([ownFolder])],
+            members: [.. others.Select(node => node.Name), ownFolder],
+            running: [.. others.SelectMany(node => node.Rows.Keys), .. streams.Select(stream => stream.Key), .. _dormant.Keys],
+            _intactWholes);
     }
 }

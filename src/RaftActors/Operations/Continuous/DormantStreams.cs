@@ -3,21 +3,28 @@ using RaftActors.Internal.Operations.BackupFolder;
 namespace RaftActors.Internal.Operations.Continuous;
 
 /// <summary>
-/// The streams that this node has backed up and should run, but does not: they have not started yet, or cannot. Its files keep listing
-/// them, so that neither the retention nor a restore takes them for deleted. Only for the loop of the writer.
+/// The streams that this node has backed up and should run, but does not: they have not started yet, or cannot. The node's log files keep
+/// listing them, so that neither the retention nor a restore treats them as deleted. Only the backup loop uses it.
 /// </summary>
 internal sealed class DormantStreams(RaftStreams node)
 {
+    /// <summary>The row to list for each dormant stream, by stream id.</summary>
     private readonly Dictionary<uint, StreamRow> _rows = [];
+
+    /// <summary>The ids of the streams that have become dormant since the last log file, which the next file has to list.</summary>
     private readonly HashSet<uint> _unwritten = [];
+
+    /// <summary>The keys that the node has stopped listing since the last log file, which the next file reports as stopped.</summary>
     private readonly HashSet<StreamKey> _stopped = [];
 
+    /// <summary>The keys of the dormant streams, whose backups the retention must keep.</summary>
     public IEnumerable<StreamKey> Keys => _rows.Values.Select(row => row.Key);
 
     /// <inheritdoc cref="LogHeader.Stopped"/>
     public IEnumerable<StreamKey> Stopped => _stopped;
 
-    /// <param name="row">The last that this node has written for a stream which does not run now.</param>
+    /// <summary>Keeps listing a stream that does not run now, with a row that promises nothing: no term, and no whole backup.</summary>
+    /// <param name="row">The last row that this node has written for the stream.</param>
     public void Add(StreamRow row)
     {
         // Other members may replace its whole backup, and nobody here would notice.
@@ -25,14 +32,23 @@ internal sealed class DormantStreams(RaftStreams node)
         _unwritten.Add(row.Key.Id);
     }
 
-    /// <summary>Drops the streams that have rows of their own again, and those that this node is no longer meant to run.</summary>
+    /// <summary>
+    /// Stops listing the streams that run and have rows of their own again, and those that this node is no longer meant to run.
+    /// </summary>
     /// <param name="running">The streams that have something to back up.</param>
-    /// <param name="isStarting">The application may still start streams that the node knows nothing of.</param>
-    public void Review(List<StreamBackups> running, bool isStarting)
+    /// <param name="isStarting">
+    /// True shortly after the node's start, when the application may still start streams that the node does not know.
+    /// </param>
+    public void Prune(List<StreamBackups> running, bool isStarting)
     {
         foreach (StreamBackups stream in running.Where(stream => stream.HasChain))
         {
-            _stopped.UnionWith(_rows.Remove(stream.Key.Id, out StreamRow? row) ? [row.Key] : []);
+            // The stream may run again under another key, and then the former key has stopped.
+            if (_rows.Remove(stream.Key.Id, out StreamRow? row))
+            {
+                _stopped.Add(row.Key);
+            }
+
             _stopped.Remove(stream.Key);
         }
 
@@ -43,19 +59,34 @@ internal sealed class DormantStreams(RaftStreams node)
         }
     }
 
-    /// <param name="beginsSeries">The next file needs all rows.</param>
+    /// <summary>
+    /// The rows of dormant streams for the next log file: all if it begins a series, and otherwise those not yet written.
+    /// </summary>
+    /// <param name="beginsSeries">True if the file is the first of a series.</param>
     public IEnumerable<StreamRow> NextRows(bool beginsSeries) => _rows.Values.Where(row => beginsSeries || _unwritten.Contains(row.Key.Id));
 
+    /// <summary>Forgets the pending changes, once a log file has recorded them.</summary>
     public void OnWritten()
     {
         _unwritten.Clear();
         _stopped.Clear();
     }
 
+    /// <summary>Forgets all dormant streams, when the node begins a new folder that has no backups of them.</summary>
     public void Clear() => _rows.Clear();
 
-    private bool IsExpected(StreamRow row, bool isStarting) => node.Environment.Catalogs.Named(row.Catalog?.Name) is { } catalog
-        ? catalog.MayHold(new StreamId(row.Key.Id))
-        : isStarting || node.TryGetStream(new StreamId(row.Key.Id), out _)
-            || node.Environment.Absent.Names.Contains(row.Catalog?.Name ?? row.Name);
+    /// <summary>
+    /// True if this node is still meant to run the stream of a row. For a tenant, its catalog decides. Any other stream is expected while
+    /// the node starts, or while it or its catalog is registered or declared.
+    /// </summary>
+    private bool IsExpected(StreamRow row, bool isStarting)
+    {
+        StreamId id = new(row.Key.Id);
+        if (node.Environment.Catalogs.Named(row.Catalog?.Name) is { } catalog)
+        {
+            return catalog.MayHold(id);
+        }
+
+        return isStarting || node.TryGetStream(id, out _) || node.Environment.Absent.Names.Contains(row.Catalog?.Name ?? row.Name);
+    }
 }

@@ -8,33 +8,63 @@ using RaftActors.Threads;
 
 namespace RaftActors.Internal.Operations.Continuous;
 
-/// <summary>Runs one <see cref="FolderAudit"/> after another, and acts on the damage. Only for the loop of the writer.</summary>
+/// <summary>
+/// Runs one <see cref="FolderAudit"/> after another in the background. Damage is logged, and makes the affected streams take new whole
+/// backups. Only the backup loop uses it.
+/// </summary>
 [SuppressMessage("Design", "CA1001", Justification = "End disposes of the pass, when its step has returned.")]
 internal sealed class FolderAudits(BackupSettings settings, RaftClock clock, ILoggingAdapter log)
 {
+    /// <summary>The pause between two steps of an audit, each of which reads a few megabytes.</summary>
     private static readonly TimeSpan StepInterval = TimeSpan.FromSeconds(1);
+
+    /// <summary>The longest time between the node's start and its first audit.</summary>
     private static readonly TimeSpan StartDelay = TimeSpan.FromMinutes(1);
 
-    private readonly SortedDictionary<string, FolderAudit.Damage> _known = new(StringComparer.Ordinal);
+    /// <summary>The files known to be damaged, by path. One is removed when it is gone, or a complete pass no longer reports it.</summary>
+    private readonly SortedDictionary<string, FolderAudit.Damage> _damaged = new(StringComparer.Ordinal);
+
+    /// <summary>The paths of the damaged files that the current pass has reported so far.</summary>
     private readonly HashSet<string> _foundInPass = [];
-    private Task<Result>? _step;
+
+    /// <summary>The step that runs on its own thread, until its result has been processed; null between steps.</summary>
+    private Task<StepResult>? _step;
+
+    /// <summary>The current pass over all files; null between passes.</summary>
     private FolderAudit? _pass;
+
+    /// <summary>When the current pass began, on the node's clock. Its duration determines the pause before the next.</summary>
     private TimeSpan _passBegan;
+
+    /// <summary>The time on the node's clock from which the next step, or the next pass, may begin.</summary>
     private TimeSpan _dueAt = clock.Now + (settings.SeriesInterval < StartDelay ? settings.SeriesInterval : StartDelay);
 
-    /// <summary>Null while no file is known to be damaged.</summary>
-    public string? Problem => _known.Values.FirstOrDefault() is { } first
-        ? $"{first.Reason}{(_known.Count > 1 ? $" So are {_known.Count - 1} more files." : "")} New whole backups protect the newest "
-            + "state, but some earlier moments may be lost. This warning ends when the file expires, or you move it away"
-        : null;
+    /// <summary>The health warning about damaged backup files; null while none is known.</summary>
+    public string? Problem
+    {
+        get
+        {
+            if (_damaged.Values.FirstOrDefault() is not { } first)
+            {
+                return null;
+            }
 
-    /// <summary>Takes the result of the last step, and begins the next if it is due.</summary>
-    public void Continue(List<StreamBackups> streams, SeriesWriter writer, long date)
+            string others = _damaged.Count > 1 ? $" So are {_damaged.Count - 1} more files." : "";
+            return $"{first.Reason}{others} New whole backups protect the newest "
+                + "state, but some earlier moments may be lost. This warning ends when the file expires, or you move it away";
+        }
+    }
+
+    /// <summary>
+    /// Processes the result of a finished audit step, and starts the next step on its own thread if it is due. A new pass also covers the
+    /// whole backups in other nodes' folders that the streams led by this node rely on.
+    /// </summary>
+    public void Advance(List<StreamBackups> streams, SeriesWriter writer, long date)
     {
         if (_step is { IsCompleted: true })
         {
             // If the folder fails, the writer reports that, and the pass is repeated later.
-            Take(_step.IsCompletedSuccessfully ? _step.Result : new([], HasEnded: true), streams);
+            OnStepEnded(_step.IsCompletedSuccessfully ? _step.Result : new([], HasEnded: true), streams);
             _step = null;
         }
 
@@ -55,39 +85,54 @@ internal sealed class FolderAudits(BackupSettings settings, RaftClock clock, ILo
         _step = OwnThread.Run(() =>
         {
             List<FolderAudit.Damage> found = [];
-            return new Result(found, HasEnded: !pass.Step(found));
+            return new StepResult(found, HasEnded: !pass.Step(found));
         });
     }
 
-    /// <summary>Forgets the damaged files that are gone. It blocks.</summary>
-    public void ForgetMissing() => Array.ForEach([.. _known.Keys.Where(path => !File.Exists(path))], path => _known.Remove(path));
+    /// <summary>Forgets the damaged files that have expired or been moved away, which ends their health warning. It blocks.</summary>
+    public void ForgetMissing() => Array.ForEach([.. _damaged.Keys.Where(path => !File.Exists(path))], path => _damaged.Remove(path));
 
-    /// <summary>Closes the file that is being read.</summary>
+    /// <summary>Disposes of the current pass once its running step has returned, which closes the file that is being read.</summary>
     public void End() => _ = (_step ?? Task.CompletedTask).ContinueWith(_ => _pass?.Dispose(), TaskScheduler.Default);
 
-    private void Take(Result result, List<StreamBackups> streams)
+    /// <summary>
+    /// Logs newly found damage, makes the affected streams distrust their whole backups up to that file's time, and schedules the next
+    /// step.
+    /// </summary>
+    private void OnStepEnded(StepResult result, List<StreamBackups> streams)
     {
         foreach (FolderAudit.Damage damage in result.Found)
         {
             _foundInPass.Add(damage.Path);
-            if (_known.TryAdd(damage.Path, damage))
+            if (_damaged.TryAdd(damage.Path, damage))
             {
                 BackupLogLines.FileDamaged(log, damage.Reason);
-                streams.FindAll(stream => damage.Streams?.Contains(stream.Key) != false).ForEach(s => s.Distrust(damage.Time + 1));
+                List<StreamBackups> affected = streams.FindAll(stream => damage.Streams is null || damage.Streams.Contains(stream.Key));
+                affected.ForEach(stream => stream.DistrustWholesBefore(damage.Time + 1));
             }
         }
 
         _dueAt = clock.Now + StepInterval;
         if (result.HasEnded)
         {
-            Array.ForEach([.. _known.Keys.Except(_foundInPass)], path => _known.Remove(path));
-            TimeSpan pause = Backoff.AfterAttempt(clock.Now - _passBegan, settings.SeriesInterval);
-            _dueAt = _passBegan + (pause < settings.WholeInterval ? pause : settings.WholeInterval);
-            _foundInPass.Clear();
-            _pass!.Dispose();
-            _pass = null;
+            EndPass();
         }
     }
 
-    private sealed record Result(List<FolderAudit.Damage> Found, bool HasEnded);
+    /// <summary>
+    /// Forgets the damage that the finished pass has not found again, and schedules the next pass. The longer this one took, the later the
+    /// next begins, but at most one whole-backup interval after this one began.
+    /// </summary>
+    private void EndPass()
+    {
+        Array.ForEach([.. _damaged.Keys.Except(_foundInPass)], path => _damaged.Remove(path));
+        TimeSpan pause = Backoff.AfterAttempt(clock.Now - _passBegan, settings.SeriesInterval);
+        _dueAt = _passBegan + (pause < settings.WholeInterval ? pause : settings.WholeInterval);
+        _foundInPass.Clear();
+        _pass!.Dispose();
+        _pass = null;
+    }
+
+    /// <summary>The damaged files that one audit step has found, and whether that step has ended the pass.</summary>
+    private sealed record StepResult(List<FolderAudit.Damage> Found, bool HasEnded);
 }

@@ -10,25 +10,41 @@ namespace RaftActors.Internal.Operations.Continuous;
 /// <param name="started">When this process has started.</param>
 internal sealed class FolderView(string root, long started)
 {
+    /// <summary>The latest rows of each node folder in the backup folder, of any cluster, by the folder's name.</summary>
     private readonly SortedDictionary<string, NodeRows> _nodes = new(StringComparer.Ordinal);
+
+    /// <summary>The names of the node folders that are known to belong to this cluster.</summary>
     private readonly SortedSet<string> _ours = new(StringComparer.Ordinal);
+
+    /// <summary>The paths of the restores' hold files that the last <see cref="HasNewHold"/> has seen.</summary>
     private string[] _holds = [];
 
-    /// <summary>The folders of this cluster's nodes, also of former ones. This node's has the rows of its previous process.</summary>
+    /// <summary>
+    /// The latest rows in the folders of this cluster's nodes, including former nodes. This node's own folder is not read again once it
+    /// writes there, so it has the rows of the previous process.
+    /// </summary>
     public NodeRows[] Cluster { get; private set; } = [];
 
-    /// <summary>The names of all other nodes' folders, such as those of the cluster that this one was restored from.</summary>
+    /// <summary>
+    /// The names of the node folders that are not known to be this cluster's, such as those of the cluster it was restored from.
+    /// </summary>
     public string[] Foreign { get; private set; } = [];
 
-    /// <summary>Reads the new files of all nodes but one. It blocks.</summary>
-    /// <returns>A folder of this cluster that is gone, although it was written after <paramref name="promised"/>; otherwise null.</returns>
-    public string? Refresh(string? own, long promised)
+    /// <summary>Lists the node folders again, and reads their new log files. It blocks.</summary>
+    /// <param name="own">The folder that this process writes, which is not read; null if it has none yet.</param>
+    /// <param name="retainedSince">The start of the retention period, in Unix milliseconds.</param>
+    /// <returns>The path of a folder of this cluster that is gone although it was written within that period; otherwise null.</returns>
+    public string? Refresh(string? own, long retainedSince)
     {
         string? lost = null;
         Dictionary<string, NodeId> found = FolderLayout.NodesIn(root).ToDictionary(StringComparer.Ordinal);
         foreach (string gone in _nodes.Keys.Except(found.Keys).ToArray())
         {
-            lost = _ours.Contains(gone) && _nodes[gone].Last?.Time >= promised ? Path.Combine(root, gone) : lost;
+            if (_ours.Contains(gone) && _nodes[gone].Last?.Time >= retainedSince)
+            {
+                lost = Path.Combine(root, gone);
+            }
+
             _nodes.Remove(gone);
         }
 
@@ -56,10 +72,12 @@ internal sealed class FolderView(string root, long started)
     public bool HasSuccessorOf(WholeFile whole) => Cluster.SelectMany(node => FolderLayout.WholesIn(Path.Combine(root, node.Name)))
         .Any(other => other.Key == whole.Key && (other.Index, other.Time).CompareTo((whole.Index, whole.Time)) > 0);
 
-    /// <summary>What the nodes say that they have saved of a stream, whether or not they are known to be of this cluster.</summary>
+    /// <summary>The chain that each node folder, of any cluster, reports for a stream; null for a folder that does not list it.</summary>
     public IEnumerable<Chain?> ChainsOf(StreamKey key) => _nodes.Values.Select(node => node.Rows.GetValueOrDefault(key)?.Chain);
 
-    /// <summary>The folder that this node has written to with the same disk; null if there is none.</summary>
+    /// <summary>
+    /// Finds the newest folder that this node has written with its present disk, so that it continues there; null if there is none.
+    /// </summary>
     public NodeRows? FindOwn(NodeId self, IReadOnlyCollection<StreamBackups> streams) => _nodes.Values
         .Where(node => node.Node == self && streams.Any(stream => stream.OwnRowIn(node) is not null))
         .MaxBy(node => node.Last!.Time);
@@ -68,7 +86,7 @@ internal sealed class FolderView(string root, long started)
     /// Finds the folders of this cluster. One that is being written is ours if it has a stream in the same term as this node has it. The
     /// identity of a stream would not do: two clusters that were restored from the same backup share it.
     /// </summary>
-    public void Recognize(string own, IReadOnlyCollection<StreamBackups> streams)
+    public void FindClusterFolders(string own, IReadOnlyCollection<StreamBackups> streams)
     {
         _ours.Add(own);
         _ours.UnionWith([.. _nodes.Values.Where(IsNewPeer).Select(node => node.Name)]);
@@ -80,6 +98,6 @@ internal sealed class FolderView(string root, long started)
             && streams.Any(stream => stream.Term > 0 && node.Rows.GetValueOrDefault(stream.Key)?.Term == stream.Term);
     }
 
-    /// <summary>Forgets which folders are this cluster's.</summary>
-    public void Reset() => _ours.Clear();
+    /// <summary>Forgets which folders belong to this cluster, when the node has started from an old disk and begins a new folder.</summary>
+    public void ForgetClusterFolders() => _ours.Clear();
 }

@@ -8,14 +8,27 @@ namespace RaftActors.Internal.Operations.Continuous;
 /// <summary>Finds the entries that migrate a state, so that a restore knows which migrations it undoes without reading the log.</summary>
 internal static partial class LoggedMigrations
 {
-    private const int Before = 64;
-    private const int After = 256;
+    /// <summary>
+    /// How many bytes of SQL before a <see cref="LiteralValues"/> are matched against <see cref="HistoryRow"/>, for the column names.
+    /// </summary>
+    private const int BytesBefore = 64;
 
-    // The statements of SaveChanges have parameters in place of literals.
-    private static ReadOnlySpan<byte> Literal => "VALUES ('"u8;
+    /// <summary>
+    /// How many bytes of SQL from a <see cref="LiteralValues"/> on are matched against <see cref="HistoryRow"/>, for the migration's ID.
+    /// </summary>
+    private const int BytesAfter = 256;
 
+    /// <summary>
+    /// The text by which an insert into EF Core's migration history is found quickly. It is rare, because the statements of SaveChanges
+    /// have parameters instead of literals.
+    /// </summary>
+    private static ReadOnlySpan<byte> LiteralValues => "VALUES ('"u8;
+
+    /// <summary>
+    /// Finds the migrations in a batch: those of EF Core in a stream of SQL, and otherwise a raise of the state machine version.
+    /// </summary>
     /// <param name="batch">The entries.</param>
-    /// <param name="hasSql">Their commands hold SQL in UTF-8.</param>
+    /// <param name="hasSql">True if the stream's commands hold SQL in UTF-8.</param>
     public static IEnumerable<StreamRow.Migration> In(EntryBatch batch, bool hasSql)
     {
         if (!hasSql)
@@ -32,19 +45,27 @@ internal static partial class LoggedMigrations
         return found;
     }
 
+    /// <summary>The IDs of the migrations that a command's SQL inserts into EF Core's migration history, each once.</summary>
     private static List<string> NamesIn(ReadOnlySpan<byte> command)
     {
         List<string> names = [];
-        for (int at; (at = command.IndexOf(Literal)) >= 0; command = command[(at + Literal.Length)..])
+        for (int at = command.IndexOf(LiteralValues); at >= 0; at = command.IndexOf(LiteralValues))
         {
-            ReadOnlySpan<byte> around = command[Math.Max(0, at - Before)..Math.Min(command.Length, at + After)];
-            names.AddRange(HistoryRow().Match(Encoding.UTF8.GetString(around)) is { Success: true } row ? [row.Groups[1].Value] : []);
+            ReadOnlySpan<byte> around = command[Math.Max(0, at - BytesBefore)..Math.Min(command.Length, at + BytesAfter)];
+            if (HistoryRow().Match(Encoding.UTF8.GetString(around)) is { Success: true } row)
+            {
+                names.Add(row.Groups[1].Value);
+            }
+
+            command = command[(at + LiteralValues.Length)..];
         }
 
         return [.. names.Distinct(StringComparer.Ordinal)];
     }
 
-    // What EF Core inserts into its history of migrations, under any name of that table and any naming convention.
+    /// <summary>
+    /// Matches an insert into EF Core's migration history, under any table name and naming convention, and captures the ID.
+    /// </summary>
     [GeneratedRegex("""\("migration_?id", "product_?version"\)\s+VALUES \('([^']+)'""", RegexOptions.IgnoreCase, Timeout.Infinite)]
     private static partial Regex HistoryRow();
 }

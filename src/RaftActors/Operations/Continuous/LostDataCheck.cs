@@ -16,23 +16,30 @@ namespace RaftActors.Internal.Operations.Continuous;
 /// </remarks>
 internal sealed class LostDataCheck(RaftStreams node, StreamDefinition member, string folder)
 {
+    /// <summary>How long one check waits for the backup folder to be read, so that a mount which hangs counts as a failure.</summary>
     private static readonly TimeSpan FolderTimeout = TimeSpan.FromSeconds(5);
 
     /// <summary>
-    /// The declared streams in each node's backups; none if its files are damaged. They are read only once, so that a mount which fails
-    /// later does not lift a veto.
+    /// The rows of the declared streams in each node's backups; an empty array for a node whose files are damaged. They are read
+    /// successfully only once, so that a mount which fails later does not lift a veto.
     /// </summary>
     private Task<StreamRow[][]>? _backups;
 
+    /// <summary>The declared streams that this node has started so far, including the one that is being checked.</summary>
     private IEnumerable<StreamId> StartedStreams => node.All.Where(s => s.Definition.IsDeclared).Select(s => s.Id).Append(member.Id);
 
-    /// <summary>Null without a backup folder, for a member that joins, and for a tenant, whose catalog knows whether it is new.</summary>
+    /// <summary>
+    /// Creates the check for an empty member. Returns null where none is needed: without a backup folder, on a copy of a cluster, for a
+    /// member that joins, and for a tenant, whose catalog knows whether it is new.
+    /// </summary>
     public static LostDataCheck? For(RaftStreams node, StreamDefinition member) =>
         node is { IsCopy: false, Settings.Backup: { } backup } && member is { IsDeclared: true, Join: false }
             ? new(node, member, backup.Folder)
             : null;
 
-    /// <summary>Null if the stream may be founded.</summary>
+    /// <summary>
+    /// Returns why the member must not found its stream: the backups show lost data, or the check has failed. Null if it may.
+    /// </summary>
     public Task<FoundingVeto?> FindVetoAsync() => Task.Run(async () =>
     {
         try
@@ -48,9 +55,14 @@ internal sealed class LostDataCheck(RaftStreams node, StreamDefinition member, s
 
     private static StreamId IdOf(StreamRow row) => new(row.Key.Id);
 
+    /// <summary>True if a node's folder has at least one whole backup or log file.</summary>
     private static bool HasFiles(string path) => FolderLayout.WholesIn(path).Any()
         || FolderLayout.SeriesIn(path).Any(series => FolderLayout.FilesIn(Path.Combine(path, series.Name)).Length > 0);
 
+    /// <summary>
+    /// True if the backups show that this node has lost its data. If the folder cannot be read, the answer is false for a node whose
+    /// journal has data, and the error is thrown for an empty one.
+    /// </summary>
     private async Task<bool> HasLostDataAsync()
     {
         if (_backups is null or { IsFaulted: true })
@@ -74,6 +86,10 @@ internal sealed class LostDataCheck(RaftStreams node, StreamDefinition member, s
         }
     }
 
+    /// <summary>
+    /// True if some node's backups list a stream that is declared here, and the journal holds none of their streams. Unreadable backups
+    /// count the same way if the journal holds no known stream at all.
+    /// </summary>
     private async Task<bool> LacksAnyOfAsync(StreamRow[][] backups)
     {
         foreach (StreamRow[] rows in backups.Where(rows => rows.Any(IsDeclaredHere)))
@@ -89,11 +105,15 @@ internal sealed class LostDataCheck(RaftStreams node, StreamDefinition member, s
         return backups.Any(rows => rows.Length == 0) && !await HoldsAnyAsync(known).ConfigureAwait(false);
     }
 
-    // A stream that starts is registered before it ceases to be absent, so this order never misses it.
+    /// <summary>
+    /// True if this node declares the stream of a row, whether or not it has started it. A stream that starts is registered before it
+    /// ceases to be absent, so checking in this order never misses it.
+    /// </summary>
     private bool IsDeclaredHere(StreamRow row) => node.Environment.Absent.Names.Contains(row.Name)
         || StartedStreams.Contains(IdOf(row))
         || node.Settings.Streams.Any(stream => stream.Id == IdOf(row));
 
+    /// <summary>True if this node's journal has data of at least one of these streams.</summary>
     private async Task<bool> HoldsAnyAsync(IEnumerable<StreamId> streams)
     {
         foreach (StreamId stream in streams.Distinct().Order())
@@ -108,7 +128,7 @@ internal sealed class LostDataCheck(RaftStreams node, StreamDefinition member, s
         return false;
     }
 
-    /// <summary>It blocks.</summary>
+    /// <summary>Reads the latest rows, without those of tenants, from each node folder that has files. It blocks.</summary>
     private StreamRow[][] ReadFolder()
     {
         List<StreamRow[]> backups = [];

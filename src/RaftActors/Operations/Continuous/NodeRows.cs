@@ -5,20 +5,26 @@ namespace RaftActors.Internal.Operations.Continuous;
 /// <summary>Follows the log files of one node, and keeps its latest row for each stream.</summary>
 internal sealed class NodeRows(string folder, NodeId node)
 {
+    /// <summary>The name of the series that the latest file was read from; null before the first.</summary>
     private string? _series;
-    private int _next;
 
+    /// <summary>The number of the next log file to read in <see cref="_series"/>.</summary>
+    private int _nextFile;
+
+    /// <summary>The name of the node's folder within the backup folder.</summary>
     public string Name { get; } = Path.GetFileName(folder);
 
     public NodeId Node => node;
 
-    /// <summary>The header of its latest file; null if none could be read.</summary>
+    /// <summary>The header of the node's latest log file; null if none could be read.</summary>
     public LogHeader? Last { get; private set; }
 
-    /// <summary>The streams that the node runs.</summary>
+    /// <summary>The latest row of each stream that the node lists, without its entries. Empty after a file could not be read.</summary>
     public Dictionary<StreamKey, StreamRow> Rows { get; } = [];
 
-    /// <summary>Reads the files that have appeared since the last call. It blocks.</summary>
+    /// <summary>
+    /// Reads the log files that the node has added to its newest series since the last call, and updates its rows. It blocks.
+    /// </summary>
     public void Refresh()
     {
         try
@@ -26,7 +32,8 @@ internal sealed class NodeRows(string folder, NodeId node)
             // The newest series may have no file yet.
             foreach ((string name, _, _) in Enumerable.Reverse(FolderLayout.SeriesIn(folder)))
             {
-                if (Read(name) || name == _series)
+                bool hasRead = ReadNewFiles(name);
+                if (hasRead || name == _series)
                 {
                     break;
                 }
@@ -39,10 +46,12 @@ internal sealed class NodeRows(string folder, NodeId node)
         }
     }
 
-    private bool Read(string series)
+    /// <summary>Applies the unread log files of a series to <see cref="Rows"/>. The first file of a series replaces all rows.</summary>
+    /// <returns>True if there was at least one such file.</returns>
+    private bool ReadNewFiles(string series)
     {
         bool hasRead = false;
-        while (LogFile.ReadHeader(Path.Combine(folder, series), series == _series ? _next : 0)?.Header is { } header)
+        while (LogFile.ReadHeader(Path.Combine(folder, series), series == _series ? _nextFile : 0)?.Header is { } header)
         {
             if (header.Number == 0)
             {
@@ -51,7 +60,10 @@ internal sealed class NodeRows(string folder, NodeId node)
 
             Array.ForEach(header.Stopped ?? [], key => Rows.Remove(key));
             Array.ForEach(header.Streams, row => Rows[row.Key] = row.WithoutEntries());
-            (_series, _next, Last, hasRead) = (series, header.Number + 1, header, true);
+            _series = series;
+            _nextFile = header.Number + 1;
+            Last = header;
+            hasRead = true;
         }
 
         return hasRead;

@@ -10,27 +10,49 @@ namespace RaftActors.Internal.Operations.Continuous;
 /// <param name="resources">The node's own disks.</param>
 internal sealed class SeriesWriter(BackupSettings settings, string name, NodeResources resources)
 {
-    /// <summary>A node that starts reads the newest series of every node.</summary>
+    /// <summary>The most log files in one series. It is limited because a node that starts reads the newest series of every node.</summary>
     private const int MaxFiles = 512;
 
+    /// <summary>
+    /// A series with fewer log files gets no <see cref="SeriesSummary"/>, because its headers are quickly read one by one.
+    /// </summary>
     private const int MinSummarizedFiles = 8;
 
-    // The series that the newest state may still need, with the time at which each began.
+    /// <summary>
+    /// The recent series of this process, oldest first, each with its start on the node's clock. A restore of the newest state may still
+    /// need them, so <see cref="FindLoss"/> checks their files.
+    /// </summary>
     private readonly List<(LogHeader.Series Series, TimeSpan Began)> _written = [];
-    private LogHeader.Series? _previous;
-    private int? _counter;
-    private bool _isOpen;
 
+    /// <summary>
+    /// The series that has this node's latest log file, with its number of files; null if there is none. The first file of the next series
+    /// names it, so that a restore notices missing files.
+    /// </summary>
+    private LogHeader.Series? _previous;
+
+    /// <summary>The counter in the name of the latest series; null until the first write has read it from the folder.</summary>
+    private int? _seriesCounter;
+
+    /// <summary>True if the latest series may get another file. False at first, and after a failed write or a lost file.</summary>
+    private bool _mayAppend;
+
+    /// <summary>The name of this node's folder within the backup folder.</summary>
     public string Name => name;
 
+    /// <summary>The full path of this node's folder.</summary>
     public string Folder { get; } = Path.Combine(settings.Folder, name);
 
-    /// <summary>The next file is the first of a series.</summary>
+    /// <summary>
+    /// True if the next log file begins a new series, because the current one cannot be continued, is full or is too old.
+    /// </summary>
     public bool BeginsSeries(TimeSpan now) =>
-        !_isOpen || _written[^1].Series.Files >= MaxFiles || now - _written[^1].Began >= settings.SeriesInterval;
+        !_mayAppend || _written[^1].Series.Files >= MaxFiles || now - _written[^1].Began >= settings.SeriesInterval;
 
-    /// <summary>Looks for files of this process that are gone: the latest one, and before a new series all recent ones.</summary>
-    /// <returns>The series that has lost one; null if none has. It is reported once.</returns>
+    /// <summary>
+    /// Checks that log files which this process has written still exist: the latest one, and before a new series all recent ones. After a
+    /// loss, the next file begins a new series.
+    /// </summary>
+    /// <returns>The path of the series that has lost a file; null if none has. A loss is reported once.</returns>
     public string? FindLoss(TimeSpan now)
     {
         if (_written is not [.., (var last, _)])
@@ -38,45 +60,65 @@ internal sealed class SeriesWriter(BackupSettings settings, string name, NodeRes
             return null;
         }
 
-        string? lost = !File.Exists(Path.Combine(Folder, last.Name, FolderLayout.LogFile(last.Files - 1))) ? last.Name
-            : BeginsSeries(now) ? _written.Find(w => now - w.Began < settings.Retention && LacksFiles(w.Series)).Series?.Name
-            : null;
+        string? lost = null;
+        if (!File.Exists(Path.Combine(Folder, last.Name, FolderLayout.LogFile(last.Files - 1))))
+        {
+            lost = last.Name;
+        }
+        else if (BeginsSeries(now))
+        {
+            lost = _written.Find(w => now - w.Began < settings.Retention && LacksFiles(w.Series)).Series?.Name;
+        }
+
         if (lost is null)
         {
             return null;
         }
 
-        // A folder that was emptied begins anew.
         _written.Clear();
-        (_isOpen, _previous) = (false, Directory.Exists(Folder) ? _previous : null);
+        _mayAppend = false;
+        if (!Directory.Exists(Folder))
+        {
+            // The folder was emptied, so the next series has no predecessor.
+            _previous = null;
+        }
+
         return Path.Combine(Folder, lost);
 
         bool LacksFiles(LogHeader.Series series) => FolderLayout.FilesIn(Path.Combine(Folder, series.Name)).Length < series.Files;
     }
 
-    /// <param name="header">It gets its number here.</param>
+    /// <summary>Writes the next log file durably, in a new series if one is due.</summary>
+    /// <param name="header">The file's header. Its number and the previous series are filled in here.</param>
     /// <param name="runs">The bytes of its runs.</param>
     /// <param name="now">The time that <see cref="BeginsSeries"/> was asked with.</param>
     public void Write(LogHeader header, List<byte[]> runs, TimeSpan now)
     {
-        _counter ??= Resume();
+        _seriesCounter ??= Resume();
         bool begins = BeginsSeries(now);
         (LogHeader.Series series, TimeSpan began) =
-            begins ? (new(FolderLayout.NewSeries(_counter.Value + 1, header.Time), 0), now) : _written[^1];
+            begins ? (new(FolderLayout.NewSeries(_seriesCounter.Value + 1, header.Time), 0), now) : _written[^1];
 
         // After a failure, a file with this number may exist or not.
-        _isOpen = false;
+        _mayAppend = false;
         using PartialFile file = new(Folder, resources);
         file.Write(LogFile.Encode(header with { Number = series.Files, Previous = begins ? _previous : null }));
         runs.ForEach(run => file.Write(run));
-        _counter += begins ? 1 : 0;
+        if (begins)
+        {
+            _seriesCounter++;
+        }
+
         file.Publish(Path.Combine(Folder, series.Name, FolderLayout.LogFile(series.Files)));
         _written.RemoveAll(w => w.Series == series || now - w.Began > 2 * settings.WholeInterval);
-        _written.Add((_previous = series with { Files = series.Files + 1 }, began));
-        _isOpen = true;
+        _previous = series with { Files = series.Files + 1 };
+        _written.Add((_previous, began));
+        _mayAppend = true;
     }
 
-    /// <summary>Writes the <see cref="SeriesSummary"/> of each series that has ended and lacks one. It may run beside the others.</summary>
+    /// <summary>
+    /// Writes the <see cref="SeriesSummary"/> of each series that has ended and lacks one. It may run concurrently with the other methods.
+    /// </summary>
     public void Summarize()
     {
         foreach (string series in FolderLayout.SeriesIn(Folder).SkipLast(1).Select(series => Path.Combine(Folder, series.Name)))
@@ -90,7 +132,10 @@ internal sealed class SeriesWriter(BackupSettings settings, string name, NodeRes
         }
     }
 
-    /// <summary>Takes the folder over from an earlier process, and returns the counter of its last series.</summary>
+    /// <summary>
+    /// Takes over the folder from an earlier process: deletes its unfinished files, and finds its last series that has a file.
+    /// </summary>
+    /// <returns>The counter of the folder's last series; 0 if it has none.</returns>
     private int Resume()
     {
         foreach (string partial in FolderLayout.PartialsIn(Folder))

@@ -12,96 +12,191 @@ using RaftActors.Internal.Operations.BackupFolder;
 
 namespace RaftActors.Internal.Operations.Continuous;
 
-/// <summary>What the backup folder holds of one member's stream, and what this node has to add. Only for the loop of the writer.</summary>
+/// <summary>
+/// The state of one member's continuous backup: what the backup folder holds of its stream, and which entries and whole backups this node
+/// has to add. Only the loop of <see cref="ContinuousBackup"/> uses it, except where a member says otherwise.
+/// </summary>
 internal sealed class StreamBackups(
     RaftStream stream, CatalogKey? catalog, BackupSettings settings, DormantStreams dormant, ILoggingAdapter log)
 {
-    private const int RunBytes = 1 << 20;
+    /// <summary>The approximate size of the entries that are read, compressed and stored together as one run of a log file.</summary>
+    private const int MaxRunBytes = 1 << 20;
 
     /// <summary>
-    /// A restore replays the entries since a whole backup, so that many of them cause a new one. Not so for a stream without snapshots,
-    /// whose whole backup is only another copy of its log.
+    /// The entries since the last whole backup cause an early new one if they exceed this size and twice that backup's, because a restore
+    /// has to replay them. Streams without snapshots are exempt: their whole backup is only another copy of the log.
     /// </summary>
     private const long MinBytesForWhole = 256 << 20;
 
-    // A follower waits until the leader's file would be there. Both leave time for the write within the ten seconds that may be lost.
+    /// <summary>
+    /// How long a leader collects committed entries before it saves them. This leaves time for the write within the ten seconds of data
+    /// that may be lost.
+    /// </summary>
     private static readonly TimeSpan LeaderDelay = TimeSpan.FromSeconds(3);
+
+    /// <summary>
+    /// How long a follower waits before it saves committed entries that the folder still lacks. By then the leader's file would be there,
+    /// and the write still fits within the ten seconds of data that may be lost.
+    /// </summary>
     private static readonly TimeSpan FollowerDelay = TimeSpan.FromSeconds(6);
 
     /// <summary>
-    /// Leases are renewed every few seconds, and a restore ends them all. So the entries of the locks wait for the file that even an idle
-    /// node writes, and never count as missing.
+    /// The additional delay before entries of the lock stream are saved. Leases are renewed every few seconds, and a restore ends them all.
+    /// So these entries wait for the file that even an idle node writes each minute, and never count as missing.
     /// </summary>
     private static readonly TimeSpan LocksDelay = TimeSpan.FromSeconds(62);
 
-    /// <summary>How long a follower leaves a whole backup to the leader.</summary>
-    private static readonly TimeSpan FollowerPatience = TimeSpan.FromSeconds(6);
+    /// <summary>How long a follower waits for the leader to claim a needed whole backup, before it takes that backup itself.</summary>
+    private static readonly TimeSpan FollowerWholeDelay = TimeSpan.FromSeconds(6);
 
-    /// <summary>A node that says that it is copying writes a file more often than this.</summary>
-    private static readonly TimeSpan CopyingExpires = TimeSpan.FromSeconds(40);
+    /// <summary>
+    /// Another node's claim to be taking a whole backup is ignored once its latest log file is this old. A node that is really taking one
+    /// writes a file more often.
+    /// </summary>
+    private static readonly TimeSpan CopyingClaimTimeout = TimeSpan.FromSeconds(40);
 
+    /// <summary>
+    /// The member's committed entries that are not in the folder yet, with their commit times. The node's actor fills it.
+    /// </summary>
     private readonly BackupTail _tail = stream.Link.BackupTail!;
+
+    /// <summary>The member's log position and role as of the last <see cref="RefreshPosition"/>.</summary>
     private BackupPosition _position;
-    private StreamRow? _written;
+
+    /// <summary>
+    /// The row that this node last wrote for the stream, without its entries; null if it has written none for this chain's key.
+    /// </summary>
+    private StreamRow? _lastRow;
+
+    /// <summary>
+    /// The range of entries that the folder holds and that this member appends to, with its newest whole backup. Null until
+    /// <see cref="UpdateChain"/> has found or begun one.
+    /// </summary>
     private Chain? _chain;
+
+    /// <summary>
+    /// Whole backups taken before this date, in Unix milliseconds, no longer count, because files were found missing or damaged. 0 while
+    /// nothing was lost.
+    /// </summary>
     private long _trustedSince;
 
-    // Once this member has changed its SQLite: the end of the chain at that time. A replay up to there may need the former version.
+    /// <summary>
+    /// Set once this member has changed its version of SQLite: the last index at that time. A replay up to there may need the former
+    /// version, so a whole backup with a lower index has to be replaced.
+    /// </summary>
     private long? _formerSqliteUpTo;
 
-    // What was committed when this member began to lead. Its predecessor may have acknowledged that.
-    private LogIndex _inherited;
-    private bool _hasLooked;
-    private bool _isCutOff;
-    private TimeSpan? _wantsWholeSince;
-    private TimeSpan? _unrootedSince;
-    private TimeSpan _retryAt;
+    /// <summary>
+    /// The commit index at which this member was first seen to lead in its term. The previous leader may have acknowledged those entries,
+    /// so the folder counts as behind until it has them, even if this member has not applied them yet.
+    /// </summary>
+    private LogIndex _committedAtElection;
+
+    /// <summary>
+    /// True once <see cref="UpdateChain"/> has compared this member with the folder, since the start or <see cref="ForgetChain"/>.
+    /// </summary>
+    private bool _hasReadFolder;
+
+    /// <summary>True if the member has stopped with unsaved entries that cannot be appended to any chain, so they are given up.</summary>
+    private bool _cannotSaveRest;
+
+    /// <summary>Since when, on the node's clock, the stream has needed a new whole backup; null while it needs none.</summary>
+    private TimeSpan? _needsWholeSince;
+
+    /// <summary>
+    /// Since when, on the node's clock, the chain has had no whole backup and so cannot be restored; null while it has one.
+    /// </summary>
+    private TimeSpan? _lacksWholeSince;
+
+    /// <summary>After a failed whole backup, this node does not claim another one before this time on its clock.</summary>
+    private TimeSpan _retryWholeAt;
 
     public RaftStream Stream => stream;
 
+    /// <summary>
+    /// The stream's id, identity and generation, under which the folder keeps its entries. Set by <see cref="RefreshPosition"/>.
+    /// </summary>
     public StreamKey Key { get; private set; }
 
-    /// <inheritdoc cref="StreamRow.Term"/>
+    /// <summary>The leader's term while the member runs and is up to date with that leader; otherwise 0.</summary>
     public long Term { get; private set; }
 
+    /// <summary>True if the member was the stream's leader at the last <see cref="RefreshPosition"/>.</summary>
     public bool Leads => _position.Leads;
 
+    /// <summary>The stream's members as of the last <see cref="RefreshPosition"/>. The retention keeps their nodes' newest files.</summary>
     public IEnumerable<Member> Members => _position.Membership.Members;
 
-    /// <summary>This node has taken on the next whole backup.</summary>
+    /// <summary>
+    /// True from when this node claims the stream's next whole backup until that has succeeded, failed or become needless. The node's rows
+    /// announce the claim, so that other nodes do not take the same backup.
+    /// </summary>
     public bool IsCopying { get; private set; }
 
-    /// <summary>Why the last whole backup has failed, as long as one is needed.</summary>
-    public string? WhyNoWhole { get; private set; }
+    /// <summary>Why the last whole backup failed, for the health report; null if it did not, or if none is needed any more.</summary>
+    public string? WholeFailure { get; private set; }
 
-    /// <summary>The whole backup that the chain begins with.</summary>
+    /// <summary>The file of the chain's newest whole backup; null if there is none, or if the chain starts from the empty state.</summary>
     public WholeFile? Whole =>
         _chain?.Whole is { File: { } file } root ? new(Path.Combine(settings.Folder, file), Key, root.Index, root.Time) : null;
 
-    /// <summary>The member has stopped, and nothing of it is left to save.</summary>
-    public bool IsOver => stream.Link.Gate.Ended && (_tail.WaitingSince is null || _isCutOff);
+    /// <summary>True if the member has stopped and nothing more of it can be saved, so the backup loop may drop it.</summary>
+    public bool IsFinished => stream.Link.Gate.Ended && (_tail.WaitingSince is null || _cannotSaveRest);
 
+    /// <summary>True once the member has a chain of saved entries to append to, and so gets rows in this node's log files.</summary>
     public bool HasChain => _chain is not null;
 
-    public StreamRow? LastRow => _written;
+    /// <summary>The row that this node last wrote to a log file for the stream, without its entries; null if it has written none.</summary>
+    public StreamRow? LastRow => _lastRow;
 
-    /// <summary>The others, or a restore, should learn of a change before the next regular file.</summary>
-    public bool HasNews => _chain is not null && (_written is not { Chain: var known } || _written.IsCopying != IsCopying
-        || (known.Whole is null) != (_chain.Whole is null) || known.Start != _chain.Start);
+    /// <summary>
+    /// True if other nodes or a restore should learn of a change before the next regular log file: the chain is new or starts elsewhere, it
+    /// has gained or lost its whole backup, or this node has claimed or released the next whole backup.
+    /// </summary>
+    public bool HasUrgentChange
+    {
+        get
+        {
+            if (_chain is null)
+            {
+                return false;
+            }
 
-    /// <summary>Since when the folder cannot restore the member's state; null while it can.</summary>
-    public TimeSpan? UnsavedSince => _unrootedSince ?? (_chain is null && Term == 0 ? null : _tail.WaitingSince + ExtraDelay);
+            if (_lastRow is null)
+            {
+                return true;
+            }
 
-    public bool IsUnrooted => _unrootedSince is not null;
+            bool hasGainedOrLostWhole = (_lastRow.Chain.Whole is null) != (_chain.Whole is null);
+            return _lastRow.IsCopying != IsCopying || hasGainedOrLostWhole || _lastRow.Chain.Start != _chain.Start;
+        }
+    }
 
-    private bool HoldsLocks => stream.Id == CopyStreams.Locks;
+    /// <summary>
+    /// Since when, on the node's clock, the folder has been unable to restore the member's state, because it lacks a whole backup or
+    /// committed entries. Null while it can, and for a member that has neither a chain nor an up-to-date position yet.
+    /// </summary>
+    public TimeSpan? UnsavedSince => _lacksWholeSince ?? (_chain is null && Term == 0 ? null : _tail.WaitingSince + ExtraDelay);
 
-    private TimeSpan ExtraDelay => HoldsLocks && _chain is { End: > 0 } && !stream.Link.Gate.Ended ? LocksDelay : TimeSpan.Zero;
+    /// <summary>True while the chain has no whole backup, so that none of its entries can be restored.</summary>
+    public bool LacksWhole => _lacksWholeSince is not null;
 
-    private bool HasAllEntries => (!_position.HasSnapshot && _position.Base == LogIndex.Zero) || IsInTail(0);
+    /// <summary>
+    /// True for the stream of the distributed locks, whose entries are saved late because a restore ends all leases anyway.
+    /// </summary>
+    private bool IsLockStream => stream.Id == CopyStreams.Locks;
 
-    /// <summary>Takes over the member's position. False if it has nothing to back up.</summary>
-    public bool Update()
+    /// <summary>
+    /// How much longer than usual entries may wait: <see cref="LocksDelay"/> for a running lock stream that has saved entries before.
+    /// </summary>
+    private TimeSpan ExtraDelay => IsLockStream && _chain is { End: > 0 } && !stream.Link.Gate.Ended ? LocksDelay : TimeSpan.Zero;
+
+    /// <summary>True if the entries can be read from index 1 on, from a log that was never compacted or from the tail.</summary>
+    private bool HasLogFromStart => (!_position.HasSnapshot && _position.Base == LogIndex.Zero) || IsInTail(0);
+
+    /// <summary>Reads the position that the member's actor has published last, and starts afresh if the stream's key has changed.</summary>
+    /// <returns>False if the member has nothing to back up: it has not started, is log-only, or has no committed entry.</returns>
+    public bool RefreshPosition()
     {
         if (_tail.Position is not { } position)
         {
@@ -111,16 +206,23 @@ internal sealed class StreamBackups(
         if (KeyOf(position) != Key)
         {
             // After a forced recovery, the last row of the former generation must no longer say that nothing has been committed since.
-            if (_written is { } former)
+            if (_lastRow is { } former)
             {
                 dormant.Add(former);
             }
 
-            Forget();
+            ForgetChain();
         }
 
-        _inherited = position.Leads && (!_position.Leads || position.Term != _position.Term) ? _tail.Marked : _inherited;
-        (_position, Key, Term) = (position, KeyOf(position), stream.Link.Gate.Node is null ? 0 : position.Term.Value);
+        bool hasBecomeLeader = position.Leads && (!_position.Leads || position.Term != _position.Term);
+        if (hasBecomeLeader)
+        {
+            _committedAtElection = _tail.Marked;
+        }
+
+        _position = position;
+        Key = KeyOf(position);
+        Term = stream.Link.Gate.Node is null ? 0 : position.Term.Value;
         if (position.Membership.Find(stream.NodeId) is { Kind: MemberKind.LogOnly })
         {
             _tail.OnSaved(_tail.Marked);
@@ -130,97 +232,133 @@ internal sealed class StreamBackups(
         return position.Last > LogIndex.Zero;
     }
 
-    /// <summary>Tells the member's status how far the folder can restore it, also before it has committed anything.</summary>
+    /// <summary>
+    /// Sets the member's <see cref="StreamStatus.BackedUpIndex"/> to the highest index that the folder can restore, whichever node has
+    /// saved it. This also works before the member has committed anything. The lock stream always reports 0.
+    /// </summary>
     public void PublishBackedUp(FolderView view)
     {
         StreamKey key = new(stream.Id.Value, stream.Link.Status.Identity.Stream.Value, stream.Link.Status.Identity.Generation.Value);
         Chain[] chains = [.. view.ChainsOf(key).Append(key == Key ? _chain : null).OfType<Chain>()];
-        stream.Link.Status.BackedUpIndex = HoldsLocks ? 0 : chains.Max(static chain => chain.Whole is null ? 0 : (long?)chain.End) ?? 0;
+        stream.Link.Status.BackedUpIndex = IsLockStream ? 0 : chains.Max(static chain => chain.Whole is null ? 0 : (long?)chain.End) ?? 0;
     }
 
-    /// <summary>Whether the member is still in the history that has this key. Thread-safe.</summary>
-    public bool IsIn(StreamKey key) => KeyOf(_tail.Position!.Value) == key;
+    /// <summary>True if the member still has this identity and generation; a forced recovery changes the latter. Thread-safe.</summary>
+    public bool HasKey(StreamKey key) => KeyOf(_tail.Position!.Value) == key;
 
-    /// <summary>Forgets what the folder holds.</summary>
-    public void Forget()
+    /// <summary>Forgets what the folder holds of the stream, after its key or this node's folder has changed.</summary>
+    public void ForgetChain()
     {
-        (_chain, _written, _hasLooked) = (null, null, false);
+        _chain = null;
+        _lastRow = null;
+        _hasReadFolder = false;
         _formerSqliteUpTo = null;
         _tail.OnSaved(LogIndex.Zero);
     }
 
-    /// <summary>Files are gone, so only a whole backup from this time on counts.</summary>
-    public void Distrust(long until) => _trustedSince = Math.Max(_trustedSince, until);
+    /// <summary>
+    /// Stops relying on whole backups taken before a date in Unix milliseconds, because files that a restore from them needs are missing or
+    /// damaged. The stream then gets a new whole backup.
+    /// </summary>
+    public void DistrustWholesBefore(long date) => _trustedSince = Math.Max(_trustedSince, date);
 
-    public void DistrustWhole() => Distrust(_chain!.Whole!.Time + 1);
+    /// <summary>Stops relying on the chain's whole backup, whose file is gone, and on all older ones.</summary>
+    public void DistrustCurrentWhole() => DistrustWholesBefore(_chain!.Whole!.Time + 1);
 
-    /// <summary>The row that this member, with the same disk, has written to a node's folder.</summary>
+    /// <summary>
+    /// The stream's latest row in a node's folder if this member wrote it with its present disk (incarnation); otherwise null.
+    /// </summary>
     public StreamRow? OwnRowIn(NodeRows node) =>
         node.Rows.GetValueOrDefault(Key) is { } row && row.Incarnation == _position.Incarnation ? row : null;
 
-    /// <summary>The member has started with less than it once had, so its next entries differ from those in the folder.</summary>
-    public bool IsRewound(NodeRows own) => !_hasLooked && OwnRowIn(own)?.Durable > _tail.Recovered?.Value;
+    /// <summary>
+    /// True if the member has started with a shorter log than its own last row reports, as from an old copy of its disk. Its next entries
+    /// would then differ from those in the folder. This is checked only until the folder has been read once.
+    /// </summary>
+    public bool IsRewound(NodeRows own) => !_hasReadFolder && OwnRowIn(own)?.Durable > _tail.Recovered?.Value;
 
-    /// <summary>Entries have waited long enough. At the end of the process, all have.</summary>
-    public bool IsDue(TimeSpan now, bool isFinal) => (_chain is not null || Term > 0 || !_hasLooked || stream.Link.Gate.Ended)
-        && now - _tail.WaitingSince >= (isFinal ? TimeSpan.Zero : ExtraDelay + (_position.Leads ? LeaderDelay : FollowerDelay));
-
-    /// <summary>It needs a whole backup that this node might take now.</summary>
-    public bool AwaitsWhole(TimeSpan now, long date) => !IsCopying && Term > 0 && now >= _retryAt && NeedsWhole(date);
-
-    /// <summary>Learns what the nodes have saved, and begins a new chain if this member cannot continue any of theirs.</summary>
-    public void Adopt(NodeRows[] cluster, TimeSpan now, long date, bool isFinal)
+    /// <summary>
+    /// True if unsaved entries have waited long enough to be written to the folder now. In the final round before the node stops, they need
+    /// not wait at all.
+    /// </summary>
+    public bool IsDue(TimeSpan now, bool isFinal)
     {
-        (_hasLooked, bool isDue) = (true, IsDue(now, isFinal));
+        // A running member that has found no chain can begin one only when it is up to date with a leader.
+        bool maySave = _chain is not null || Term > 0 || !_hasReadFolder || stream.Link.Gate.Ended;
+        if (!maySave)
+        {
+            return false;
+        }
+
+        TimeSpan delay = ExtraDelay + (_position.Leads ? LeaderDelay : FollowerDelay);
+        return now - _tail.WaitingSince >= (isFinal ? TimeSpan.Zero : delay);
+    }
+
+    /// <summary>
+    /// Brings the stream's chain up to date with what all nodes have saved, begins a new chain if this member cannot continue any, and
+    /// decides whether this node takes the next whole backup.
+    /// </summary>
+    /// <param name="cluster">The latest rows in the folders of this cluster's nodes.</param>
+    /// <param name="now">The time on the node's clock.</param>
+    /// <param name="date">The date, in Unix milliseconds.</param>
+    /// <param name="isFinal">True in the last round before the node stops.</param>
+    public void UpdateChain(NodeRows[] cluster, TimeSpan now, long date, bool isFinal)
+    {
+        bool isDue = IsDue(now, isFinal);
+        _hasReadFolder = true;
         Chain[] saved =
             [.. cluster.Select(node => node.Rows.GetValueOrDefault(Key)?.Chain).Append(_chain).OfType<Chain>().OrderBy(c => c.End)];
-        Chain? chain = (_chain is { } own && MayContinue(own) ? own : Array.Find(saved, MayContinue))
-            ?? (isDue && (Term > 0 || (stream.Link.Gate.Ended && HasAllEntries)) ? Begin(saved.LastOrDefault(), date) : _chain);
-        _isCutOff = isDue && stream.Link.Gate.Ended && (chain is null || !MayContinue(chain));
-        if (chain is null)
+        Chain? chosen = ChooseChain(saved, isDue, date);
+        _cannotSaveRest = isDue && stream.Link.Gate.Ended && (chosen is null || !MayContinue(chosen));
+        if (chosen is null)
         {
             return;
         }
 
-        foreach (Chain other in saved.Concat(Enumerable.Reverse(saved)))
+        _chain = MergeTouching(chosen, saved);
+        if (_formerSqliteUpTo is null && stream.Link.Status.HasChangedSqlite)
         {
-            chain = Trusted(chain).Touches(other) ? Trusted(chain).Merge(Trusted(other)) : Trusted(chain);
+            _formerSqliteUpTo = Math.Max(_chain.End, _position.Last.Value);
         }
 
-        _chain = chain;
-        _formerSqliteUpTo ??= stream.Link.Status.HasChangedSqlite ? Math.Max(chain.End, _position.Last.Value) : null;
-        _tail.OnSaved(new LogIndex(chain.End));
-        _unrootedSince = chain.Whole is null ? _unrootedSince ?? now : null;
-        _wantsWholeSince = NeedsWhole(date) ? _wantsWholeSince ?? now : null;
-        WhyNoWhole = _wantsWholeSince is null ? null : WhyNoWhole;
-        IsCopying = _wantsWholeSince is not null && (IsCopying || (AwaitsWhole(now, date) && !cluster.Any(IsCopyingElsewhere)
-            && (_position.Leads || now - _wantsWholeSince >= FollowerPatience)));
-
-        Chain Trusted(Chain one) => one.Whole?.Time < _trustedSince ? one with { Whole = null } : one;
-
-        bool IsCopyingElsewhere(NodeRows node) => node.Node != stream.NodeId && node.Rows.GetValueOrDefault(Key) is { IsCopying: true }
-            && Math.Abs(date - node.Last!.Time) < CopyingExpires.TotalMilliseconds;
+        _tail.OnSaved(new LogIndex(_chain.End));
+        _lacksWholeSince = _chain.Whole is null ? _lacksWholeSince ?? now : null;
+        ClaimWholeIfNeeded(cluster, now, date);
     }
 
-    public void OnWholeTaken(StreamKey key, Chain.Root whole)
+    /// <summary>
+    /// Makes a whole backup that this node has completed the base of the chain. The backup is ignored if the stream's key has changed
+    /// meanwhile, or if it ends before the chain starts.
+    /// </summary>
+    public void OnWholeTaken(StreamKey key, Chain.WholeBackup whole)
     {
         IsCopying = false;
         if (key == Key && whole.Index >= _chain?.Start)
         {
-            (_chain, _trustedSince) = (_chain with { Whole = whole, Bytes = 0 }, Math.Min(_trustedSince, whole.Time));
-            (_wantsWholeSince, _unrootedSince, WhyNoWhole) = (null, null, null);
+            _chain = _chain with { Whole = whole, Bytes = 0 };
+            _trustedSince = Math.Min(_trustedSince, whole.Time);
+            _needsWholeSince = null;
+            _lacksWholeSince = null;
+            WholeFailure = null;
         }
     }
 
-    /// <param name="reason">Null if that is no fault of the backup, such as a stream that has lost its leader.</param>
-    /// <param name="retryAt">Until then, it is left to the other members.</param>
-    public void OnWholeFailed(string? reason, TimeSpan retryAt) => (IsCopying, WhyNoWhole, _retryAt) = (false, reason, retryAt);
+    /// <summary>Releases this node's claim on the next whole backup after an attempt has failed.</summary>
+    /// <param name="reason">For the health report; null if the backup is not at fault, as when the stream has lost its leader.</param>
+    /// <param name="retryAt">Until this time on the node's clock, the backup is left to the other members.</param>
+    public void OnWholeFailed(string? reason, TimeSpan retryAt)
+    {
+        IsCopying = false;
+        WholeFailure = reason;
+        _retryWholeAt = retryAt;
+    }
 
-    /// <summary>The row for the next file; null if it need not have one.</summary>
+    /// <summary>Reads and encodes the unsaved entries, and returns the stream's row for the next log file.</summary>
     /// <param name="maxBytes">About how many bytes of entries it may take.</param>
-    /// <param name="isRequired">The file begins a series.</param>
+    /// <param name="isRequired">True if the file begins a series, and so needs a row even if nothing has changed.</param>
     /// <param name="now">The time on the node's clock.</param>
-    /// <param name="runs">Gets the bytes of the row's runs.</param>
+    /// <param name="runs">The encoded runs of entries are appended to this list.</param>
+    /// <returns>Null if the stream has no chain yet, or if its last row still holds and none is required.</returns>
     public async Task<StreamRow?> NextRowAsync(long maxBytes, bool isRequired, TimeSpan now, List<byte[]> runs)
     {
         if (_chain is not { } chain)
@@ -228,27 +366,165 @@ internal sealed class StreamBackups(
             return null;
         }
 
-        (List<StreamRow.Run> added, List<SkippedEntry> skips) = ([], []);
+        List<StreamRow.Run> added = [];
+        List<SkippedEntry> skips = [];
         List<StreamRow.Migration> migrations = [];
-        while (maxBytes > 0 && chain.End < _position.Last.Value && await ReadAsync(new(chain.End)).ConfigureAwait(false) is [_, ..] batches)
+        while (maxBytes > 0 && chain.End < _position.Last.Value)
         {
+            List<EntryBatch> batches = await ReadNextRunAsync(new LogIndex(chain.End)).ConfigureAwait(false);
+            if (batches.Count == 0)
+            {
+                break;
+            }
+
             (StreamRow.Run run, byte[] bytes) = LogFile.Encode(_tail.MarksOf(chain.End, batches[^1].LastIndex.Value), batches);
             skips.AddRange(batches.Select(LogRules.Of).OfType<LogRules>()
-                .SelectMany(r => r.Skipped.Select(e => new SkippedEntry(e, r.Failure))));
+                .SelectMany(rules => rules.Skipped.Select(entry => new SkippedEntry(entry, rules.Failure))));
             migrations.AddRange(batches.SelectMany(batch => LoggedMigrations.In(batch, stream.Link.Status.MaxSqlSteps is not null)));
             added.Add(run);
             runs.Add(bytes);
-            (chain, maxBytes) = (chain with { End = run.Last, Bytes = chain.Bytes + run.Size }, maxBytes - run.Size);
+            chain = chain with { End = run.Last, Bytes = chain.Bytes + run.Size };
+            maxBytes -= run.Size;
         }
 
+        StreamRow row = RowWithoutEntries(chain, now);
+        if (added.Count == 0)
+        {
+            return isRequired || row != _lastRow ? row : null;
+        }
+
+        skips = [.. skips.Union(_tail.SkipsUpTo(new LogIndex(chain.End)))];
+        return row with
+        {
+            Runs = [.. added],
+            Skips = skips.Count == 0 ? null : [.. skips.Select(skip => new StreamRow.Skip(skip.Index.Value, skip.Failure))],
+            Migrations = migrations.Count == 0 ? null : [.. migrations],
+        };
+    }
+
+    /// <summary>Advances the chain once the log file with this row is durable, and frees the saved entries in the tail.</summary>
+    public void OnWritten(StreamRow row)
+    {
+        _lastRow = row.WithoutEntries();
+        _chain = row.Chain;
+        _tail.OnSaved(new LogIndex(row.Chain.End));
+    }
+
+    /// <summary>Frees all entries in the member's tail, when the backup loop drops the stream.</summary>
+    public void End() => _tail.OnSaved(new LogIndex(long.MaxValue));
+
+    private StreamKey KeyOf(BackupPosition position) => new(stream.Id.Value, position.Identity.Value, position.Generation.Value);
+
+    /// <summary>True if the in-memory tail has the entry that follows this index.</summary>
+    private bool IsInTail(long after) => _tail.Read(new LogIndex(after), 1).Batches.Count > 0;
+
+    /// <summary>
+    /// Chooses the chain that this stream's next entries are appended to: the current one, else one that a node has saved, else a new one
+    /// once entries are due. If none of these is possible, the current chain stays, which may be null.
+    /// </summary>
+    private Chain? ChooseChain(Chain[] saved, bool isDue, long date)
+    {
+        if (_chain is not null && MayContinue(_chain))
+        {
+            return _chain;
+        }
+
+        if (Array.Find(saved, MayContinue) is { } savedByAnyNode)
+        {
+            return savedByAnyNode;
+        }
+
+        bool mayBeginChain = isDue && (Term > 0 || (stream.Link.Gate.Ended && HasLogFromStart));
+        return mayBeginChain ? BeginChain(saved.LastOrDefault(), date) : _chain;
+    }
+
+    /// <summary>
+    /// True if this member can extend the chain without a gap: the chain already has all its entries, or the next entry is in the tail, or
+    /// in the log of a member that still runs.
+    /// </summary>
+    private bool MayContinue(Chain chain) => chain.End >= _position.Last.Value || IsInTail(chain.End)
+        || (chain.End >= _position.Base.Value && !stream.Link.Gate.Ended);
+
+    /// <summary>
+    /// Extends a chain by all saved chains that overlap or adjoin it, directly or through others. These are sorted by their ends, so one
+    /// pass upwards and one downwards find them all.
+    /// </summary>
+    private Chain MergeTouching(Chain chain, Chain[] saved)
+    {
+        foreach (Chain other in saved.Concat(Enumerable.Reverse(saved)))
+        {
+            chain = WithoutDistrustedWhole(chain);
+            if (chain.Touches(other))
+            {
+                chain = chain.Merge(WithoutDistrustedWhole(other));
+            }
+        }
+
+        return chain;
+    }
+
+    /// <summary>Removes the whole backup from a chain if it was taken before files were found missing or damaged.</summary>
+    private Chain WithoutDistrustedWhole(Chain chain) => chain.Whole?.Time < _trustedSince ? chain with { Whole = null } : chain;
+
+    /// <summary>
+    /// Claims the next whole backup for this node if the stream needs one and no other node has claimed it. A follower first gives the
+    /// leader time to do so. A claim that has become needless is released.
+    /// </summary>
+    private void ClaimWholeIfNeeded(NodeRows[] cluster, TimeSpan now, long date)
+    {
+        if (!NeedsWhole(date))
+        {
+            _needsWholeSince = null;
+            WholeFailure = null;
+            IsCopying = false;
+            return;
+        }
+
+        _needsWholeSince ??= now;
+        bool isAble = Term > 0 && now >= _retryWholeAt;
+        bool isOwnTurn = _position.Leads || now - _needsWholeSince >= FollowerWholeDelay;
+        if (!IsCopying && isAble && isOwnTurn && !cluster.Any(HasClaimed))
+        {
+            IsCopying = true;
+        }
+
+        bool HasClaimed(NodeRows node) => node.Node != stream.NodeId && node.Rows.GetValueOrDefault(Key) is { IsCopying: true }
+            && Math.Abs(date - node.Last!.Time) < CopyingClaimTimeout.TotalMilliseconds;
+    }
+
+    /// <summary>
+    /// True if the chain needs a new whole backup: it has none, its backup predates a change of the state machine's or SQLite's version, or
+    /// entries follow that backup and it is too old or they are too many to replay.
+    /// </summary>
+    private bool NeedsWhole(long date)
+    {
+        if (_chain is not { } chain)
+        {
+            return false;
+        }
+
+        if (chain.Whole is not { } whole || whole.Version < _position.Version || whole.Index < _formerSqliteUpTo)
+        {
+            return true;
+        }
+
+        bool isOld = Math.Abs(date - whole.Time) >= settings.WholeInterval.TotalMilliseconds;
+        bool isReplayLong = _position.HasSnapshot && chain.Bytes > Math.Max(MinBytesForWhole, 2 * whole.Bytes);
+        return chain.End > whole.Index && (isOld || isReplayLong);
+    }
+
+    /// <summary>
+    /// Describes the member and its chain for a log file. A row that has a term and is not behind promises a restore that nothing after the
+    /// chain has been committed, so a follower that cannot be sure of that leaves the term out.
+    /// </summary>
+    private StreamRow RowWithoutEntries(Chain chain, TimeSpan now)
+    {
         // A leader answers for an entry only when it has applied it, but a follower that is slow to apply must not deny the entry.
         bool follows = Term > 0 && !Leads;
-        bool isBehind = !HoldsLocks
-            && chain.End < (follows ? _tail.Marked : LogIndex.Max(_tail.Position!.Value.Last, _inherited)).Value;
-
-        // A row with a term that is not behind says that nothing else has been committed.
+        LogIndex mayBeAcknowledged = follows ? _tail.Marked : LogIndex.Max(_tail.Position!.Value.Last, _committedAtElection);
+        bool isBehind = !IsLockStream && chain.End < mayBeAcknowledged.Value;
         bool isInDoubt = follows && !isBehind && now > _position.KnownUntil;
-        StreamRow row = new()
+        return new StreamRow
         {
             Key = Key,
             Chain = chain,
@@ -265,42 +541,19 @@ internal sealed class StreamBackups(
             BehindSince = isBehind ? _tail.MarksOf(chain.End, chain.End + 1)[0].After : null,
             IsCopying = IsCopying,
         };
-        skips = [.. skips.Union(added.Count == 0 ? [] : _tail.SkipsUpTo(new(chain.End)))];
-        return added.Count == 0 ? isRequired || row != _written ? row : null : row with
-        {
-            Runs = [.. added],
-            Skips = skips.Count == 0 ? null : [.. skips.Select(skip => new StreamRow.Skip(skip.Index.Value, skip.Failure))],
-            Migrations = migrations.Count == 0 ? null : [.. migrations],
-        };
     }
 
-    public void OnWritten(StreamRow row)
+    /// <summary>
+    /// Begins a new chain. With the log from its first entry on, the chain starts from the empty state and needs no whole backup. Otherwise
+    /// it starts at the member's last entry, and cannot be restored until it has one.
+    /// </summary>
+    /// <param name="broken">The furthest chain in the folder, which cannot be continued; its gap is logged. Null if there is none.</param>
+    /// <param name="date">The date, in Unix milliseconds.</param>
+    private Chain BeginChain(Chain? broken, long date)
     {
-        (_written, _chain) = (row.WithoutEntries(), row.Chain);
-        _tail.OnSaved(new LogIndex(row.Chain.End));
-    }
-
-    /// <summary>Frees the memory of its tail.</summary>
-    public void End() => _tail.OnSaved(new LogIndex(long.MaxValue));
-
-    private StreamKey KeyOf(BackupPosition position) => new(stream.Id.Value, position.Identity.Value, position.Generation.Value);
-
-    private bool IsInTail(long after) => _tail.Read(new LogIndex(after), 1).Batches.Count > 0;
-
-    private bool MayContinue(Chain chain) => chain.End >= _position.Last.Value || IsInTail(chain.End)
-        || (chain.End >= _position.Base.Value && !stream.Link.Gate.Ended);
-
-    private bool NeedsWhole(long date) => _chain is { } chain && (chain.Whole is not { } whole || whole.Version < _position.Version
-        || whole.Index < _formerSqliteUpTo
-        || (chain.End > whole.Index && (Math.Abs(date - whole.Time) >= settings.WholeInterval.TotalMilliseconds
-            || (_position.HasSnapshot && chain.Bytes > Math.Max(MinBytesForWhole, 2 * whole.Bytes)))));
-
-    /// <summary>A stream that has all its entries needs no whole backup, so a new one can be restored from its first entry on.</summary>
-    private Chain Begin(Chain? broken, long date)
-    {
-        if (HasAllEntries)
+        if (HasLogFromStart)
         {
-            return new Chain(0, 0, new Chain.Root(0, date, _position.Version, 0, null), 0);
+            return new Chain(0, 0, new Chain.WholeBackup(0, date, _position.Version, 0, null), 0);
         }
 
         if (broken is not null)
@@ -311,32 +564,53 @@ internal sealed class StreamBackups(
         return new Chain(_position.Last.Value, _position.Last.Value, null, 0);
     }
 
-    /// <summary>The next entries, in as few batches as possible; none if they cannot be read now.</summary>
-    private async Task<List<EntryBatch>> ReadAsync(LogIndex after)
+    /// <summary>
+    /// Reads about <see cref="MaxRunBytes"/> of the committed entries after an index: from the tail, or from the member's log if the tail
+    /// lacks them. The result is empty if they cannot be read now.
+    /// </summary>
+    private async Task<List<EntryBatch>> ReadNextRunAsync(LogIndex after)
     {
-        (IReadOnlyList<EntryBatch> found, LogIndex last) = _tail.Read(after, RunBytes);
+        (IReadOnlyList<EntryBatch> found, LogIndex last) = _tail.Read(after, MaxRunBytes);
         if (found.Count == 0)
         {
-            PendingLogPage request = new(after.Next, _position.Last, RunBytes);
+            PendingLogPage request = new(after.Next, _position.Last, MaxRunBytes);
             found = await stream.AskAsync(request, stream.Link.Settings.ClientTimeout, CancellationToken.None).ConfigureAwait(false);
             last = _position.Last;
         }
 
+        return JoinBatches(found, after, LogIndex.Min(last, _position.Last));
+    }
+
+    /// <summary>
+    /// Cuts the consecutive entries after one index up to another out of these batches, and joins them into as few batches as possible. It
+    /// stops at the first entry that is missing.
+    /// </summary>
+    private List<EntryBatch> JoinBatches(IReadOnlyList<EntryBatch> found, LogIndex after, LogIndex last)
+    {
         List<EntryBatch> batches = [];
         BatchJoiner joiner = BatchJoiner.For(stream.Link.Settings);
-        last = LogIndex.Min(last, _position.Last);
         for (int i = 0; i < found.Count && after < last && found[i].FirstIndex <= after.Next; i++)
         {
             // A batch that was committed in part may have been replaced from there on by the next one.
             LogIndex end = LogIndex.Min(found[i].LastIndex, last);
-            end = i + 1 < found.Count ? LogIndex.Min(end, found[i + 1].FirstIndex.Previous) : end;
-            if (end > after && found[i].Slice(after.Next, end) is var batch && !joiner.TryAdd(batch))
+            if (i + 1 < found.Count)
+            {
+                end = LogIndex.Min(end, found[i + 1].FirstIndex.Previous);
+            }
+
+            if (end <= after)
+            {
+                continue;
+            }
+
+            EntryBatch batch = found[i].Slice(after.Next, end);
+            if (!joiner.TryAdd(batch))
             {
                 batches.Add(joiner.Take());
                 joiner.TryAdd(batch);
             }
 
-            after = LogIndex.Max(after, end);
+            after = end;
         }
 
         return joiner.Count == 0 ? batches : [.. batches, joiner.Take()];

@@ -8,15 +8,22 @@ namespace RaftActors.Internal.Operations.PointInTime;
 /// </summary>
 internal sealed class DeletedTenants(History history, CancellationToken cancellation)
 {
+    /// <summary>
+    /// Caches what each catalog lists at an index, because a search asks for many moments and each answer needs a replay.
+    /// </summary>
     private readonly Dictionary<(Timeline Catalog, long Index), CatalogListing?> _listings = [];
 
-    /// <summary>Adds the times to <see cref="History.Deletions"/>.</summary>
+    /// <summary>
+    /// Finds when each deleted tenant that has a gap was deleted, by a binary search over the states of its catalog, and adds that time to
+    /// <see cref="History.Deletions"/>.
+    /// </summary>
     public async Task FindAsync()
     {
         foreach (IGrouping<Timeline, long> gaps in history.Gaps().Where(static gap => gap.Stream.Row.Catalog is not null)
             .GroupBy(static gap => gap.Stream, static gap => gap.After).ToArray())
         {
-            (long listed, long deleted) = (gaps.Min(), history.End);
+            long listed = gaps.Min();
+            long deleted = history.End;
             if (history.Deletions.ContainsKey(gaps.Key.Id) || !await IsDeletedAsync(gaps.Key, deleted).ConfigureAwait(false))
             {
                 continue;
@@ -25,28 +32,39 @@ internal sealed class DeletedTenants(History history, CancellationToken cancella
             while (deleted - listed > 1)
             {
                 long middle = listed + ((deleted - listed) / 2);
-                (listed, deleted) = await IsDeletedAsync(gaps.Key, middle).ConfigureAwait(false) ? (listed, middle) : (middle, deleted);
+                if (await IsDeletedAsync(gaps.Key, middle).ConfigureAwait(false))
+                {
+                    deleted = middle;
+                }
+                else
+                {
+                    listed = middle;
+                }
             }
 
             history.Deletions[gaps.Key.Id] = deleted;
         }
     }
 
-    /// <summary>False also if the catalog cannot be read at that moment.</summary>
+    /// <summary>
+    /// True if at this moment the tenant's catalog had assigned its id and no longer listed it. False also if the catalog's state at that
+    /// moment cannot be read.
+    /// </summary>
     private async Task<bool> IsDeletedAsync(Timeline tenant, long moment)
     {
         try
         {
             Timeline? catalog = history.At(moment).FirstOrDefault(t => t.Row.IsCatalog && t.Row.Name == tenant.Row.Catalog!.Name);
-            if (catalog is null || await catalog.LatestAsync(moment, cancellation).ConfigureAwait(false) is not var (cut, _))
+            if (catalog is null || await catalog.LatestCutAsync(moment, cancellation).ConfigureAwait(false) is not var (cut, _))
             {
                 return false;
             }
 
             if (!_listings.TryGetValue((catalog, cut.Index), out CatalogListing? listing))
             {
-                await cut.MeasureAsync("", cancellation).ConfigureAwait(false);
-                _listings[(catalog, cut.Index)] = listing = await cut.ListAsync(cancellation).ConfigureAwait(false);
+                await cut.DescribeAsync("", cancellation).ConfigureAwait(false);
+                listing = await cut.ListAsync(cancellation).ConfigureAwait(false);
+                _listings[(catalog, cut.Index)] = listing;
             }
 
             return listing is not null && tenant.Id.Value < listing.NextId && !listing.Streams.ContainsKey(tenant.Id);

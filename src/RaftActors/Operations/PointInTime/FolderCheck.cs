@@ -5,14 +5,18 @@ namespace RaftActors.Internal.Operations.PointInTime;
 /// <summary>Reads every file of a backup folder, and finds those that are missing, truncated or damaged.</summary>
 internal static class FolderCheck
 {
-    /// <summary>Returns the problems, as sentences. The histories go on without those files.</summary>
+    /// <summary>
+    /// Verifies all runs and whole backups, as <c>backup --verify</c> does, and excludes the unusable files from the histories.
+    /// </summary>
+    /// <returns>One sentence for each problem; none if the folder is intact.</returns>
     public static async Task<List<string>> RunAsync(FolderIndex index, Action<string?>? onProgress, CancellationToken cancellation)
     {
         List<string> problems = [.. index.Damage.Select(static e => e.Message)];
         foreach (History history in index.Histories)
         {
             StreamFiles[] streams = [.. history.Nodes.SelectMany(static node => node.Streams.Values)];
-            (int done, int all) = (0, streams.Sum(static stream => stream.Runs.Count + stream.Wholes.Count));
+            int done = 0;
+            int all = streams.Sum(static stream => stream.Runs.Count + stream.Wholes.Count);
             HashSet<string> unusable = new(StringComparer.Ordinal);
             foreach (StoredRun run in streams.SelectMany(static stream => stream.Runs))
             {
@@ -29,7 +33,8 @@ internal static class FolderCheck
 
             async Task CheckAsync(Task reading)
             {
-                onProgress?.Invoke($"verifying part {++done} of {all} of history {history.Name}");
+                done++;
+                onProgress?.Invoke($"verifying part {done} of {all} of history {history.Name}");
                 try
                 {
                     await reading.ConfigureAwait(false);
@@ -37,22 +42,31 @@ internal static class FolderCheck
                 catch (BackupException e) when (e.File is { } path)
                 {
                     // Retention may have deleted it meanwhile.
-                    problems.AddRange(unusable.Add(path) && File.Exists(path) ? [e.Message] : []);
+                    bool isFirstReport = unusable.Add(path);
+                    if (isFirstReport && File.Exists(path))
+                    {
+                        problems.Add(e.Message);
+                    }
                 }
             }
         }
 
         // Only its catalog knows of a stream whose files are all gone. A cluster that has just begun may not have saved it yet.
-        if (problems.Count == 0 && index.Histories[^1] is var latest && latest.End - latest.Started > Timeline.MaxSilence)
+        History latest = index.Histories[^1];
+        if (problems.Count == 0 && latest.End - latest.Started > Timeline.MaxSilence)
         {
-            problems.AddRange(await FindGapsAsync(latest, onProgress, cancellation).ConfigureAwait(false));
+            problems.AddRange(await FindLostStreamsAsync(latest, onProgress, cancellation).ConfigureAwait(false));
         }
 
         onProgress?.Invoke(null);
         return problems;
     }
 
-    private static async Task<string[]> FindGapsAsync(History history, Action<string?>? onProgress, CancellationToken cancellation)
+    /// <summary>
+    /// Plans a restore of the newest state, and returns a sentence for each stream that it would lack and that no longer runs, such as a
+    /// tenant whose files are all gone.
+    /// </summary>
+    private static async Task<string[]> FindLostStreamsAsync(History history, Action<string?>? onProgress, CancellationToken cancellation)
     {
         try
         {
@@ -73,17 +87,20 @@ internal static class FolderCheck
         }
     }
 
-    /// <summary>What the files within the retention refer to, and the folder lacks.</summary>
+    /// <summary>
+    /// Returns a sentence for each whole backup, log file or range of entries that the files within the retention refer to, and that the
+    /// folder lacks.
+    /// </summary>
     private static IEnumerable<string> FindMissing(History history, StreamFiles[] streams)
     {
         HashSet<string> wholes = [.. streams.SelectMany(static s => s.Wholes).Select(static whole => Path.GetFileName(whole.Path))];
         Dictionary<StreamKey, Timeline> timelines = history.Timelines.ToDictionary(static timeline => timeline.Row.Key);
-        (Timeline Stream, Chain.Root Whole, long End)[] chains =
+        (Timeline Stream, Chain.WholeBackup Whole, long End)[] chains =
         [
             .. from stream in streams
-               from root in stream.Roots
-               where root.Value.Time >= history.Promised
-               select (timelines[stream.Key], NeededFor(timelines[stream.Key], root.Key), root.Value.End),
+               from referenced in stream.ReferencedWholes
+               where referenced.Value.Time >= history.RetainedSince
+               select (timelines[stream.Key], NeededFor(timelines[stream.Key], referenced.Key), referenced.Value.End),
         ];
         IEnumerable<string> files = chains.Select(static chain => chain.Whole.File).OfType<string>()
             .Where(file => !wholes.Contains(Path.GetFileName(file)))
@@ -99,10 +116,13 @@ internal static class FolderCheck
         return files.Select(static path => $"{path} is missing.").Concat(entries).Distinct();
 
         // A row names a whole backup until its node has learned of the next one, but the retention goes by when that one was taken.
-        Chain.Root NeededFor(Timeline stream, Chain.Root root) =>
-            stream.Segments.SelectMany(static segment => segment.Wholes).LastOrDefault(whole => whole.Time <= history.Promised) is { } kept
-            && (kept.Index, kept.Time).CompareTo((root.Index, root.Time)) >= 0
-                ? root with { Index = kept.Index, File = kept.Path }
-                : root;
+        Chain.WholeBackup NeededFor(Timeline stream, Chain.WholeBackup referenced)
+        {
+            WholeFile? kept = stream.Segments.SelectMany(static segment => segment.Wholes)
+                .LastOrDefault(whole => whole.Time <= history.RetainedSince);
+            return kept is not null && (kept.Index, kept.Time).CompareTo((referenced.Index, referenced.Time)) >= 0
+                ? referenced with { Index = kept.Index, File = kept.Path }
+                : referenced;
+        }
     }
 }

@@ -3,11 +3,20 @@ using RaftActors.Threads;
 
 namespace RaftActors.Internal.Operations.PointInTime;
 
-/// <summary>The histories in backup folders, from the names and headers of their files.</summary>
+/// <summary>
+/// Groups the node folders in backup folders into the histories of their clusters, from the names and headers of their files. Listing,
+/// verifying and restoring all begin with it.
+/// </summary>
 internal sealed class FolderIndex
 {
+    /// <summary>
+    /// How many milliseconds the old cluster may keep writing after a restored one has started, and still count as replaced by it.
+    /// </summary>
     private const long MaxRollingRestore = 15 * 60_000;
 
+    /// <summary>
+    /// Groups the node folders into clusters, of which each becomes a history. Folders without a readable row are left out.
+    /// </summary>
     private FolderIndex(List<NodeFiles> nodes)
     {
         List<List<NodeFiles>> clusters = [];
@@ -24,15 +33,16 @@ internal sealed class FolderIndex
         Damage = [.. nodes.SelectMany(static node => node.Damage)];
     }
 
-    /// <summary>Oldest first.</summary>
+    /// <summary>The history of each cluster that has written to the folders, oldest first.</summary>
     public History[] Histories { get; }
 
     /// <inheritdoc cref="NodeFiles.Damage"/>
     public BackupException[] Damage { get; }
 
-    /// <param name="folders">Each has the folders of nodes, or folders that have them, as when they are copied together.</param>
-    /// <param name="usesSummaries">See <see cref="NodeFiles.Read"/>.</param>
-    /// <param name="onProgress">Hears what is being done.</param>
+    /// <summary>Reads the headers of all log files in the folders, on a thread of its own, and builds the index.</summary>
+    /// <param name="folders">Backup folders, or folders into which several of those were copied.</param>
+    /// <param name="usesSummaries">False to read each header from its own file, which is slower but finds more damage.</param>
+    /// <param name="onProgress">Gets a description of the current step, and null at the end.</param>
     /// <param name="cancellation">Cancels the reading.</param>
     /// <exception cref="BackupException">They cannot be read, or hold no backups.</exception>
     public static async Task<FolderIndex> ReadAsync(
@@ -62,38 +72,47 @@ internal sealed class FolderIndex
         void OnSeries(int count)
         {
             cancellation.ThrowIfCancellationRequested();
-            onProgress?.Invoke($"reading the headers of {files += count} log files");
+            files += count;
+            onProgress?.Invoke($"reading the headers of {files} log files");
         }
     }
 
-    /// <summary>The history that is meant.</summary>
+    /// <summary>
+    /// Chooses the history that a restore uses: the one that the target names, or else the only one that fits its moment.
+    /// </summary>
     /// <exception cref="BackupException">There is none of that name, or several could be meant.</exception>
     public History Choose(RestoreTarget target)
     {
-        (string? name, long? moment) = (target.History, target.Until);
-        History[] begun = [.. Histories.Where(history => !(history.Started > moment)).DefaultIfEmpty(Histories[0])];
-        History latest = begun[^1];
+        if (CandidatesFor(target) is [var only])
+        {
+            return only;
+        }
 
-        // A cluster that has lost its disks and started empty writes to the folder too, and its state is not the one that is wanted.
-        History[] meant = name is not null ? [.. Histories.Where(history => history.Nodes.Any(node => node.Name == name))]
-            : target.Index is not null ? Histories
-            : moment is null || (target.MayBeAfterEnd && moment > latest.End)
-                ? [.. begun.Where(other => other == latest || !IsReplacedBy(other, latest))]
-            : [.. begun.Where(other => other == latest || other.End >= Math.Min(moment.Value, latest.End))];
-        return meant is [var only] ? only : throw new BackupException(
-            (name is null ? "The folder has the backups of several clusters" : $"The folder has no history '{name}'")
-            + $". Choose one with {(target.MayBeAfterEnd ? "RestoreFrom, as FOLDER/NAME" : "--history")}:{Describe(Histories)}");
+        string problem = target.History is null
+            ? "The folder has the backups of several clusters"
+            : $"The folder has no history '{target.History}'";
+        string option = target.MayBeAfterEnd ? "RestoreFrom, as FOLDER/NAME" : "--history";
+        throw new BackupException($"{problem}. Choose one with {option}:{Describe(Histories)}");
     }
 
-    /// <summary>A new line for each.</summary>
+    /// <summary>
+    /// Describes histories for a message, each on a new line: its name, its origin, its streams and its restorable periods.
+    /// </summary>
     public static string Describe(IEnumerable<History> histories) => string.Concat(histories.Select(static history =>
         $"\n  {history.Name}: {(history.IsRestored ? "restored" : "founded")}, {history.Streams.Length} streams, "
         + Moments.Text(history.Periods(new()))));
 
-    /// <summary>While a restore goes from node to node, the old cluster still writes.</summary>
+    /// <summary>
+    /// True if <paramref name="next"/> is a restored cluster that has taken the place of <paramref name="old"/>: the old one ended before
+    /// it started, or soon afterwards and well before its end. The overlap is allowed because a restore may go from node to node.
+    /// </summary>
     private static bool IsReplacedBy(History old, History next) => next.IsRestored
         && (old.End < next.Started || (old.End < next.Started + MaxRollingRestore && old.End < next.End - Timeline.MaxSilence));
 
+    /// <summary>
+    /// Reads the headers of each node's folder, and then the files that running nodes have added meanwhile, as far as rows refer to their
+    /// entries. It blocks.
+    /// </summary>
     private static FolderIndex Read(string[] folders, bool usesSummaries, Action<int> onSeries)
     {
         List<NodeFiles> nodes =
@@ -101,11 +120,51 @@ internal sealed class FolderIndex
         nodes.ForEach(node => node.Read(onSeries, usesSummaries));
         Dictionary<StreamKey, long> known = nodes.SelectMany(static node => node.Streams.Values).Where(static s => s.Row is not null)
             .GroupBy(static stream => stream.Key).ToDictionary(static s => s.Key, static s => s.Max(static f => f.Row!.Chain.End));
-        nodes.ForEach(node => node.CatchUp(known));
+        nodes.ForEach(node => node.ReadAddedFiles(known));
         return new FolderIndex(nodes);
     }
 
-    // A cluster that starts from old copies of its disks repeats terms, but its nodes begin new folders.
-    private static bool AreOneCluster(NodeFiles a, NodeFiles b) => a.Name == b.Name || a.Peers.Contains(b.Name) || b.Peers.Contains(a.Name)
-        || (a.Started <= b.LastTime && b.Started <= a.LastTime && a.Terms.Overlaps(b.Terms));
+    /// <summary>
+    /// True if two node folders belong to one cluster: they are copies of one folder, one names the other as a peer, or they were written
+    /// at the same time and share a term. A shared term alone is not enough, because a cluster that starts from old copies of its disks
+    /// repeats terms, in new folders.
+    /// </summary>
+    private static bool AreOneCluster(NodeFiles a, NodeFiles b)
+    {
+        if (a.Name == b.Name || a.Peers.Contains(b.Name) || b.Peers.Contains(a.Name))
+        {
+            return true;
+        }
+
+        bool overlapInTime = a.Started <= b.LastTime && b.Started <= a.LastTime;
+        return overlapInTime && a.Terms.Overlaps(b.Terms);
+    }
+
+    /// <summary>
+    /// The histories that a target may mean. For the newest state, these are the latest one and all that it has not replaced. For a moment,
+    /// they are the latest one that had started by then, and the earlier ones that had not ended.
+    /// </summary>
+    private History[] CandidatesFor(RestoreTarget target)
+    {
+        if (target.History is { } name)
+        {
+            return [.. Histories.Where(history => history.Nodes.Any(node => node.Name == name))];
+        }
+
+        if (target.Index is not null)
+        {
+            return Histories;
+        }
+
+        long? moment = target.Until;
+        History[] begun = [.. Histories.Where(history => moment is null || history.Started <= moment).DefaultIfEmpty(Histories[0])];
+        History latest = begun[^1];
+        if (moment is null || (target.MayBeAfterEnd && moment > latest.End))
+        {
+            // A cluster that has lost its disks and started empty writes to the folder too, and its state is not the one that is wanted.
+            return [.. begun.Where(other => other == latest || !IsReplacedBy(other, latest))];
+        }
+
+        return [.. begun.Where(other => other == latest || other.End >= Math.Min(moment.Value, latest.End))];
+    }
 }

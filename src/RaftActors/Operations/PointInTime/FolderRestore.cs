@@ -6,31 +6,48 @@ namespace RaftActors.Internal.Operations.PointInTime;
 /// <summary>Prepares a restore from backup folders, and keeps their retention from deleting what it reads until it is disposed.</summary>
 internal sealed class FolderRestore : IAsyncDisposable
 {
-    /// <summary>Entries may take so many milliseconds to reach the folder.</summary>
-    private const long RecentTime = 10_000;
+    /// <summary>How many milliseconds committed entries may take to reach the folder. A moment that far back no longer changes.</summary>
+    private const long MaxSaveDelay = 10_000;
 
+    /// <summary>Keeps the nodes' retention from deleting files until the restore is disposed.</summary>
     private readonly RetentionHold _hold;
-    private string _others = "";
-    private string _nearest = "";
+
+    /// <summary>Text for error messages that names the chosen history and lists the others; empty if the folder has only one.</summary>
+    private string _otherHistories = "";
+
+    /// <summary>A sentence for <see cref="WhyGaps"/> with the nearest times that can be restored; empty if the point has no gaps.</summary>
+    private string _nearestTimes = "";
 
     private FolderRestore(RetentionHold hold) => _hold = hold;
 
+    /// <summary>Where each stream is cut for this restore, and which streams have a gap there. Set by <see cref="OpenAsync"/>.</summary>
     public RestorePoint Point { get; private set; } = null!;
 
-    /// <summary>The state at that point, as if it were one backup file. Everything in it has been read once.</summary>
+    /// <summary>The state at <see cref="Point"/>, presented as one backup file. All its data has been read and verified once.</summary>
     public RestorePlan Plan { get; private set; } = null!;
 
-    /// <summary>The files that could not be used.</summary>
+    /// <summary>The missing or damaged files that the restore does without, for warnings.</summary>
     public List<BackupException> Damage { get; } = [];
 
-    /// <summary>Null unless streams cannot be restored to the moment.</summary>
-    public string? WhyGaps => Point.Gaps is [var first, ..] gaps
-        ? $"The backups have a gap at {Moments.Text(Point.Moment)} in "
-            + $"{BackupException.Names([.. gaps.Select(gap => gap.Name ?? gap.Id.ToString())])}: "
-            + $"{(gaps.Count > 1 ? "for the first, " : "")}{first.Reason}. {_nearest}{_others}"
-        : null;
+    /// <summary>
+    /// A message that names the streams which cannot be restored to the moment, and the nearest times that can; null if all can.
+    /// </summary>
+    public string? WhyGaps
+    {
+        get
+        {
+            if (Point.Gaps is not [var first, ..] gaps)
+            {
+                return null;
+            }
 
-    /// <summary>The migrations that the history had after that point.</summary>
+            string streams = BackupException.Names([.. gaps.Select(gap => gap.Name ?? gap.Id.ToString())]);
+            string reason = gaps.Count > 1 ? $"for the first, {first.Reason}" : first.Reason;
+            return $"The backups have a gap at {Moments.Text(Point.Moment)} in {streams}: {reason}. {_nearestTimes}{_otherHistories}";
+        }
+    }
+
+    /// <summary>The migrations that were committed after the cuts, and which this restore therefore undoes.</summary>
     public UndoneMigration[] Undone =>
     [
         .. (from cut in Point.Cuts
@@ -43,17 +60,31 @@ internal sealed class FolderRestore : IAsyncDisposable
             select new UndoneMigration(cut.Timeline.Id.Value, migration.Name, migration.Version)).Distinct(),
     ];
 
-    /// <summary>Whether these are backup folders rather than backup files.</summary>
+    /// <summary>True if all paths are folders, and false if none is, so that they are taken as backup files.</summary>
     /// <exception cref="BackupException">They are some of each.</exception>
-    public static bool AreFolders(string[] paths) =>
-        Array.Find(paths, path => !Directory.Exists(path)) is not { } other || (Array.Exists(paths, Directory.Exists)
-            ? throw new BackupException($"{other} is no folder. Give either backup folders or backup files.")
-            : false);
+    public static bool AreFolders(string[] paths)
+    {
+        if (Array.Find(paths, path => !Directory.Exists(path)) is not { } notFolder)
+        {
+            return true;
+        }
 
+        if (Array.Exists(paths, Directory.Exists))
+        {
+            throw new BackupException($"{notFolder} is no folder. Give either backup folders or backup files.");
+        }
+
+        return false;
+    }
+
+    /// <summary>
+    /// Suspends the retention, reads the folders, chooses the history, cuts its streams at the target, and verifies the files that the
+    /// restore will read. Nothing is restored yet.
+    /// </summary>
     /// <param name="folders">The backup folders.</param>
     /// <param name="target">What to restore.</param>
     /// <param name="now">The date.</param>
-    /// <param name="onProgress">Hears what is being done.</param>
+    /// <param name="onProgress">Gets a description of the current step, and null when one ends.</param>
     /// <param name="cancellation">Cancels the reading.</param>
     /// <exception cref="BackupException">The folders cannot be read, or do not have the target.</exception>
     public static async Task<FolderRestore> OpenAsync(
@@ -66,8 +97,9 @@ internal sealed class FolderRestore : IAsyncDisposable
         try
         {
             FolderIndex index = await FolderIndex.ReadAsync(folders, usesSummaries: true, onProgress, cancellation).ConfigureAwait(false);
-            if (watch is not null
-                && await restore.MayChangeAsync(watch, index.Choose(target), target, now, onProgress, cancellation).ConfigureAwait(false))
+            bool isStillWritten = watch is not null && await restore
+                .IsStillWrittenAsync(watch, index.Choose(target), target, now, onProgress, cancellation).ConfigureAwait(false);
+            if (isStillWritten)
             {
                 // After this time, every node has saved what was committed before the hold.
                 await Task.Delay(WriterWatch.AnswerTime, cancellation).ConfigureAwait(false);
@@ -77,10 +109,15 @@ internal sealed class FolderRestore : IAsyncDisposable
 
             restore.Damage.AddRange(index.Damage);
             History history = index.Choose(target);
-            target = target.MayBeAfterEnd && target.Until > history.End ? target with { Until = null } : target;
+            if (target.MayBeAfterEnd && target.Until > history.End)
+            {
+                target = target with { Until = null };
+            }
+
             restore.Damage.AddRange(history.MissingFiles.Select(static path => new BackupException($"{path} is missing.")));
             string others = FolderIndex.Describe(index.Histories.Except([history]));
-            restore._others = others.Length == 0 ? "" : $" That is history {history.Name}. The others, for --history, are:{others}";
+            restore._otherHistories =
+                others.Length == 0 ? "" : $" That is history {history.Name}. The others, for --history, are:{others}";
             await restore.PlanAsync(history, target, onProgress, cancellation).ConfigureAwait(false);
             return restore;
         }
@@ -91,14 +128,16 @@ internal sealed class FolderRestore : IAsyncDisposable
         }
     }
 
+    /// <summary>Releases the hold, so that the retention of the folders continues.</summary>
     public ValueTask DisposeAsync() => _hold.DisposeAsync();
 
-    /// <exception cref="BackupException">The target is the newest state of this cluster, which still runs.</exception>
+    /// <summary>Refuses to restore several nodes to the newest state of a cluster that still runs, and suggests a moment instead.</summary>
+    /// <exception cref="BackupException">The target has no moment.</exception>
     private static void RequireMoment(History history, RestoreTarget target)
     {
         if (target.Until is null)
         {
-            long? time = history.Periods(target) is [.., var last] ? Math.Max(last.From, last.Until - RecentTime) : null;
+            long? time = history.Periods(target) is [.., var last] ? Math.Max(last.From, last.Until - MaxSaveDelay) : null;
             throw new BackupException(
                 "The cluster still writes to this folder, so each node would get another state, and they would form no cluster. Nothing "
                 + "was restored. Stop that cluster, or give every node the same moment"
@@ -106,8 +145,11 @@ internal sealed class FolderRestore : IAsyncDisposable
         }
     }
 
-    /// <summary>Whether the target is near the end of a history that is still being written.</summary>
-    private async Task<bool> MayChangeAsync(
+    /// <summary>
+    /// True if the target is near the end of the history and a node still writes to that, so that the state to restore may yet change. It
+    /// waits as long as a running node could need to write its next file.
+    /// </summary>
+    private async Task<bool> IsStillWrittenAsync(
         WriterWatch watch, History history, RestoreTarget target, DateTimeOffset now, Action<string?>? onProgress, CancellationToken token)
     {
         long silence = now.ToUnixTimeMilliseconds() - history.End;
@@ -116,37 +158,56 @@ internal sealed class FolderRestore : IAsyncDisposable
             return false;
         }
 
-        // Without a hold to answer, an idle cluster shows itself only by its regular files.
         onProgress?.Invoke("checking whether the old cluster still writes to the folder");
-        TimeSpan wait = silence > Timeline.MaxSilence ? TimeSpan.Zero
-            : _hold.IsTaken ? WriterWatch.AnswerTime
-            : TimeSpan.FromMilliseconds(Timeline.MaxSilence - Math.Max(0, silence));
-        return await watch.HasWrittenAsync(history, wait, token).ConfigureAwait(false);
+        return await watch.HasWrittenAsync(history, TimeToNextFile(silence), token).ConfigureAwait(false);
     }
 
-    /// <summary>Plans again without each file that turns out to be damaged: another node's file or an older backup may do.</summary>
+    /// <summary>
+    /// How long a running cluster may take to write its next log file: the time to answer the hold, or without a hold the rest of an idle
+    /// node's interval. Zero if it has been silent for longer than that interval.
+    /// </summary>
+    /// <param name="silence">The milliseconds since the history's newest file.</param>
+    private TimeSpan TimeToNextFile(long silence)
+    {
+        if (silence > Timeline.MaxSilence)
+        {
+            return TimeSpan.Zero;
+        }
+
+        // Without a hold to answer, an idle cluster shows itself only by its regular files.
+        return _hold.IsTaken ? WriterWatch.AnswerTime : TimeSpan.FromMilliseconds(Timeline.MaxSilence - Math.Max(0, silence));
+    }
+
+    /// <summary>
+    /// Sets <see cref="Point"/> and <see cref="Plan"/>, which reads every file that the restore needs. If one turns out to be damaged, it
+    /// is excluded and the planning repeats, because another node's file or an older whole backup may do.
+    /// </summary>
     private async Task PlanAsync(History history, RestoreTarget target, Action<string?>? onProgress, CancellationToken cancellation)
     {
         while (true)
         {
             try
             {
-                RestorePoint point = Point = new RestorePoint(history, target);
+                RestorePoint point = new(history, target);
+                Point = point;
                 await point.FindAsync(onProgress, cancellation).ConfigureAwait(false);
-                _nearest = point.Gaps is [] ? "" : await point.NearestAsync(cancellation).ConfigureAwait(false);
+                _nearestTimes = point.Gaps is [] ? "" : await point.NearestAsync(cancellation).ConfigureAwait(false);
                 onProgress?.Invoke("verifying the files");
                 BackupInput input = (progress, read) => BackupPipe.ReadAsync(
                     point.WriteAsync, bytes => read(new BackupReader(bytes, "The backup folder", progress)), cancellation);
                 Plan = await RestorePlan.VerifyAsync([input], null, cancellation).ConfigureAwait(false);
                 return;
             }
-            catch (BackupException e) when (e.File is { } path && history.TryExclude(path))
-            {
-                Damage.Add(e);
-            }
             catch (BackupException e)
             {
-                throw new BackupException($"{e.Message}{(Damage is [var first, ..] ? $" {first.Message}" : "")}{_others}", e);
+                bool isNewlyExcluded = e.File is { } path && history.TryExclude(path);
+                if (!isNewlyExcluded)
+                {
+                    string firstDamage = Damage is [var first, ..] ? $" {first.Message}" : "";
+                    throw new BackupException($"{e.Message}{firstDamage}{_otherHistories}", e);
+                }
+
+                Damage.Add(e);
             }
             finally
             {

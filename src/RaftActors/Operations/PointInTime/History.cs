@@ -1,56 +1,84 @@
 namespace RaftActors.Internal.Operations.PointInTime;
 
-/// <summary>The backups of one cluster in a backup folder. A restore begins another history.</summary>
+/// <summary>
+/// The backups of one cluster in a backup folder, from the folders of all its nodes. A restored cluster has another history. Times are Unix
+/// milliseconds.
+/// </summary>
 internal sealed class History
 {
-    /// <summary>The streams that a cluster runs when its backups begin are all in its files within this time.</summary>
-    private const long StartTime = 10_000;
+    /// <summary>
+    /// Within this many milliseconds after a cluster's first log file, its files list all streams that it was already running.
+    /// </summary>
+    private const long InitialListingTime = 10_000;
 
-    /// <summary>A node that takes whole backups writes a log file more often than this, so a later backup has a wrong date.</summary>
+    /// <summary>
+    /// How many milliseconds a whole backup may be newer than the newest log file. A node that takes whole backups writes log files more
+    /// often than this, so a later backup has a wrong date.
+    /// </summary>
     private const long MaxWholeLead = 15_000;
 
+    /// <summary>The paths of the missing or damaged files that <see cref="TryExclude"/> has left out of the timelines.</summary>
     private readonly HashSet<string> _unusable = new(StringComparer.Ordinal);
+
+    /// <summary>The time of the earliest log file that any of the nodes still has.</summary>
     private readonly long _firstTime;
 
+    /// <summary>Builds the timelines of all streams from the folders of one cluster's nodes, whose headers have been read.</summary>
     public History(NodeFiles[] nodes)
     {
         Nodes = [.. nodes.OrderBy(static node => node.Started).ThenBy(static node => node.Name, StringComparer.Ordinal)];
         Started = Nodes[0].Started;
         _firstTime = nodes.Min(static node => node.FirstTime);
-        Streams = Build();
+        Streams = BuildStreams();
         End = FindEnd();
     }
 
+    /// <summary>The folders of the cluster's nodes, in the order in which they started.</summary>
     public NodeFiles[] Nodes { get; }
 
-    /// <summary>The name of its oldest node folder.</summary>
+    /// <summary>The name of the history's oldest node folder, by which operators choose it with <c>--history</c>.</summary>
     public string Name => Nodes[0].Name;
 
+    /// <summary>
+    /// When the history began: the earliest start of a process that its files report, unless <see cref="StartAfterIfRecoveredFrom"/> has
+    /// moved it. Histories are ordered by it.
+    /// </summary>
     public long Started { get; private set; }
 
-    /// <summary>The time of its newest log file, or of a later whole backup that makes a stream restorable.</summary>
+    /// <summary>
+    /// When the history ends: the time of its newest log file, or of a later whole backup that makes a stream restorable.
+    /// </summary>
     public long End { get; }
 
-    /// <summary>The oldest moment that its retention promises.</summary>
-    public long Promised => End - Nodes.Min(static node => node.Retention);
-
-    /// <summary>It has come from a restore or a forced recovery, rather than been founded empty.</summary>
-    public bool IsRestored => Nodes.Any(static node => node.Terms.Any(static seen => Epochs.IsAfterLeap(new Term(seen.Term))));
-
-    /// <summary>By their ids. A stream has several timelines, oldest first, after a forced recovery or if it was founded again.</summary>
-    public Timeline[][] Streams { get; private set; }
-
-    public IEnumerable<Timeline> Timelines => Streams.SelectMany(static stream => stream);
-
-    /// <summary>From when on their catalogs no longer list tenants, as far as <see cref="DeletedTenants"/> has asked.</summary>
-    public Dictionary<StreamId, long> Deletions { get; } = [];
-
-    /// <summary>The log files within the retention that are not there, although later ones are.</summary>
-    public IEnumerable<string> MissingFiles => Nodes.SelectMany(node => node.MissingSince(Promised));
+    /// <summary>The oldest moment that must still be restorable: the history's end, less the shortest retention of its nodes.</summary>
+    public long RetainedSince => End - Nodes.Min(static node => node.Retention);
 
     /// <summary>
-    /// Lets it start at the end of the other, if that has the nodes which a forced recovery of this cluster has left behind. Without a
-    /// shared folder nobody expires their files, and they become a history of their own once the survivors have nothing left from before.
+    /// True if the cluster has come from a restore or a forced recovery, as its terms show, rather than been founded empty.
+    /// </summary>
+    public bool IsRestored => Nodes.Any(static node => node.Terms.Any(static seen => Epochs.IsAfterLeap(new Term(seen.Term))));
+
+    /// <summary>
+    /// The timelines of each stream, in the order of the streams' ids. A stream has several, oldest first, after a forced recovery or if it
+    /// was founded again.
+    /// </summary>
+    public Timeline[][] Streams { get; private set; }
+
+    /// <summary>The timelines of all streams as one sequence.</summary>
+    public IEnumerable<Timeline> Timelines => Streams.SelectMany(static stream => stream);
+
+    /// <summary>
+    /// When tenants were deleted from their catalogs, as far as <see cref="DeletedTenants"/> has found out. Their gaps end at that time.
+    /// </summary>
+    public Dictionary<StreamId, long> Deletions { get; } = [];
+
+    /// <summary>The paths of the log files within the retention that are missing, as the files after them show.</summary>
+    public IEnumerable<string> MissingFiles => Nodes.SelectMany(node => node.MissingSince(RetainedSince));
+
+    /// <summary>
+    /// Moves <see cref="Started"/> after the end of another history, if that consists of the nodes which a forced recovery of this cluster
+    /// has left behind. Without a shared folder nobody expires their files, and they become a history of their own once the survivors have
+    /// no files left from before the recovery.
     /// </summary>
     public void StartAfterIfRecoveredFrom(History other)
     {
@@ -65,36 +93,46 @@ internal sealed class History
         }
     }
 
-    /// <summary>Goes on without files that are damaged or missing. False if they have been left out already.</summary>
+    /// <summary>Rebuilds the timelines without these damaged or missing files. Returns false if all were excluded already.</summary>
     public bool TryExclude(params string[] paths)
     {
-        bool isNew = paths.Count(_unusable.Add) > 0;
-        Streams = isNew ? Build() : Streams;
-        return isNew;
+        int excludedBefore = _unusable.Count;
+        _unusable.UnionWith(paths);
+        if (_unusable.Count == excludedBefore)
+        {
+            return false;
+        }
+
+        Streams = BuildStreams();
+        return true;
     }
 
-    /// <summary>The timeline of each stream that has existed at a moment.</summary>
+    /// <summary>
+    /// For each stream that had begun by a moment, the timeline that was current then. The stream may have been removed since.
+    /// </summary>
     public IEnumerable<Timeline> At(long moment) =>
         Streams.Select(stream => stream.LastOrDefault(timeline => BeginOf(timeline, stream) <= moment)).OfType<Timeline>();
 
-    /// <summary>The periods that a stream cannot be restored to, without their ends, by their beginnings.</summary>
+    /// <summary>
+    /// The periods that each stream cannot be restored to although it existed, ordered by their beginnings. Both ends are excluded.
+    /// </summary>
     public IEnumerable<(Timeline Stream, long After, long Before)> Gaps() =>
         from stream in Streams
         from numbered in stream.Index()
         let timeline = numbered.Item
-        let end = numbered.Index + 1 < stream.Length ? stream[numbered.Index + 1].Begin : timeline.IsRemoved ? timeline.LastListed : End + 1
+        let end = numbered.Index + 1 < stream.Length ? stream[numbered.Index + 1].Begin : EndOfLast(timeline)
         from gap in timeline.GapsWithin(BeginOf(timeline, stream) - 1, Math.Min(end, DeletionOf(timeline)))
         orderby gap.After
         select (timeline, gap.After, gap.Before);
 
-    /// <summary>The streams of a target, with their catalogs.</summary>
+    /// <summary>The timelines that a restore of this target reads: those of the streams that it asks for, and of their catalogs.</summary>
     public HashSet<Timeline> NeededBy(RestoreTarget target)
     {
         HashSet<string?> catalogs = [.. Timelines.Where(target.Names).Select(static timeline => timeline.Row.Catalog?.Name)];
         return [.. Timelines.Where(timeline => target.Names(timeline) || (timeline.Row.IsCatalog && catalogs.Contains(timeline.Row.Name)))];
     }
 
-    /// <summary>The periods that the streams of a target can be restored to, with their ends.</summary>
+    /// <summary>The periods to which all streams of a target can be restored, oldest first. Both ends are included.</summary>
     public List<(long From, long Until)> Periods(RestoreTarget target)
     {
         HashSet<Timeline> needed = NeededBy(target);
@@ -104,23 +142,42 @@ internal sealed class History
             .Max(timeline => (long?)Math.Min(timeline.IsRemoved ? timeline.LastListed : End, DeletionOf(timeline) - 1)) ?? 0;
         foreach ((_, long after, long before) in Gaps().Where(gap => needed.Contains(gap.Stream)))
         {
-            periods.AddRange(from <= Math.Min(after, end) ? [(from, Math.Min(after, end))] : []);
+            long until = Math.Min(after, end);
+            if (from <= until)
+            {
+                periods.Add((from, until));
+            }
+
             from = Math.Max(from, before);
         }
 
         return from <= end ? [.. periods, (from, end)] : periods;
     }
 
-    /// <summary>When the early files of two generations have expired, the later one may seem to begin first.</summary>
+    /// <summary>
+    /// Orders the timelines of one stream id: identities by their beginnings, and within one by generation. Times would not do for
+    /// generations: when their early files have expired, the later one may seem to begin first.
+    /// </summary>
     private static Timeline[] InOrder(IEnumerable<Timeline> stream) =>
     [
         .. stream.GroupBy(static timeline => timeline.Row.Key.Identity).OrderBy(static same => same.Min(static timeline => timeline.Begin))
             .SelectMany(static same => same.OrderBy(static timeline => timeline.Row.Key.Generation)),
     ];
 
+    /// <summary>When a tenant was deleted from its catalog; <see cref="long.MaxValue"/> if no deletion is known.</summary>
     private long DeletionOf(Timeline timeline) => Deletions.GetValueOrDefault(timeline.Id, long.MaxValue);
 
-    /// <summary>Since when the stream has existed, which may be before the folder has anything of it.</summary>
+    /// <summary>
+    /// The first moment that a stream's last timeline need not cover: when the stream was removed, or just after the history.
+    /// </summary>
+    private long EndOfLast(Timeline timeline) => timeline.IsRemoved ? timeline.LastListed : End + 1;
+
+    /// <summary>
+    /// Since when a timeline's stream has existed, which may be before the folder has anything of it; 0 if it is older than the backups. A
+    /// restore to any later moment needs the stream.
+    /// </summary>
+    /// <param name="timeline">One of the stream's timelines.</param>
+    /// <param name="stream">All its timelines, oldest first.</param>
     private long BeginOf(Timeline timeline, Timeline[] stream)
     {
         if (timeline != stream[0] || timeline.Row.Catalog is not null)
@@ -133,26 +190,29 @@ internal sealed class History
         long begin = tenants.Append(timeline).Min(static t => t.Begin);
 
         // A stream that the backups have found when they began is older than they can tell.
-        return begin <= _firstTime + StartTime ? 0 : begin;
+        return begin <= _firstTime + InitialListingTime ? 0 : begin;
     }
 
     /// <summary>
-    /// A node is healthy as soon as its streams have their whole backups, and may be lost before it writes another log file. Without the
-    /// times of those backups, the history would end before its first moment that can be restored.
+    /// Computes <see cref="End"/>. A node is healthy as soon as its streams have their whole backups, and may be lost before it writes
+    /// another log file. Without the times of those backups, the history would end before its first restorable moment.
     /// </summary>
     private long FindEnd()
     {
         long logged = Nodes.Max(static node => node.LastTime);
-        IEnumerable<long> rooted =
+        IEnumerable<long> restorableFrom =
             from timeline in Timelines
             where timeline.Row.Chain.Whole is null
             from segment in timeline.Restorable
             where segment.From <= logged + MaxWholeLead
             select segment.From;
-        return rooted.Append(logged).Max();
+        return restorableFrom.Append(logged).Max();
     }
 
-    private Timeline[][] Build() =>
+    /// <summary>
+    /// Joins the files of all nodes into one timeline for each stream key, without the unusable files, grouped by stream id.
+    /// </summary>
+    private Timeline[][] BuildStreams() =>
     [
         .. Nodes.SelectMany(static node => node.Streams.Values).GroupBy(static files => files.Key)
             .Where(static files => files.Any(static f => f.Row is not null))

@@ -12,13 +12,14 @@ namespace RaftActors.Internal.Operations.PointInTime;
 /// <param name="Data">The bytes of the entry.</param>
 internal sealed record LoggedCommand(Timeline Stream, long Index, long Time, ReadOnlyMemory<byte> Data)
 {
+    /// <summary>True if the log has decided to skip this command, so that it has no effect in a restored state.</summary>
     public bool IsSkipped => Stream.Skips.ContainsKey(Index);
 
-    /// <summary>The request of <c>raftactors sql</c>; null for any other command.</summary>
+    /// <summary>The request's bytes if an operator has sent this command with <c>raftactors sql</c>; null for any other command.</summary>
     public byte[]? OperatorSql => Stream.Row.IsTyped && OperatorChange.IsIn(Data) && CommandEnvelope.TryRead(Data) is { } envelope
         && OperatorChange.Decode(envelope.Command) is (var change, IsSql: true) ? change.ToArray() : null;
 
-    /// <summary>The commands of these streams within a period, in the order of their times.</summary>
+    /// <summary>Reads the commands that these streams committed within a period, merged in the order of their times.</summary>
     /// <exception cref="BackupException">It names a file that cannot be used.</exception>
     public static async IAsyncEnumerable<LoggedCommand> ReadAsync(
         IEnumerable<Timeline> streams, long from, long until, [EnumeratorCancellation] CancellationToken cancellation)
@@ -44,15 +45,18 @@ internal sealed record LoggedCommand(Timeline Stream, long Index, long Time, Rea
         }
     }
 
+    /// <summary>
+    /// Reads the commands that one stream committed within a period, in log order. Entries without a command are left out.
+    /// </summary>
     private static async IAsyncEnumerable<LoggedCommand> ReadAsync(
         Timeline stream, long from, long until, [EnumeratorCancellation] CancellationToken cancellation)
     {
-        foreach (Piece piece in stream.Segments.SelectMany(static segment => segment.Pieces)
-            .Where(piece => piece.Stored.Run.LastTime >= from && piece.Stored.Run.FirstTime <= until))
+        foreach (RunSlice slice in stream.Segments.SelectMany(static segment => segment.Slices)
+            .Where(slice => slice.Stored.Run.LastTime >= from && slice.Stored.Run.FirstTime <= until))
         {
-            (List<CommitMark> marks, List<EntryBatch> batches) = await piece.Stored.ReadAsync(cancellation).ConfigureAwait(false);
+            (List<CommitMark> marks, List<EntryBatch> batches) = await slice.Stored.ReadAsync(cancellation).ConfigureAwait(false);
             int mark = 0;
-            foreach (LogEntry entry in piece.Select(batches).SelectMany(static batch => batch))
+            foreach (LogEntry entry in slice.SliceBatches(batches).SelectMany(static batch => batch))
             {
                 mark = marks.FindIndex(mark, one => one.Index >= entry.Id.Index.Value);
                 bool isCommand = entry.Kind == EntryKind.Normal && (!stream.Row.IsTyped || CommandEnvelope.HasCommand(entry.Data));

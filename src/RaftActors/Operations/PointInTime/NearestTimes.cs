@@ -8,9 +8,13 @@ namespace RaftActors.Internal.Operations.PointInTime;
 /// </summary>
 internal sealed class NearestTimes(History history, RestoreTarget target, CancellationToken cancellation)
 {
+    /// <summary>How many times are tried in each direction before the search gives up, because each trial reads logs.</summary>
     private const int MaxTrials = 16;
 
-    /// <summary>Returns a sentence.</summary>
+    /// <summary>
+    /// Returns a sentence for the refusal of a restore, with the nearest times that can be restored. If none is found, it lists the periods
+    /// that the backups cover, or the folder's streams if the target names none of them.
+    /// </summary>
     public async Task<string> DescribeAsync(RestorePoint refused)
     {
         if (!history.Timelines.Any(target.Names))
@@ -33,13 +37,17 @@ internal sealed class NearestTimes(History history, RestoreTarget target, Cancel
         };
     }
 
-    /// <summary>Tries times until one has no gap. The function chooses each from the previous time and its result.</summary>
+    /// <summary>Tries times, starting from the refused one, until one can be restored without a gap; null if none is found.</summary>
+    /// <param name="refused">The point that has gaps.</param>
+    /// <param name="chooseNext">Gives the next time to try from the previous time and its result; null if none is left.</param>
     private async Task<long?> SearchAsync(RestorePoint refused, Func<long, RestorePoint?, long?> chooseNext)
     {
-        (long moment, RestorePoint? point) = (refused.Moment, refused);
+        long moment = refused.Moment;
+        RestorePoint? point = refused;
         for (int trial = 0; trial < MaxTrials && chooseNext(moment, point) is { } next; trial++)
         {
-            (moment, point) = (next, await TryAsync(next).ConfigureAwait(false));
+            moment = next;
+            point = await TryAsync(next).ConfigureAwait(false);
             if (point is { Gaps: [] })
             {
                 return moment;
@@ -49,9 +57,14 @@ internal sealed class NearestTimes(History history, RestoreTarget target, Cancel
         return null;
     }
 
+    /// <summary>The end of the last restorable period before a moment, as the next earlier time to try; null if there is none.</summary>
     private static long? EndBefore(long moment, List<(long From, long Until)> periods) =>
         periods.Where(p => p.Until < moment).Max(static p => (long?)p.Until);
 
+    /// <summary>
+    /// The next later time to try: the first after a moment at which a restorable period begins, or at which the folder first has something
+    /// of each stream that the last trial lacked. Null if there is none.
+    /// </summary>
     private long? StartAfter(long moment, RestorePoint? point, List<(long From, long Until)> periods)
     {
         // No time can be restored before the folder has something of each stream that was missing.
@@ -60,7 +73,7 @@ internal sealed class NearestTimes(History history, RestoreTarget target, Cancel
         return starts.Where(start => start > moment).Min();
     }
 
-    /// <summary>Null if nothing can be restored to that time.</summary>
+    /// <summary>Plans a trial restore to a time, to learn its gaps; null if nothing at all can be restored to that time.</summary>
     private async Task<RestorePoint?> TryAsync(long time)
     {
         RestorePoint point = new(history, target with { Until = time, Index = null }) { IsTrial = true };

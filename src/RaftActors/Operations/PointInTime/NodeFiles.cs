@@ -2,48 +2,67 @@ using RaftActors.Internal.Operations.BackupFolder;
 
 namespace RaftActors.Internal.Operations.PointInTime;
 
-/// <summary>The headers of all files in one node's folder. The methods that read them block.</summary>
+/// <summary>
+/// What one node's folder holds, by the headers of its log files and the names of its whole backups. The methods that read files block.
+/// Times are Unix milliseconds.
+/// </summary>
 internal sealed class NodeFiles(string folder)
 {
-    private readonly Dictionary<string, int> _counts = new(StringComparer.Ordinal);
-    private readonly List<(string Series, int From, int To, long NextAt)> _absent = [];
+    /// <summary>For each series that has been read, by its name: the number after that of its last log file.</summary>
+    private readonly Dictionary<string, int> _nextFileOf = new(StringComparer.Ordinal);
 
-    // While the files are read in their order: the streams that have a row, and the time of the previous file.
+    /// <summary>
+    /// The ranges of file numbers, without <c>To</c>, that are missing from a series, each with the time of the file that follows.
+    /// </summary>
+    private readonly List<(string Series, int From, int To, long NextAt)> _missing = [];
+
+    /// <summary>While the files are read in order: the streams whose latest row still holds.</summary>
     private readonly HashSet<StreamKey> _listed = [];
-    private long _time;
+
+    /// <summary>While the files are read in order: the time of the last one that could be read.</summary>
+    private long _previousTime;
+
+    /// <summary>While the files are read in order: true if a file was missing or damaged since the last one that could be read.</summary>
     private bool _isAfterHole;
 
+    /// <summary>The name of the node's folder, such as <c>node-1-0a1b2c3d</c>.</summary>
     public string Name { get; } = Path.GetFileName(folder);
 
-    /// <summary>The node's ID, as it is in that name.</summary>
+    /// <summary>The node's ID, as text from the name of its folder.</summary>
     public string Id => Name.Split('-')[1];
 
+    /// <summary>What this node's files hold of each stream.</summary>
     public Dictionary<StreamKey, StreamFiles> Streams { get; } = [];
 
     /// <summary>
-    /// What only nodes of the same cluster have: a stream with the term of its leader, and with the one that its indexes go back to. A
-    /// stream that was never restored is listed with 0 instead of that, because no other cluster has its identity.
+    /// Pairs of a stream and a term that only nodes of the same cluster share, by which folders are grouped into histories. These are the
+    /// terms of the stream's leaders, and the term of the epoch that its indexes belong to. A stream that was never restored has 0 for the
+    /// latter, because no other cluster has its identity.
     /// </summary>
     public HashSet<(StreamKey Stream, long Term)> Terms { get; } = [];
 
+    /// <summary>The names of the node folders that this node's headers list as belonging to its cluster.</summary>
     public HashSet<string> Peers { get; } = new(StringComparer.Ordinal);
 
-    /// <summary>The files whose header is damaged, or which are shorter than it says.</summary>
+    /// <summary>An exception for each log file whose header is damaged, or whose length differs from what its header says.</summary>
     public List<BackupException> Damage { get; } = [];
 
-    /// <summary>When the first of its processes has started.</summary>
+    /// <summary>The earliest start of a process that the node's log files report.</summary>
     public long Started { get; private set; } = long.MaxValue;
 
-    /// <summary>The time of its first file. A later file has an earlier time if the clock was set back.</summary>
+    /// <summary>
+    /// The time of the node's first log file in the order of writing. A later file has an earlier time if the clock was set back.
+    /// </summary>
     public long FirstTime { get; private set; } = long.MaxValue;
 
-    /// <summary>The time of its latest file.</summary>
+    /// <summary>The latest time of any of the node's log files.</summary>
     public long LastTime { get; private set; }
 
-    /// <summary>The shortest that it has had, in milliseconds.</summary>
+    /// <summary>The shortest retention that any of the node's log files reports, in milliseconds.</summary>
     public long Retention { get; private set; } = long.MaxValue;
 
-    /// <param name="onSeries">Gets the number of files in each.</param>
+    /// <summary>Reads the headers of all the node's log files in order, and lists its whole backups.</summary>
+    /// <param name="onSeries">Called before each series with its number of files, for progress and cancellation.</param>
     /// <param name="usesSummaries">False to read each header from its own file, which finds more damage.</param>
     public void Read(Action<int> onSeries, bool usesSummaries)
     {
@@ -55,20 +74,21 @@ internal sealed class NodeFiles(string folder)
             ReadSeries(series, numbers, usesSummaries ? SeriesSummary.Read(path) : []);
         }
 
-        DoubtAfterHole(_time + 1);
-        Close([.. _listed]);
+        InvalidateRowsAfterHole(_previousTime + 1);
+        EndRows([.. _listed]);
         ReadWholes();
     }
 
     /// <summary>
-    /// Adds the entries of the files that have appeared since <see cref="Read"/>, as far as any row has spoken of them. On a running
-    /// cluster, the folder that was read last may rely on files that the first did not have yet.
+    /// Adds the runs of the log files that have appeared since <see cref="Read"/>, and any new whole backups. On a running cluster, the
+    /// folder that was read last may rely on files that the first did not have yet.
     /// </summary>
-    public void CatchUp(Dictionary<StreamKey, long> known)
+    /// <param name="known">For each stream, the highest index that any row refers to. Runs that begin after it are ignored.</param>
+    public void ReadAddedFiles(Dictionary<StreamKey, long> known)
     {
         foreach ((string series, _, _) in FolderLayout.SeriesIn(folder))
         {
-            for (int number = _counts.GetValueOrDefault(series); ReadFile(series, number, null, known) is not null;)
+            for (int number = _nextFileOf.GetValueOrDefault(series); ReadFile(series, number, null, known) is not null;)
             {
                 number++;
             }
@@ -77,88 +97,154 @@ internal sealed class NodeFiles(string folder)
         ReadWholes();
     }
 
-    /// <summary>The log files that must exist, because the file after them was written since this time.</summary>
+    /// <summary>
+    /// The paths of the missing log files that cannot have expired, because the file after them was written since this time.
+    /// </summary>
     public IEnumerable<string> MissingSince(long time) =>
-        from absent in _absent
-        where absent.NextAt >= time
-        from number in Enumerable.Range(absent.From, absent.To - absent.From)
-        select Path.Combine(folder, absent.Series, FolderLayout.LogFile(number));
+        from missing in _missing
+        where missing.NextAt >= time
+        from number in Enumerable.Range(missing.From, missing.To - missing.From)
+        select Path.Combine(folder, missing.Series, FolderLayout.LogFile(number));
 
-    private StreamFiles Of(StreamKey key) => Streams.TryGetValue(key, out StreamFiles? known) ? known : Streams[key] = new(this, key);
+    /// <summary>Returns the record of this node's files for a stream, and creates it on first use.</summary>
+    private StreamFiles FilesOf(StreamKey key)
+    {
+        if (!Streams.TryGetValue(key, out StreamFiles? files))
+        {
+            files = new StreamFiles(this, key);
+            Streams[key] = files;
+        }
 
+        return files;
+    }
+
+    /// <summary>Adds the whole backups in the node's folder that are not known yet to their streams.</summary>
     private void ReadWholes()
     {
         foreach (IGrouping<StreamKey, WholeFile> wholes in FolderLayout.WholesIn(folder).GroupBy(whole => whole.Key))
         {
-            Of(wholes.Key).Wholes.AddRange([.. wholes.Except(Of(wholes.Key).Wholes)]);
+            FilesOf(wholes.Key).Wholes.AddRange([.. wholes.Except(FilesOf(wholes.Key).Wholes)]);
         }
     }
 
+    /// <summary>
+    /// Reads the headers of one series in order, and records the files that are missing from it or from the end of the one before.
+    /// </summary>
+    /// <param name="series">The name of the series.</param>
+    /// <param name="numbers">The numbers of its files, ascending.</param>
+    /// <param name="summary">The headers that need not be read from their files, by number.</param>
     private void ReadSeries(string series, int[] numbers, Dictionary<int, StoredHeader> summary)
     {
         int next = 0;
         foreach (int number in numbers)
         {
             LogHeader? header = ReadFile(series, number, summary.GetValueOrDefault(number), null);
-            int absent = _absent.Count;
-            _absent.AddRange(number > next ? [(series, next, number, header?.Time ?? long.MaxValue)] : []);
-            if (header?.Previous is var (name, files) && _counts.GetValueOrDefault(name) is var found && found < files)
+            if (number > next)
             {
-                _absent.Add((name, found, files, header.Time));
+                _missing.Add((series, next, number, header?.Time ?? long.MaxValue));
+                _isAfterHole = true;
             }
 
-            _isAfterHole |= header is null || _absent.Count > absent;
+            if (header?.Previous is { } previous && _nextFileOf.GetValueOrDefault(previous.Name) < previous.Files)
+            {
+                _missing.Add((previous.Name, _nextFileOf.GetValueOrDefault(previous.Name), previous.Files, header.Time));
+                _isAfterHole = true;
+            }
+
+            _isAfterHole |= header is null;
             next = number + 1;
             if (header is not null)
             {
-                Take(header);
+                AddHeader(header);
             }
         }
 
-        _counts[series] = next;
+        _nextFileOf[series] = next;
     }
 
-    private void Take(LogHeader header)
+    /// <summary>
+    /// Applies the header of the node's next log file: ends the rows that it replaces, adds its own, and updates the node's times.
+    /// </summary>
+    private void AddHeader(LogHeader header)
     {
-        DoubtAfterHole(header.Time);
-        Close(header.Number == 0 ? [.. _listed] : [.. header.Streams.Select(row => row.Key), .. header.Stopped ?? []]);
+        InvalidateRowsAfterHole(header.Time);
+        EndRows(header.Number == 0 ? [.. _listed] : [.. header.Streams.Select(row => row.Key), .. header.Stopped ?? []]);
         foreach (StreamRow row in header.Streams)
         {
-            Of(row.Key).Take(row, header.Time);
+            FilesOf(row.Key).AddRow(row, header.Time);
             _listed.Add(row.Key);
-            Terms.UnionWith(row.Term > 0 ? [(row.Key, row.Term)] : []);
-            Terms.UnionWith(Epochs.IsAfterGap(new(row.Chain.End)) ? [(row.Key, row.Chain.End / Epochs.IndexOf(new(1)).Value)] : []);
-            Terms.UnionWith(Epochs.IsAfterLeap(new(row.Term)) || Epochs.IsAfterGap(new(row.Chain.End)) ? [] : [(row.Key, 0)]);
+            AddTerms(row);
         }
 
         Peers.UnionWith(header.Peers);
-        (_time, Retention) = (header.Time, Math.Min(Retention, header.Retention));
-        (Started, LastTime) = (Math.Min(Started, header.Started), Math.Max(LastTime, _time));
-        FirstTime = FirstTime == long.MaxValue ? _time : FirstTime;
+        _previousTime = header.Time;
+        Retention = Math.Min(Retention, header.Retention);
+        Started = Math.Min(Started, header.Started);
+        LastTime = Math.Max(LastTime, header.Time);
+        if (FirstTime == long.MaxValue)
+        {
+            FirstTime = header.Time;
+        }
     }
 
-    /// <summary>A row holds until the next one, so after a file that cannot be read, none is known to hold.</summary>
-    private void DoubtAfterHole(long until)
+    /// <summary>
+    /// Adds to <see cref="Terms"/> what a row shows of its cluster: its leader's term, and the term that began the epoch of its last index,
+    /// or 0 if the stream was never restored.
+    /// </summary>
+    private void AddTerms(StreamRow row)
+    {
+        if (row.Term > 0)
+        {
+            Terms.Add((row.Key, row.Term));
+        }
+
+        if (Epochs.IsAfterGap(new LogIndex(row.Chain.End)))
+        {
+            long indexesPerTerm = Epochs.IndexOf(new Term(1)).Value;
+            Terms.Add((row.Key, row.Chain.End / indexesPerTerm));
+        }
+        else if (!Epochs.IsAfterLeap(new Term(row.Term)))
+        {
+            Terms.Add((row.Key, 0));
+        }
+    }
+
+    /// <summary>
+    /// If log files before this time were missing or damaged, ends the validity of all rows at the last file that could be read. A row
+    /// holds only until the next one, which may have been in those files.
+    /// </summary>
+    private void InvalidateRowsAfterHole(long until)
     {
         foreach (StreamKey key in _isAfterHole ? _listed : [])
         {
-            Of(key).HoldsAt(_time);
-            Of(key).Doubt(until);
+            FilesOf(key).ConfirmRowAt(_previousTime);
+            FilesOf(key).MarkUnreadable(until);
         }
 
         _isAfterHole = false;
     }
 
-    /// <summary>The rows of these streams have held until the previous file.</summary>
-    private void Close(StreamKey[] keys)
+    /// <summary>
+    /// Records that the rows of these streams held until the previous log file, because the next replaces them or none follows.
+    /// </summary>
+    private void EndRows(StreamKey[] keys)
     {
         foreach (StreamKey key in keys.Where(_listed.Remove))
         {
-            Of(key).HoldsAt(_time);
+            FilesOf(key).ConfirmRowAt(_previousTime);
         }
     }
 
-    /// <summary>Adds a file's runs, and returns its header; null if it is gone or damaged.</summary>
+    /// <summary>
+    /// Reads a log file's header, adds its runs to their streams, and records damage. Returns null if the file is gone or its header is
+    /// damaged.
+    /// </summary>
+    /// <param name="series">The name of the file's series.</param>
+    /// <param name="number">The file's number.</param>
+    /// <param name="summarized">Its header from the series' summary; null to read the file.</param>
+    /// <param name="upTo">
+    /// For a file that has appeared meanwhile: only runs that begin before these indexes are added. Otherwise null.
+    /// </param>
     private LogHeader? ReadFile(string series, int number, StoredHeader? summarized, Dictionary<StreamKey, long>? upTo)
     {
         string path = Path.Combine(folder, series, FolderLayout.LogFile(number));
@@ -174,7 +260,7 @@ internal sealed class NodeFiles(string folder)
                 end = offset + run.Length;
                 if (end <= length && (upTo is null || run.After < upTo.GetValueOrDefault(key)))
                 {
-                    Of(key).Runs.Add(new StoredRun(path, offset, run));
+                    FilesOf(key).Runs.Add(new StoredRun(path, offset, run));
                 }
             }
 
@@ -188,7 +274,11 @@ internal sealed class NodeFiles(string folder)
         }
         catch (BackupException e)
         {
-            Damage.AddRange(upTo is null ? [e] : []);
+            if (upTo is null)
+            {
+                Damage.Add(e);
+            }
+
             return null;
         }
     }

@@ -7,78 +7,105 @@ namespace RaftActors.Internal.Operations.PointInTime;
 /// <summary>The state of a cluster at one moment of its history: where each stream is cut, and which have a gap there.</summary>
 internal sealed class RestorePoint(History history, RestoreTarget target)
 {
-    /// <summary>A stream that its catalog has listed for a shorter time need not be in the folder yet.</summary>
+    /// <summary>
+    /// How many milliseconds a new tenant may take to reach the folder. If its catalog has listed it for less, its absence is no gap.
+    /// </summary>
     private const long MaxCreationTime = 15_000;
 
-    private readonly List<StreamId> _unlisted = [];
+    /// <summary>
+    /// The tenants that a catalog lists, but that are not wanted or too new. The backup reports them as deleted, so that the restored
+    /// catalog does not list them.
+    /// </summary>
+    private readonly List<StreamId> _leftOut = [];
+
+    /// <summary>The streams among <see cref="Gaps"/> that have no earlier state either, which the backup reports as missing.</summary>
     private readonly List<MissingStream> _missing = [];
 
+    /// <summary>The backups of the cluster that is restored.</summary>
     public History History => history;
 
+    /// <summary>What the restore was asked for.</summary>
     public RestoreTarget Target => target;
 
-    /// <summary>The time that the streams are cut at. For the newest state, that of the newest file.</summary>
+    /// <summary>
+    /// The time at which the streams are cut, in Unix milliseconds. For the newest state it is the history's end, and for a target with an
+    /// index it becomes that entry's commit time.
+    /// </summary>
     public long Moment { get; private set; } = target.Until ?? history.End;
 
+    /// <summary>The state of each restored stream, with catalogs before their tenants. Filled by <see cref="FindAsync"/>.</summary>
     public List<StreamCut> Cuts { get; } = [];
 
-    /// <summary>The streams that cannot be restored to the moment. Those that have an earlier state are cut there.</summary>
+    /// <summary>
+    /// The streams that cannot be restored to the moment, each with the reason. One that has an earlier state also gets a cut there, which
+    /// is used if the operator accepts the gap.
+    /// </summary>
     public List<MissingStream> Gaps { get; } = [];
 
-    /// <summary>The streams that a catalog was creating at the moment, and which the folder does not have yet.</summary>
+    /// <summary>
+    /// The names of the tenants that were just being created at the moment and had not reached the folder. They are left out, and do not
+    /// count as gaps.
+    /// </summary>
     public List<string> TooNew { get; } = [];
 
-    /// <summary>Only its <see cref="Gaps"/> are wanted.</summary>
+    /// <summary>
+    /// True if the point only tests a time for <see cref="Gaps"/>, for <see cref="NearestTimes"/>. It then reads less, and cannot be
+    /// written.
+    /// </summary>
     public bool IsTrial { get; init; }
 
+    /// <summary>True if the target is the newest state, rather than a moment or an index.</summary>
     private bool IsNewest => target is { Until: null, Index: null };
 
-    /// <summary>Finds the cuts.</summary>
+    /// <summary>
+    /// Fills <see cref="Cuts"/> and <see cref="Gaps"/>. Catalogs are cut first, because their state at the moment says which tenants belong
+    /// to the restore.
+    /// </summary>
     /// <exception cref="BackupException">It names a file that cannot be used, or the target is not in the history.</exception>
     public async Task FindAsync(Action<string?>? onProgress, CancellationToken cancellation)
     {
-        StreamCut? atIndex = target.Index is { } index ? await CutAtAsync(index, cancellation).ConfigureAwait(false) : null;
+        StreamCut? atIndex = target.Index is { } index ? await CutAtIndexAsync(index, cancellation).ConfigureAwait(false) : null;
         if (Moment > history.End && atIndex is null)
         {
             string nearest = await NearestAsync(cancellation).ConfigureAwait(false);
             throw new BackupException($"The backups end before {Moments.Text(Moment)}. {nearest} Leave out --until for the newest state.");
         }
 
-        HashSet<Timeline> needed = history.NeededBy(target);
-        IEnumerable<Timeline> all = history.At(IsNewest ? long.MaxValue : Moment).Where(needed.Contains);
-        all = atIndex is null ? all : all.Where(stream => !target.Names(stream)).Append(atIndex.Timeline);
         Dictionary<string, CatalogListing> catalogs = [];
-        foreach (Timeline stream in all.OrderBy(static t => (t.Row.Catalog is not null, t.Id)))
+        foreach (Timeline stream in StreamsToCut(atIndex))
         {
             onProgress?.Invoke($"reading the log of stream {stream.Label}");
             CatalogListing? listing = stream.Row.Catalog is { } key ? catalogs.GetValueOrDefault(key.Name) : null;
-            bool isListed = listing?.Streams.ContainsKey(stream.Id) == true;
-            if (listing is not null && !isListed && (stream.Id.Value < listing.NextId || target.Until is not null)
-                && stream != atIndex?.Timeline)
+            StreamCut? cut = null;
+            if (stream == atIndex?.Timeline)
+            {
+                cut = atIndex;
+            }
+            else if (!IsExcludedBy(listing, stream))
+            {
+                cut = await CutAtMomentAsync(stream, IsRequired(stream, listing), cancellation).ConfigureAwait(false);
+            }
+
+            if (cut is null)
             {
                 continue;
             }
 
-            // A tenant that its catalog does not list yet has no gap: it is too new.
-            bool isRequired = stream.Row.Catalog is null ? !stream.IsRemoved || Moment <= stream.LastListed : listing is null || isListed;
-            if ((stream == atIndex?.Timeline ? atIndex : await CutAsync(stream, isRequired, cancellation).ConfigureAwait(false)) is { } cut)
+            if (!IsTrial || stream.Row.IsCatalog)
             {
-                if (!IsTrial || stream.Row.IsCatalog)
-                {
-                    await cut.MeasureAsync($"{target.Until} {target.Index}", cancellation).ConfigureAwait(false);
-                }
+                await cut.DescribeAsync($"{target.Until} {target.Index}", cancellation).ConfigureAwait(false);
+            }
 
-                Cuts.Add(cut);
-                if (stream.Row.IsCatalog && await cut.ListAsync(cancellation).ConfigureAwait(false) is { } found)
-                {
-                    catalogs[found.Key.Name] = found;
-                }
+            Cuts.Add(cut);
+            if (stream.Row.IsCatalog && await cut.ListAsync(cancellation).ConfigureAwait(false) is { } found)
+            {
+                catalogs[found.Key.Name] = found;
             }
         }
 
         foreach (CatalogListing listing in catalogs.Values)
         {
-            await CompareAsync(listing, cancellation).ConfigureAwait(false);
+            await CheckTenantsAsync(listing, cancellation).ConfigureAwait(false);
         }
 
         if (atIndex?.Backup.LastIndex.Value is { } last && last < target.Index)
@@ -95,11 +122,11 @@ internal sealed class RestorePoint(History history, RestoreTarget target)
         }
     }
 
-    /// <summary>The times before and after the moment that can be restored, as a sentence.</summary>
+    /// <summary>Returns a sentence with the nearest times before and after the moment that can be restored; empty for a trial.</summary>
     public Task<string> NearestAsync(CancellationToken cancellation) =>
         IsTrial ? Task.FromResult("") : new NearestTimes(history, target, cancellation).DescribeAsync(this);
 
-    /// <summary>Writes the cuts as one backup.</summary>
+    /// <summary>Writes all cuts as one backup, whose end record lists the streams that are missing or left out.</summary>
     public async Task WriteAsync(PipeWriter to, CancellationToken cancellation)
     {
         BackupWriter writer = new(to, cancellation);
@@ -108,46 +135,129 @@ internal sealed class RestorePoint(History history, RestoreTarget target)
             await cut.WriteAsync(writer, cancellation).ConfigureAwait(false);
         }
 
-        await writer.EndAsync(new BackupGaps(_missing, _unlisted)).ConfigureAwait(false);
+        await writer.EndAsync(new BackupGaps(_missing, _leftOut)).ConfigureAwait(false);
     }
 
-    private async Task<StreamCut?> CutAsync(Timeline stream, bool isRequired, CancellationToken cancellation)
+    /// <summary>
+    /// The needed streams that had begun by the moment, with tenants last. A cut at an index replaces the streams of that name.
+    /// </summary>
+    private IEnumerable<Timeline> StreamsToCut(StreamCut? atIndex)
     {
-        (StreamCut Cut, Segment Segment)? latest =
-            await stream.LatestAsync(IsNewest ? long.MaxValue : Moment, cancellation).ConfigureAwait(false);
-        bool isCovered = latest?.Segment is { } segment && (IsNewest
-            ? stream.HasEnd && segment.Last == stream.Last && Math.Max(segment.Until, segment.Confirmed + Timeline.MaxSilence) >= Moment
-            : segment.Until >= Moment);
-        if (!isCovered && isRequired)
+        HashSet<Timeline> needed = history.NeededBy(target);
+        IEnumerable<Timeline> streams = history.At(IsNewest ? long.MaxValue : Moment).Where(needed.Contains);
+        if (atIndex is not null)
         {
-            MissingStream gap = new(stream.Id, stream.Row.Name, latest is null
-                ? "no whole backup of it from before then can be read"
-                : $"the folder may lack its entries after {Moments.Text(latest.Value.Segment.Until)}");
-            Gaps.Add(gap);
-            _missing.AddRange(latest is null ? [gap] : []);
+            streams = streams.Where(stream => !target.Names(stream)).Append(atIndex.Timeline);
         }
 
-        return latest?.Cut;
+        return streams.OrderBy(static t => (t.Row.Catalog is not null, t.Id));
     }
 
-    private async Task<StreamCut> CutAtAsync(long index, CancellationToken cancellation)
+    /// <summary>
+    /// True if the tenant's catalog shows that it is not part of the restore: it has been deleted, or, for a restore to a moment, was not
+    /// created yet. False if there is no listing.
+    /// </summary>
+    private bool IsExcludedBy(CatalogListing? listing, Timeline tenant)
+    {
+        if (listing is null || listing.Streams.ContainsKey(tenant.Id))
+        {
+            return false;
+        }
+
+        bool isDeleted = tenant.Id.Value < listing.NextId;
+        return isDeleted || target.Until is not null;
+    }
+
+    /// <summary>
+    /// True if it is a gap when this stream cannot be restored to the moment. That is not so for a stream that had been removed by then,
+    /// nor for a tenant that its catalog does not list yet.
+    /// </summary>
+    private bool IsRequired(Timeline stream, CatalogListing? listing)
+    {
+        if (stream.Row.Catalog is null)
+        {
+            return !stream.IsRemoved || Moment <= stream.LastListed;
+        }
+
+        return listing is null || listing.Streams.ContainsKey(stream.Id);
+    }
+
+    /// <summary>
+    /// Cuts a stream at its latest state up to the moment; null if it has none. If the stream is required and that state may lack entries
+    /// from before the moment, it is added to <see cref="Gaps"/>.
+    /// </summary>
+    private async Task<StreamCut?> CutAtMomentAsync(Timeline stream, bool isRequired, CancellationToken cancellation)
+    {
+        if (await stream.LatestCutAsync(IsNewest ? long.MaxValue : Moment, cancellation).ConfigureAwait(false) is not var (cut, segment))
+        {
+            if (isRequired)
+            {
+                MissingStream gap = new(stream.Id, stream.Row.Name, "no whole backup of it from before then can be read");
+                Gaps.Add(gap);
+                _missing.Add(gap);
+            }
+
+            return null;
+        }
+
+        if (isRequired && !ReachesMoment(stream, segment))
+        {
+            string reason = $"the folder may lack its entries after {Moments.Text(segment.Until)}";
+            Gaps.Add(new MissingStream(stream.Id, stream.Row.Name, reason));
+        }
+
+        return cut;
+    }
+
+    /// <summary>
+    /// True if a segment has the stream's state at the moment. For the newest state, it must end with the last entry that was saved, and
+    /// may have been confirmed up to one idle interval earlier.
+    /// </summary>
+    private bool ReachesMoment(Timeline stream, Segment segment)
+    {
+        if (!IsNewest)
+        {
+            return segment.Until >= Moment;
+        }
+
+        bool hasLastEntry = stream.HasNewestEntries && segment.Last == stream.Last;
+        return hasLastEntry && Math.Max(segment.Until, segment.Confirmed + Timeline.MaxSilence) >= Moment;
+    }
+
+    /// <summary>
+    /// Cuts the target's stream at an index, and sets <see cref="Moment"/> to that entry's commit time. It throws unless exactly one stream
+    /// of that name can be restored to the index.
+    /// </summary>
+    private async Task<StreamCut> CutAtIndexAsync(long index, CancellationToken cancellation)
     {
         (Timeline Stream, Segment Segment)[] named =
             [.. history.Timelines.Where(target.Names).SelectMany(static t => t.Restorable, static (t, s) => (t, s))];
-        (Timeline Stream, Segment Segment)[] found = [.. named.Where(one => one.Segment.Root <= index && index <= one.Segment.Last)];
-        if (found is not [.., var (stream, segment)] || found.DistinctBy(static one => one.Stream.Id).Count() > 1)
+        if (named is [])
         {
+            string nearest = await NearestAsync(cancellation).ConfigureAwait(false);
+            throw new BackupException($"No stream '{target.Stream}' can be restored. {nearest}");
+        }
+
+        (Timeline Stream, Segment Segment)[] found =
+            [.. named.Where(one => one.Segment.FirstRestorableIndex <= index && index <= one.Segment.Last)];
+        if (found is not [.., var (stream, segment)])
+        {
+            IEnumerable<string> ranges =
+                named.Select(static one => $"{Math.Max(1, one.Segment.FirstRestorableIndex!.Value)} to {one.Segment.Last}");
             throw new BackupException(
-                named is [] ? $"No stream '{target.Stream}' can be restored. {await NearestAsync(cancellation).ConfigureAwait(false)}"
-                : found is [] ? $"Stream {target.Stream} cannot be restored to index {index}. The indexes that can be restored are "
-                    + $"{string.Join(", ", named.Select(static one => $"{Math.Max(1, one.Segment.Root!.Value)} to {one.Segment.Last}"))}."
-                : $"Several streams were named '{target.Stream}'. Give one of the ids "
-                    + $"{string.Join(", ", found.Select(static one => one.Stream.Id).Distinct())}.");
+                $"Stream {target.Stream} cannot be restored to index {index}. The indexes that can be restored are "
+                + $"{string.Join(", ", ranges)}.");
+        }
+
+        StreamId[] ids = [.. found.Select(static one => one.Stream.Id).Distinct()];
+        if (ids.Length > 1)
+        {
+            throw new BackupException($"Several streams were named '{target.Stream}'. Give one of the ids {string.Join(", ", ids)}.");
         }
 
         // Its catalog is restored to the time of that entry.
         CommitMark mark = new(index, segment.From, 0);
-        if (segment.Pieces.Find(piece => piece.After < index && index <= piece.Last) is { Stored: not null } holder)
+        if (segment.Slices.Find(slice => slice.After < index && index <= slice.Last) is { Stored: not null } holder)
         {
             mark = (await holder.Stored.ReadAsync(cancellation).ConfigureAwait(false)).Marks.First(one => one.Index >= index);
         }
@@ -156,19 +266,25 @@ internal sealed class RestorePoint(History history, RestoreTarget target)
         return new StreamCut(stream, segment, index, mark.After);
     }
 
-    /// <summary>Takes the streams that are not wanted, or were being created, out of a catalog. Any other without a cut is a gap.</summary>
-    private async Task CompareAsync(CatalogListing listing, CancellationToken cancellation)
+    /// <summary>
+    /// Handles the tenants that a catalog lists and that have no cut. Those that are not wanted, or were just being created, are left out
+    /// of the restored catalog. Any other is a gap.
+    /// </summary>
+    private async Task CheckTenantsAsync(CatalogListing listing, CancellationToken cancellation)
     {
         HashSet<StreamId> known = [.. Cuts.Select(static cut => cut.Timeline.Id), .. Gaps.Select(static gap => gap.Id)];
         KeyValuePair<StreamId, string>[] absent = [.. listing.Streams.Where(stream => !known.Contains(stream.Key))];
-        (uint firstNew, long newAfter) = (listing.Key.First, 0);
+
+        // Tenants from this id on count as just created, after this time.
+        uint firstNew = listing.Key.First;
+        long newAfter = 0;
         StreamCut own = Cuts.First(cut => cut.Timeline.Row is { IsCatalog: true } row && row.Name == listing.Key.Name);
         if (absent.Length > 0 && target.Stream is null)
         {
             Timeline catalog = own.Timeline;
-            if (await catalog.LatestAsync(Moment - MaxCreationTime, cancellation).ConfigureAwait(false) is var (earlier, _))
+            if (await catalog.LatestCutAsync(Moment - MaxCreationTime, cancellation).ConfigureAwait(false) is var (earlier, _))
             {
-                await earlier.MeasureAsync("", cancellation).ConfigureAwait(false);
+                await earlier.DescribeAsync("", cancellation).ConfigureAwait(false);
                 firstNew = (await earlier.ListAsync(cancellation).ConfigureAwait(false))?.NextId ?? firstNew;
                 newAfter = earlier.CompleteUntil;
             }
@@ -180,17 +296,22 @@ internal sealed class RestorePoint(History history, RestoreTarget target)
 
         foreach ((StreamId id, string name) in absent)
         {
-            if (target.Stream is not null || history.Streams.Any(stream => stream[0].Id == id && stream[0].HasFirstEntry))
+            if (target.Stream is not null)
             {
-                _unlisted.Add(id);
-                TooNew.AddRange(target.Stream is null ? [name] : []);
+                _leftOut.Add(id);
+            }
+            else if (history.Streams.Any(stream => stream[0].Id == id && stream[0].HasFirstEntry))
+            {
+                // Its first entry was committed after the moment.
+                _leftOut.Add(id);
+                TooNew.Add(name);
             }
             else if (id.Value >= firstNew)
             {
                 // Its first entries are missing, or were saved after a restart, so it may already have acknowledged writes.
-                _unlisted.Add(id);
+                _leftOut.Add(id);
                 TooNew.Add(name);
-                own.DoubtAfter(newAfter);
+                own.LimitCompleteUntil(newAfter);
             }
             else
             {

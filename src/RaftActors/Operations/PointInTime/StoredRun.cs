@@ -3,7 +3,9 @@ using RaftActors.Internal.Operations.BackupFolder;
 
 namespace RaftActors.Internal.Operations.PointInTime;
 
-/// <summary>A run of entries, and where it is.</summary>
+/// <summary>
+/// A run of consecutive entries in a backup folder: its log file, its byte offset there, and its description from the header.
+/// </summary>
 internal sealed record StoredRun(string Path, long Offset, StreamRow.Run Run)
 {
     /// <inheritdoc cref="LogFile.ReadRunAsync"/>

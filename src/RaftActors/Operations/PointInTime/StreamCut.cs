@@ -9,63 +9,92 @@ using RaftActors.Internal.Operations.BackupFolder;
 
 namespace RaftActors.Internal.Operations.PointInTime;
 
-/// <summary>One stream up to one entry: the newest whole backup before that, and the entries since. It is written as a backup.</summary>
+/// <summary>
+/// The state of one stream at one entry: the newest whole backup up to that entry, and the entries since. It is written as an ordinary
+/// backup, so that a node is restored from it as from a file.
+/// </summary>
 internal sealed class StreamCut
 {
+    /// <summary>
+    /// The whole backup that the cut starts from; null if it starts from the empty state and has the log from its first entry.
+    /// </summary>
     private readonly WholeFile? _whole;
-    private readonly Piece[] _pieces;
-    private List<EntryBatch> _decisions = [];
 
+    /// <summary>Where the entries after the whole backup are stored, up to the cut's index.</summary>
+    private readonly RunSlice[] _slices;
+
+    /// <summary>
+    /// Entries that are appended to the cut, to repeat the decisions to skip its entries that the log made only after it. Set by
+    /// <see cref="DescribeAsync"/>.
+    /// </summary>
+    private List<EntryBatch> _skipDecisions = [];
+
+    /// <summary>Selects the whole backup and the entries that give the state at an index. No file is read yet.</summary>
     /// <param name="timeline">The stream.</param>
-    /// <param name="segment">The part of it that has the entry.</param>
-    /// <param name="index">The entry.</param>
+    /// <param name="segment">The part of its log that has the entry.</param>
+    /// <param name="index">The last entry to include.</param>
     /// <param name="completeUntil">Every entry that was committed up to this time is included.</param>
     public StreamCut(Timeline timeline, Segment segment, long index, long completeUntil)
     {
-        (Timeline, CompleteUntil, _whole) = (timeline, completeUntil, segment.Wholes.LastOrDefault(whole => whole.Index <= index));
+        Timeline = timeline;
+        CompleteUntil = completeUntil;
         Index = index;
+        _whole = segment.Wholes.LastOrDefault(whole => whole.Index <= index);
         long after = _whole?.Index ?? 0;
-        _pieces =
+        _slices =
         [
-            .. segment.Pieces.Where(piece => piece.Last > after && piece.After < index && after < index)
-                .Select(piece => piece with { After = Math.Max(piece.After, after), Last = Math.Min(piece.Last, index) }),
+            .. segment.Slices.Where(slice => slice.Last > after && slice.After < index && after < index)
+                .Select(slice => slice with { After = Math.Max(slice.After, after), Last = Math.Min(slice.Last, index) }),
         ];
     }
 
+    /// <summary>The stream that is cut.</summary>
     public Timeline Timeline { get; }
 
-    /// <summary>Its last entry, without the decisions that follow it.</summary>
+    /// <summary>The index of the cut's last entry, without the skip decisions that are appended to it.</summary>
     public long Index { get; }
 
+    /// <summary>The cut has every entry that was committed up to this time, in Unix milliseconds; 0 if no such time is known.</summary>
     public long CompleteUntil { get; private set; }
 
-    /// <summary>Known after <see cref="MeasureAsync"/>.</summary>
+    /// <summary>
+    /// The stream record that describes the cut in a backup. It throws until <see cref="DescribeAsync"/> has computed it.
+    /// </summary>
     public StreamBackup Backup { get => field ?? throw new InvalidOperationException("The cut has not been measured."); private set; }
 
-    /// <summary>Reads the entries, to find out what the stream record of a backup says about them.</summary>
-    /// <param name="request">What the restore was asked for. Nodes that were asked for different moments must refuse each other.</param>
+    /// <summary>Reads the cut's entries to compute <see cref="Backup"/>, and the skip decisions that have to be appended.</summary>
+    /// <param name="request">
+    /// What the restore was asked for. It goes into the backup's id, so that nodes restored to different moments refuse each other.
+    /// </param>
     /// <param name="cancellation">Cancels the reading.</param>
     /// <exception cref="BackupException">It names a file that cannot be used.</exception>
-    public async Task MeasureAsync(string request, CancellationToken cancellation)
+    public async Task DescribeAsync(string request, CancellationToken cancellation)
     {
         StreamBackup backup = new() { Id = Timeline.Id, Identity = new StreamIdentity(Timeline.Row.Key.Identity) };
-        await (_whole?.ReadAsync(reader => Task.FromResult(backup = reader.Streams[0]), cancellation) ?? Task.CompletedTask)
-            .ConfigureAwait(false);
-        (EntryId last, long bytes, int version) = (new(backup.Term, backup.LastIndex), backup.Bytes, backup.EffectiveVersion);
+        if (_whole is not null)
+        {
+            await _whole.ReadAsync(TakeStreamRecord, cancellation).ConfigureAwait(false);
+        }
+
+        EntryId last = new(backup.Term, backup.LastIndex);
+        long bytes = backup.Bytes;
+        int version = backup.EffectiveVersion;
         HashSet<long> decided = [];
         await foreach (EntryBatch batch in ReadAsync(cancellation).ConfigureAwait(false))
         {
             LogRules rules = LogRules.Of(batch) ?? LogRules.None;
             decided.UnionWith(rules.Skipped.Select(static entry => entry.Value));
-            (last, bytes, version) = (batch.LastId, bytes + batch.Encoded.Length, Math.Max(version, rules.Version));
+            last = batch.LastId;
+            bytes += batch.Encoded.Length;
+            version = Math.Max(version, rules.Version);
         }
 
         // A whole backup has the decisions about its own entries.
         long[] undecided =
             [.. Timeline.Skips.Keys.Where(entry => entry > backup.LastIndex.Value && entry <= last.Index.Value).Except(decided).Order()];
         string? sqlite = Timeline.SqliteVersionsOf(backup.LastIndex.Value, last.Index.Value) ?? backup.SqliteVersion;
-        _decisions = [.. Decide(undecided, last)];
-        last = _decisions is [.., var decision] ? decision.LastId : last;
+        _skipDecisions = [.. CreateSkipDecisions(undecided, last)];
+        last = _skipDecisions is [.., var decision] ? decision.LastId : last;
         string content = $"{Timeline.Row.Key.Id} {Timeline.Row.Key.Identity} {last.Index.Value} {string.Join(',', undecided)} {request}";
         Backup = backup with
         {
@@ -75,19 +104,31 @@ internal sealed class StreamCut
             TakenAt = DateTimeOffset.FromUnixTimeMilliseconds(CompleteUntil),
             Term = last.Term > backup.Term ? last.Term : backup.Term,
             LastIndex = last.Index,
-            Bytes = bytes + _decisions.Sum(static batch => batch.Encoded.Length),
+            Bytes = bytes + _skipDecisions.Sum(static batch => batch.Encoded.Length),
             EffectiveVersion = version,
             SqliteVersion = sqlite,
         };
+
+        Task TakeStreamRecord(BackupReader reader)
+        {
+            backup = reader.Streams[0];
+            return Task.CompletedTask;
+        }
     }
 
-    /// <summary>Takes back the promise for what was committed after this time. It must have been measured.</summary>
-    public void DoubtAfter(long time)
+    /// <summary>
+    /// Lowers <see cref="CompleteUntil"/>, and the backup's date with it, because writes after this time may be missing. Call it after
+    /// <see cref="DescribeAsync"/>.
+    /// </summary>
+    public void LimitCompleteUntil(long time)
     {
         CompleteUntil = Math.Min(CompleteUntil, time);
         Backup = Backup with { TakenAt = DateTimeOffset.FromUnixTimeMilliseconds(CompleteUntil) };
     }
 
+    /// <summary>
+    /// Writes the cut as one stream of a backup: the whole backup's entries, the later entries, and the whole backup's snapshot.
+    /// </summary>
     /// <exception cref="BackupException">It names a file that cannot be used.</exception>
     public async Task WriteAsync(BackupWriter writer, CancellationToken cancellation)
     {
@@ -97,10 +138,11 @@ internal sealed class StreamCut
         // In a backup, all entries come before the snapshot.
         async Task CopyAsync(BackupReader reader)
         {
-            bool hasMore;
-            while ((hasMore = await reader.ReadAsync(cancellation).ConfigureAwait(false)) && reader.Entries is { } batch)
+            bool hasMore = await reader.ReadAsync(cancellation).ConfigureAwait(false);
+            while (hasMore && reader.Entries is { } batch)
             {
                 await writer.WriteEntriesAsync(batch).ConfigureAwait(false);
+                hasMore = await reader.ReadAsync(cancellation).ConfigureAwait(false);
             }
 
             await WriteLogAsync().ConfigureAwait(false);
@@ -112,14 +154,17 @@ internal sealed class StreamCut
 
         async Task WriteLogAsync()
         {
-            await foreach (EntryBatch batch in ReadAsync(cancellation).Concat(_decisions.ToAsyncEnumerable()).ConfigureAwait(false))
+            IAsyncEnumerable<EntryBatch> batches = ReadAsync(cancellation).Concat(_skipDecisions.ToAsyncEnumerable());
+            await foreach (EntryBatch batch in batches.ConfigureAwait(false))
             {
                 await writer.WriteEntriesAsync(batch).ConfigureAwait(false);
             }
         }
     }
 
-    /// <summary>What it lists if it is a catalog; otherwise null. It must have been measured.</summary>
+    /// <summary>
+    /// Replays the cut of a catalog, and returns what it lists then; null for any other stream. Call it after <see cref="DescribeAsync"/>.
+    /// </summary>
     public async Task<CatalogListing?> ListAsync(CancellationToken cancellation)
     {
         return (await BackupPipe.ReadAsync(WriteAloneAsync, ScanAsync, cancellation).ConfigureAwait(false))[0].Listing;
@@ -136,12 +181,13 @@ internal sealed class StreamCut
         await writer.EndAsync().ConfigureAwait(false);
     }
 
-    /// <summary>The entries after its whole backup.</summary>
+    /// <summary>Reads the cut's entries after its whole backup from the log files, in order.</summary>
     public async IAsyncEnumerable<EntryBatch> ReadAsync([EnumeratorCancellation] CancellationToken cancellation)
     {
-        foreach (Piece piece in _pieces)
+        foreach (RunSlice slice in _slices)
         {
-            foreach (EntryBatch batch in piece.Select((await piece.Stored.ReadAsync(cancellation).ConfigureAwait(false)).Batches))
+            (_, List<EntryBatch> batches) = await slice.Stored.ReadAsync(cancellation).ConfigureAwait(false);
+            foreach (EntryBatch batch in slice.SliceBatches(batches))
             {
                 yield return batch;
             }
@@ -149,23 +195,26 @@ internal sealed class StreamCut
     }
 
     /// <summary>
-    /// The decisions to skip entries of the cut that came after it. They follow a gap, as a new epoch does: the next indexes belong to
-    /// entries that are lost, and a reader that has such a position must not be able to continue from it.
+    /// Creates log entries that decide to skip these entries of the cut, as the original log did after the cut. They follow an index gap,
+    /// as a new epoch does: the next indexes belong to entries that are lost, and a reader that has such a position must not be able to
+    /// continue from it.
     /// </summary>
-    private IEnumerable<EntryBatch> Decide(long[] entries, EntryId last)
+    private IEnumerable<EntryBatch> CreateSkipDecisions(long[] entries, EntryId last)
     {
         ImmutableArray<LogIndex> byOperator =
             [.. entries.Where(entry => Timeline.Skips[entry] is null).Select(static entry => new LogIndex(entry))];
         IEnumerable<LogRules> decisions = entries.Where(entry => Timeline.Skips[entry] is not null)
             .Select(entry => LogRules.Skip(new LogIndex(entry)) with { Failure = Timeline.Skips[entry] })
             .Concat(byOperator.IsEmpty ? [] : [LogRules.None with { Skipped = byOperator }]);
-        long time = _pieces is [.., var piece] ? piece.Stored.Run.LastTime : 0;
+        long time = _slices is [.., var slice] ? slice.Stored.Run.LastTime : 0;
         Term term = Epochs.Begin(DateTimeOffset.FromUnixTimeMilliseconds(time), last.Term, last.Index);
-        (LogIndex first, LogIndex index) = (last.Index.Next, Epochs.IndexOf(term));
+        LogIndex first = last.Index.Next;
+        LogIndex index = Epochs.IndexOf(term);
         foreach (LogRules rules in decisions)
         {
             yield return EntryBatch.AfterGap(term, first, index, rules.ToEntry());
-            first = index = index.Next;
+            index = index.Next;
+            first = index;
         }
     }
 }

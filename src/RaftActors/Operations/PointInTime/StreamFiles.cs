@@ -2,59 +2,84 @@ using RaftActors.Internal.Operations.BackupFolder;
 
 namespace RaftActors.Internal.Operations.PointInTime;
 
-/// <summary>What the files of one node say about one stream.</summary>
+/// <summary>
+/// What the files in one node's folder hold of one stream. <see cref="NodeFiles"/> fills it, and a <see cref="Timeline"/> joins those of
+/// all nodes. Times are Unix milliseconds.
+/// </summary>
 internal sealed class StreamFiles(NodeFiles node, StreamKey key)
 {
     public NodeFiles Node => node;
 
     public StreamKey Key => key;
 
-    /// <summary>The latest row; null if only a whole backup was found.</summary>
+    /// <summary>The stream's latest row, without its entries; null if the node has only a whole backup of it.</summary>
     public StreamRow? Row { get; private set; }
 
+    /// <summary>The time of the earliest log file that has a row for the stream.</summary>
     public long FirstListed { get; private set; } = long.MaxValue;
 
+    /// <summary>The time of the last log file at which the node still listed the stream.</summary>
     public long LastListed { get; private set; }
 
-    /// <summary>Files from before this time cannot be read, and may have had entries that no later row speaks of; 0 for none.</summary>
-    public long DoubtUntil { get; private set; }
+    /// <summary>
+    /// Set if log files after the latest row and before this time are missing or damaged: they may have had entries that no row mentions. 0
+    /// if there are none, or a later row has been read.
+    /// </summary>
+    public long UnreadableUntil { get; private set; }
 
+    /// <summary>The runs of the stream's entries in this node's log files, in the order of the files.</summary>
     public List<StoredRun> Runs { get; } = [];
 
+    /// <summary>The stream's whole backups in this node's folder.</summary>
     public List<WholeFile> Wholes { get; } = [];
 
+    /// <summary>The entries that, according to this node's rows, the log has decided to skip.</summary>
     public List<StreamRow.Skip> Skips { get; } = [];
 
+    /// <summary>The migrations that this node's rows report among the entries.</summary>
     public List<StreamRow.Migration> Migrations { get; } = [];
 
-    /// <summary>No entry after the index was committed up to the time. If it is behind, there are such entries.</summary>
+    /// <summary>
+    /// What each row says about the end of its chain: no entry after <c>Index</c> was committed up to <c>Time</c>, which is 0 if that is
+    /// not known. <c>IsBehind</c> is true if the member already had later entries.
+    /// </summary>
     public List<(long Index, long Time, bool IsBehind)> Ends { get; } = [];
 
-    /// <summary>The whole backups that rows rely on, each with the latest of those rows.</summary>
-    public Dictionary<Chain.Root, (long End, long Time)> Roots { get; } = [];
+    /// <summary>
+    /// The whole backups that rows rely on, each with the chain's end and the time of the latest such row. A verification checks that they
+    /// still exist.
+    /// </summary>
+    public Dictionary<Chain.WholeBackup, (long End, long Time)> ReferencedWholes { get; } = [];
 
     /// <summary>The versions of SQLite that the member has had, each with the entries that it may have applied, oldest first.</summary>
     public List<(string Version, long After, long Last)> SqliteVersions { get; } = [];
 
-    public void Take(StreamRow row, long time)
+    /// <summary>Makes a row from the log file of this time the stream's latest, and collects its skips, migrations and chain end.</summary>
+    public void AddRow(StreamRow row, long time)
     {
-        TakeSqliteVersion(row);
-        (Row, FirstListed) = (row.WithoutEntries(), Math.Min(FirstListed, time));
-        DoubtUntil = 0;
+        AddSqliteVersion(row);
+        Row = row.WithoutEntries();
+        FirstListed = Math.Min(FirstListed, time);
+        UnreadableUntil = 0;
         Skips.AddRange(row.Skips ?? []);
         Migrations.AddRange(row.Migrations ?? []);
         Ends.Add((row.Chain.End, row.BehindSince ?? 0, row.BehindSince is not null));
-        HoldsAt(time);
+        ConfirmRowAt(time);
     }
 
-    /// <summary>The latest row may have been replaced in a file from before this time, which cannot be read.</summary>
-    public void Doubt(long until) => DoubtUntil = Math.Max(DoubtUntil, until);
+    /// <summary>
+    /// Records that files before this time cannot be read. They may have replaced the latest row, so that is not confirmed further.
+    /// </summary>
+    public void MarkUnreadable(long until) => UnreadableUntil = Math.Max(UnreadableUntil, until);
 
-    /// <summary>The latest row still held when a file was written at this time.</summary>
-    public void HoldsAt(long time)
+    /// <summary>
+    /// Records that the latest row still held when a log file was written at this time. If its member was up to date and had saved
+    /// everything, nothing else had been committed by then, less the member's slack.
+    /// </summary>
+    public void ConfirmRowAt(long time)
     {
         LastListed = Math.Max(LastListed, time);
-        if (DoubtUntil > 0)
+        if (UnreadableUntil > 0)
         {
             return;
         }
@@ -66,11 +91,14 @@ internal sealed class StreamFiles(NodeFiles node, StreamKey key)
 
         if (Row?.Chain.Whole is { } whole)
         {
-            Roots[whole] = (Row.Chain.End, time);
+            ReferencedWholes[whole] = (Row.Chain.End, time);
         }
     }
 
-    private void TakeSqliteVersion(StreamRow row)
+    /// <summary>
+    /// Extends the range of entries of the member's last SQLite version to a row's end, and begins a new range if it has changed.
+    /// </summary>
+    private void AddSqliteVersion(StreamRow row)
     {
         if (row.SqliteVersion is not { } version)
         {

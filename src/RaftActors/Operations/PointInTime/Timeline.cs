@@ -2,97 +2,124 @@ using RaftActors.Internal.Operations.BackupFolder;
 
 namespace RaftActors.Internal.Operations.PointInTime;
 
-/// <summary>One history of one stream, from the files of all nodes: which of its moments can be restored.</summary>
+/// <summary>
+/// One stream under one identity and generation, joined from the files of all nodes: which of its entries the folder has, and which moments
+/// can be restored. Times are Unix milliseconds.
+/// </summary>
 internal sealed class Timeline
 {
-    /// <summary>An idle node writes a file every minute. For so long after one, its silence says that nothing has changed.</summary>
+    /// <summary>
+    /// For how many milliseconds after a log file the lack of another means that nothing has changed. An idle node writes a file every
+    /// minute, so after longer it is down, or files are missing.
+    /// </summary>
     public const long MaxSilence = 75_000;
 
-    private readonly Dictionary<long, long> _confirmed = [];
+    /// <summary>
+    /// For each index at which a row's chain ends: the latest time up to which no later entry was committed; 0 if not known.
+    /// </summary>
+    private readonly Dictionary<long, long> _confirmedUntil = [];
+
+    /// <summary>The SQLite versions of all members, each with the range of entries that it may have applied.</summary>
     private readonly (string Version, long After, long Last)[] _sqliteVersions;
 
-    /// <param name="files">At least one of them has a row.</param>
-    /// <param name="unusable">Files to do without.</param>
+    /// <summary>Joins the runs and whole backups of all nodes into segments, and determines until when each can be restored.</summary>
+    /// <param name="files">What each node has of the stream. At least one has a row.</param>
+    /// <param name="unusable">The paths of missing or damaged files, which are left out.</param>
     public Timeline(StreamFiles[] files, HashSet<string> unusable)
     {
-        StreamFiles holder = files.MaxBy(static f => f.LastListed)!;
-        (Row, LastListed) = (holder.Row!, holder.LastListed);
+        StreamFiles latest = files.MaxBy(static f => f.LastListed)!;
+        Row = latest.Row!;
+        LastListed = latest.LastListed;
         _sqliteVersions = [.. files.SelectMany(static f => f.SqliteVersions)];
 
         // The files of a deleted stream expire after the retention, also if that is shorter.
-        IsRemoved = holder.Node.LastTime - LastListed > Math.Min(MaxSilence, holder.Node.Retention);
+        IsRemoved = latest.Node.LastTime - LastListed > Math.Min(MaxSilence, latest.Node.Retention);
         Skips = files.SelectMany(static f => f.Skips).DistinctBy(static skip => skip.Index)
             .ToDictionary(static s => s.Index, static s => s.Failure);
         Migrations = [.. files.SelectMany(static f => f.Migrations).Distinct().OrderBy(static migration => migration.Index)];
         foreach ((long index, long time, _) in files.SelectMany(static f => f.Ends))
         {
-            _confirmed[index] = Math.Max(time, _confirmed.GetValueOrDefault(index));
+            _confirmedUntil[index] = Math.Max(time, _confirmedUntil.GetValueOrDefault(index));
         }
 
         AddSegments(
-            Piece.Cover(files.SelectMany(static f => f.Runs).Where(run => !unusable.Contains(run.Path))),
+            RunSlice.Cover(files.SelectMany(static f => f.Runs).Where(run => !unusable.Contains(run.Path))),
             files.SelectMany(static f => f.Wholes).Where(whole => !unusable.Contains(whole.Path)));
-        Last = _confirmed.Keys.Concat(Segments.Select(static segment => segment.Last)).Max();
-        HasEnd = Segments is [.., var last] && last.Last == Last && last.Confirmed >= files.Max(static f => f.DoubtUntil);
-        if (HasEnd && !files.Any(f => f.Ends.Exists(end => end.IsBehind && end.Index == Last)))
+        Last = _confirmedUntil.Keys.Concat(Segments.Select(static segment => segment.Last)).Max();
+        HasNewestEntries = Segments is [.., var last] && last.Last == Last && last.Confirmed >= files.Max(static f => f.UnreadableUntil);
+        bool isAnyMemberAhead = files.Any(f => f.Ends.Exists(end => end.IsBehind && end.Index == Last));
+        if (HasNewestEntries && !isAnyMemberAhead)
         {
             Segments[^1].Until = Math.Max(Segments[^1].Confirmed, LastListed + MaxSilence);
         }
 
-        Begin = Segments.SelectMany(static s => s.Pieces.Take(1)).Take(1).Select(static piece => piece.Stored.Run.FirstTime)
+        Begin = Segments.SelectMany(static s => s.Slices.Take(1)).Take(1).Select(static slice => slice.Stored.Run.FirstTime)
             .Concat(files.Select(static f => f.FirstListed)).Min();
     }
 
-    /// <summary>The latest row.</summary>
+    /// <summary>The stream's latest row, from the node that has listed it last.</summary>
     public StreamRow Row { get; }
 
     public StreamId Id => new(Row.Key.Id);
 
+    /// <summary>The stream's name, or its id if it has none, for messages.</summary>
     public string Label => Row.Name ?? Id.ToString();
 
-    /// <summary>The earliest time at which it is known.</summary>
+    /// <summary>The earliest time at which the folder knows the stream: the commit of its first saved entry, or its first row.</summary>
     public long Begin { get; }
 
-    /// <summary>The last time at which a node has run it.</summary>
+    /// <summary>The last time at which a node's log files listed the stream.</summary>
     public long LastListed { get; }
 
-    /// <summary>The nodes have gone on without it.</summary>
+    /// <summary>
+    /// True if the stream was stopped or deleted: the node that listed it last has kept writing files without it for some time.
+    /// </summary>
     public bool IsRemoved { get; }
 
-    /// <summary>The highest index that the folder has or should have.</summary>
+    /// <summary>The highest index that the folder has, or that a row says it should have.</summary>
     public long Last { get; }
 
-    /// <summary>The last segment ends with the last entry that was saved. No file that is missing or damaged can have had more.</summary>
-    public bool HasEnd { get; }
+    /// <summary>
+    /// True if the last segment ends with the last entry that was ever saved, and no missing or damaged file can have had more.
+    /// </summary>
+    public bool HasNewestEntries { get; }
 
-    /// <summary>By their indexes. Entries are missing between any two.</summary>
+    /// <summary>The ranges of the log that the folder has, in order. Entries are missing between any two.</summary>
     public List<Segment> Segments { get; } = [];
 
-    /// <summary>Its first leader has saved its first entry, so it has had no state before <see cref="Begin"/>.</summary>
-    public bool HasFirstEntry => Segments is [{ After: 0, Pieces: [{ Stored.Run.Slack: 0 }, ..] }, ..];
+    /// <summary>
+    /// True if the stream's first leader has saved its first entry with the exact time, so it had no state before <see cref="Begin"/>.
+    /// </summary>
+    public bool HasFirstEntry => Segments is [{ After: 0, Slices: [{ Stored.Run.Slack: 0 }, ..] }, ..];
 
-    public IEnumerable<Segment> Restorable => Segments.Where(static segment => segment.Root is not null);
+    /// <summary>The segments that have a state to start from: a whole backup, or the empty state before the first entry.</summary>
+    public IEnumerable<Segment> Restorable => Segments.Where(static segment => segment.FirstRestorableIndex is not null);
 
-    /// <summary>The entries that the log skips, each with what it has thrown; null if an operator has decided.</summary>
+    /// <summary>
+    /// The indexes of the entries that the log skips, each with the failure that it has thrown; null if an operator has decided.
+    /// </summary>
     public Dictionary<long, string?> Skips { get; }
 
-    /// <summary>Those that the nodes have noted, which they do since release 0.7.0.</summary>
+    /// <summary>The stream's migrations in log order, as far as rows report them. Nodes do so since release 0.7.0.</summary>
     public StreamRow.Migration[] Migrations { get; }
 
-    /// <summary>The latest state up to a time; null if there is none.</summary>
-    public async Task<(StreamCut Cut, Segment Segment)?> LatestAsync(long time, CancellationToken cancellation)
+    /// <summary>
+    /// Finds the latest state that can be restored up to a time, and its segment; null if there is none. The state may be older than that
+    /// time if the folder has a gap there.
+    /// </summary>
+    public async Task<(StreamCut Cut, Segment Segment)?> LatestCutAsync(long time, CancellationToken cancellation)
     {
         if (Restorable.LastOrDefault(segment => segment.From <= time) is not { } segment)
         {
             return null;
         }
 
-        (long index, long complete) = await segment.FindAsync(time, ConfirmedAt, cancellation).ConfigureAwait(false);
+        (long index, long complete) = await segment.FindCutAsync(time, ConfirmedAt, cancellation).ConfigureAwait(false);
         return index == 0 ? null : (new StreamCut(this, segment, index, complete), segment);
     }
 
-    /// <summary>The time up to which no entry after this one was committed; 0 if no row says so.</summary>
-    public long ConfirmedAt(long index) => _confirmed.Where(end => end.Key <= index).Max(static end => (long?)end.Value) ?? 0;
+    /// <summary>The time up to which rows confirm that no entry after this index was committed; 0 if no row does.</summary>
+    public long ConfirmedAt(long index) => _confirmedUntil.Where(end => end.Key <= index).Max(static end => (long?)end.Value) ?? 0;
 
     /// <summary>The versions of SQLite with which members have applied these entries, with commas; null if no row names one.</summary>
     public string? SqliteVersionsOf(long after, long last)
@@ -105,7 +132,7 @@ internal sealed class Timeline
         return versions is [] ? null : string.Join(", ", versions);
     }
 
-    /// <summary>The periods within these times that cannot be restored. Both ends are excluded.</summary>
+    /// <summary>The periods between two times that no segment of this stream can restore. All ends are excluded.</summary>
     public IEnumerable<(long After, long Before)> GapsWithin(long after, long before)
     {
         foreach (Segment segment in Restorable.Where(segment => segment.From < before))
@@ -124,12 +151,20 @@ internal sealed class Timeline
         }
     }
 
-    private void AddSegments(List<Piece> pieces, IEnumerable<WholeFile> wholes)
+    /// <summary>
+    /// Builds <see cref="Segments"/>: groups consecutive slices, puts each whole backup into the segment that has its index or into one of
+    /// its own, and sets until when each can be restored.
+    /// </summary>
+    private void AddSegments(List<RunSlice> slices, IEnumerable<WholeFile> wholes)
     {
-        foreach (Piece piece in pieces)
+        foreach (RunSlice slice in slices)
         {
-            Segments.AddRange(Segments is [.., var last] && last.Last == piece.After ? [] : [new Segment(piece.After)]);
-            Segments[^1].Pieces.Add(piece);
+            if (Segments.Count == 0 || Segments[^1].Last != slice.After)
+            {
+                Segments.Add(new Segment(slice.After));
+            }
+
+            Segments[^1].Slices.Add(slice);
         }
 
         foreach (WholeFile whole in wholes.OrderBy(static whole => (whole.Index, whole.Time)))
@@ -137,7 +172,8 @@ internal sealed class Timeline
             int at = Segments.FindLastIndex(segment => segment.After <= whole.Index);
             if (at < 0 || Segments[at].Last < whole.Index)
             {
-                Segments.Insert(++at, new Segment(whole.Index));
+                at++;
+                Segments.Insert(at, new Segment(whole.Index));
             }
 
             Segments[at].Wholes.Add(whole);
@@ -145,7 +181,7 @@ internal sealed class Timeline
 
         foreach (Segment segment in Restorable)
         {
-            long lastEntry = segment.Pieces is [.., var piece] && piece.Last == piece.Stored.Run.Last ? piece.Stored.Run.LastTime : 0;
+            long lastEntry = segment.Slices is [.., var slice] && slice.Last == slice.Stored.Run.Last ? slice.Stored.Run.LastTime : 0;
             segment.Confirmed = ConfirmedAt(segment.Last);
             segment.Until = Math.Max(segment.From, Math.Max(lastEntry, segment.Confirmed));
         }

@@ -4,28 +4,43 @@ using RaftActors.Threads;
 namespace RaftActors.Internal.Operations.PointInTime;
 
 /// <summary>
-/// Finds out whether a cluster still writes to its backup folder. Its newest state then differs for each node that is restored. A running
-/// node answers a <see cref="RetentionHold"/> with a file, so the watch begins before that is taken.
+/// Finds out whether a cluster still writes to its backup folder, in which case its newest state would differ for each restored node. A
+/// running node answers a <see cref="RetentionHold"/> with a log file, so the watch begins before that hold is taken.
 /// </summary>
 internal sealed class WriterWatch
 {
-    /// <summary>Nodes look at the folder every three seconds, and followers save entries after six.</summary>
+    /// <summary>
+    /// How long a running cluster may need to answer a hold and save what it had committed: nodes read the folder every three seconds, and
+    /// followers save entries after six.
+    /// </summary>
     public static readonly TimeSpan AnswerTime = TimeSpan.FromSeconds(8);
 
-    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(500);
+    /// <summary>How often the folder is listed while the watch waits for a new log file.</summary>
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(500);
 
+    /// <summary>The backup folders that are watched.</summary>
     private readonly string[] _folders;
+
+    /// <summary>
+    /// Each node's newest series and its number of files when the watch began. Any difference means that the node has written.
+    /// </summary>
     private readonly HashSet<(string Node, string? Series, int Files)> _before;
 
-    private WriterWatch(string[] folders) => (_folders, _before) = (folders, [.. NewestFiles(folders)]);
+    /// <summary>Records each node's newest log file, as the baseline for <see cref="HasWrittenAsync"/>. It blocks.</summary>
+    private WriterWatch(string[] folders)
+    {
+        _folders = folders;
+        _before = [.. NewestFiles(folders)];
+    }
 
+    /// <summary>Begins the watch by recording which log files the backup folders have now.</summary>
     public static Task<WriterWatch> BeginAsync(string[] folders) => OwnThread.Run(() => new WriterWatch(folders));
 
     /// <summary>Whether a node of the history has written a file since the watch began, or does so within a time.</summary>
     public async Task<bool> HasWrittenAsync(History history, TimeSpan within, CancellationToken cancellation)
     {
         HashSet<string> nodes = [.. history.Nodes.Select(static node => node.Name)];
-        for (TimeSpan left = within; ; left -= Pause)
+        for (TimeSpan left = within; ; left -= PollInterval)
         {
             bool hasWritten = await OwnThread.Run(() => NewestFiles(_folders).Except(_before).Any(file => nodes.Contains(file.Node)))
                 .ConfigureAwait(false);
@@ -34,10 +49,11 @@ internal sealed class WriterWatch
                 return hasWritten;
             }
 
-            await Task.Delay(Pause, cancellation).ConfigureAwait(false);
+            await Task.Delay(PollInterval, cancellation).ConfigureAwait(false);
         }
     }
 
+    /// <summary>Lists each node folder with its newest series and that series' number of files; none if listing fails. It blocks.</summary>
     private static (string Node, string? Series, int Files)[] NewestFiles(string[] folders)
     {
         try

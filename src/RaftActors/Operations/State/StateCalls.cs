@@ -30,7 +30,7 @@ internal sealed class StateCalls(RaftStreams streams)
     private static readonly AdminReply Accepted = new(true, []);
     private static readonly AdminReply Dropped = new(false, ["it has restarted, or has dropped the request because its sender was silent"]);
 
-    private readonly OpenRequests<Call> _open = new(streams.ActorSystem.Scheduler, MaxOpen, IdleTimeout);
+    private readonly OpenRequests<OpenStateRequest> _open = new(streams.ActorSystem.Scheduler, MaxOpen, IdleTimeout);
 
     /// <summary>Explains a refusal. That of an earlier release is not quoted, because it repeats the request with its data.</summary>
     public static string Explain(string node, AdminReply refusal) => AdminWords.IsNotKnown(refusal)
@@ -52,7 +52,7 @@ internal sealed class StateCalls(RaftStreams streams)
 
     private AdminReply Put(string id, string offset, byte[] piece)
     {
-        if (offset == "0" && (_open.Find(id) ?? _open.Open(id, () => new Call())) is null)
+        if (offset == "0" && (_open.Find(id) ?? _open.Open(id, () => new OpenStateRequest())) is null)
         {
             return AdminWords.Refusal($"{MaxOpen} requests of operators are running on it already. Try again later");
         }
@@ -72,7 +72,7 @@ internal sealed class StateCalls(RaftStreams streams)
         return Accepted;
     }
 
-    private Task<AdminReply> Start(string id, Call call, string json, Address? sender)
+    private Task<AdminReply> Start(string id, OpenStateRequest call, string json, Address? sender)
     {
         if (JsonSerializer.Deserialize<StateRequest>(json) is not { Stream: not null, Key: not null, Who: not null } request
             || !Enum.IsDefined(request.Action) || (request.Action == StateAction.Change && StateRequest.DateOf(request.Key) is null))
@@ -87,7 +87,7 @@ internal sealed class StateCalls(RaftStreams streams)
         static string Plain(string text) => string.Concat(text.Take(MaxText).Select(c => char.IsControl(c) ? ' ' : c));
     }
 
-    private async Task<AdminReply> GetAsync(string id, Call call, int at)
+    private async Task<AdminReply> GetAsync(string id, OpenStateRequest call, int at)
     {
         Task waited = call.Outcome!.WaitAsync(LongRequest.MaxWait, CancellationToken.None);
         await waited.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
@@ -109,12 +109,18 @@ internal sealed class StateCalls(RaftStreams streams)
         return new(true, [JsonSerializer.Serialize(outcome), $"{outcome.Data.Length}"]) { Data = rest[..piece] };
     }
 
-    private sealed class Call : IDisposable
+    /// <summary>
+    /// One operator's read or change of a state, from the first uploaded byte until its answer is fetched or it is dropped.
+    /// </summary>
+    private sealed class OpenStateRequest : IDisposable
     {
+        /// <summary>The request's data, as far as the operator has uploaded it.</summary>
         public MemoryStream Bytes { get; } = new();
 
+        /// <summary>Cancels the running request when it is closed or dropped.</summary>
         public CancellationTokenSource Ending { get; } = new();
 
+        /// <summary>The result of the request; null until the operator starts it.</summary>
         public Task<StateOutcome>? Outcome { get; set; }
 
         // Asynchronously, so that the request's continuations do not run on the scheduler's thread.

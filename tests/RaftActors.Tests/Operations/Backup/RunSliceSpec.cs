@@ -4,7 +4,7 @@ using RaftActors.Internal.Operations.PointInTime;
 namespace RaftActors.Tests.Operations.Backup;
 
 [Trait("Tier", "Quick")]
-public sealed class PieceSpec
+public sealed class RunSliceSpec
 {
     [Theory]
     [InlineData(7_500, "follower")]
@@ -14,6 +14,6 @@ public sealed class PieceSpec
         StoredRun afterElection = new("new leader", 0, new(After: 23, Last: 27, 7_000, 9_000, CommitMark.Unknown, 0, 0, 0));
         StoredRun ofFollower = new("follower", 0, new(After: 23, Last: 27, time, time + 2_000, Slack: 1_000, 0, 0, 0));
 
-        Assert.Equal(expected, Assert.Single(Piece.Cover([ofFollower, afterElection])).Stored.Path);
+        Assert.Equal(expected, Assert.Single(RunSlice.Cover([ofFollower, afterElection])).Stored.Path);
     }
 }
