@@ -241,7 +241,7 @@ internal sealed class CheckRun<TCommand, TResult>(Func<IStateMachine<TCommand, T
             try
             {
                 return replica.Answer(objects.EncodeQuery(query)) is [ValueFormat.Kind, ..] answer
-                    ? ValueDigest.Of(answer, Likeness.Content)
+                    ? ValueDigest.Of(answer, EqualityMode.Content)
                     : null;
             }
             catch (Exception)

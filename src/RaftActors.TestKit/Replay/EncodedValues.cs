@@ -7,7 +7,7 @@ namespace RaftActors.TestKit.Replay;
 internal static class EncodedValues
 {
     public static bool AreEqual(byte[] expected, byte[] actual) => expected is [ValueFormat.Kind, ..] && actual is [ValueFormat.Kind, ..]
-        ? ValueDigest.Of(expected, Likeness.Content) == ValueDigest.Of(actual, Likeness.Content)
+        ? ValueDigest.Of(expected, EqualityMode.Content) == ValueDigest.Of(actual, EqualityMode.Content)
         : expected.AsSpan().SequenceEqual(actual);
 
     // The reason for a rejection is a sentence of its own.

@@ -217,7 +217,7 @@ public sealed class CapturedStateSpec(Codecs codecs) : IClassFixture<Codecs>
 
         change(state);
 
-        Assert.Null(ValueFormat.Difference(bytes, copy, Shape.Any, Likeness.Exact, codecs.Actors));
+        Assert.Null(ValueFormat.Difference(bytes, copy, Shape.Any, EqualityMode.Exact, codecs.Actors));
         Assert.Equal(Encoding.UTF8.GetString(bytes), Encoding.UTF8.GetString(Codecs.Finish(saved)));
         Assert.Equal(digests, digesting.Select(digest => digest(default)));
     }

@@ -67,7 +67,7 @@ public sealed class MachineValuesSpec(Codecs codecs) : IClassFixture<Codecs>
         Assert.InRange(one.Length, 100, 2000);
         Assert.InRange(codecs.Encode(Enumerable.Repeat(Berlin, 100).ToArray()).Length, one.Length, one.Length + 1600);
         byte[] released = Codecs.Stored("""TimeZoneInfo[] ["Europe/Berlin"]""");
-        Assert.Equal(ValueDigest.Of(released, Likeness.Content), ValueDigest.Of(one, Likeness.Content));
+        Assert.Equal(ValueDigest.Of(released, EqualityMode.Content), ValueDigest.Of(one, EqualityMode.Content));
         Assert.Equal([Berlin], codecs.Decode<TimeZoneInfo[]>(released));
     }
 

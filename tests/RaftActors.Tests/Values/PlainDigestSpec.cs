@@ -19,10 +19,10 @@ public sealed class PlainDigestSpec
         {
             string items = new JsonArray([.. Enumerable.Range(0, random.Next(1, 4)).Select(_ => Draw(random, depth: 3))]).ToJsonString();
             plain += PlainDigest.TryAddItems(Encoding.UTF8.GetBytes(items), []) ? 1 : 0;
-            ValueDigest inRun = new(Likeness.Content);
+            ValueDigest inRun = new(EqualityMode.Content);
             inRun.AddRun("\u0003T [0".Length, Encoding.UTF8.GetBytes(items));
 
-            ulong expected = ValueDigest.Of(Encoding.UTF8.GetBytes($"\u0003T [0,{items[1..]}"), Likeness.Content);
+            ulong expected = ValueDigest.Of(Encoding.UTF8.GetBytes($"\u0003T [0,{items[1..]}"), EqualityMode.Content);
             Assert.True(expected == inRun.Compute("\u0003T [0]"u8), items);
         }
 

@@ -115,7 +115,7 @@ internal sealed class CapturedState
         {
             using ValueWriter? first = earlier?.Rent(ValueUse.Comparison, null);
             first?.Discover(earlier!._state, _declared);
-            ValueDigest digest = new(Likeness.Content);
+            ValueDigest digest = new(EqualityMode.Content);
             using ValueWriter writer = Rent(ValueUse.Comparison, new DigestedRuns(digest, cancellation));
             writer.Order = new SequenceOrder(first?.Seen, layout);
             writer.Translation = form is null ? null : new Translation(form, ValueUse.Comparison);

@@ -50,7 +50,7 @@ internal sealed class Translation(FinalizedForm form, ValueUse use)
             }
 
             object copy = ValueFormat.Decode(translated, declared, ValueUse.Comparison, system);
-            difference = ValueFormat.Difference(own, copy, declared, Likeness.Exact, system);
+            difference = ValueFormat.Difference(own, copy, declared, EqualityMode.Exact, system);
         }
         catch (Exception e) when (e is InvalidDataException or NewerVersionNeededException)
         {

@@ -107,9 +107,10 @@ internal sealed class ValueCodec
             return ValueFormat.Encode(state, declared, ValueUse.State, _system, out readBack);
         }
 
-        return WhatLegacyChanges(state, Likeness.Exact, out byte[]? legacy) is null
+        return WhatLegacyChanges(state, EqualityMode.Exact, out byte[]? legacy) is null
             ? legacy!
-            : _akka.Attach(EncodeLegacy(state, Likeness.ExceptOrdinalOrder), ValueFormat.Encode(state, declared, ValueUse.State, _system));
+            : _akka.Attach(
+                EncodeLegacy(state, EqualityMode.ExceptOrdinalOrder), ValueFormat.Encode(state, declared, ValueUse.State, _system));
     }
 
     /// <summary>Null unless the state is written in <see cref="ValueFormat"/>, and that can be done later.</summary>
@@ -134,7 +135,7 @@ internal sealed class ValueCodec
     /// <exception cref="RaftSerializationException">That format would change it.</exception>
     public byte[]? ToLegacy(ReadOnlyMemory<byte> request, Shape declared) => request.Span switch
     {
-        [ValueFormat.Kind, ..] => EncodeLegacy(Decode(request, declared, ValueUse.Request)!, Likeness.Exact),
+        [ValueFormat.Kind, ..] => EncodeLegacy(Decode(request, declared, ValueUse.Request)!, EqualityMode.Exact),
         [AkkaFormat.BoundKind, .. var rest] => [AkkaFormat.LegacyKind, .. rest],
         _ => null,
     };
@@ -186,7 +187,7 @@ internal sealed class ValueCodec
         using ValueWriter writer = ValueWriter.Rent(_system, ValueUse.Comparison);
         writer.Order = new SequenceOrder(kept, layout);
         writer.Translation = form is null ? null : new Translation(form, ValueUse.Comparison);
-        return ValueDigest.Of(writer.WriteRoot(state, declared), Likeness.Content);
+        return ValueDigest.Of(writer.WriteRoot(state, declared), EqualityMode.Content);
     }
 
     /// <summary>A value in <see cref="ValueFormat"/>, unless it needs the <see cref="LegacyFallback"/>.</summary>
@@ -204,7 +205,7 @@ internal sealed class ValueCodec
         }
     }
 
-    private byte[] EncodeLegacy(object value, Likeness by) => WhatLegacyChanges(value, by, out byte[]? legacy) is { } change
+    private byte[] EncodeLegacy(object value, EqualityMode mode) => WhatLegacyChanges(value, mode, out byte[]? legacy) is { } change
         ? throw new RaftSerializationException(
             $"Until all members are upgraded, the old format is used, "
             + $"and it would change this {TypeNames.Display(value.GetType())}: {change}")
@@ -225,7 +226,7 @@ internal sealed class ValueCodec
             return _akka.Encode(reply, AkkaFormat.LegacyKind);
         }
 
-        if (WhatLegacyChanges(reply, Likeness.Exact, out byte[]? legacy) is null)
+        if (WhatLegacyChanges(reply, EqualityMode.Exact, out byte[]? legacy) is null)
         {
             return legacy!;
         }
@@ -248,7 +249,7 @@ internal sealed class ValueCodec
         }
     }
 
-    private string? WhatLegacyChanges(object value, Likeness by, out byte[]? legacy)
+    private string? WhatLegacyChanges(object value, EqualityMode mode, out byte[]? legacy)
     {
         legacy = null;
         byte[] expected = ValueFormat.Write(value, Shape.Any, ValueUse.Comparison, _system, out ValueTraits traits);
@@ -257,7 +258,7 @@ internal sealed class ValueCodec
             legacy = _akka.Encode(value, AkkaFormat.LegacyKind);
             return traits.HasFlag(ValueTraits.HasLocalTime)
                 ? "a local DateTime depends on the reader's time zone. Use UTC."
-                : ValueFormat.Difference(expected, _akka.DecodeAsReleased(legacy), Shape.Any, by, _system);
+                : ValueFormat.Difference(expected, _akka.DecodeAsReleased(legacy), Shape.Any, mode, _system);
         }
         catch (Exception e) when (e is not OutOfMemoryException)
         {
@@ -275,7 +276,7 @@ internal sealed class ValueCodec
             object? copy = Decode(bytes, declared, ValueUse.State);
             difference = state.Equals(copy) || Comparable(state) is not { } expected
                 ? null
-                : ValueFormat.Difference(expected, copy, Shape.Any, Likeness.Content, _system);
+                : ValueFormat.Difference(expected, copy, Shape.Any, EqualityMode.Content, _system);
         }
         catch (Exception e) when (e is not OutOfMemoryException)
         {

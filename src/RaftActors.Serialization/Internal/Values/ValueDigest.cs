@@ -10,7 +10,7 @@ namespace RaftActors.Internal.Values;
 /// A 64-bit digest of an encoded value that is the same in every process. It does not depend on the order of members or of hash tables,
 /// nor on which of several references to an instance was written first. Members exchange it, so the function must not change.
 /// </summary>
-internal sealed class ValueDigest(Likeness likeness, bool hasFullNames = false, IReadOnlySet<string>? without = null)
+internal sealed class ValueDigest(EqualityMode mode, bool hasFullNames = false, IReadOnlySet<string>? without = null)
 {
     private readonly Dictionary<int, ulong> _acyclic = [];
     private Dictionary<int, ulong> _cyclic = [];
@@ -21,15 +21,15 @@ internal sealed class ValueDigest(Likeness likeness, bool hasFullNames = false, 
     private long _cycleReferences;
     private ulong _references;
 
-    public static ulong Of(ReadOnlySpan<byte> encoded, Likeness likeness) => new ValueDigest(likeness).Compute(encoded);
+    public static ulong Of(ReadOnlySpan<byte> encoded, EqualityMode mode) => new ValueDigest(mode).Compute(encoded);
 
-    /// <summary>Like <see cref="Likeness.Content"/>, but own types count with their namespaces, outer types and arguments.</summary>
+    /// <summary>Like <see cref="EqualityMode.Content"/>, but own types count with their namespaces, outer types and arguments.</summary>
     /// <param name="encoded">The value.</param>
     /// <param name="without">The names of members that do not count.</param>
     public static ulong WithFullNames(ReadOnlySpan<byte> encoded, IReadOnlySet<string>? without = null) =>
-        new ValueDigest(Likeness.Content, true, without).Compute(encoded);
+        new ValueDigest(EqualityMode.Content, true, without).Compute(encoded);
 
-    /// <summary>The part of an own type's name that <see cref="Likeness.Content"/> counts; empty for any other type.</summary>
+    /// <summary>The part of an own type's name that <see cref="EqualityMode.Content"/> counts; empty for any other type.</summary>
     public static ReadOnlySpan<byte> SimpleName(ReadOnlySpan<byte> name)
     {
         bool isArray = name.EndsWith("[]"u8);
@@ -74,12 +74,12 @@ internal sealed class ValueDigest(Likeness likeness, bool hasFullNames = false, 
             digest = OfValue(ref json) + _cyclic.Values.Aggregate(0UL, (sum, one) => sum + Mix(one));
         }
 
-        return digest + OfType(encoded[1..end]) + (likeness == Likeness.Content ? 0 : _references);
+        return digest + OfType(encoded[1..end]) + (mode == EqualityMode.Content ? 0 : _references);
     }
 
     private ulong OfType(ReadOnlySpan<byte> name)
     {
-        if (likeness != Likeness.Content)
+        if (mode != EqualityMode.Content)
         {
             return OfBytes(name);
         }
@@ -181,7 +181,7 @@ internal sealed class ValueDigest(Likeness likeness, bool hasFullNames = false, 
         if (name.SequenceEqual(Tags.Equality) || name.SequenceEqual(Tags.Order))
         {
             bool isOrdinal = value == OfBytes("StringComparer"u8) + OfBytes("Ordinal"u8) + (ulong)JsonTokenType.String;
-            return likeness != Likeness.Content && (!isOrdinal || (likeness == Likeness.Exact && name.SequenceEqual(Tags.Order)));
+            return mode != EqualityMode.Content && (!isOrdinal || (mode == EqualityMode.Exact && name.SequenceEqual(Tags.Order)));
         }
 
         // What the path of an actor resolves to depends on the node, and on whether the actor is still alive.

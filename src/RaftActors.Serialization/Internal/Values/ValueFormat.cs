@@ -72,8 +72,8 @@ internal static class ValueFormat
     }
 
     public static bool AreEqual(object? first, object? second, ExtendedActorSystem system) => ReferenceEquals(first, second)
-        || (first is not null
-            && Difference(Write(first, Shape.Any, ValueUse.Comparison, system, out _), second, Shape.Any, Likeness.Exact, system) is null);
+        || (first is not null && Difference(
+            Write(first, Shape.Any, ValueUse.Comparison, system, out _), second, Shape.Any, EqualityMode.Exact, system) is null);
 
     /// <summary>Whether a value that was read is a copy of one of the <see cref="StaticInstances"/>.</summary>
     public static bool HasContentOf(object constant, object value, ExtendedActorSystem system)
@@ -83,12 +83,13 @@ internal static class ValueFormat
         ulong Digest(object instance)
         {
             using ValueWriter writer = ValueWriter.Rent(system, ValueUse.Comparison);
-            return ValueDigest.Of(writer.WriteContent(instance), Likeness.Exact);
+            return ValueDigest.Of(writer.WriteContent(instance), EqualityMode.Exact);
         }
     }
 
     /// <summary>Null if the value is like the encoded one; otherwise the place where they first differ.</summary>
-    public static string? Difference(ReadOnlySpan<byte> expected, object? value, Shape declared, Likeness by, ExtendedActorSystem system)
+    public static string? Difference(
+        ReadOnlySpan<byte> expected, object? value, Shape declared, EqualityMode mode, ExtendedActorSystem system)
     {
         if (value is null)
         {
@@ -97,7 +98,7 @@ internal static class ValueFormat
 
         using ValueWriter writer = ValueWriter.Rent(system, ValueUse.Comparison);
         ReadOnlySpan<byte> actual = writer.WriteRoot(value, declared);
-        return expected.SequenceEqual(actual) || ValueDigest.Of(expected, by) == ValueDigest.Of(actual, by)
+        return expected.SequenceEqual(actual) || ValueDigest.Of(expected, mode) == ValueDigest.Of(actual, mode)
             ? null
             : Contrast(expected, actual);
     }
@@ -119,7 +120,7 @@ internal static class ValueFormat
         try
         {
             object copy = Decode(bytes, declared, ValueUse.Comparison, system);
-            difference = Difference(bytes.Span, copy, declared, Likeness.Exact, system);
+            difference = Difference(bytes.Span, copy, declared, EqualityMode.Exact, system);
             if (difference is null && subscriptions is { Count: > 0 })
             {
                 using ValueWriter writer = ValueWriter.Rent(system, ValueUse.Comparison);

@@ -9,15 +9,39 @@ namespace RaftActors;
 /// </summary>
 public sealed class CommittedEntries : IEnumerable<CommittedEntry>
 {
+    /// <summary>The batch of log entries that these entries are a part of.</summary>
     private readonly EntryBatch _batch;
+
+    /// <summary>The first index of the batch that belongs to this call.</summary>
     private readonly LogIndex _from;
+
+    /// <summary>The last index of the batch that belongs to this call.</summary>
     private readonly LogIndex _to;
+
+    /// <summary>
+    /// The receivers of the replies, one slot for each index from <see cref="_firstWaiter"/> on; null if nobody needs a reply.
+    /// </summary>
     private readonly IProposalResult?[]? _waiters;
+
+    /// <summary>The log index that the first slot of <see cref="_waiters"/> belongs to.</summary>
     private readonly LogIndex _firstWaiter;
+
+    /// <summary>
+    /// By position in the batch: true for a command that is left out, such as a duplicate or a skipped one. Null if there is none.
+    /// </summary>
     private readonly bool[]? _skipped;
+
+    /// <summary>
+    /// The index of the entry that was enumerated last; 0 before the first. Other threads read it to find the entry of a call that hangs.
+    /// </summary>
     private long _reached;
 
-    internal CommittedEntries(EntryBatch batch, LogIndex from, LogIndex to, int count, IProposalResult?[]? waiters, LogIndex firstWaiter, bool[]? skipped = null)
+    /// <summary>
+    /// Creates a view of the application's entries in an index range of a batch. <paramref name="count"/> is their number, without the
+    /// skipped ones.
+    /// </summary>
+    internal CommittedEntries(
+        EntryBatch batch, LogIndex from, LogIndex to, int count, IProposalResult?[]? waiters, LogIndex firstWaiter, bool[]? skipped = null)
     {
         _batch = batch;
         _from = from;
@@ -54,7 +78,7 @@ public sealed class CommittedEntries : IEnumerable<CommittedEntry>
         }
     }
 
-    /// <summary>How many entries, at least 1.</summary>
+    /// <summary>The number of entries, at least 1.</summary>
     public int Count { get; }
 
     /// <summary>
@@ -63,24 +87,33 @@ public sealed class CommittedEntries : IEnumerable<CommittedEntry>
     /// </summary>
     public int EffectiveVersion { get; internal set; }
 
-    /// <summary>The entry at which a typed state machine threw.</summary>
+    /// <summary>The index of the entry at which a typed state machine threw; null if it has not.</summary>
     internal LogIndex? FailedAt { get; set; }
 
-    /// <summary>The first entry that the state machine has taken back; null while it has not.</summary>
+    /// <summary>The first entry that the state machine has reported as not applied; null if it has not rolled back.</summary>
     internal LogIndex? RolledBackFrom { get; private set; }
 
-    /// <summary>Why.</summary>
+    /// <summary>The error that the state machine gave with its rollback; null if it has not rolled back.</summary>
     internal Exception? RollbackError { get; private set; }
 
-    /// <summary>The entry that was enumerated last, or else the first. Thread-safe.</summary>
+    /// <summary>
+    /// The index of the entry that was enumerated last, or of the first if none was. It names the entry of a call that hangs. Thread-safe.
+    /// </summary>
     internal LogIndex Reached => Volatile.Read(ref _reached) is > 0 and var index ? new LogIndex(index) : First;
 
-    /// <summary>Gets each entry as it is enumerated. Null unless the previous process may have died in one of them.</summary>
+    /// <summary>
+    /// Called with each entry's index as it is enumerated, so that a crash can be traced to it. Null unless the previous process may have
+    /// died in one of these entries.
+    /// </summary>
     internal Action<LogIndex>? OnReached { get; set; }
 
+    /// <summary>True once the state machine's <c>Apply</c> has returned. A rollback is no longer possible then.</summary>
     internal bool IsOver { get; set; }
 
-    /// <summary>Clients that waited are being answered: from here on nobody waits for these entries.</summary>
+    /// <summary>
+    /// True from when the waiting clients are answered. Entries that are enumerated later have no waiter, because its proposal may be
+    /// reused.
+    /// </summary>
     internal bool IsAnswered { get; set; }
 
     /// <summary>
@@ -99,11 +132,13 @@ public sealed class CommittedEntries : IEnumerable<CommittedEntry>
         int left = Count - count;
         foreach (CommittedEntry entry in this)
         {
-            if (left-- == 0)
+            if (left == 0)
             {
                 RollBackFrom(entry.Index, error);
                 return;
             }
+
+            left--;
         }
     }
 
@@ -122,13 +157,13 @@ public sealed class CommittedEntries : IEnumerable<CommittedEntry>
             throw new InvalidOperationException("These entries are valid only during the Apply call that received them.");
         }
 
-        bool isOne = false;
+        bool isAmongEntries = false;
         foreach (CommittedEntry entry in this)
         {
-            isOne |= entry.Index == first;
+            isAmongEntries |= entry.Index == first;
         }
 
-        if (!isOne)
+        if (!isAmongEntries)
         {
             throw new ArgumentOutOfRangeException(nameof(first), first, $"The entries of this call are {First} to {Last}.");
         }
@@ -147,7 +182,7 @@ public sealed class CommittedEntries : IEnumerable<CommittedEntry>
 
     IEnumerator IEnumerable.GetEnumerator() => GetEnumerator();
 
-    /// <summary>Answers one entry in place of the state machine, and returns the others; null when none is left.</summary>
+    /// <summary>Answers one entry in place of the state machine, and returns the other entries; null if none is left.</summary>
     internal CommittedEntries? Without(LogIndex index, ReadOnlyMemory<byte> reply)
     {
         foreach (CommittedEntry entry in this)
@@ -164,14 +199,16 @@ public sealed class CommittedEntries : IEnumerable<CommittedEntry>
         return this;
     }
 
-    /// <summary>Null if that is none of these entries. Thread-safe.</summary>
+    /// <summary>Returns the bytes of the command at this index; null if that is not one of these entries. Thread-safe.</summary>
     internal ReadOnlyMemory<byte>? DataOf(LogIndex index) =>
         index >= _from && index <= _to && !IsSkipped(index) && _batch[index] is { Kind: EntryKind.Normal } entry
             ? entry.Data
             : default(ReadOnlyMemory<byte>?);
 
+    /// <summary>True if the command at this index is left out, so that the state machine does not get it.</summary>
     private bool IsSkipped(LogIndex index) => _skipped is not null && _skipped[index - _batch.FirstIndex];
 
+    /// <summary>Returns the receiver of an entry's reply; null if there is none, or if the clients have been answered already.</summary>
     private IProposalResult? Waiter(LogIndex index)
     {
         if (_waiters is null || IsAnswered)
@@ -187,7 +224,13 @@ public sealed class CommittedEntries : IEnumerable<CommittedEntry>
     public struct Enumerator : IEnumerator<CommittedEntry>
     {
         private readonly CommittedEntries _entries;
+
+        /// <summary>
+        /// True if this enumerator records its progress in <see cref="Reached"/>. False for <see cref="First"/> and <see cref="Last"/>,
+        /// which apply nothing.
+        /// </summary>
         private readonly bool _isTracked;
+
         private EntryBatch.Enumerator _batch;
 
         internal Enumerator(CommittedEntries entries, bool isTracked)

@@ -5,8 +5,13 @@ namespace RaftActors;
 /// <summary>One committed entry, as the state machine and observers see it.</summary>
 public readonly struct CommittedEntry
 {
+    /// <summary>The receiver of this entry's reply; null if nobody needs it on this member.</summary>
     private readonly IProposalResult? _waiter;
-    private readonly int _life;
+
+    /// <summary>
+    /// The waiter's reuse count when this entry was created. It keeps a late reply from reaching a later user of a pooled proposal.
+    /// </summary>
+    private readonly int _reuseCount;
 
     internal CommittedEntry(in LogEntry entry, IProposalResult? waiter)
     {
@@ -15,7 +20,7 @@ public readonly struct CommittedEntry
         Key = entry.Key;
         Data = entry.Data;
         _waiter = waiter;
-        _life = waiter?.Life ?? 0;
+        _reuseCount = waiter?.ReuseCount ?? 0;
     }
 
     /// <summary>Its log index.</summary>
@@ -42,5 +47,5 @@ public readonly struct CommittedEntry
     /// member.
     /// </summary>
     /// <param name="result">Not copied, so it must not be changed afterwards.</param>
-    public void Reply(ReadOnlyMemory<byte> result) => _waiter?.SetResult(result, _life);
+    public void Reply(ReadOnlyMemory<byte> result) => _waiter?.SetResult(result, _reuseCount);
 }

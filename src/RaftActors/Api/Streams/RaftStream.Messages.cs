@@ -45,6 +45,9 @@ public sealed partial class RaftStream
         return channels.ToImmutableSortedDictionary(c => c.Key, c => tooLarge ? MessageResult.TooLarge : Send(c.Key, c.Value, copy));
     }
 
+    /// <summary>
+    /// Queues an application's message on the channel to one peer, unless that peer's budget of outgoing bytes is used up.
+    /// </summary>
     private MessageResult Send(NodeId to, IActorRef channel, byte[] data)
     {
         ByteBudget room = _link.Status.Peer(to).Outgoing;

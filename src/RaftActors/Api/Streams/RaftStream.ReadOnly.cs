@@ -26,9 +26,11 @@ public sealed partial class RaftStream
     /// <param name="cancellationToken">Stops waiting; the mode is ended anyway.</param>
     public Task LeaveReadOnlyModeAsync(CancellationToken cancellationToken = default) => SetReadOnlyAsync(false, cancellationToken);
 
+    /// <summary>Switches read-only mode on or off, and completes when the node's actor has seen the change.</summary>
     private Task SetReadOnlyAsync(bool isReadOnly, CancellationToken cancellationToken)
     {
-        // The switch comes first: then it holds whatever becomes of the node. The request shows when the node has seen it; not counted, because an operator may need this most when too much is open.
+        // The flag is set first, so the mode holds whatever becomes of the node. The request only shows when the node has seen it. It is
+        // not counted among the open requests, because an operator may need this most when the stream is overloaded.
         PendingReadOnlyMode request = new(isReadOnly, _link.Status.SetReadOnly(isReadOnly));
         _link.Gate.Hand(request);
         return request.Task.WaitAsync(cancellationToken);

@@ -8,6 +8,7 @@ namespace RaftActors;
 // Repairs of state machines that have stopped or diverged.
 public sealed partial class RaftStream
 {
+    /// <summary>The deadline of the rebuild of a state on disk, which continues after its caller's timeout.</summary>
     private static readonly TimeSpan LongestRebuild = TimeSpan.FromDays(1);
 
     /// <inheritdoc/>
@@ -23,11 +24,17 @@ public sealed partial class RaftStream
             : RepairAsync(new RebuildRequest(), limit, cancellationToken);
     }
 
-    /// <summary>Skips an entry and the later ones that fail like it. Without the words that it answers with, it only shows them.</summary>
+    /// <summary>
+    /// Skips an entry that has stopped the state machine, and the later ones that fail like it. Unless <paramref name="confirmation"/> is
+    /// the text that an earlier call has answered with, it only lists those entries.
+    /// </summary>
     internal Task<RepairAnswer> SkipAllAsync(LogIndex index, string confirmation) =>
         RepairAsync(new SkipRequest(index, confirmation), _link.Settings.ClientTimeout + (2 * _link.Settings.ElectionTimeoutMax), default);
 
-    /// <summary>A copy that was ended by a timeout would start from the beginning, and a large one would never finish.</summary>
+    /// <summary>
+    /// Rebuilds a state on disk, and waits at most <paramref name="wait"/> for that. The rebuild itself continues, because a copy that was
+    /// ended by a timeout would start from the beginning, and a large one would never finish.
+    /// </summary>
     private async Task<RepairAnswer> RebuildStoreAsync(TimeSpan wait, CancellationToken cancellationToken)
     {
         try
@@ -43,6 +50,7 @@ public sealed partial class RaftStream
         }
     }
 
+    /// <summary>Sends a skip or rebuild request to the feature that handles it, and converts its answer.</summary>
     private Task<RepairAnswer> RepairAsync(FeatureRequest request, TimeSpan timeout, CancellationToken cancellationToken) =>
         AskAsync(new PendingFeatureRequest<RepairAnswer>(request, RepairAnswer.Of), timeout, cancellationToken);
 }

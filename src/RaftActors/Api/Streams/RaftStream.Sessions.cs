@@ -45,7 +45,7 @@ public sealed partial class RaftStream
         ArgumentNullException.ThrowIfNull(request);
         if (cancellationToken.IsCancellationRequested)
         {
-            return Cancelled(cancellationToken);
+            return CancelledTask(cancellationToken);
         }
 
         if (request.Refusal() is { } refusal)
@@ -53,7 +53,8 @@ public sealed partial class RaftStream
             return Task.FromResult<ProposalAnswer>(refusal);
         }
 
-        LocalProposal proposal = new(request.ToControl(_link.Settings).Encode(), ProposeOptions.Default, _link.Gate.Clients.AreOfConsensus)
+        byte[] control = request.ToControl(_link.Settings).Encode();
+        LocalProposal proposal = new(control, ProposeOptions.Default, _link.Gate.Clients.UsesConsensusThread)
         {
             Kind = EntryKind.Session,
             Deadline = _clock.Now + (request.Wait ?? _link.Settings.ClientTimeout),
@@ -62,6 +63,9 @@ public sealed partial class RaftStream
         return cancellationToken.CanBeCanceled ? proposal.WaitAsync(cancellationToken) : proposal.Task;
     }
 
+    /// <summary>
+    /// Checks the options, and asks the stream's actor to open a new session, or to resume the one that <paramref name="resume"/> names.
+    /// </summary>
     private Task<RaftSession> OpenSession(SessionOptions options, SessionGrant? resume, ulong nextSerial, CancellationToken cancellationToken)
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(options.MaxPipelined, 1, nameof(options));
@@ -73,10 +77,11 @@ public sealed partial class RaftStream
 
         PendingSession session = new(Id, options, resume, nextSerial) { Deadline = _clock.Now + (options.OpenTimeout ?? _link.Settings.ClientTimeout) };
         _link.Gate.HandToStream(session);
-        return cancellationToken.CanBeCanceled ? Cancellable(session, cancellationToken) : session.Task;
+        return cancellationToken.CanBeCanceled ? WaitOrCancelAsync(session, cancellationToken) : session.Task;
     }
 
-    private static async Task<RaftSession> Cancellable(PendingSession session, CancellationToken cancellationToken)
+    /// <summary>Waits for a session to open, and cancels that request if the token is cancelled first.</summary>
+    private static async Task<RaftSession> WaitOrCancelAsync(PendingSession session, CancellationToken cancellationToken)
     {
         CancellationTokenRegistration registration = cancellationToken.UnsafeRegister(static (s, token) => ((PendingSession)s!).Cancel(token), session);
         try

@@ -15,34 +15,41 @@ namespace RaftActors;
 /// </summary>
 public sealed partial class RaftStream : IStreamOperator
 {
+    /// <summary>How long a status request waits for the stream's actors before it is answered with what is known so far.</summary>
     private static readonly TimeSpan StatusTimeout = TimeSpan.FromSeconds(1);
 
+    /// <summary>This member's settings, published status and request gate, which outlive restarts of its actors.</summary>
     private readonly StreamLink _link;
+
+    /// <summary>The clock on which the deadlines of requests are computed.</summary>
     private readonly RaftClock _clock;
 
+    /// <summary>Creates the handle of a member. It keeps no state of its own, so any number of handles may share one link.</summary>
     internal RaftStream(StreamLink link, RaftClock clock)
     {
         _link = link;
         _clock = clock;
     }
 
-    /// <summary>The stream.</summary>
+    /// <summary>The ID of the stream.</summary>
     public StreamId Id => _link.Id;
 
-    /// <summary>This member.</summary>
+    /// <summary>The node ID of the local member.</summary>
     public NodeId NodeId => _link.Self;
 
-    /// <summary>What the stream was started with.</summary>
+    /// <summary>The definition with which the stream was started on this node.</summary>
     public StreamDefinition Definition => _link.Definition;
 
     /// <summary>Accepts <see cref="Propose"/> and <see cref="Query"/> from any actor, local or remote, and replies to the sender.</summary>
     public IActorRef Ref => _link.Gate.Stream;
 
+    /// <summary>This member's settings, published status and request gate, for other parts of the runtime.</summary>
     internal StreamLink Link => _link;
 
     /// <summary>The term in which this member leads with an up-to-date state; zero while it does not.</summary>
     internal Term LeadingTerm => _link.Status.Leading.Current;
 
+    /// <summary>The clock on which the deadlines of requests to this member are computed.</summary>
     internal RaftClock Clock => _clock;
 
     /// <summary>
@@ -57,13 +64,17 @@ public sealed partial class RaftStream : IStreamOperator
     {
         if (cancellationToken.IsCancellationRequested)
         {
-            return Cancelled(cancellationToken);
+            return CancelledTask(cancellationToken);
         }
 
-        LocalProposal proposal = new(options ?? ProposeOptions.Default, _link.Gate.Clients.AreOfConsensus);
-        return Submit(proposal, data, options) is { } refusal ? Task.FromResult<ProposalAnswer>(refusal)
-            : cancellationToken.CanBeCanceled ? proposal.WaitAsync(cancellationToken)
-            : proposal.Task;
+        LocalProposal proposal = new(options ?? ProposeOptions.Default, _link.Gate.Clients.UsesConsensusThread);
+        ProposalRefused? refusal = Submit(proposal, data, options);
+        if (refusal is not null)
+        {
+            return Task.FromResult<ProposalAnswer>(refusal);
+        }
+
+        return cancellationToken.CanBeCanceled ? proposal.WaitAsync(cancellationToken) : proposal.Task;
     }
 
     /// <summary>
@@ -77,7 +88,8 @@ public sealed partial class RaftStream : IStreamOperator
     public ValueTask<ProposalAnswer> ProposeValueAsync(ReadOnlyMemory<byte> data, ProposeOptions? options = null)
     {
         PooledProposal proposal = _link.Gate.Proposals.Take();
-        return Submit(proposal, data, options) is { } refusal ? ValueTask.FromResult<ProposalAnswer>(refusal) : proposal.Task;
+        ProposalRefused? refusal = Submit(proposal, data, options);
+        return refusal is null ? proposal.Task : ValueTask.FromResult<ProposalAnswer>(refusal);
     }
 
     /// <summary>
@@ -97,7 +109,10 @@ public sealed partial class RaftStream : IStreamOperator
     public Task<ReadAnswer> QueryAsync(ReadOnlyMemory<byte> query, ReadConsistency consistency = ReadConsistency.Linearizable, CancellationToken cancellationToken = default) =>
         ReadAsync(query, isBarrier: false, consistency, timeout: null, cancellationToken);
 
-    /// <summary>The same with a timeout in place of <c>client-timeout</c>.</summary>
+    /// <summary>
+    /// Runs <see cref="IStateMachine.Query"/> on this member, with the requested consistency, and with a timeout in place of
+    /// <c>client-timeout</c>.
+    /// </summary>
     /// <param name="query">What the state machine gets; must not be changed while the task runs.</param>
     /// <param name="timeout">How long the query may take: positive, or <see cref="Timeout.InfiniteTimeSpan"/>.</param>
     /// <param name="consistency">The read consistency.</param>
@@ -126,10 +141,16 @@ public sealed partial class RaftStream : IStreamOperator
     public Task<StreamStatus> GetStatusAsync(CancellationToken cancellationToken = default) =>
         StatusSurvey.AskAsync(this).WaitAsync(cancellationToken);
 
-    /// <summary>The status without the hash, for whatever polls: it runs none of the application's code.</summary>
+    /// <summary>
+    /// Gets the status without the state hash. It runs none of the application's code, so health checks and others can poll it.
+    /// </summary>
     internal Task<StreamStatus> ProbeAsync(CancellationToken cancellationToken = default) =>
         RequestStatus(computesHash: false).Task.WaitAsync(cancellationToken);
 
+    /// <summary>
+    /// Sends a status request to the stream's actors, and returns it, so that the caller can await its task.
+    /// <paramref name="computesHash"/> asks for the state hash, and <paramref name="wantsDigest"/> for the digest that members compare.
+    /// </summary>
     internal PendingStatus RequestStatus(bool computesHash, bool wantsDigest = false)
     {
         PendingStatus request = new(_link)
@@ -139,7 +160,7 @@ public sealed partial class RaftStream : IStreamOperator
             WantsDigest = wantsDigest,
         };
 
-        // Not counted among the open requests: an overloaded stream can still be looked at.
+        // Not counted among the open requests: the status of an overloaded stream must still be available.
         _link.Gate.Hand(request);
         return request;
     }
@@ -241,7 +262,10 @@ public sealed partial class RaftStream : IStreamOperator
         return RecoverAsync([.. survivors], [.. reports ?? []], acceptShorterLog, [], cancellationToken);
     }
 
-    /// <summary>The same, with the addresses that the survivors have now.</summary>
+    /// <summary>
+    /// Does the work of <see cref="ForceRecoveryAsync"/>. It also takes the survivors' current addresses in <paramref name="places"/>,
+    /// because they may have moved.
+    /// </summary>
     internal Task<RecoveryAnswer> RecoverAsync(
         ImmutableArray<NodeId> survivors, ImmutableArray<SurvivorReport> reports, bool acceptShorterLog, ImmutableArray<(NodeId Id, string Address)> places, CancellationToken cancellationToken = default)
     {
@@ -305,7 +329,11 @@ public sealed partial class RaftStream : IStreamOperator
     /// <inheritdoc/>
     public override string ToString() => $"stream {Id} on node {NodeId}";
 
-    /// <summary>The caller must pass an outcome that is not committed to <see cref="PooledProposal.ThrowIfCancelled"/>.</summary>
+    /// <summary>
+    /// Proposes with a pooled proposal, so that a committed write allocates nothing here, and supports cancellation. A cancellation arrives
+    /// as an outcome, so the caller must pass any outcome that is not committed to <see cref="PooledProposal.ThrowIfCancelled"/>. If
+    /// <paramref name="isCopy"/> is true, nobody else holds the bytes, and they are not copied.
+    /// </summary>
     internal ValueTask<ProposalOutcome> ProposePooledAsync(
         ReadOnlyMemory<byte> data, ProposeOptions? options, CancellationToken token, bool isCopy = false)
     {
@@ -315,7 +343,8 @@ public sealed partial class RaftStream : IStreamOperator
         }
 
         PooledProposal proposal = _link.Gate.Proposals.Take();
-        if (Submit(proposal, data, options, isCopy) is { } refusal)
+        ProposalRefused? refusal = Submit(proposal, data, options, isCopy);
+        if (refusal is not null)
         {
             return ValueTask.FromResult(new ProposalOutcome(refusal));
         }
@@ -324,7 +353,10 @@ public sealed partial class RaftStream : IStreamOperator
         return proposal.Outcome;
     }
 
-    /// <summary>Shared by all ways to propose, which differ only in how they deliver the answer. Null if it was submitted.</summary>
+    /// <summary>
+    /// Checks a proposal's limits, fills it with the data and its deadline, and passes it to the request gate. All ways to propose share
+    /// this, and differ only in how they deliver the answer. Returns the refusal if the check fails, and otherwise null.
+    /// </summary>
     private ProposalRefused? Submit(CopiedProposal proposal, ReadOnlyMemory<byte> data, ProposeOptions? options, bool isCopy = false)
     {
         options ??= ProposeOptions.Default;
@@ -340,13 +372,19 @@ public sealed partial class RaftStream : IStreamOperator
         return null;
     }
 
-    // An asynchronous method: its task ends as cancelled and yet carries the exception.
 #pragma warning disable CS1998
-    private static async Task<ProposalAnswer> Cancelled(CancellationToken cancellationToken) =>
+    /// <summary>
+    /// Returns the task for a proposal whose token was cancelled before the call. The method is asynchronous so that its task ends as
+    /// cancelled, and yet carries the <see cref="ProposalCanceledException"/>.
+    /// </summary>
+    private static async Task<ProposalAnswer> CancelledTask(CancellationToken cancellationToken) =>
         throw new ProposalCanceledException(isCertainlyNotProposed: true, cancellationToken);
 #pragma warning restore CS1998
 
-    /// <summary>Has a request answered by the stream's actors, within this time.</summary>
+    /// <summary>
+    /// Sends a request to the stream's actors with a deadline of <paramref name="limit"/> from now, and returns its answer. The token only
+    /// ends the wait.
+    /// </summary>
     internal Task<TAnswer> AskAsync<TAnswer>(PendingRequest<TAnswer> request, TimeSpan limit, CancellationToken cancellationToken)
     {
         request.Deadline = _clock.Now + limit;
@@ -354,10 +392,14 @@ public sealed partial class RaftStream : IStreamOperator
         return request.Task.WaitAsync(cancellationToken);
     }
 
+    /// <summary>
+    /// Submits a query or a read barrier to this member, and returns its answer. All local reads share this. A null
+    /// <paramref name="timeout"/> means <c>client-timeout</c>.
+    /// </summary>
     internal Task<ReadAnswer> ReadAsync(
         ReadOnlyMemory<byte> query, bool isBarrier, ReadConsistency consistency, TimeSpan? timeout, CancellationToken cancellationToken)
     {
-        LocalRead read = new(query, isBarrier, consistency, _link.Gate.Clients.AreOfConsensus) { Cancellation = cancellationToken };
+        LocalRead read = new(query, isBarrier, consistency, _link.Gate.Clients.UsesConsensusThread) { Cancellation = cancellationToken };
         read.SetTimeout(_clock.Now, timeout, _link.Settings);
         _link.Gate.Submit(read);
         return cancellationToken.CanBeCanceled ? read.Task.WaitAsync(cancellationToken) : read.Task;

@@ -110,6 +110,9 @@ public partial class RaftStream<TCommand, TResult>
     public Task ReleaseLogAsync(string reader, CancellationToken cancellationToken = default) =>
         RecordReaderAsync(reader, CommandEnvelope.Released, cancellationToken);
 
+    /// <summary>
+    /// Records in the log how far a named reader has read, which keeps the later entries from compaction, or that it is released.
+    /// </summary>
     private async Task RecordReaderAsync(string reader, long position, CancellationToken cancellationToken)
     {
         CommandEnvelope.CheckKey(reader, "A reader's name", nameof(reader));

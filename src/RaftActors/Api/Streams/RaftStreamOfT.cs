@@ -11,15 +11,22 @@ namespace RaftActors;
 public partial class RaftStream<TCommand, TResult>
     where TCommand : notnull
 {
+    /// <summary>Serializes commands and queries, and deserializes their replies.</summary>
     private readonly ObjectCodec _codec;
+
+    /// <summary>
+    /// The untyped handle of the stream. It is a task, because a typed handle can be injected before the host has started the stream.
+    /// </summary>
     private readonly Task<RaftStream> _stream;
 
+    /// <summary>Creates a typed handle for a stream that may not have started yet. Calls wait for its start.</summary>
     internal RaftStream(Task<RaftStream> stream, ObjectCodec codec)
     {
         _stream = stream;
         _codec = codec;
     }
 
+    /// <summary>Creates another handle of the same stream, for the subclass whose commands declare their result types.</summary>
     private protected RaftStream(RaftStream<TCommand, TResult> stream)
         : this((stream ?? throw new ArgumentNullException(nameof(stream)))._stream, stream._codec)
     {
@@ -27,10 +34,11 @@ public partial class RaftStream<TCommand, TResult>
 
     /// <summary>The same stream without types: status, membership, leadership, snapshots.</summary>
     /// <exception cref="InvalidOperationException">The stream has not started yet.</exception>
-    public RaftStream Stream => Started ?? throw new InvalidOperationException(
+    public RaftStream Stream => StartedStream ?? throw new InvalidOperationException(
         "The stream has not started yet: use this property once the host has started.", _stream.Exception?.InnerException);
 
-    private RaftStream? Started => _stream.IsCompletedSuccessfully ? _stream.Result : null;
+    /// <summary>The untyped handle if the stream has started; null while it has not, or if its start has failed.</summary>
+    private RaftStream? StartedStream => _stream.IsCompletedSuccessfully ? _stream.Result : null;
 
     /// <summary>
     /// Replicates a command, applies it and returns its result. Any member accepts it and forwards it to the leader. The result comes from
@@ -68,14 +76,14 @@ public partial class RaftStream<TCommand, TResult>
     /// <exception cref="RaftSerializationException">The query or its answer would not arrive unchanged.</exception>
     public Task<TAnswer> QueryAsync<TAnswer>(
         object query, ReadConsistency consistency = ReadConsistency.Linearizable, CancellationToken cancellationToken = default) =>
-        AskAsync<TAnswer>(query, null, consistency, cancellationToken);
+        RunQueryAsync<TAnswer>(query, null, consistency, cancellationToken);
 
     /// <inheritdoc cref="QueryAsync{TAnswer}(object, ReadConsistency, CancellationToken)"/>
     public Task<TAnswer> QueryAsync<TAnswer>(
         IQuery<TAnswer> query, ReadConsistency consistency = ReadConsistency.Linearizable, CancellationToken cancellationToken = default) =>
         QueryAsync<TAnswer>((object)query, consistency, cancellationToken);
 
-    /// <summary>The same with a timeout in place of <c>client-timeout</c>.</summary>
+    /// <summary>Queries the state machine on this member, with a timeout in place of <c>client-timeout</c>.</summary>
     /// <typeparam name="TAnswer">The answer type of the query.</typeparam>
     /// <param name="query">The query.</param>
     /// <param name="timeout">How long the query may take: positive, or <see cref="Timeout.InfiniteTimeSpan"/>.</param>
@@ -88,7 +96,7 @@ public partial class RaftStream<TCommand, TResult>
         TimeSpan timeout,
         ReadConsistency consistency = ReadConsistency.Linearizable,
         CancellationToken cancellationToken = default) =>
-        AskAsync<TAnswer>(query, PendingRead.Limit(timeout), consistency, cancellationToken);
+        RunQueryAsync<TAnswer>(query, PendingRead.Limit(timeout), consistency, cancellationToken);
 
     /// <inheritdoc cref="QueryAsync{TAnswer}(object, TimeSpan, ReadConsistency, CancellationToken)"/>
     [OverloadResolutionPriority(-1)]
@@ -106,13 +114,18 @@ public partial class RaftStream<TCommand, TResult>
     public async Task<RaftSession<TCommand, TResult>> OpenSessionAsync(
         SessionOptions? options = null, CancellationToken cancellationToken = default)
     {
-        RaftStream stream = Started ?? await _stream.WaitAsync(cancellationToken).ConfigureAwait(false);
-        return new(await stream.OpenSessionAsync(options, cancellationToken).ConfigureAwait(false), _codec);
+        RaftStream stream = StartedStream ?? await _stream.WaitAsync(cancellationToken).ConfigureAwait(false);
+        RaftSession session = await stream.OpenSessionAsync(options, cancellationToken).ConfigureAwait(false);
+        return new(session, _codec);
     }
 
     /// <inheritdoc/>
-    public override string ToString() => Started?.ToString() ?? "a stream that has not started";
+    public override string ToString() => StartedStream?.ToString() ?? "a stream that has not started";
 
+    /// <summary>
+    /// Waits until the stream has started, for a call that was made earlier. A null timeout waits without a limit. A timeout is marked as
+    /// an expected failure of this library, to tell it from the application's own exceptions of that type.
+    /// </summary>
     private async Task<RaftStream> WaitForStartAsync(TimeSpan? timeout, CancellationToken cancellationToken)
     {
         try
@@ -126,19 +139,26 @@ public partial class RaftStream<TCommand, TResult>
         }
     }
 
-    private async Task<T> AskAsync<T>(object query, TimeSpan? timeout, ReadConsistency consistency, CancellationToken cancellationToken)
+    /// <summary>
+    /// Serializes a query, runs it on this member once the stream has started, and deserializes the answer. A failed read throws.
+    /// </summary>
+    private async Task<T> RunQueryAsync<T>(
+        object query, TimeSpan? timeout, ReadConsistency consistency, CancellationToken cancellationToken)
     {
         byte[] data = _codec.EncodeQuery(query);
-        RaftStream stream = Started ?? await WaitForStartAsync(timeout, cancellationToken).ConfigureAwait(false);
+        RaftStream stream = StartedStream ?? await WaitForStartAsync(timeout, cancellationToken).ConfigureAwait(false);
         ReadAnswer answer = await stream.ReadAsync(data, isBarrier: false, consistency, timeout, cancellationToken).ConfigureAwait(false);
         return TypedAnswers.AnswerOf<T>(_codec, answer);
     }
 
+    /// <summary>
+    /// Serializes a command, proposes it once the stream has started, and deserializes its result. Any outcome other than committed throws.
+    /// </summary>
     private async Task<T> SendAsync<T>(object command, TimeSpan? timeout, CancellationToken cancellationToken)
     {
         ProposeOptions options = timeout is null ? ProposeOptions.Default : new ProposeOptions { Timeout = timeout };
         byte[] data = _codec.EncodeCommand(command, Declared<TCommand>.Shape);
-        RaftStream stream = Started ?? await WaitForStartAsync(timeout, cancellationToken).ConfigureAwait(false);
+        RaftStream stream = StartedStream ?? await WaitForStartAsync(timeout, cancellationToken).ConfigureAwait(false);
 
         // The continuations of a batch run together, which costs less than a thread pool work item for each.
         ProposalOutcome outcome = await stream.ProposePooledAsync(data, options, cancellationToken, isCopy: true).ConfigureAwait(false);

@@ -18,7 +18,7 @@ internal static class KeyedCommand
     {
         try
         {
-            return command is [ValueFormat.Kind, ..] ? ValueDigest.Of(command, Likeness.Content) : ValueDigest.OfBytes(command);
+            return command is [ValueFormat.Kind, ..] ? ValueDigest.Of(command, EqualityMode.Content) : ValueDigest.OfBytes(command);
         }
         catch (Exception e) when (IsMalformed(e))
         {

@@ -170,7 +170,7 @@ internal sealed class RemoteWatch(
     private async Task<ReadAnswer> SendAsync(AwaitedCall<ReadAnswer> call, CancellationToken cancellation)
     {
         CancellationTokenRegistration end = _over.UnsafeRegister(
-            static open => ((Call)open!).Abandon(RetryActor.ShuttingDown.Reason, RetryActor.ShuttingDown.Code), call);
+            static open => ((RetryableCall)open!).Abandon(RetryActor.ShuttingDown.Reason, RetryActor.ShuttingDown.Code), call);
         try
         {
             return await send(call, cancellation).ConfigureAwait(false);

@@ -3,71 +3,84 @@ using RaftActors.Internal.Scheduling;
 namespace RaftActors.Internal.Client.Requests;
 
 /// <summary>
-/// The answers to requests that were done together: all clients go on, one after the other. While they are quick they do so at the end of
-/// what a thread of consensus has to do, and no thread is woken for them. Others do it on the thread pool, in one piece of work, for a
-/// piece for each of them would cost more than their writes; when the code of one takes its time there, another thread goes on with the
-/// rest.
+/// One work item that delivers the answers to a batch of requests, and so runs their clients' continuations one after the other. Fast
+/// continuations run on the consensus thread after its own work, which wakes no other thread. Slow ones run on the thread pool, where a
+/// work item for each would cost more than their writes. If one takes long there, another thread delivers the rest.
 /// </summary>
 internal sealed class ClientAnswers(ClientRequest[] requests, int from, int end, ClientThreads threads) : IGuest
 {
-    // So long may a client take when there are many.
-    private static readonly TimeSpan Each = TimeSpan.FromMicroseconds(10);
+    /// <summary>How long each continuation of a large batch may take, on average, before the batch counts as slow.</summary>
+    private static readonly TimeSpan AllowancePerClient = TimeSpan.FromMicroseconds(10);
 
+    /// <summary>The position of the next request to deliver. Several threads may take from it at once.</summary>
     private int _next = from;
 
+    /// <summary>Where the scheduler records how long the continuations of this stream's clients take.</summary>
     public Pace Pace => threads.Pace;
 
-    public TimeSpan Allowance => (end - _next) * Each;
+    /// <summary>How long the remaining continuations may take together before this run counts as slow.</summary>
+    public TimeSpan Allowance => (end - _next) * AllowancePerClient;
 
-    /// <summary>Tells clients that what they proposed is committed and applied.</summary>
+    /// <summary>
+    /// Tells the clients of a range of proposals that their entries are committed and applied. Where possible, their continuations run
+    /// together in one work item.
+    /// </summary>
     /// <param name="batch">All proposals of a batch.</param>
-    /// <param name="from">The first that is meant.</param>
-    /// <param name="end">The one behind the last.</param>
-    /// <param name="first">The place of the batch's first entry in the log.</param>
-    /// <param name="term">Its term.</param>
-    /// <param name="threads">Where the clients of this stream go on.</param>
+    /// <param name="from">The position of the first proposal to answer.</param>
+    /// <param name="end">The position after the last one.</param>
+    /// <param name="first">The log index of the batch's first entry.</param>
+    /// <param name="term">The term of the batch.</param>
+    /// <param name="threads">Decides where the continuations run.</param>
     public static void Commit(PendingProposal[] batch, int from, int end, LogIndex first, Term term, ClientThreads threads)
     {
-        bool areHere = threads.Choose();
+        bool useThisThread = threads.Choose();
 
-        // Of those that go on at once, one may be another proposal already when the rest is answered.
-        bool together = (areHere || end - from > 1) && Array.FindIndex(batch, from, end - from, static p => p.ContinuesInline) < 0;
-        bool anyLater = false;
+        // Nothing is deferred in a batch with an inline continuation: that client may have reused its proposal before the deferred
+        // answers are delivered.
+        bool isWorthDeferring = useThisThread || end - from > 1;
+        bool mayDefer = isWorthDeferring && Array.FindIndex(batch, from, end - from, static p => p.ContinuesInline) < 0;
+        bool isAnyDeferred = false;
         for (int i = from; i < end; i++)
         {
-            bool isLater = together && batch[i].IsAwaited;
-            batch[i].Commit(first + i, term, isLater);
-            anyLater |= isLater;
+            bool isDeferred = mayDefer && batch[i].CanDeferDelivery;
+            batch[i].Commit(first + i, term, isDeferred);
+            isAnyDeferred |= isDeferred;
         }
 
-        if (anyLater)
+        if (isAnyDeferred)
         {
-            new ClientAnswers(batch, from, end, threads).Start(areHere);
+            new ClientAnswers(batch, from, end, threads).Start(useThisThread);
         }
     }
 
-    /// <summary>Tells clients what they have asked for.</summary>
-    /// <param name="reads">Some have their answers for later.</param>
-    /// <param name="threads">Where the clients of this stream go on.</param>
+    /// <summary>Delivers the answers that <see cref="PendingRead.AnswerForLater"/> has deferred, all in one work item.</summary>
+    /// <param name="reads">The reads of a batch. Those without a deferred answer are left alone.</param>
+    /// <param name="threads">Decides where the continuations run.</param>
     public static void Deliver(PendingRead[] reads, ClientThreads threads)
     {
-        bool areHere = threads.Choose();
-        if (Array.Exists(reads, static r => r.IsAwaited))
+        bool useThisThread = threads.Choose();
+        if (Array.Exists(reads, static r => r.CanDeferDelivery))
         {
-            new ClientAnswers(reads, 0, reads.Length, threads).Start(areHere);
+            new ClientAnswers(reads, 0, reads.Length, threads).Start(useThisThread);
         }
     }
 
-    /// <summary>On a thread of consensus.</summary>
-    public void Run() => GiveRest();
+    /// <summary>Delivers the answers on a consensus thread, after that thread's own work.</summary>
+    public void Run() => DeliverRemaining();
 
-    /// <inheritdoc/>
+    /// <summary>Queues this work item on the thread pool, where it delivers the answers that no other thread has taken.</summary>
     public void Offload() => ThreadPool.UnsafeQueueUserWorkItem(this, preferLocal: false);
 
-    /// <inheritdoc/>
+    /// <summary>
+    /// Has the thread pool deliver the remaining answers, because a continuation takes long on the consensus thread. The watchdog calls
+    /// this.
+    /// </summary>
     public void OffloadRemaining() => Offload();
 
-    /// <summary>On the thread pool.</summary>
+    /// <summary>
+    /// Delivers the answers on the thread pool. If several remain, it first queues itself again, so that another thread can deliver the
+    /// rest while one continuation is slow.
+    /// </summary>
     public void Execute()
     {
         if (Volatile.Read(ref _next) + 1 < end)
@@ -75,28 +88,37 @@ internal sealed class ClientAnswers(ClientRequest[] requests, int from, int end,
             Offload();
         }
 
-        GiveRest();
+        DeliverRemaining();
     }
 
-    private void Start(bool here)
+    /// <summary>
+    /// Schedules the delivery: on this consensus thread if that is wanted and possible, and otherwise on the thread pool.
+    /// </summary>
+    private void Start(bool useThisThread)
     {
-        if (!here || !WorkScheduler.TryRunHere(this))
+        if (!useThisThread || !WorkScheduler.TryRunHere(this))
         {
             Offload();
         }
     }
 
-    private void GiveRest()
+    /// <summary>
+    /// Delivers the deferred answers that no other thread has taken, one at a time, which runs each client's continuation on this thread.
+    /// </summary>
+    private void DeliverRemaining()
     {
-        ExecutionContext? own = ExecutionContext.Capture();
-        while (Interlocked.Increment(ref _next) - 1 is var i && i < end)
+        ExecutionContext? ownContext = ExecutionContext.Capture();
+        for (int i = ClaimNext(); i < end; i = ClaimNext())
         {
             requests[i].DeliverLater();
-            if (own is not null)
+            if (ownContext is not null)
             {
-                // Nothing that a client has set for its own code (AsyncLocal) reaches the next one.
-                ExecutionContext.Restore(own);
+                // Keeps the AsyncLocal values that one client has set from reaching the next.
+                ExecutionContext.Restore(ownContext);
             }
         }
     }
+
+    /// <summary>Reserves the next request for this thread, and returns its position, which is past the end if none is left.</summary>
+    private int ClaimNext() => Interlocked.Increment(ref _next) - 1;
 }

@@ -3,53 +3,84 @@ using RaftActors.Configuration;
 namespace RaftActors.Internal.Client.Requests;
 
 /// <summary>
-/// A client's request on its way through the actors, carrying its own completion. It is answered exactly once, by the first of them: the
-/// actors, its timeout, the mailbox of an actor that ended, or the handle that saw the actor end.
+/// A client's request on its way through the actors, which carries its own completion. It is answered exactly once, by whichever comes
+/// first: the actors, its timeout, the mailbox of an actor that has stopped, or the gate that saw the actor stop.
 /// </summary>
 internal abstract class ClientRequest
 {
-    protected static readonly TimeSpan ProlongBy = TimeSpan.FromMilliseconds(200);
+    /// <summary>How far a deadline that has passed is moved at a time, while the request has a reason to wait longer.</summary>
+    protected static readonly TimeSpan DeadlineExtension = TimeSpan.FromMilliseconds(200);
 
+    /// <summary>How long past its deadline a request may wait while the member undoes another client's failed command.</summary>
     private static readonly TimeSpan LongestUndo = TimeSpan.FromMinutes(1);
 
+    /// <summary>1 once somebody has claimed the right to answer, otherwise 0. See <see cref="Claim"/>.</summary>
     private int _answered;
-    private RequestGate? _counted;
+
+    /// <summary>The gate that counts this request as open until it is answered; null if it is not counted.</summary>
+    private RequestGate? _countingGate;
+
+    /// <summary>
+    /// The member's health statistics, to which the outcome of this request is reported; null if it does not count there.
+    /// </summary>
     private CallOutcomes? _outcomes;
 
-    /// <summary>When the client stops waiting, on the scheduler's clock.</summary>
-    public TimeSpan Deadline { get; set; }
-
-    /// <summary>Until when it may wait while the member undoes somebody else's command; zero if its client has named a timeout.</summary>
-    public TimeSpan UndoDeadline { get; set; }
-
+    /// <summary>
+    /// The original deadline while <see cref="ShortenDeadline"/> has moved <see cref="Deadline"/> forward; otherwise null.
+    /// </summary>
     private TimeSpan? _clientDeadline;
 
-    /// <summary>When its client stops waiting, whatever happens here.</summary>
+    /// <summary>When the request times out, on the scheduler's clock.</summary>
+    public TimeSpan Deadline { get; set; }
+
+    /// <summary>
+    /// The latest time to which the deadline may be extended while the member undoes another client's command. Zero if the client has
+    /// passed its own timeout, which is not extended for that.
+    /// </summary>
+    public TimeSpan UndoDeadline { get; set; }
+
+
+    /// <summary>The deadline that the client has asked for, even while the member has shortened <see cref="Deadline"/>.</summary>
     public TimeSpan ClientDeadline => _clientDeadline ?? Deadline;
 
-    /// <param name="now">The time.</param>
-    /// <param name="timeout">The client's; null for <c>client-timeout</c>, which begins again after a long undo.</param>
-    /// <param name="settings">The stream's.</param>
+    /// <summary>
+    /// Sets the deadline from the client's timeout. Only the default timeout may be extended while the member undoes a failed command.
+    /// </summary>
+    /// <param name="now">The current time on the scheduler's clock.</param>
+    /// <param name="timeout">The client's timeout; null for <c>client-timeout</c>, which begins again after a long undo.</param>
+    /// <param name="settings">The stream's settings.</param>
     public void SetTimeout(TimeSpan now, TimeSpan? timeout, StreamSettings settings)
     {
         Deadline = now + (timeout ?? settings.ClientTimeout);
         UndoDeadline = timeout is null ? Deadline + LongestUndo : TimeSpan.Zero;
     }
 
-    /// <summary>Extends a deadline that has passed while the member restored its state, or worked off the queue afterwards.</summary>
+    /// <summary>
+    /// Extends a deadline that has passed while the member rebuilt its state after a failed command, or worked off its queue afterwards.
+    /// Returns true if it was extended.
+    /// </summary>
     public bool TryWaitForUndo(StreamLink link, TimeSpan now)
     {
-        if (now < Deadline || now >= UndoDeadline || Deadline != ClientDeadline
-            || !(link.Status.RewindsUntil > now - link.Settings.ClientTimeout))
+        bool mayBeExtended = now >= Deadline && now < UndoDeadline && Deadline == ClientDeadline;
+        if (!mayBeExtended)
         {
             return false;
         }
 
-        Deadline = now + ProlongBy;
+        bool hasRewoundRecently = link.Status.RewindsUntil > now - link.Settings.ClientTimeout;
+        if (!hasRewoundRecently)
+        {
+            return false;
+        }
+
+        Deadline = now + DeadlineExtension;
         return true;
     }
 
-    /// <summary>What the request needs is gone: it is answered by then, if its client does not stop waiting before.</summary>
+    /// <summary>
+    /// Moves the deadline forward to <paramref name="latest"/>, because what the request needs, such as a leader, is missing, and its
+    /// client should learn that early. <see cref="RestoreDeadline"/> undoes this.
+    /// </summary>
     public void ShortenDeadline(TimeSpan latest)
     {
         if (latest < Deadline)
@@ -59,31 +90,42 @@ internal abstract class ClientRequest
         }
     }
 
-    /// <summary>What the request needs is there again: it has its client's time.</summary>
+    /// <summary>Gives the request its client's full deadline again, because what it was waiting for is back.</summary>
     public void RestoreDeadline()
     {
         Deadline = _clientDeadline ?? Deadline;
         _clientDeadline = null;
     }
 
-    /// <summary>Its client awaits the answer in this process, and its code goes on where the answer is given.</summary>
-    public virtual bool IsAwaited => false;
+    /// <summary>
+    /// True if the client awaits the answer in this process, and its continuation may run on the delivering thread. The answer can then be
+    /// deferred to <see cref="DeliverLater"/>, and delivered together with those of its batch.
+    /// </summary>
+    public virtual bool CanDeferDelivery => false;
 
+    /// <summary>True once the answer is decided, even if it has not been delivered yet. Thread-safe.</summary>
     public bool IsAnswered => Volatile.Read(ref _answered) != 0;
 
-    /// <inheritdoc cref="RequestGate.AwaitsResources"/>
-    public bool IsMemberRetrying => _counted is { AwaitsResources: true };
+    /// <summary>
+    /// True if the member has failed for lack of a resource, such as disk space, and will retry by itself. Its failure is then not final
+    /// for this request.
+    /// </summary>
+    public bool IsMemberRetrying => _countingGate is { AwaitsResources: true };
 
-    /// <summary>The largest answer or result. It holds in this process too, so that a call works on every node or on none.</summary>
-    protected int MaxMessageBytes => _counted?.Context.MaxMessageBytes ?? int.MaxValue;
+    /// <summary>
+    /// The size limit of an answer or result, in bytes. It also holds within this process, so that a call works on every node or on none.
+    /// </summary>
+    protected int MaxMessageBytes => _countingGate?.Context.MaxMessageBytes ?? int.MaxValue;
 
-    /// <summary>Answers that anyone who should have answered is gone.</summary>
+    /// <summary>Answers the request with a failure, because the actor that should have served it has stopped or failed.</summary>
     public abstract void Abandon(string reason, RefusalCode code);
 
-    /// <summary>Answers that the time is up.</summary>
+    /// <summary>Answers the request with a failure, because its deadline has passed.</summary>
     public abstract void TimeOut();
 
-    /// <summary>Called by the node's timer while the request is open.</summary>
+    /// <summary>
+    /// Times the request out if its deadline has passed. The node's timer calls this periodically while the request is open.
+    /// </summary>
     public virtual void Sweep(TimeSpan now)
     {
         if (now >= Deadline)
@@ -92,24 +134,28 @@ internal abstract class ClientRequest
         }
     }
 
-    /// <summary>It is answered, and the node lets go of it. An answer for later must not wait for a slow query of the same batch.</summary>
+    /// <summary>
+    /// Delivers a deferred answer now, because the node stops tracking this answered request. The answer must not wait for a slow query of
+    /// the same batch.
+    /// </summary>
     public virtual void EnsureDelivered()
     {
     }
 
-    /// <summary>Answers that too much is open already.</summary>
+    /// <summary>Answers the request with a refusal, because too many requests are open.</summary>
     public abstract void Overload(string reason);
 
     /// <summary>
-    /// Gives the answer that it has for later, if any, on a thread that clients' code may run on: the client goes on there.
+    /// Delivers the answer that was deferred, if there is one. Called on a thread on which the client's continuation may run.
     /// </summary>
     public virtual void DeliverLater()
     {
     }
 
-    internal virtual void CountedBy(RequestGate gate) => _counted = gate;
+    /// <summary>Records that this gate counts the request as open, so that the count is released when it is answered.</summary>
+    internal virtual void CountedBy(RequestGate gate) => _countingGate = gate;
 
-    /// <summary>Its outcome will count for the member's health.</summary>
+    /// <summary>Registers the request with the member's health statistics, so that its success or failure counts there.</summary>
     internal void WatchedBy(CallOutcomes? outcomes)
     {
         if (outcomes is not null && StreakIn(outcomes) is { } streak)
@@ -123,29 +169,36 @@ internal abstract class ClientRequest
         }
     }
 
-    /// <summary>Answers that the node whose mailbox this request was in has ended, and why it did as far as known.</summary>
+    /// <summary>
+    /// Answers a request that was still in the mailbox of a <c>NodeActor</c> when that stopped, with the reason that the gate knows.
+    /// </summary>
     internal void AbandonUnserved()
     {
-        (string reason, RefusalCode code) = _counted?.WhyClosed ?? RequestGate.Closed;
+        (string reason, RefusalCode code) = _countingGate?.WhyClosed ?? RequestGate.Closed;
         Abandon(reason, code);
     }
 
-    /// <summary>It becomes a request that nobody has answered. Only for anyone who knows that nobody else holds it.</summary>
-    protected virtual void Forget()
+    /// <summary>Resets the request to unanswered, for another use. The caller must know that nobody else still holds it.</summary>
+    protected virtual void ResetForReuse()
     {
-        _counted = null;
+        _countingGate = null;
         _outcomes = null;
         _clientDeadline = null;
-        (Deadline, UndoDeadline) = (default, default);
+        Deadline = default;
+        UndoDeadline = default;
         Volatile.Write(ref _answered, 0);
     }
 
-    /// <summary>Null for a request that says nothing about what callers get.</summary>
+    /// <summary>
+    /// Selects the health statistic that this kind of request counts in, such as that of writes. Null if it counts in none.
+    /// </summary>
     protected virtual FailureStreak? StreakIn(CallOutcomes outcomes) => null;
 
-    /// <summary>For the caller that has claimed it.</summary>
-    /// <param name="failure">The answer; null for a success.</param>
-    /// <param name="counts">False if that says nothing about the member.</param>
+    /// <summary>
+    /// Reports the request's outcome to the member's health statistics. Only the thread that has claimed the answer calls this.
+    /// </summary>
+    /// <param name="failure">The failed answer; null for a success.</param>
+    /// <param name="counts">False if the outcome says nothing about the member's health.</param>
     protected void NoteOutcome(object? failure, bool counts = true)
     {
         if (_outcomes is not { } outcomes || StreakIn(outcomes) is not { } streak)
@@ -167,7 +220,9 @@ internal abstract class ClientRequest
         }
     }
 
-    /// <summary>True for the one caller that may answer.</summary>
+    /// <summary>
+    /// Claims the right to answer, and releases the request's place among the open ones. Returns true for exactly one caller.
+    /// </summary>
     protected bool Claim()
     {
         if (Interlocked.Exchange(ref _answered, 1) != 0)
@@ -175,7 +230,7 @@ internal abstract class ClientRequest
             return false;
         }
 
-        _counted?.Leave();
+        _countingGate?.Leave();
         return true;
     }
 }

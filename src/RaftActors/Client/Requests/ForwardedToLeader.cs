@@ -36,7 +36,7 @@ internal sealed class ForwardedToLeader(PendingProposal proposal, NodeId to, Tim
     /// <summary>The answer of this member's state machine. Its thread writes the result, so read this only after a barrier.</summary>
     public ProposalCommitted? Applied => _result is { } result ? new(Entry.Index, Entry.Term, result) : null;
 
-    public int Life => 0;
+    public int ReuseCount => 0;
 
-    public void SetResult(ReadOnlyMemory<byte> result, int life) => _result = result;
+    public void SetResult(ReadOnlyMemory<byte> result, int reuseCount) => _result = result;
 }

@@ -1,11 +1,11 @@
 namespace RaftActors.Internal.Client.Requests;
 
-/// <summary>Where the state machine's reply to one entry goes.</summary>
+/// <summary>The receiver of the state machine's reply to one entry.</summary>
 internal interface IProposalResult
 {
-    /// <summary>Which use of it is meant: some are used again for another entry.</summary>
-    int Life { get; }
+    /// <summary>How often this object has been reused for another entry. It identifies the current use of a pooled proposal.</summary>
+    int ReuseCount { get; }
 
-    /// <summary>Does nothing when <paramref name="life"/> is over.</summary>
-    void SetResult(ReadOnlyMemory<byte> result, int life);
+    /// <summary>Stores the reply. Does nothing if <paramref name="reuseCount"/> belongs to an earlier use of a pooled proposal.</summary>
+    void SetResult(ReadOnlyMemory<byte> result, int reuseCount);
 }

@@ -2,19 +2,26 @@ using RaftActors.Configuration;
 
 namespace RaftActors.Internal.Client.Requests;
 
-/// <summary>What can be refused before anybody is asked.</summary>
+/// <summary>The checks of a proposal that need no actor, and run on the caller's thread before it is submitted.</summary>
 internal static class ProposalCheck
 {
-    public static ProposalRefused? Refusal(int length, Term expectedTerm, TimeSpan? timeout, StreamSettings settings, SessionSerial session = default)
+    /// <summary>
+    /// Returns the refusal for a proposal that is too large, or has an invalid session, timeout or term. Null if it may be submitted.
+    /// </summary>
+    public static ProposalRefused? Refusal(
+        int length, Term expectedTerm, TimeSpan? timeout, StreamSettings settings, SessionSerial session = default)
     {
-        if (session.Session == 0 != (session.Serial == 0))
+        bool hasSession = session.Session != 0;
+        bool hasSerial = session.Serial != 0;
+        if (hasSession != hasSerial)
         {
             return new ProposalRefused(RefusalCode.Invalid, $"a session and a serial go together, both above 0 (got {session})");
         }
 
         if (length > settings.MaxEntrySize)
         {
-            return new ProposalRefused(RefusalCode.EntryTooLarge, $"{length} bytes are more than max-entry-size, {settings.MaxEntrySize} bytes");
+            return new ProposalRefused(
+                RefusalCode.EntryTooLarge, $"{length} bytes are more than max-entry-size, {settings.MaxEntrySize} bytes");
         }
 
         if (timeout <= TimeSpan.Zero)

@@ -30,23 +30,37 @@ public sealed class TwoLaneMailbox : MailboxType, IProducesMessageQueue<TwoLaneM
     /// <summary>The queue of one actor.</summary>
     public sealed class TwoLaneQueue : IMessageQueue, IUnboundedMessageQueueSemantics
     {
-        private readonly ConcurrentQueue<Envelope> _first = new();
-        private readonly ConcurrentQueue<Envelope> _second = new();
+        /// <summary>All messages that are not from clients, such as votes, acknowledgements and timers. They are dequeued first.</summary>
+        private readonly ConcurrentQueue<Envelope> _priorityLane = new();
 
-        /// <inheritdoc/>
-        public bool HasMessages => !_first.IsEmpty || !_second.IsEmpty;
+        /// <summary>
+        /// Clients' requests, and the messages that queue behind them. They are dequeued only while the other lane is empty.
+        /// </summary>
+        private readonly ConcurrentQueue<Envelope> _clientLane = new();
 
-        /// <inheritdoc/>
-        public int Count => _first.Count + _second.Count;
+        /// <summary>True if either lane has a message.</summary>
+        public bool HasMessages => !_priorityLane.IsEmpty || !_clientLane.IsEmpty;
 
-        /// <inheritdoc/>
-        public void Enqueue(IActorRef receiver, Envelope envelope) =>
-            (envelope.Message is ClientRequest or IBehindClients or Propose or Query or CancelProposal or SessionRequest ? _second : _first).Enqueue(envelope);
+        /// <summary>The number of messages in both lanes.</summary>
+        public int Count => _priorityLane.Count + _clientLane.Count;
 
-        /// <inheritdoc/>
-        public bool TryDequeue(out Envelope envelope) => _first.TryDequeue(out envelope) || _second.TryDequeue(out envelope);
+        /// <summary>Puts a client's request into the client lane, and any other message into the lane that overtakes it.</summary>
+        public void Enqueue(IActorRef receiver, Envelope envelope)
+        {
+            bool isFromClient = envelope.Message is ClientRequest or IBehindClients or Propose or Query or CancelProposal or SessionRequest;
+            ConcurrentQueue<Envelope> lane = isFromClient ? _clientLane : _priorityLane;
+            lane.Enqueue(envelope);
+        }
 
-        /// <inheritdoc/>
+        /// <summary>
+        /// Takes the oldest priority message, or the oldest client request if there is none. Returns false if both lanes are empty.
+        /// </summary>
+        public bool TryDequeue(out Envelope envelope) => _priorityLane.TryDequeue(out envelope) || _clientLane.TryDequeue(out envelope);
+
+        /// <summary>
+        /// Empties the queue of an actor that has stopped. Clients' requests are answered with a failure, so that none waits forever, and
+        /// other messages go to dead letters.
+        /// </summary>
         public void CleanUp(IActorRef owner, IMessageQueue deadletters)
         {
             while (TryDequeue(out Envelope envelope))

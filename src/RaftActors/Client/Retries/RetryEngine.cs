@@ -13,53 +13,107 @@ namespace RaftActors.Internal.Client.Retries;
 /// <param name="members">Null pins the engine to the local member, which forwards to the leader.</param>
 internal sealed class RetryEngine(RetryPolicy policy, MemberRotation? members)
 {
+    /// <summary>
+    /// How often a call may be sent again at once, without a backoff. The limit matters because two members may each name the other as the
+    /// leader.
+    /// </summary>
     private const int MaxHops = 3;
 
-    // The loss of one member is an ordinary failover. If the next one is lost with the same query, the query may be the cause.
+    /// <summary>
+    /// A query fails when this many members have lost their connection while they had it. The loss of one is an ordinary failover, but if
+    /// the next is lost with the same query, the query may be killing them.
+    /// </summary>
     private const int MaxLostMembers = 2;
 
-    // A client whose sessions are full opens another. Each takes one of the stream's max-sessions.
+    /// <summary>
+    /// The most sessions that one client opens when the pipelines of its earlier ones are full. Each counts against the stream's
+    /// <c>max-sessions</c>.
+    /// </summary>
     private const int MaxSessions = 4;
 
-    // A member's clock may reach the caller's deadline a little before this one does.
+    /// <summary>
+    /// How much earlier than this client a member may see the caller's deadline pass. A query that fails within that margin has timed out,
+    /// and is not retried.
+    /// </summary>
     private static readonly TimeSpan ClockTolerance = TimeSpan.FromMilliseconds(100);
 
+    /// <summary>The wait before a call's first delayed retry. It doubles with each further one.</summary>
     private static readonly TimeSpan MinBackoff = TimeSpan.FromMilliseconds(10);
+
+    /// <summary>The limit up to which the timeout of a call's attempts is doubled when members answer slowly.</summary>
     private static readonly TimeSpan MaxAttemptTimeout = TimeSpan.FromMinutes(10);
 
-    // Waiting commands have deadlines in any order, so finding the overdue ones is a scan.
+    /// <summary>
+    /// The least time between two scans for waiting commands that are overdue. Finding them takes a scan, because their deadlines are in
+    /// any order.
+    /// </summary>
     private static readonly TimeSpan MinScanInterval = TimeSpan.FromMilliseconds(20);
 
+    /// <summary>The sessions, with the commands that wait for one and those that are in flight in one.</summary>
     private readonly CommandQueue _commands = new(policy.MaxPipelined);
+
+    /// <summary>Decides which commands are sent with an idempotency key while there is no session, instead of waiting for one.</summary>
     private readonly KeyedStart _keyedStart = new();
-    private readonly HashSet<Call> _open = [];
-    private readonly PriorityQueue<Call, TimeSpan> _backoffs = new();
-    private Call? _opening;
+
+    /// <summary>All calls that have begun and have no outcome yet, including the engine's own call to open a session.</summary>
+    private readonly HashSet<RetryableCall> _open = [];
+
+    /// <summary>
+    /// The calls that wait for their next attempt, ordered by when it is due. A call that has ended meanwhile is ignored then.
+    /// </summary>
+    private readonly PriorityQueue<RetryableCall, TimeSpan> _backoffs = new();
+
+    /// <summary>The engine's own call that opens a session; null while none is being opened.</summary>
+    private RetryableCall? _sessionOpening;
+
+    /// <summary>
+    /// Why the latest attempt to open a session was refused; null once there is a session. Commands that time out while they wait are given
+    /// this reason.
+    /// </summary>
     private ProposalAnswer? _whyNoSession;
-    private TimeSpan _scanAt = TimeSpan.MaxValue;
+
+    /// <summary>
+    /// When the waiting commands are next checked for passed deadlines; <see cref="TimeSpan.MaxValue"/> if no check is needed.
+    /// </summary>
+    private TimeSpan _nextScanAt = TimeSpan.MaxValue;
+
+    /// <summary>
+    /// When the local member last learned of a new leader. An attempt that it got before then has failed because of the election, and is
+    /// repeated at once.
+    /// </summary>
     private TimeSpan _localLeaderSince = TimeSpan.MinValue;
 
-    /// <summary>What to send. The end of each must be reported, also when no answer comes.</summary>
+    /// <summary>
+    /// The attempts that the owner has to send. It must report the end of each to <see cref="OnAnswer"/>, also if no answer comes.
+    /// </summary>
     public Queue<Attempt> Attempts { get; } = new();
 
-    /// <summary>The calls that are over, with their answers.</summary>
-    public Queue<(Call Call, object Answer)> Outcomes { get; } = new();
+    /// <summary>The calls that have ended, with the answers that the owner has to pass to their callers.</summary>
+    public Queue<(RetryableCall Call, object Answer)> Outcomes { get; } = new();
 
-    /// <summary>When <see cref="OnTime"/> is due; <see cref="TimeSpan.MaxValue"/> for never.</summary>
-    public TimeSpan WakeAt => _backoffs.TryPeek(out _, out TimeSpan retryAt) ? Min(retryAt, _scanAt) : _scanAt;
+    /// <summary>
+    /// When the owner has to call <see cref="OnTime"/> next, for a retry or a deadline; <see cref="TimeSpan.MaxValue"/> for never.
+    /// </summary>
+    public TimeSpan WakeAt => _backoffs.TryPeek(out _, out TimeSpan retryAt) ? Min(retryAt, _nextScanAt) : _nextScanAt;
 
-    public IReadOnlyCollection<Call> OpenCalls => _open;
+    /// <summary>The calls that have begun, and have no outcome yet.</summary>
+    public IReadOnlyCollection<RetryableCall> OpenCalls => _open;
 
+    /// <summary>The oldest session that takes commands; null if there is none.</summary>
     public SessionGrant? Session => _commands.Session;
 
+    /// <summary>All sessions that take commands, oldest first.</summary>
     public IEnumerable<SessionGrant> Sessions => _commands.Sessions;
 
-    /// <summary>Whom the next attempt would go to.</summary>
+    /// <summary>Returns the member that the next attempt would go to; null if the engine is pinned to the local member.</summary>
     public Address? Member(TimeSpan now) => members?.Choose(now);
 
-    public void Submit(Call call, TimeSpan now)
+    /// <summary>
+    /// Accepts a new call, and sends it or queues it for a session. If too many calls are open, it ends at once as overloaded.
+    /// </summary>
+    public void Submit(RetryableCall call, TimeSpan now)
     {
-        int open = _open.Count - (_opening is null ? 0 : 1);
+        int open = _open.Count - (_sessionOpening is null ? 0 : 1);
         if (open >= policy.MaxOpen)
         {
             Outcomes.Enqueue((call, call.OverloadAnswer($"{open} commands and queries are open on this client")));
@@ -72,32 +126,40 @@ internal sealed class RetryEngine(RetryPolicy policy, MemberRotation? members)
         }
 
         Begin(call, now);
-        Pump(now);
+        SendWaitingCommands(now);
         if (call == _commands.LastWaiting)
         {
-            _scanAt = Min(_scanAt, call.Deadline);
+            _nextScanAt = Min(_nextScanAt, call.Deadline);
         }
     }
 
-    /// <summary>Gives the engine its explicit session.</summary>
+    /// <summary>Gives the engine the session that the caller holds explicitly, and sends the commands that were waiting for it.</summary>
     public void UseSession(SessionGrant session, ulong nextSerial, TimeSpan now)
     {
         _commands.Begin(session, nextSerial, now);
-        Pump(now);
+        SendWaitingCommands(now);
     }
 
-    /// <summary>Further commands get a new session. Returns the current ones that are idle, and so can be closed.</summary>
+    /// <summary>
+    /// Stops using the current sessions, so that further commands get a new one. Returns those without commands in flight, which can be
+    /// closed.
+    /// </summary>
     public SessionGrant[] RetireSessions() => _commands.RetireAll();
 
-    /// <summary>An attempt has ended. A result counts even if its silence was reported before.</summary>
+    /// <summary>
+    /// Handles the end of an attempt: a result ends the call, and a failure ends or retries it. A late result still counts, even if its
+    /// attempt was reported as unanswered before.
+    /// </summary>
     /// <param name="attempt">The attempt.</param>
     /// <param name="answer">The member's answer; null if none came.</param>
     /// <param name="now">The time.</param>
-    /// <param name="isMemberGone">The member that this engine is pinned to will not serve again.</param>
+    /// <param name="isMemberGone">True if the member that this engine is pinned to will not serve again.</param>
     public void OnAnswer(Attempt attempt, object? answer, TimeSpan now, bool isMemberGone = false)
     {
-        Call call = attempt.Call;
-        if (attempt != call.Attempt && !(answer is ReadCompleted or ProposalCommitted && _open.Contains(call)))
+        RetryableCall call = attempt.Call;
+        bool isResult = answer is ReadCompleted or ProposalCommitted;
+        bool isCurrentAttempt = attempt == call.Attempt;
+        if (!isCurrentAttempt && !(isResult && _open.Contains(call)))
         {
             return;
         }
@@ -114,7 +176,7 @@ internal sealed class RetryEngine(RetryPolicy policy, MemberRotation? members)
         if (answer is ProposalCommitted or ReadCompleted)
         {
             End(call, answer);
-            if (call == _opening && SessionGrant.Of((ProposalAnswer)answer) is { } session)
+            if (call == _sessionOpening && SessionGrant.Of((ProposalAnswer)answer) is { } session)
             {
                 _commands.Begin(session, 1, now);
                 _keyedStart.SessionWantedUntil = null;
@@ -125,29 +187,42 @@ internal sealed class RetryEngine(RetryPolicy policy, MemberRotation? members)
             OnFailure(attempt, answer, isMemberGone, now);
         }
 
-        Pump(now);
+        SendWaitingCommands(now);
     }
 
-    /// <summary>The connection to a member is lost, so its answers need not be waited for.</summary>
+    /// <summary>
+    /// Handles the loss of the connection to a member: its attempts end without waiting for their timeouts. Queries that it may have been
+    /// running are noted, because they may have killed it.
+    /// </summary>
     public void OnUnreachable(Address member, TimeSpan now)
     {
-        Array.ForEach([.. _open.Where(call => MayRunOn(member, call))], query => CountLoss(query, member));
-        Lose(member, now, keepsRunningQueries: false);
+        Array.ForEach([.. _open.Where(call => MayRunOn(member, call))], query => RecordLostMember(query, member));
+        DropMember(member, now, keepsRunningQueries: false);
     }
 
-    /// <summary>The local member has heard from a new leader, so its earlier attempts have failed because of the election.</summary>
+    /// <summary>
+    /// Notes that the local member has heard from a new leader. Its earlier attempts have failed because of the election, so it is
+    /// preferred again.
+    /// </summary>
     public void OnLocalLeaderChanged(TimeSpan now)
     {
         _localLeaderSince = now;
         members!.ReturnToLocal();
     }
 
+    /// <summary>
+    /// Replaces the list of members. Attempts on those that were removed are given up, except for queries that are known to be running.
+    /// </summary>
     public void OnMembersChanged(IReadOnlyList<Address> current, TimeSpan now) =>
-        Array.ForEach(members!.Replace(current), gone => Lose(gone, now, keepsRunningQueries: true));
+        Array.ForEach(members!.Replace(current), gone => DropMember(gone, now, keepsRunningQueries: true));
 
+    /// <summary>
+    /// Sends the calls whose backoff has elapsed, and times out the waiting commands that are overdue. The owner calls this at
+    /// <see cref="WakeAt"/>.
+    /// </summary>
     public void OnTime(TimeSpan now)
     {
-        while (_backoffs.TryPeek(out Call? call, out TimeSpan retryAt) && retryAt <= now)
+        while (_backoffs.TryPeek(out RetryableCall? call, out TimeSpan retryAt) && retryAt <= now)
         {
             _backoffs.Dequeue();
             if (_open.Contains(call))
@@ -156,21 +231,23 @@ internal sealed class RetryEngine(RetryPolicy policy, MemberRotation? members)
             }
         }
 
-        if (now >= _scanAt)
+        if (now >= _nextScanAt)
         {
-            foreach (Call late in _commands.Waiting.Where(call => call.Deadline <= now || call.IsAnswered).ToArray())
+            foreach (RetryableCall late in _commands.Waiting.Where(call => call.Deadline <= now || call.IsAnswered).ToArray())
             {
                 TimeOut(late);
             }
 
             TimeSpan next = _commands.Waiting.Count == 0 ? TimeSpan.MaxValue : _commands.Waiting.Min(call => call.Deadline);
-            _scanAt = next > now + MinScanInterval ? next : now + MinScanInterval;
+            _nextScanAt = next > now + MinScanInterval ? next : now + MinScanInterval;
         }
 
-        Pump(now);
+        SendWaitingCommands(now);
     }
 
-    /// <summary>Refuses the commands that wait, and sends no more in the current session. Those in flight get their own answers.</summary>
+    /// <summary>
+    /// Refuses the commands that wait for a session, and sends no more in the current sessions. Commands in flight get their own answers.
+    /// </summary>
     public void EndSession(ProposalRefused why)
     {
         _commands.RetireAll();
@@ -178,16 +255,23 @@ internal sealed class RetryEngine(RetryPolicy policy, MemberRotation? members)
         Array.ForEach([.. _commands.Waiting], command => Fail(command, why));
     }
 
-    /// <summary>Ends every call.</summary>
+    /// <summary>
+    /// Ends every open call, because the client stops. A write that may have reached a log is told that its outcome is unknown.
+    /// </summary>
     /// <param name="why">The reason.</param>
     /// <param name="tryWithdraw">Takes an attempt in flight back; true only if it is certain that it will never reach a log.</param>
     public void Stop(ProposalRefused why, Func<Attempt, bool> tryWithdraw)
     {
         _backoffs.Clear();
         _keyedStart.SessionWantedUntil = null;
-        foreach (Call call in _open.ToArray())
+        foreach (RetryableCall call in _open.ToArray())
         {
-            call.IsUncertain |= !call.IsRead && call.Attempt is { } attempt && !tryWithdraw(attempt);
+            if (!call.IsRead && call.Attempt is { } attempt)
+            {
+                bool isWithdrawn = tryWithdraw(attempt);
+                call.IsUncertain |= !isWithdrawn;
+            }
+
             call.Attempt = null;
             Fail(call, why);
         }
@@ -195,35 +279,53 @@ internal sealed class RetryEngine(RetryPolicy policy, MemberRotation? members)
 
     private static TimeSpan Min(TimeSpan a, TimeSpan b) => a < b ? a : b;
 
-    // The stream may have no room for another key, the entry none for its bytes, or the leader may not promise to keep it.
+    /// <summary>
+    /// True if a refusal may be caused by the command's idempotency key, so that it could succeed in a session. The stream may have no room
+    /// for another key, the entry none for its bytes, or the leader may not promise to keep it.
+    /// </summary>
     private static bool MayConcernKey(object? answer) =>
         answer is Overloaded or ProposalRefused { Code: RefusalCode.EntryTooLarge or RefusalCode.Invalid };
 
-    // Followers keep pointing to a leader whose state machine has failed, and only that one says why.
+    /// <summary>
+    /// Chooses which of two answers explains a failure better. That is the newer one, except that a redirect does not replace "state
+    /// machine failed": followers keep pointing to such a leader, and only that one says why.
+    /// </summary>
     private static object? BetterReason(object? earlier, object? answer) =>
         answer is NotLeader { Leader.IsNone: false } && earlier is ProposalRefused { Code: RefusalCode.StateMachineFailed }
             ? earlier
             : answer ?? earlier;
 
-    private static bool MayRunOn(Address member, Call call) => call.Unfinished?.ContainsKey(member) == true
+    /// <summary>
+    /// True if a member may be running this query's handler: the current attempt was sent to it, or an earlier one there gave no result.
+    /// </summary>
+    private static bool MayRunOn(Address member, RetryableCall call) => call.Unfinished?.ContainsKey(member) == true
         || (call is { RunsHandler: true, Attempt: { HasLeft: true } attempt } && member.Equals(attempt.Member));
 
-    private void CountLoss(Call query, Address member)
+    /// <summary>
+    /// Records that a member's connection was lost while it had this query. After <see cref="MaxLostMembers"/> such losses the query fails,
+    /// so that it cannot kill further members.
+    /// </summary>
+    private void RecordLostMember(RetryableCall query, Address member)
     {
-        (query.Unfinished ??= [])[member] = true;
+        query.Unfinished ??= [];
+        query.Unfinished[member] = true;
         string[] lost = [.. query.Unfinished.Where(asked => asked.Value).Select(asked => $"{asked.Key.Host}:{asked.Key.Port}")];
         if (lost.Length >= MaxLostMembers)
         {
             string why = $"the connections to {string.Join(" and ", lost)} were lost while they had this query. It is not sent to "
                 + "another member, because it may have killed their processes. Check their logs before you repeat it";
 
-            // A wait would repeat it by itself.
+            // A caller that repeats its query by itself, as a wait does, is told not to.
             query.Attempt = null;
             End(query, new ReadFailed(why, NodeId.None, CanRetry: !query.IsRepeatedOnTimeout));
         }
     }
 
-    private void Lose(Address member, TimeSpan now, bool keepsRunningQueries)
+    /// <summary>
+    /// Avoids a member from now on, and ends its attempts as unanswered, so that they are retried. With
+    /// <paramref name="keepsRunningQueries"/>, queries that it has reported as running may finish.
+    /// </summary>
+    private void DropMember(Address member, TimeSpan now, bool keepsRunningQueries)
     {
         members!.Lose(member, now);
         foreach (Attempt attempt in _open.Select(call => call.Attempt).OfType<Attempt>().Where(a => member.Equals(a.Member)).ToArray())
@@ -235,11 +337,17 @@ internal sealed class RetryEngine(RetryPolicy policy, MemberRotation? members)
         }
     }
 
-    private void Begin(Call call, TimeSpan now)
+    /// <summary>
+    /// Opens a call. A command waits in the queue for a session, unless it may use an idempotency key instead. Any other call is sent at
+    /// once.
+    /// </summary>
+    private void Begin(RetryableCall call, TimeSpan now)
     {
         _open.Add(call);
-        (call.AttemptTimeout, call.Backoff) = (policy.AttemptTimeout, MinBackoff);
-        call.UsesKey = call.MayUseKey && Session is null && _commands.Waiting.Count == 0 && _keyedStart.TryTake(call, now);
+        call.AttemptTimeout = policy.AttemptTimeout;
+        call.Backoff = MinBackoff;
+        bool wantsKey = call.MayUseKey && Session is null && _commands.Waiting.Count == 0;
+        call.UsesKey = wantsKey && _keyedStart.TryTake(call, now);
         if (call.Kind == CallKind.Command && !call.UsesKey)
         {
             _commands.Add(call);
@@ -250,25 +358,44 @@ internal sealed class RetryEngine(RetryPolicy policy, MemberRotation? members)
         }
     }
 
-    private void Pump(TimeSpan now)
+    /// <summary>Sends the waiting commands for which a session has room, and opens another session if one is needed.</summary>
+    private void SendWaitingCommands(TimeSpan now)
     {
-        while (_commands.TryTake(now, out Call? command))
+        while (_commands.TryTake(now, out RetryableCall? command))
         {
             Send(command, now);
         }
 
-        _opening = _opening is not null && _open.Contains(_opening) ? _opening : null;
-        TimeSpan? wantedUntil = _commands.LastWaiting?.Deadline ?? _keyedStart.SessionWantedUntil;
-        if (_opening is null && !policy.HasExplicitSession && wantedUntil > now && _commands.WantsSession(MaxSessions))
+        OpenSessionIfWanted(now);
+        if (Session is not null)
         {
-            _opening = new Call(CallKind.Session) { Request = new OpenSession(), Deadline = wantedUntil.Value };
-            Begin(_opening, now);
+            _whyNoSession = null;
         }
-
-        _whyNoSession = Session is null ? _whyNoSession : null;
     }
 
-    private void Send(Call call, TimeSpan now)
+    /// <summary>
+    /// Starts to open another session if commands wait for one, or a busy client will soon need one. Only one is opened at a time, and none
+    /// if the caller has given the engine an explicit session.
+    /// </summary>
+    private void OpenSessionIfWanted(TimeSpan now)
+    {
+        if (_sessionOpening is not null && !_open.Contains(_sessionOpening))
+        {
+            _sessionOpening = null;
+        }
+
+        TimeSpan? wantedUntil = _commands.LastWaiting?.Deadline ?? _keyedStart.SessionWantedUntil;
+        if (_sessionOpening is null && !policy.HasExplicitSession && wantedUntil > now && _commands.WantsSession(MaxSessions))
+        {
+            _sessionOpening = new RetryableCall(CallKind.Session) { Request = new OpenSession(), Deadline = wantedUntil.Value };
+            Begin(_sessionOpening, now);
+        }
+    }
+
+    /// <summary>
+    /// Queues the next attempt of a call for the owner to send. If the call is overdue, or its caller has gone, it ends instead.
+    /// </summary>
+    private void Send(RetryableCall call, TimeSpan now)
     {
         if (now >= call.Deadline || call.IsAnswered || !call.TrySend())
         {
@@ -276,39 +403,42 @@ internal sealed class RetryEngine(RetryPolicy policy, MemberRotation? members)
             return;
         }
 
-        Address? member = Choose(call, now);
+        Address? member = ChooseMember(call, now);
         bool forward = members?.ShouldForward(member!, now) ?? true;
         call.SentAt = now;
         TimeSpan left = PendingRead.Limit(call.Deadline - now);
-        Attempts.Enqueue(call.Attempt = new(call, member, Min(call.AttemptTimeout + call.Wait, left), forward) { RunTimeout = left });
+        TimeSpan timeout = Min(call.AttemptTimeout + call.Wait, left);
+        call.Attempt = new(call, member, timeout, forward) { RunTimeout = left };
+        Attempts.Enqueue(call.Attempt);
     }
 
-    private Address? Choose(Call call, TimeSpan now) =>
-        call.Excluded is { } excluded ? members!.Choose(now, excluded)
-        : call.NeedsLocal && members?.Local is { } local ? local
-        : Member(now);
+    /// <summary>
+    /// Chooses the member for a call's next attempt: one that has not refused it, the local one if it is too large for the network, or the
+    /// usual choice. Null if the engine is pinned.
+    /// </summary>
+    private Address? ChooseMember(RetryableCall call, TimeSpan now)
+    {
+        if (call.Excluded is { } excluded)
+        {
+            return members!.Choose(now, excluded);
+        }
 
+        return call.NeedsLocal && members?.Local is { } local ? local : Member(now);
+    }
+
+    /// <summary>
+    /// Decides what follows an attempt that brought no result. A command whose key may be the problem waits for a session instead. A final
+    /// refusal, or a query that has run long, ends the call. Anything else is retried.
+    /// </summary>
     private void OnFailure(Attempt attempt, object? answer, bool isMemberGone, TimeSpan now)
     {
-        Call call = attempt.Call;
-        call.IsUncertain |= answer is not (NotLeader or Overloaded or ProposalRefused);
-        call.LastAnswer = BetterReason(call.LastAnswer, answer);
-        if (call.RunsHandler && attempt.HasLeft && (answer is null || attempt.Notices > 0))
-        {
-            // A process that writes a dump or runs its exit handlers closes its connections later.
-            (call.Unfinished ??= []).TryAdd(attempt.Member!, false);
-        }
-
-        if (call == _opening && answer is NotLeader or Overloaded or ProposalRefused)
-        {
-            _whyNoSession = (ProposalAnswer?)BetterReason(_whyNoSession, answer);
-        }
-
+        RetryableCall call = attempt.Call;
+        RecordFailure(attempt, answer);
         if (call.UsesKey && !call.IsUncertain && MayConcernKey(answer))
         {
             call.UsesKey = false;
             _commands.Add(call);
-            _scanAt = Min(_scanAt, call.Deadline);
+            _nextScanAt = Min(_nextScanAt, call.Deadline);
         }
         else if (answer is ProposalRefused refused && (isMemberGone || IsFinal(call, refused.Code)))
         {
@@ -332,17 +462,46 @@ internal sealed class RetryEngine(RetryPolicy policy, MemberRotation? members)
         }
     }
 
-    // A member that stops or has failed says nothing about the others, or about itself after a restart.
-    private bool IsFinal(Call call, RefusalCode code) => call.Request is CloseSession || code switch
+    /// <summary>
+    /// Records what a failed attempt has shown: whether a write may have reached a log, the best reason for a later timeout, and whether
+    /// the member may still be running the query.
+    /// </summary>
+    private void RecordFailure(Attempt attempt, object? answer)
+    {
+        RetryableCall call = attempt.Call;
+        call.IsUncertain |= answer is not (NotLeader or Overloaded or ProposalRefused);
+        call.LastAnswer = BetterReason(call.LastAnswer, answer);
+        if (call.RunsHandler && attempt.HasLeft && (answer is null || attempt.Notices > 0))
+        {
+            // A process that writes a dump or runs its exit handlers closes its connections later.
+            call.Unfinished ??= [];
+            call.Unfinished.TryAdd(attempt.Member!, false);
+        }
+
+        if (call == _sessionOpening && answer is NotLeader or Overloaded or ProposalRefused)
+        {
+            _whyNoSession = (ProposalAnswer?)BetterReason(_whyNoSession, answer);
+        }
+    }
+
+    /// <summary>
+    /// True if a refusal with this code ends the call instead of being retried. A member that stops or has failed says nothing about the
+    /// others, or about itself after a restart. Closing a session is not retried after any refusal.
+    /// </summary>
+    private bool IsFinal(RetryableCall call, RefusalCode code) => call.Request is CloseSession || code switch
     {
         RefusalCode.Stopping or RefusalCode.StreamFailed or RefusalCode.StateMachineFailed or RefusalCode.StreamNotFound => false,
 
-        // The mode hides what became of an earlier attempt. If it ends in time, that can still be learned.
+        // Read-only mode hides what became of an earlier attempt. If the mode ends in time, a retry can still find that out.
         RefusalCode.ReadOnly => policy.HasExplicitSession && !(call.Kind == CallKind.Command && call.IsUncertain),
         _ => true,
     };
 
-    private void OnRefused(Call call, ProposalRefused refused)
+    /// <summary>
+    /// Ends a call after a final refusal. The exception is a command whose automatic session has expired, and that was certainly not
+    /// applied: it waits for a new session. If the opening of a session is refused, so are the commands that wait for it.
+    /// </summary>
+    private void OnRefused(RetryableCall call, ProposalRefused refused)
     {
         bool hasExpired = refused.Code == RefusalCode.SessionExpired && call is { Kind: CallKind.Command, UsesKey: false }
             && !policy.HasExplicitSession;
@@ -355,56 +514,64 @@ internal sealed class RetryEngine(RetryPolicy policy, MemberRotation? members)
         {
             call.LastAnswer = null;
             _commands.Return(call);
-            _scanAt = Min(_scanAt, call.Deadline);
+            _nextScanAt = Min(_nextScanAt, call.Deadline);
             return;
         }
 
         Fail(call, refused);
-        if (call == _opening)
+        if (call == _sessionOpening)
         {
             EndSession(refused);
         }
     }
 
     /// <summary>
-    /// A member that refuses a read for good may be the only one to do so: it may have diverged, or run a build without that query. So
-    /// the read fails only when a second member agrees and all others have been asked.
+    /// Tracks the members that refuse a read for good, and returns the refusal that ends the read; null if it is to be retried. One member
+    /// may be alone in refusing: it may have diverged, or run a build without that query. So the read fails only when a second member
+    /// agrees, and all others have been asked.
     /// </summary>
     private ReadFailed? FinalRefusal(Attempt attempt, object? answer)
     {
-        Call call = attempt.Call;
+        RetryableCall call = attempt.Call;
         ReadFailed? refusal = answer is ReadFailed { CanRetry: false } failed ? failed : null;
         if (members is null || (refusal is null && call.Excluded is null))
         {
             return null;
         }
 
-        Dictionary<Address, ReadFailed?> excluded = call.Excluded ??= [];
+        call.Excluded ??= [];
+        Dictionary<Address, ReadFailed?> excluded = call.Excluded;
         excluded[attempt.Member!] = refusal;
         if (!members.All.All(excluded.ContainsKey))
         {
             return null;
         }
 
-        // Those that failed for now get another turn.
+        // Members that have failed only temporarily may be asked again.
         call.Excluded = excluded.Where(member => member.Value is not null).ToDictionary();
         return call.Excluded.Count >= Math.Min(2, members.All.Count) ? call.Excluded.Values.Last() : null;
     }
 
+    /// <summary>
+    /// Arranges a call's next attempt: at once if that is promising, as after a redirect to the leader, and otherwise after a backoff that
+    /// doubles. It also gives slow members more time.
+    /// </summary>
     private void Retry(Attempt attempt, object? answer, TimeSpan now)
     {
-        Call call = attempt.Call;
+        RetryableCall call = attempt.Call;
 
         // A slow disk is not made faster by asking again, so an attempt that has used most of its time gives the next one more. Silence
         // may come from a dead address, and counts only when all members were silent in turn.
         call.Silences = answer is null ? call.Silences + 1 : 0;
-        if (now - call.SentAt > call.AttemptTimeout / 2 && (answer is not null || call.Silences >= (members?.All.Count ?? 1)))
+        bool hasUsedMostTime = now - call.SentAt > call.AttemptTimeout / 2;
+        bool wereAllSilent = call.Silences >= (members?.All.Count ?? 1);
+        if (hasUsedMostTime && (answer is not null || wereAllSilent))
         {
             call.AttemptTimeout = Backoff.Doubled(call.AttemptTimeout, MaxAttemptTimeout);
         }
 
         // Overloaded comes from the leader: another member could only send the call back there.
-        if (members is not null && answer is not Overloaded && MoveOn(members, attempt, answer, now))
+        if (members is not null && answer is not Overloaded && SwitchMember(members, attempt, answer, now))
         {
             call.Hops++;
             Send(call, now);
@@ -416,10 +583,15 @@ internal sealed class RetryEngine(RetryPolicy policy, MemberRotation? members)
         call.Backoff = Backoff.Doubled(call.Backoff, policy.MaxBackoff);
     }
 
-    /// <summary>Turns to another member. True if that one is worth asking at once.</summary>
-    private bool MoveOn(MemberRotation rotation, Attempt attempt, object? answer, TimeSpan now)
+    /// <summary>
+    /// Updates the choice of member after a failed attempt: follows a redirect to the leader, or moves to the next member. Returns true if
+    /// the call is worth sending again at once, without a backoff.
+    /// </summary>
+    private bool SwitchMember(MemberRotation rotation, Attempt attempt, object? answer, TimeSpan now)
     {
         bool mayHop = attempt.Call.Hops < MaxHops;
+
+        // The local member has learned of a new leader since this attempt began, so it is worth asking again.
         if (attempt.Call.SentAt < _localLeaderSince && attempt.Member!.Equals(rotation.Local))
         {
             return mayHop;
@@ -439,10 +611,14 @@ internal sealed class RetryEngine(RetryPolicy policy, MemberRotation? members)
 
         rotation.Leave(attempt.Member!, now);
         bool concernsThatMember = answer is null or ProposalRefused { Code: not RefusalCode.ReadOnly } or ReadFailed { CanRetry: false };
-        return mayHop && concernsThatMember && !attempt.Member!.Equals(Choose(attempt.Call, now));
+        return mayHop && concernsThatMember && !attempt.Member!.Equals(ChooseMember(attempt.Call, now));
     }
 
-    private void TimeOut(Call call)
+    /// <summary>
+    /// Ends a call whose deadline has passed or whose caller has gone, with the best explanation that its attempts have given. A write that
+    /// may have reached a log is told that its outcome is unknown.
+    /// </summary>
+    private void TimeOut(RetryableCall call)
     {
         const string Silent = "no member has answered. Check the addresses, the actor system's name and TLS";
         if (call.IsRead)
@@ -471,8 +647,11 @@ internal sealed class RetryEngine(RetryPolicy policy, MemberRotation? members)
         }
     }
 
-    /// <summary>A refusal concerns the last attempt alone, unless the session says that the command was applied.</summary>
-    private void Fail(Call call, ProposalAnswer refusal) => End(call, refusal switch
+    /// <summary>
+    /// Ends a call with a refusal. A refusal concerns only the last attempt, so a write whose earlier attempt may have been applied is told
+    /// that its outcome is unknown, unless the session says that it was applied.
+    /// </summary>
+    private void Fail(RetryableCall call, ProposalAnswer refusal) => End(call, refusal switch
     {
         ProposalRefused refused when call.IsRead => new ReadFailed(refused.Reason, NodeId.None, CanRetry: true),
         ProposalRefused { Code: not RefusalCode.SessionResultForgotten } refused when call.IsUncertain && call.Kind != CallKind.Session =>
@@ -480,7 +659,8 @@ internal sealed class RetryEngine(RetryPolicy policy, MemberRotation? members)
         _ => refusal,
     });
 
-    private void End(Call call, object answer)
+    /// <summary>Removes a call from the open ones and from its session, and queues its answer in <see cref="Outcomes"/>.</summary>
+    private void End(RetryableCall call, object answer)
     {
         _open.Remove(call);
         if (call.Kind == CallKind.Command)

@@ -7,12 +7,12 @@ namespace RaftActors.Internal.Client.Sessions;
 /// <param name="data">The command or query.</param>
 /// <param name="continuesInline">Its caller continues where it is answered, which must be a thread for clients' code.</param>
 internal sealed class AwaitedCall<TAnswer>(CallKind kind, ReadOnlyMemory<byte> data = default, bool continuesInline = false)
-    : Call(kind, data)
+    : RetryableCall(kind, data)
 {
     private readonly TaskCompletionSource<TAnswer> _completion =
         new(continuesInline ? TaskCreationOptions.None : TaskCreationOptions.RunContinuationsAsynchronously);
 
-    public override bool IsAwaited => continuesInline;
+    public override bool CanDeferDelivery => continuesInline;
 
     /// <summary>The answer. A token that is already cancelled withdraws the call before this method returns.</summary>
     /// <exception cref="ProposalCanceledException">A write was cancelled.</exception>

@@ -19,7 +19,7 @@ internal sealed class CallAnswers : IExtension
 
     public static CallAnswers Of(ActorSystem system) => system.WithExtension<CallAnswers, Provider>();
 
-    public void Add(Call call, object answer)
+    public void Add(RetryableCall call, object answer)
     {
         Group? created = null;
         lock (_gate)
@@ -37,7 +37,7 @@ internal sealed class CallAnswers : IExtension
     {
         private int _next;
 
-        public List<(Call Call, object Answer)> Answers { get; } = [];
+        public List<(RetryableCall Call, object Answer)> Answers { get; } = [];
 
         public Pace Pace => owner._pace;
 

@@ -16,12 +16,12 @@ internal sealed class ClientHealth(RaftClock clock)
     private static readonly TimeSpan ProbePause = TimeSpan.FromSeconds(1);
 
     private readonly CallOutcomes _outcomes = new(clock);
-    private volatile Call? _probe;
+    private volatile RetryableCall? _probe;
     private volatile bool _hasEnded;
     private long _recoveredAt;
     private bool _isProbing;
 
-    public void OnSent(Call call)
+    public void OnSent(RetryableCall call)
     {
         if (call.Wait == TimeSpan.Zero)
         {
@@ -30,7 +30,7 @@ internal sealed class ClientHealth(RaftClock clock)
     }
 
     /// <summary>An attempt has ended; without an answer if none came.</summary>
-    public void OnAnswer(Call call, object? answer)
+    public void OnAnswer(RetryableCall call, object? answer)
     {
         FailureStreak streak = StreakOf(call);
         if (answer is ReadFailed { CanRetry: false } refusal)
@@ -67,10 +67,10 @@ internal sealed class ClientHealth(RaftClock clock)
             ?? _outcomes.WhyFailing(new TimeSpan(Volatile.Read(ref _recoveredAt)));
     }
 
-    private FailureStreak StreakOf(Call call) =>
+    private FailureStreak StreakOf(RetryableCall call) =>
         !call.IsRead ? _outcomes.Writes : call == _probe ? _outcomes.Probes : _outcomes.Reads(call.Consistency);
 
-    private void OnServed(Call call, FailureStreak streak)
+    private void OnServed(RetryableCall call, FailureStreak streak)
     {
         // The outage that explains the earlier failures is over. A write shows that too, to a client that cannot probe an old release.
         if (_outcomes.Probes.Current is { } outage && call.Consistency != ReadConsistency.Stale)

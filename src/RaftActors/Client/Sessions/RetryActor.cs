@@ -58,7 +58,7 @@ internal abstract class RetryActor(RetryHandle? handle) : UntypedActor, IWithTim
 
     protected virtual void Handle(object message)
     {
-        if (message is Call call)
+        if (message is RetryableCall call)
         {
             Runner.Submit(call);
         }

@@ -21,7 +21,7 @@ internal abstract class RetryRunner(RetryEngine engine, RaftClock clock)
     private readonly Lock _gate = new();
     private TimeSpan _wakeAt = TimeSpan.MaxValue;
     private ProposalRefused? _whyStopped;
-    private (Call? Call, object? Answer) _held;
+    private (RetryableCall? Call, object? Answer) _held;
     private bool _isCarryingOut;
     private bool _isEndingCalls;
 
@@ -32,7 +32,7 @@ internal abstract class RetryRunner(RetryEngine engine, RaftClock clock)
 
     protected RetryEngine Engine => engine;
 
-    public void Submit(Call call)
+    public void Submit(RetryableCall call)
     {
         ProposalRefused? refusal;
         lock (_gate)
@@ -92,7 +92,7 @@ internal abstract class RetryRunner(RetryEngine engine, RaftClock clock)
         _whyStopped = isFinal ? why : _whyStopped;
     });
 
-    protected virtual void OnSubmit(Call call, TimeSpan now) => engine.Submit(call, now);
+    protected virtual void OnSubmit(RetryableCall call, TimeSpan now) => engine.Submit(call, now);
 
     /// <summary>Its end must be reported, also during this call.</summary>
     protected abstract void Send(Attempt attempt);
@@ -102,12 +102,12 @@ internal abstract class RetryRunner(RetryEngine engine, RaftClock clock)
 
     protected virtual void OnAnswer(Attempt attempt, object? answer) => engine.OnAnswer(attempt, answer, Now);
 
-    protected virtual void OnOutcome(Call call, object answer) => call.Answer(answer);
+    protected virtual void OnOutcome(RetryableCall call, object answer) => call.Answer(answer);
 
     /// <summary>The request for a local member, which answers every request: it needs neither the actor nor the timer of an ask.</summary>
     protected ClientRequest LocalRequest(Attempt attempt, ReadOnlyMemory<byte> data, StreamSettings settings, TimeSpan memberNow)
     {
-        Call call = attempt.Call;
+        RetryableCall call = attempt.Call;
         TimeSpan deadline = memberNow + attempt.Timeout;
         return call.IsRead
             ? new LocalQuery(attempt, data, this) { Deadline = deadline, RunDeadline = memberNow + attempt.RunTimeout }
@@ -169,7 +169,7 @@ internal abstract class RetryRunner(RetryEngine engine, RaftClock clock)
                 {
                     Send(attempt);
                 }
-                else if (!engine.Outcomes.TryDequeue(out (Call Call, object Answer) outcome))
+                else if (!engine.Outcomes.TryDequeue(out (RetryableCall Call, object Answer) outcome))
                 {
                     break;
                 }
@@ -201,7 +201,7 @@ internal abstract class RetryRunner(RetryEngine engine, RaftClock clock)
     private sealed class LocalWrite(Attempt attempt, ReadOnlyMemory<byte> data, RetryRunner owner)
         : PendingProposal(data, attempt.Call.Key, Term.Zero, forward: true)
     {
-        public override bool IsAwaited => attempt.Call.IsAwaited;
+        public override bool CanDeferDelivery => attempt.Call.CanDeferDelivery;
 
         protected override ActivityContext Caller => attempt.Call.Span;
 

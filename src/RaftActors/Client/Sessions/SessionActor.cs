@@ -23,7 +23,7 @@ internal sealed class SessionActor : RetryActor
     private readonly RetryEngine _engine;
     private readonly List<PendingSessionClose> _closing = [];
     private RaftSession? _session;
-    private Call? _control;
+    private RetryableCall? _control;
     private TimeSpan _usedAt;
     private bool _isOver;
     private bool _isStopped;
@@ -68,7 +68,7 @@ internal sealed class SessionActor : RetryActor
             case AttemptEnded ended:
                 Runner.Report(ended.Attempt, ended.Answer);
                 break;
-            case Call command when _isOver || _closing.Count > 0:
+            case RetryableCall command when _isOver || _closing.Count > 0:
                 command.Answer(_isOver ? Over : Over with { Reason = "the session is being closed" });
                 break;
             case PendingSessionClose close:
@@ -101,7 +101,7 @@ internal sealed class SessionActor : RetryActor
         _engine.OnAnswer(attempt, answer, Now, isMemberGone && code != RefusalCode.ReadOnly);
     }
 
-    private void OnOutcome(Call call, object answer)
+    private void OnOutcome(RetryableCall call, object answer)
     {
         call.Answer(answer);
         if (_isStopped)
@@ -144,7 +144,7 @@ internal sealed class SessionActor : RetryActor
     };
 
     private void Control(SessionRequest request, TimeSpan deadline) =>
-        Runner.Submit(_control = new Call(CallKind.Session) { Request = request, Deadline = deadline });
+        Runner.Submit(_control = new RetryableCall(CallKind.Session) { Request = request, Deadline = deadline });
 
     private void OnOpened(ProposalAnswer answer)
     {
@@ -234,6 +234,6 @@ internal sealed class SessionActor : RetryActor
 
         protected override void OnAnswer(Attempt attempt, object? answer) => owner.OnAnswer(attempt, answer);
 
-        protected override void OnOutcome(Call call, object answer) => owner.OnOutcome(call, answer);
+        protected override void OnOutcome(RetryableCall call, object answer) => owner.OnOutcome(call, answer);
     }
 }

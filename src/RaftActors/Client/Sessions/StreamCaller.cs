@@ -136,7 +136,7 @@ internal sealed class StreamCaller(Type commands, StreamClientOptions options, O
         ? last
         : _last = new(member, codec.System.ActorSelection($"{member}/user/raft/stream-{options.Stream}"))).Item2;
 
-    protected override void OnSubmit(Call call, TimeSpan now)
+    protected override void OnSubmit(RetryableCall call, TimeSpan now)
     {
         if (!call.IsRead && Engine.Session is not null && Format.Legacy.IsStale(now))
         {
@@ -150,7 +150,7 @@ internal sealed class StreamCaller(Type commands, StreamClientOptions options, O
 
     protected override void Send(Attempt attempt)
     {
-        Call call = attempt.Call;
+        RetryableCall call = attempt.Call;
         Health.OnSent(call);
         ReadOnlyMemory<byte> data = call.UsesKey ? call.Keyed ??= WithKey(call.Data) : call.Data;
         if (call.Kind == CallKind.Command && !call.UsesKey && Format.Legacy.Adapt(ref data) is { } refusal)
@@ -187,9 +187,9 @@ internal sealed class StreamCaller(Type commands, StreamClientOptions options, O
         base.OnAnswer(attempt, attempt.Call.UsesKey ? RefusalIn(answer, attempt.Call) ?? answer : answer);
     }
 
-    protected override void OnOutcome(Call call, object answer)
+    protected override void OnOutcome(RetryableCall call, object answer)
     {
-        if (call.IsAwaited)
+        if (call.CanDeferDelivery)
         {
             _answers.Add(call, answer);
         }
@@ -210,7 +210,7 @@ internal sealed class StreamCaller(Type commands, StreamClientOptions options, O
         [.. members.Select(member => PeerAddress.Resolve(member, system.Provider.DefaultAddress))];
 
     // What becomes of a key is decided when its entry is applied, and comes as the result.
-    private static ProposalAnswer? RefusalIn(object? answer, Call call)
+    private static ProposalAnswer? RefusalIn(object? answer, RetryableCall call)
     {
         try
         {
@@ -254,7 +254,7 @@ internal sealed class StreamCaller(Type commands, StreamClientOptions options, O
 
     private void SendRemotely(Attempt attempt, ReadOnlyMemory<byte> data)
     {
-        Call call = attempt.Call;
+        RetryableCall call = attempt.Call;
 
         // Most clients on a node with a replica never ask a remote member, and need not hear of every lost connection.
         if (_links is null)

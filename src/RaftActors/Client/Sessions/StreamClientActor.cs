@@ -140,7 +140,8 @@ internal sealed class StreamClientActor : RetryActor
     internal sealed record Description(StreamCaller Caller) : INoSerializationVerificationNeeded;
 
     /// <summary>A call that came as a message. The actor decodes its answer, because that runs the application's code.</summary>
-    private sealed class SenderCall(CallKind kind, byte[] data, Gathered<(SenderCall Call, object Answer)> answers) : Call(kind, data)
+    private sealed class SenderCall(CallKind kind, byte[] data, Gathered<(SenderCall Call, object Answer)> answers)
+        : RetryableCall(kind, data)
     {
         public required IActorRef Sender { get; init; }
 

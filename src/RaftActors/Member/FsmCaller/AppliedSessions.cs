@@ -7,44 +7,69 @@ namespace RaftActors.Internal.Members.FsmCaller;
 /// <summary>The client sessions: a part of the replicated state that the runtime keeps beside the application's.</summary>
 internal sealed class AppliedSessions(IActorRef node, ResultCache cache, ICoreWatcher? watcher)
 {
-    private readonly ResultCache.Part _forgotten = new(cache);
-    private SessionsReport _reported = new(TimeSpan.Zero, null);
-    private bool _hasNews;
+    /// <summary>
+    /// This member's share of the node's cache for results that are too large for the session table. A retry is answered from it.
+    /// </summary>
+    private readonly ResultCache.Part _largeResults = new(cache);
 
+    /// <summary>The session times that the node was last told.</summary>
+    private SessionsReport _reported = new(TimeSpan.Zero, null);
+
+    /// <summary>True if the node has to be told the session times again, because they have changed or the table was replaced.</summary>
+    private bool _isReportDue;
+
+    /// <summary>The sessions as of the applied index, with the results that they remember for retries.</summary>
     public SessionTable Table { get; private set; } = new();
 
-    /// <summary>No entry after this one has changed the table.</summary>
+    /// <summary>
+    /// A log index after which no entry has changed the table, so that the table is also valid for a snapshot at any later applied index.
+    /// </summary>
     public LogIndex UnchangedSince { get; private set; }
 
-    /// <inheritdoc cref="SessionPass.Begin(SessionTable, ResultCache.Part, ApplyRun, bool)"/>
+    /// <summary>
+    /// Passes a run through the session table before it is applied, and returns which commands the state machine gets. It also expires old
+    /// results in the node's cache.
+    /// </summary>
     public SessionPass Begin(ApplyRun run, bool allowsCurrentFormat)
     {
         cache.Expire();
-        _forgotten.Attach(Table);
-        return SessionPass.Begin(Table, _forgotten, run, allowsCurrentFormat);
+        _largeResults.Attach(Table);
+        return SessionPass.Begin(Table, _largeResults, run, allowsCurrentFormat);
     }
 
+    /// <summary>
+    /// Stores the results of an applied run in the session table, and notes whether the node needs a new report of the session times.
+    /// </summary>
     public void Complete(SessionPass pass, ApplyRun run, StreamTables? tables)
     {
         pass.Complete(run, tables?.Get<ReaderTable>().Ineffective, watcher);
 
-        // Most commands change neither.
-        _hasNews |= _reported.LogTime != Table.LogTime || _reported.NextClock != Table.NextClock;
+        // Most commands change neither of the two times.
+        _isReportDue |= _reported.LogTime != Table.LogTime || _reported.NextClock != Table.NextClock;
         UnchangedSince = run.To;
     }
 
+    /// <summary>
+    /// Replaces the table with one that was loaded from a snapshot or a store at this index, and reports its times to the node.
+    /// </summary>
     public void Restore(SessionTable table, LogIndex index)
     {
-        (Table, UnchangedSince, _hasNews) = (table, index, true);
+        Table = table;
+        UnchangedSince = index;
+        _isReportDue = true;
         Publish();
     }
 
-    /// <summary>The leader writes the time into the log, so the node has to know the last one, and when the next is due.</summary>
+    /// <summary>
+    /// Sends the node a <see cref="SessionsReport"/> if the times have changed. Sessions expire by the time that the leader writes into the
+    /// log, so the node has to know the last such time, and when the next is due.
+    /// </summary>
     public void Publish()
     {
-        if (_hasNews)
+        if (_isReportDue)
         {
-            (_hasNews, _reported) = (false, new SessionsReport(Table.LogTime, Table.NextClock));
+            _isReportDue = false;
+            _reported = new SessionsReport(Table.LogTime, Table.NextClock);
             node.Tell(_reported);
         }
     }

@@ -18,10 +18,12 @@ namespace RaftActors.Internal.Members.FsmCaller;
 /// </remarks>
 internal sealed record ApplyMode
 {
+    /// <summary>The mode of normal operation, in which a state machine starts, and to which every completed detour returns.</summary>
     public static readonly ApplyMode Initial = new(Applying);
 
     private ApplyMode(ApplyState state) => State = state;
 
+    /// <summary>The current state of the apply path.</summary>
     public ApplyState State { get; private init; }
 
     /// <summary>The command that has thrown. Set exactly in <see cref="Paused"/>.</summary>
@@ -36,12 +38,13 @@ internal sealed record ApplyMode
     /// <summary>The first failure. Set exactly in <see cref="Failed"/>.</summary>
     public Exception? Failure { get; private init; }
 
+    /// <summary>True if committed entries may be applied now.</summary>
     public bool MayApply => State is Applying or Raising;
 
-    /// <summary>The state may be queried, hashed or saved.</summary>
+    /// <summary>True if the state may be queried, hashed or saved, because it holds exactly the effects of the applied entries.</summary>
     public bool MayRead => State is Applying;
 
-    /// <summary>False if the message has to wait in the mailbox for another mode.</summary>
+    /// <summary>True if this mode accepts a message. Otherwise the mailbox stashes it until the mode changes.</summary>
     public bool Takes(object message) => State switch
     {
         Applying or Failed => true,
@@ -55,37 +58,56 @@ internal sealed record ApplyMode
         _ => false,
     };
 
+    /// <summary>Returns the mode in which a snapshot is being loaded.</summary>
     public ApplyMode BeginLoad() => Move(State is Applying, new(Loading));
 
+    /// <summary>Returns to normal operation after a snapshot is loaded.</summary>
     public ApplyMode EndLoad() => Move(State is Loading, Initial);
 
+    /// <summary>Returns the mode that waits for the leader's decision about a command that threw.</summary>
     public ApplyMode Pause(CommandFailure command) => Move(State is Applying, new(Paused) { Command = command });
 
-    /// <summary>The failed command is skipped, and has left nothing to undo.</summary>
+    /// <summary>Returns to normal operation after a pause whose command has left nothing to undo.</summary>
     public ApplyMode Skip() => Move(State is Paused, Initial);
 
+    /// <summary>Returns the mode in which a new object replays the log, to undo a failed command or the open migration.</summary>
     public ApplyMode BeginRewind() => Move(
         State is Applying or Paused or Rewinding or Migrating or AwaitingRaise or UndoingMigration,
         new(Migration is null ? Rewinding : UndoingMigration) { Migration = Migration });
 
+    /// <summary>Returns to normal operation after a rewind has reached the applied index.</summary>
     public ApplyMode EndRewind() => Move(State is Rewinding or UndoingMigration, Initial);
 
+    /// <summary>
+    /// Returns the mode in which the application's migration runs. <paramref name="changesMemory"/> is true if it changes the object in
+    /// memory.
+    /// </summary>
     public ApplyMode BeginMigration(MigrationAttempt attempt, bool changesMemory) =>
         Move(State is Applying, new(Migrating) { Migration = attempt, IsMemoryAhead = changesMemory });
 
+    /// <summary>Returns the mode in which a successful migration waits for the log entry that raises the version.</summary>
     public ApplyMode AwaitRaise() => Move(State is Migrating, this with { State = AwaitingRaise });
 
+    /// <summary>
+    /// Returns the mode in which the migration is kept, because its version raise is committed, and the entries up to that are applied.
+    /// </summary>
     public ApplyMode KeepMigration() => Move(State is AwaitingRaise, this with { State = Raising, Migration = null });
 
+    /// <summary>Returns to normal operation after the version raise of a kept migration is applied.</summary>
     public ApplyMode EndRaise() => Move(State is Raising, Initial);
 
-    /// <summary>The attempt has changed only a store, whose transaction is rolled back.</summary>
+    /// <summary>Returns to normal operation without the migration. It has changed only a store, whose transaction is rolled back.</summary>
     public ApplyMode DiscardMigration() => Move(State is Migrating or AwaitingRaise, Initial);
 
+    /// <summary>Returns the mode that waits for a restart of the member, because the migration cannot be undone in place.</summary>
     public ApplyMode AwaitRestart() => Move(State is Migrating or AwaitingRaise, this with { State = AwaitingRestart });
 
+    /// <summary>Returns the final mode, in which nothing is applied. An earlier failure is kept.</summary>
     public ApplyMode Fail(Exception cause) => Move(isLegal: true, new(Failed) { Failure = cause });
 
+    /// <summary>
+    /// Checks a transition, and returns the next mode. An illegal one throws, except in the failed mode, which ignores all transitions.
+    /// </summary>
     private ApplyMode Move(bool isLegal, ApplyMode next, [CallerMemberName] string transition = "")
     {
         Invariant.That(isLegal || State is Failed, $"{transition} is not a transition of the apply path in the state {State}.");

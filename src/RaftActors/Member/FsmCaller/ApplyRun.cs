@@ -4,27 +4,33 @@ using RaftActors.Internal.Client.Requests;
 
 namespace RaftActors.Internal.Members.FsmCaller;
 
-/// <summary>Committed entries of one batch on their way to the state machine, with the clients that wait for them.</summary>
+/// <summary>A range of committed entries of one batch on its way to the state machine, with the clients that wait for them.</summary>
 /// <param name="Batch">The batch.</param>
 /// <param name="From">The first index to apply.</param>
 /// <param name="To">The last index to apply.</param>
-/// <param name="Waiters">One per entry of the batch, from its first index on; null when nobody waits here.</param>
+/// <param name="Waiters">One proposal for each entry of the batch, from its first index on; null if no client waits on this member.</param>
 internal sealed record ApplyRun(EntryBatch Batch, LogIndex From, LogIndex To, PendingProposal[]? Waiters)
 {
-    /// <summary>Entries that are left out; nearly always null.</summary>
+    /// <summary>The entries of this run that the log says to skip, and that the state machine must not get. Nearly always null.</summary>
     public SkippedEntry[]? Skipped { get; init; }
 
-    /// <summary>Where the state machine's replies go, by the same positions: to the waiters, or else to forwarded proposals.</summary>
+    /// <summary>
+    /// The receivers of the state machine's replies, by position in the batch. They are the <see cref="Waiters"/> if there are any, and
+    /// otherwise the proposals that this member has forwarded to the leader. Null if nobody needs a reply.
+    /// </summary>
     public IProposalResult?[]? Results { get => Waiters ?? field; init; }
 
+    /// <summary>The number of entries in the run.</summary>
     public int Entries => (int)(To - From) + 1;
 
+    /// <summary>Returns the same range without its clients, in the form that the features use.</summary>
     public EntryRun ToEntryRun() => new(Batch, From, To);
 
     /// <summary>
-    /// Clients that wait are told that the outcome is unknown: the entries are committed, but their result is not. When the state machine
-    /// has said exactly what is applied, the rest is certain, except for commands of sessions: another member may find that they were
-    /// applied before, or must not be.
+    /// Answers the waiting clients of a run that this member will not finish applying. They are told that the outcome is unknown, because
+    /// the entries are committed but have no result. Only after <paramref name="appliedTo"/>, if the state machine has reported it, are
+    /// they told "committed, not applied". That excludes commands of sessions, which another member may find to be duplicates, and a member
+    /// that will retry by itself.
     /// </summary>
     public void Abandon(string reason, LogIndex? appliedTo = null)
     {
@@ -36,9 +42,8 @@ internal sealed record ApplyRun(EntryBatch Batch, LogIndex From, LogIndex To, Pe
         for (LogIndex index = From; index <= To; index = index.Next)
         {
             PendingProposal waiter = Waiters[index - Batch.FirstIndex];
-            waiter.Answer(index > appliedTo && !waiter.ConcernsSession && !waiter.IsMemberRetrying
-                ? new CommittedNotApplied(index, Batch.Term, reason)
-                : new OutcomeUnknown(reason));
+            bool isCertainlyNotApplied = index > appliedTo && !waiter.ConcernsSession && !waiter.IsMemberRetrying;
+            waiter.Answer(isCertainlyNotApplied ? new CommittedNotApplied(index, Batch.Term, reason) : new OutcomeUnknown(reason));
         }
     }
 }

@@ -6,7 +6,7 @@ internal enum ApplyState
     /// <summary>Normal operation: the state machine holds exactly the effects of the applied entries.</summary>
     Applying,
 
-    /// <summary>A snapshot is replacing the state.</summary>
+    /// <summary>A snapshot is being loaded, and replaces the state. No message is delivered meanwhile.</summary>
     Loading,
 
     /// <summary>A command has thrown and may have half changed the state. The leader decides whether it is skipped.</summary>

@@ -10,27 +10,34 @@ namespace RaftActors.Internal.Members.FsmCaller;
 /// <param name="Cause">The exception.</param>
 internal sealed record CommandFailure(ApplyRun Run, SessionPass? Pass, Exception Cause)
 {
-    // The reason is bounded because it is stored in the log, and with sessions and idempotency keys.
+    /// <summary>
+    /// The most characters of an exception's message that a reason keeps. It is stored in the log, and with sessions and idempotency keys.
+    /// </summary>
     private const int MaxReasonLength = 300;
 
-    /// <summary>The runs that follow in the same batch.</summary>
+    /// <summary>The runs that follow the interrupted call in the same batch. They are applied when the pause ends.</summary>
     public List<ApplyRun> Later { get; } = [];
 
     /// <summary>The failure as the caller is told it. The leader's text replaces this member's, so that all store the same reply.</summary>
     public required string Reason { get; set; }
 
-    /// <summary>How long the call took.</summary>
+    /// <summary>How long the call to the state machine ran before it threw.</summary>
     public required TimeSpan Cost { get; init; }
 
+    /// <summary>
+    /// When this member learned that the command is skipped. The time from then until applying resumes is added to the command's cost.
+    /// </summary>
     public TimeSpan DecidedAt { get; set; }
 
     /// <summary>
-    /// True for the runtime's own signals that this member cannot go on. The type of any other exception says nothing about its cause: bad
-    /// input can look like a missing file or a lack of memory. Whether the other members fail too decides that.
+    /// True if an exception, or an inner one, is the runtime's own signal that this member cannot continue, so that the command is not to
+    /// blame. The type of any other exception says nothing about its cause: bad input can look like a missing file or a lack of memory.
+    /// Whether the other members fail too decides that.
     /// </summary>
     public static bool IsTroubleOfMember(Exception? cause) => cause is not null && (IsTroubleOfMember(cause.InnerException)
         || cause is StoreFailedException or CallAbandonedException or NewerVersionNeededException or WrongKindOfStateException);
 
+    /// <summary>Describes an exception by its type and its message, which is cut to a length that may be stored in the log.</summary>
     public static string Summarize(Exception cause, string message) =>
         $"{cause.GetType().Name}: {(message.Length > MaxReasonLength ? $"{message[..MaxReasonLength]}..." : message)}";
 }

@@ -10,24 +10,42 @@ using RaftActors.Internal.Members.FsmCaller.Typed;
 
 namespace RaftActors.Internal.Members.FsmCaller;
 
-/// <summary>Applies committed entries, and answers their clients. Every command reaches the state machine in <see cref="Call"/>.</summary>
+/// <summary>
+/// Applies committed entries, and answers their clients. It is a part of the <see cref="MachineCaller"/>, and runs in its mailbox. Every
+/// command reaches the state machine in <see cref="CallStateMachine"/>.
+/// </summary>
 internal sealed class CommandRunner(
     CallerContext context, GuardedMachine machine, MachineFeatures features, AppliedSessions sessions, StoredState stored,
-    QueryRunner queries, bool publishes)
+    QueryRunner queries, bool publishesCommits)
 {
+    /// <summary>
+    /// The last entry that the state holds after the state machine has rolled entries back; null if it has not. The clients of later
+    /// entries can be told for certain that those were not applied.
+    /// </summary>
     private LogIndex? _rolledBackTo;
 
+    /// <summary>
+    /// Rebuilds a state in memory from an earlier state and the log, after a failed command or a migration may have half changed it.
+    /// </summary>
     public StateRewind Rewind => field ??= new(context, machine);
 
+    /// <summary>Detects and holds an entry that kills the process repeatedly. Null on a node that records no crashes.</summary>
     private CrashGuard? Crashes => context.Self.Crashes;
 
+    /// <summary>
+    /// Applies newly committed runs. A state on disk begins a transaction for them, or continues the one that it holds open.
+    /// </summary>
     public void Apply(IReadOnlyList<ApplyRun> runs)
     {
         stored.ContinueBatch();
         Continue(runs, machine.Applied);
     }
 
-    /// <inheritdoc cref="Features.Skips.EndPause"/>
+    /// <summary>
+    /// Ends the pause at a command that threw, now that the decision has arrived. If the command is skipped, applying resumes after it; a
+    /// state in memory that the handler may have half changed is rebuilt first. Otherwise the state machine stops. Does nothing if applying
+    /// is not paused.
+    /// </summary>
     public void EndPause(EndPause end)
     {
         (bool isSkipped, string reason) = end;
@@ -38,7 +56,8 @@ internal sealed class CommandRunner(
 
         if (isSkipped)
         {
-            (failure.Reason, failure.DecidedAt) = (reason, context.Clock.Now);
+            failure.Reason = reason;
+            failure.DecidedAt = context.Clock.Now;
             FailureLogLines.Skipped(context.Log, failure.Cause, context.Id, context.NodeId, entry, reason);
             RaftMeter.CommandFailed(context.Link);
         }
@@ -47,18 +66,22 @@ internal sealed class CommandRunner(
             StopAt(failure, end);
         }
 
-        if (isSkipped && machine is { Store: null, Typed.FailedIn: ApplyStage.Handling })
+        bool mayBeHalfChanged = isSkipped && machine is { Store: null, Typed.FailedIn: ApplyStage.Handling };
+        if (mayBeHalfChanged)
         {
-            Rewind.Begin(() => Resume(failure));
+            Rewind.Begin(() => ResumeAfterSkip(failure));
         }
         else
         {
             machine.Enter(machine.Mode.Skip());
-            Resume(failure);
+            ResumeAfterSkip(failure);
         }
     }
 
-    /// <inheritdoc cref="Features.Machines.IMachine.Try"/>
+    /// <summary>
+    /// Runs one entry on a stopped state machine as a trial, to show an operator whether it fails like the entry that stopped it. Nothing
+    /// is committed or answered. <paramref name="wasBegun"/> is true if the session table has recorded the entry already.
+    /// </summary>
     public TrialResult Try(EntryRun entry, bool wasBegun)
     {
         ApplyRun single = new(entry.Batch, entry.From, entry.To, null);
@@ -68,7 +91,8 @@ internal sealed class CommandRunner(
             using IDisposable? mark = Crashes?.WatchTrial(new EntryId(entry.Batch.Term, entry.From));
 
             // The session table is not asked again about a command that it has recorded, because it would report a duplicate.
-            Call(Admit(single, asksSessions: !wasBegun, ref pass, out _));
+            CommittedEntries? entries = AdmitCommands(single, asksSessions: !wasBegun, ref pass, out _);
+            CallStateMachine(entries);
             return TrialResult.Passes;
         }
         catch (Exception e)
@@ -81,21 +105,15 @@ internal sealed class CommandRunner(
         }
     }
 
-    /// <summary>Applies the runs in the batch that is open, and ends it unless a command throws.</summary>
+    /// <summary>
+    /// Applies runs within the store's open transaction, and ends that unless applying has paused or failed. It then reports the progress
+    /// since the applied index <paramref name="before"/>, and runs the reads that have become due.
+    /// </summary>
     public void Continue(IReadOnlyList<ApplyRun> runs, LogIndex before)
     {
         for (int i = 0; i < runs.Count; i++)
         {
-            ApplyRun run = runs[i];
-            ApplyInParts(run);
-            if (machine.HasFailed)
-            {
-                run.Abandon("the entry is committed, but the state machine failed and its result is unknown", _rolledBackTo);
-            }
-            else if (machine.Mode.Command is { } failure && failure.Run.To < run.To)
-            {
-                failure.Later.Add(run with { From = LogIndex.Max(run.From, failure.Run.To.Next) });
-            }
+            ApplyOrPostpone(runs[i]);
         }
 
         if (machine.Replays.NeedsRewind && !machine.HasFailed)
@@ -111,23 +129,48 @@ internal sealed class CommandRunner(
 
         if (machine.Applied != before)
         {
-            Publish(before.Next);
+            PublishApplied(before.Next);
         }
 
-        if (machine.Mode.Command is not { } pausedAt)
+        if (machine.Mode.Command is { } pausedAt)
+        {
+            ReportPause(pausedAt);
+        }
+        else
         {
             queries.OnBatchEnded();
-            return;
         }
+    }
 
+    /// <summary>
+    /// Applies a run as far as possible. If the state machine has failed, the clients that still wait are told so. If applying is paused at
+    /// a command that threw, the entries after the interrupted call are kept for the end of the pause.
+    /// </summary>
+    private void ApplyOrPostpone(ApplyRun run)
+    {
+        ApplyInParts(run);
+        if (machine.HasFailed)
+        {
+            run.Abandon("the entry is committed, but the state machine failed and its result is unknown", _rolledBackTo);
+        }
+        else if (machine.Mode.Command is { } failure && failure.Run.To < run.To)
+        {
+            failure.Later.Add(run with { From = LogIndex.Max(run.From, failure.Run.To.Next) });
+        }
+    }
+
+    /// <summary>Tells the node that applying is paused at a command that threw, so that the leader can decide whether to skip it.</summary>
+    private void ReportPause(CommandFailure pausedAt)
+    {
         context.Link.Status.CommandThrewAt = context.Clock.Now;
         features.State.Post(new CommandThrew(pausedAt.Run.From, pausedAt.Reason));
         features.Report();
     }
 
     /// <summary>
-    /// Stops at a command that has thrown and is not skipped. A member that runs only SQL asks for another's state whatever the verdict,
-    /// because the one that has applied the command may be heard of only later. Until then it is failed, so that an operator can skip.
+    /// Stops the state machine at a command that threw and is not skipped. A member that runs only SQL asks for another member's state
+    /// whatever the verdict, because it may learn only later that another member has applied the command. Until then it counts as failed,
+    /// so that an operator can skip the entry.
     /// </summary>
     private void StopAt(CommandFailure failure, EndPause end)
     {
@@ -148,6 +191,9 @@ internal sealed class CommandRunner(
         }
     }
 
+    /// <summary>
+    /// Starts the rewind that the <see cref="ReplayGuard"/> needs to verify a replay, and afterwards applies the rest of these runs.
+    /// </summary>
     private void ContinueAfterRewind(IReadOnlyList<ApplyRun> runs, LogIndex before)
     {
         LogIndex next = machine.Applied.Next;
@@ -155,37 +201,44 @@ internal sealed class CommandRunner(
         Rewind.Begin(() => Continue(rest, before));
     }
 
-    private void Publish(LogIndex first)
+    /// <summary>
+    /// Announces that the entries from <paramref name="first"/> to the applied index are applied: to the node, with the changes of the
+    /// sessions and features, and to the event stream if the settings ask for that.
+    /// </summary>
+    private void PublishApplied(LogIndex first)
     {
         sessions.Publish();
         features.Publish();
         context.Link.Status.HasAppliedCommand |= machine.Typed is { HasAppliedCommand: true };
         context.Node.Tell(new RaftInput.Applied(machine.Applied));
-        if (publishes)
+        if (publishesCommits)
         {
             context.Events.Publish(new StreamEntriesCommitted(context.Id, context.NodeId, first, machine.Applied));
         }
     }
 
-    /// <summary>Answers a skipped command and applies the entries after it. If the state machine has failed, it abandons them.</summary>
-    private void Resume(CommandFailure failure)
+    /// <summary>
+    /// Continues after the pause at a command that threw: answers its client with the failure, and applies the entries after it. If the
+    /// state machine has failed instead, the later runs are abandoned.
+    /// </summary>
+    private void ResumeAfterSkip(CommandFailure failure)
     {
         LogIndex before = machine.Applied;
         if (!machine.HasFailed)
         {
             (ApplyRun run, SessionPass? pass, _) = failure;
             ApplyRun failed = run with { To = run.From };
-            CommittedEntry entry = Admit(failed, asksSessions: false, ref pass, out _)!.First();
+            CommittedEntry entry = AdmitCommands(failed, asksSessions: false, ref pass, out _)!.First();
             SkippedEntry skipped = new(entry.Index, failure.Reason);
-            byte[] reply = ReplyTo(skipped);
+            byte[] reply = EncodeSkipReply(skipped);
             machine.Typed!.Drop(entry, reply);
             entry.Reply(reply);
             features.State.Rules.OnSkipped(skipped);
             features.State.Post(new CommandUndone(entry.Data, failure.Reason, failure.Cost + (context.Clock.Now - failure.DecidedAt)));
-            Complete(failed, null, pass);
+            CompleteRun(failed, null, pass);
             if (run.From < run.To)
             {
-                Apply(run with { From = run.From.Next }, pass, asksSessions: false);
+                ApplyPart(run with { From = run.From.Next }, pass, asksSessions: false);
             }
 
             OnPartApplied();
@@ -194,7 +247,11 @@ internal sealed class CommandRunner(
         Continue(failure.Later, before);
     }
 
-    /// <summary>Applies a run in parts, if a feature has to see the state in the middle of it.</summary>
+    /// <summary>
+    /// Applies a run in as few calls as possible, until applying pauses or fails. The run is split where a feature has to see the state
+    /// between two entries, where an entry is skipped or needs its own transaction, and around an entry that is suspected of killing the
+    /// process.
+    /// </summary>
     private void ApplyInParts(ApplyRun run)
     {
         for (LogIndex from = run.From; from <= run.To && machine.Mode.MayApply && !machine.Replays.NeedsRewind; from = machine.Applied.Next)
@@ -211,7 +268,8 @@ internal sealed class CommandRunner(
             bool mayBeSkipped = run.Skipped is not null && features.State.Tables is not null;
             LogIndex to = needsOwnBatch || mayBeSkipped ? from : features.State.PauseWithin(from, run.To);
             to = Crashes?.EndOfCall(run.Batch, from, to, machine.Typed is not null) ?? to;
-            Apply(from == run.From && to == run.To && run.Skipped is null ? run : Part(run, from, to), null, asksSessions: true);
+            bool isWholeRun = from == run.From && to == run.To && run.Skipped is null;
+            ApplyPart(isWholeRun ? run : Slice(run, from, to), null, asksSessions: true);
             OnPartApplied();
             if (needsOwnBatch && machine.Mode.MayApply)
             {
@@ -220,7 +278,7 @@ internal sealed class CommandRunner(
             }
         }
 
-        static ApplyRun Part(ApplyRun run, LogIndex from, LogIndex to) => run with
+        static ApplyRun Slice(ApplyRun run, LogIndex from, LogIndex to) => run with
         {
             From = from,
             To = to,
@@ -228,6 +286,9 @@ internal sealed class CommandRunner(
         };
     }
 
+    /// <summary>
+    /// Lets the features look at the state after a part of a run, unless a command has thrown and may have half changed it.
+    /// </summary>
     private void OnPartApplied()
     {
         if (machine.Mode.State is not ApplyState.Paused)
@@ -236,9 +297,14 @@ internal sealed class CommandRunner(
         }
     }
 
-    private void Apply(ApplyRun run, SessionPass? pass, bool asksSessions)
+    /// <summary>
+    /// Applies a run in one call of the state machine: filters its commands through the sessions and skips, makes the call, and completes
+    /// the entries that were applied. When a run is resumed after a skip, <paramref name="asksSessions"/> is false and
+    /// <paramref name="pass"/> holds the sessions' earlier decisions.
+    /// </summary>
+    private void ApplyPart(ApplyRun run, SessionPass? pass, bool asksSessions)
     {
-        if (stored.LacksSchema && Count(run).Commands > 0)
+        if (stored.LacksSchema && CountEntries(run).Commands > 0)
         {
             // The log of a state on disk begins with its schema, so this command was written for a state in memory.
             machine.Fail("the log cannot be applied", stored.WrongKindOfState());
@@ -249,7 +315,7 @@ internal sealed class CommandRunner(
         bool hasNoOp;
         try
         {
-            entries = Admit(run, asksSessions, ref pass, out hasNoOp);
+            entries = AdmitCommands(run, asksSessions, ref pass, out hasNoOp);
         }
         catch (RaftActorsException e)
         {
@@ -259,9 +325,9 @@ internal sealed class CommandRunner(
         }
 
         entries = WithoutSkipped(entries, run);
-        if (TryRun(run, entries, pass, hasNoOp))
+        if (TryMakeCalls(run, entries, pass, hasNoOp))
         {
-            Complete(run, entries, pass);
+            CompleteRun(run, entries, pass);
         }
         else if (entries?.RolledBackFrom is not null)
         {
@@ -273,26 +339,37 @@ internal sealed class CommandRunner(
         }
     }
 
-    /// <summary>The commands of a run that the sessions let through; null if there are none. Asking the sessions begins a pass.</summary>
-    private CommittedEntries? Admit(ApplyRun run, bool asksSessions, ref SessionPass? pass, out bool hasNoOp)
+    /// <summary>
+    /// Returns the commands of a run that the state machine gets, without those that the sessions withhold, such as duplicates; null if
+    /// there are none. With <paramref name="asksSessions"/>, it consults the session table if the run concerns it, and stores the decisions
+    /// in <paramref name="pass"/>.
+    /// </summary>
+    private CommittedEntries? AdmitCommands(ApplyRun run, bool asksSessions, ref SessionPass? pass, out bool hasNoOp)
     {
-        (int commands, hasNoOp, bool concernsSessions) = Count(run);
+        (int commands, hasNoOp, bool concernsSessions) = CountEntries(run);
         if (asksSessions && concernsSessions)
         {
             pass = sessions.Begin(run, features.Rules.Format > 0);
         }
 
-        return pass is not null ? pass.Admitted(run, commands)
-            : commands == 0 ? null
-            : new CommittedEntries(run.Batch, run.From, run.To, commands, run.Results, run.Batch.FirstIndex);
+        if (pass is not null)
+        {
+            return pass.Admitted(run, commands);
+        }
+
+        return commands == 0 ? null : new CommittedEntries(run.Batch, run.From, run.To, commands, run.Results, run.Batch.FirstIndex);
     }
 
-    /// <summary>Removes the skipped commands. Each gets a reply, which its session stores, so that a retry is not applied either.</summary>
+    /// <summary>
+    /// Removes the commands that the log says to skip; null if none remains. Each gets a reply, which its session stores, so that a retry
+    /// is not applied either.
+    /// </summary>
     private CommittedEntries? WithoutSkipped(CommittedEntries? entries, ApplyRun run)
     {
         foreach (SkippedEntry skipped in run.Skipped ?? [])
         {
-            (LogIndex index, byte[] reply) = (skipped.Index, ReplyTo(skipped));
+            LogIndex index = skipped.Index;
+            byte[] reply = EncodeSkipReply(skipped);
             if (machine.Typed is { } typed && entries?.First == index)
             {
                 typed.Skip(entries.First(), reply);
@@ -305,23 +382,43 @@ internal sealed class CommandRunner(
         return entries;
     }
 
-    private byte[] ReplyTo(SkippedEntry skipped) =>
-        machine.Typed is null ? []
-        : skipped.Failure is { } failure ? ObjectCodec.EncodeRefusal(RefusalCode.CommandFailed, failure)
-        : ObjectCodec.EncodeRejection($"An operator has skipped entry {skipped.Index}.");
+    /// <summary>
+    /// Encodes the reply to a skipped command: its failure if it threw, or a rejection if an operator skipped it. A byte state machine has
+    /// no format for either, so its reply is empty.
+    /// </summary>
+    private byte[] EncodeSkipReply(SkippedEntry skipped)
+    {
+        if (machine.Typed is null)
+        {
+            return [];
+        }
 
-    /// <summary>Makes the run's calls to the state machine. False if that has failed, or has rolled entries back.</summary>
-    private bool TryRun(ApplyRun run, CommittedEntries? entries, SessionPass? pass, bool hasNoOp)
+        return skipped.Failure is { } failure
+            ? ObjectCodec.EncodeRefusal(RefusalCode.CommandFailed, failure)
+            : ObjectCodec.EncodeRejection($"An operator has skipped entry {skipped.Index}.");
+    }
+
+    /// <summary>
+    /// Makes a run's calls to the state machine: its commands, the start of leadership after a no-op, and a committed membership. Returns
+    /// false if the state machine rolled entries back, or if applying has paused at a command that threw or has failed.
+    /// </summary>
+    private bool TryMakeCalls(ApplyRun run, CommittedEntries? entries, SessionPass? pass, bool hasNoOp)
     {
         TimeSpan begin = context.Clock.Now;
         try
         {
             using (entries is null ? null : Crashes?.Watch(run, entries, machine.Typed is not null))
             {
-                Call(entries);
+                CallStateMachine(entries);
             }
 
-            if (entries?.RolledBackFrom is not null || (hasNoOp && !features.State.Rules.TryApply(run.Batch)))
+            if (entries?.RolledBackFrom is not null)
+            {
+                return false;
+            }
+
+            // No-ops may carry rules, such as a version raise. A member that cannot follow them stops.
+            if (hasNoOp && !features.State.Rules.TryApply(run.Batch))
             {
                 return false;
             }
@@ -334,7 +431,7 @@ internal sealed class CommandRunner(
 
             if (run.Batch.IsMembership)
             {
-                TellMembership(run);
+                NotifyMembership(run);
             }
 
             return true;
@@ -360,12 +457,26 @@ internal sealed class CommandRunner(
         }
     }
 
-    // Typed format 0 means that a member may run release 0.2.0, which knows no skips.
-    private bool MayBeSkipped(Exception cause) =>
-        !context.Link.Settings.StopOnException && features.Rules.Format > 0 && machine.Typed is { FailedIn: not ApplyStage.None }
-        && machine.Store?.Failure is null && !CommandFailure.IsTroubleOfMember(cause) && !machine.Calls.IsAbandoned;
+    /// <summary>
+    /// True if an exception only pauses applying, so that the leader can skip the command. That requires skips to be enabled, and the
+    /// exception to come from decoding or handling a typed command, and not from this member's store or the runtime.
+    /// </summary>
+    private bool MayBeSkipped(Exception cause)
+    {
+        // Typed format 0 means that a member may run release 0.2.0, which knows no skips.
+        bool areSkipsEnabled = !context.Link.Settings.StopOnException && features.Rules.Format > 0;
+        if (!areSkipsEnabled || machine.Typed is not { FailedIn: not ApplyStage.None })
+        {
+            return false;
+        }
 
-    private void Call(CommittedEntries? entries)
+        return machine.Store?.Failure is null && !CommandFailure.IsTroubleOfMember(cause) && !machine.Calls.IsAbandoned;
+    }
+
+    /// <summary>
+    /// Calls the state machine's <c>Apply</c> with these commands, if there are any, under the watch for calls that hang.
+    /// </summary>
+    private void CallStateMachine(CommittedEntries? entries)
     {
         if (entries is not null)
         {
@@ -376,7 +487,11 @@ internal sealed class CommandRunner(
         }
     }
 
-    private void Complete(ApplyRun run, CommittedEntries? entries, SessionPass? pass)
+    /// <summary>
+    /// Finishes a run that was applied: advances the applied index, stores the results in the sessions, tells the observer, and answers the
+    /// waiting clients.
+    /// </summary>
+    private void CompleteRun(ApplyRun run, CommittedEntries? entries, SessionPass? pass)
     {
         // The first batch of an epoch also covers the indexes that the epoch skips.
         LogIndex first = run.From == run.Batch.FirstEntryIndex ? run.Batch.FirstIndex : run.From;
@@ -404,7 +519,10 @@ internal sealed class CommandRunner(
         context.Self.Answers.Give(run, pass, context.Link.Gate.Clients);
     }
 
-    /// <summary>Completes the entries before a rollback, and fails. The rest stays committed, but this member does not apply it.</summary>
+    /// <summary>
+    /// Handles a state machine that has called <c>RollBack</c>: completes the entries before the rollback, and stops the state machine. The
+    /// other entries stay committed, but this member does not apply them.
+    /// </summary>
     private void RollBack(ApplyRun run, CommittedEntries entries, SessionPass? pass)
     {
         LogIndex cut = entries.RolledBackFrom!.Value;
@@ -415,16 +533,22 @@ internal sealed class CommandRunner(
         machine.Fail(reason, entries.RollbackError, run with { From = cut, To = entries.FailedAt ?? run.To }, isExact: true);
     }
 
+    /// <summary>
+    /// Completes the entries of an interrupted run that precede the index <paramref name="cut"/>, because those were applied.
+    /// </summary>
     private void CompleteBefore(LogIndex cut, ApplyRun run, SessionPass? pass)
     {
         if (cut > run.From)
         {
             ApplyRun kept = run with { To = cut.Previous };
-            Complete(kept, WithoutSkipped(Admit(kept, asksSessions: false, ref pass, out _), kept), pass);
+            CommittedEntries? admitted = AdmitCommands(kept, asksSessions: false, ref pass, out _);
+            CommittedEntries? applied = WithoutSkipped(admitted, kept);
+            CompleteRun(kept, applied, pass);
         }
     }
 
-    private void TellMembership(ApplyRun run)
+    /// <summary>Reports the membership that a run has committed to the state machine, the observer and the event stream.</summary>
+    private void NotifyMembership(ApplyRun run)
     {
         if (!MembershipCodec.TryDecode(run.Batch[run.From].Data.Span, out StreamMembership? membership))
         {
@@ -436,7 +560,10 @@ internal sealed class CommandRunner(
         context.Events.Publish(new StreamMembershipCommitted(context.Id, context.NodeId, membership, run.From));
     }
 
-    private static (int Commands, bool HasNoOp, bool ConcernsSessions) Count(ApplyRun run)
+    /// <summary>
+    /// Counts the application's commands in a run, and finds out whether it has a no-op, or an entry that concerns a session.
+    /// </summary>
+    private static (int Commands, bool HasNoOp, bool ConcernsSessions) CountEntries(ApplyRun run)
     {
         int commands = 0;
         bool hasNoOp = false;

@@ -4,29 +4,42 @@ using RaftActors.Internal.Client.Published;
 namespace RaftActors.Internal.Members.FsmCaller;
 
 /// <summary>
-/// Tells the state machine and the observer who leads. What the state machine was told to begin, leading or following, it is told to end.
-/// On a copy it is never told that it leads, because applications start their side effects there.
+/// Makes the leadership callbacks to the state machine and the observer. Every start of leading or following is paired with a stop. On a
+/// node that was restored as a copy, the state machine is never told that it leads, because applications start their side effects in that
+/// callback.
 /// </summary>
 internal sealed class LeadershipCalls(NodeId self, ObserverCalls observer, LeaderTerm published, EventStream events, bool isInCopy)
 {
-    private Term? _leading;
-    private (NodeId Leader, Term Term)? _following;
-    private bool _isDismissed;
+    /// <summary>The term for which the start of leadership was announced, and its end was not; null while there is none.</summary>
+    private Term? _leadingTerm;
 
-    /// <summary>What this member is, as far as the state machine's actor has come.</summary>
+    /// <summary>
+    /// The leader and term for which the state machine got <c>OnStartFollowing</c>, and no <c>OnStopFollowing</c> yet; otherwise null.
+    /// </summary>
+    private (NodeId Leader, Term Term)? _following;
+
+    /// <summary>
+    /// True from <see cref="Dismiss"/> on a leader until <see cref="Introduce"/>. The old object has had its <c>OnLeaderStop</c>, and the
+    /// new one no <c>OnLeaderStart</c> yet, so neither may get another stop.
+    /// </summary>
+    private bool _isBeingReplaced;
+
+    /// <summary>
+    /// The member's role, term and leader according to the latest notice that the mailbox has delivered. It may lag behind the node.
+    /// </summary>
     public RoleNotice Now { get; private set; } = new(Role.Follower, Term.Zero, NodeId.None, string.Empty);
 
-    /// <summary>This member leads, and has written the batch as leader.</summary>
+    /// <summary>True if this member leads, and has appended the batch itself in its current term.</summary>
     public bool IsOwn(EntryBatch batch) => Now.Role == Role.Leader && batch.Term == Now.Term;
 
-    /// <summary>The role has changed.</summary>
-    /// <param name="notice">What this member is now.</param>
-    /// <param name="callMachine">Calls the state machine while it works.</param>
+    /// <summary>Records a new role, term or leader, and tells the state machine and then the observer what has changed.</summary>
+    /// <param name="notice">The member's new role, term and leader.</param>
+    /// <param name="callMachine">Makes a callback to the state machine, unless that has failed.</param>
     public void Change(RoleNotice notice, Action<Action<IStateMachine>> callMachine)
     {
         RoleNotice before = Now;
         Now = notice;
-        callMachine(Tell);
+        callMachine(NotifyStateMachine);
         if (before.Role != notice.Role)
         {
             observer.Call(o => o.OnRoleChanged(before.Role, notice.Role, notice.Term));
@@ -38,49 +51,65 @@ internal sealed class LeadershipCalls(NodeId self, ObserverCalls observer, Leade
         }
     }
 
-    /// <summary>The first entry of a term is applied: with it, everything of earlier terms is, and the leader of this one may begin.</summary>
+    /// <summary>
+    /// Calls <c>OnLeaderStart</c> if this member leads in <paramref name="term"/>, is no caretaker, and has not announced it yet. Called
+    /// when a no-op of that term is applied, because the state then holds all entries of earlier terms.
+    /// </summary>
     public void Begin(IStateMachine machine, Term term)
     {
-        if (Now is { Role: Role.Leader, TakesCare: false } && term == Now.Term && _leading is null)
+        if (Now is { Role: Role.Leader, IsCaretaker: false } && term == Now.Term && _leadingTerm is null)
         {
-            _leading = term;
+            _leadingTerm = term;
             UnlessInCopy(machine)?.OnLeaderStart(term);
             observer.Call(o => o.OnLeaderStart(term));
             published.SetApplied(term, events);
         }
     }
 
-    /// <summary>The instance is being replaced. The member goes on leading, so the observer hears nothing.</summary>
+    /// <summary>
+    /// Calls <c>OnLeaderStop</c> on a leader's state machine object that is about to be replaced. The member keeps leading, so the observer
+    /// is not told.
+    /// </summary>
     public void Dismiss(IStateMachine machine, string reason)
     {
-        if (_leading is { } term && !_isDismissed)
+        if (_leadingTerm is { } term && !_isBeingReplaced)
         {
-            _isDismissed = true;
+            _isBeingReplaced = true;
             UnlessInCopy(machine)?.OnLeaderStop(term, reason);
         }
     }
 
-    /// <summary>The instance that replaces a dismissed one is up to date.</summary>
+    /// <summary>
+    /// Calls <c>OnLeaderStart</c> on the object that replaces a dismissed one, if the member leads. Called when that object is up to date.
+    /// </summary>
     public void Introduce(IStateMachine machine)
     {
-        _isDismissed = false;
-        if (_leading is { } term)
+        _isBeingReplaced = false;
+        if (_leadingTerm is { } term)
         {
             UnlessInCopy(machine)?.OnLeaderStart(term);
         }
     }
 
-    /// <summary>The state machine has failed or is shut down.</summary>
-    /// <param name="reason">Why.</param>
-    /// <param name="lastCall">Calls the state machine whatever has become of it.</param>
+    /// <summary>
+    /// Makes the stop callbacks for leading or following that are still owed, because the state machine has failed or is shut down.
+    /// </summary>
+    /// <param name="reason">The reason that the callbacks get.</param>
+    /// <param name="lastCall">Makes a callback even if the state machine has failed.</param>
     public void End(string reason, Action<Action<IStateMachine>> lastCall)
     {
-        if (_leading is { } led)
+        if (_leadingTerm is { } led)
         {
-            _leading = null;
+            _leadingTerm = null;
             published.SetApplied(Term.Zero, events);
             observer.Call(o => o.OnLeaderStop(led));
-            lastCall(machine => (_isDismissed ? null : UnlessInCopy(machine))?.OnLeaderStop(led, reason));
+            lastCall(machine =>
+            {
+                if (!_isBeingReplaced)
+                {
+                    UnlessInCopy(machine)?.OnLeaderStop(led, reason);
+                }
+            });
         }
 
         if (_following is { } old)
@@ -90,20 +119,28 @@ internal sealed class LeadershipCalls(NodeId self, ObserverCalls observer, Leade
         }
     }
 
+    /// <summary>
+    /// Returns the state machine, or null on a node that was restored as a copy. It gets no leader callbacks there, so that the copy does
+    /// not repeat the original's side effects.
+    /// </summary>
     private IStateMachine? UnlessInCopy(IStateMachine machine) => isInCopy ? null : machine;
 
-    private void Tell(IStateMachine machine)
+    /// <summary>
+    /// Brings the state machine in line with <see cref="Now"/>: stops leading if that term is over, and stops or starts following if the
+    /// leader or term has changed. Leading starts later, in <see cref="Begin"/>.
+    /// </summary>
+    private void NotifyStateMachine(IStateMachine machine)
     {
-        if (_leading is { } led && (Now.Role != Role.Leader || Now.Term != led))
+        if (_leadingTerm is { } led && (Now.Role != Role.Leader || Now.Term != led))
         {
-            _leading = null;
+            _leadingTerm = null;
             published.SetApplied(Term.Zero, events);
             observer.Call(o => o.OnLeaderStop(led));
             UnlessInCopy(machine)?.OnLeaderStop(led, Now.Reason);
         }
 
-        (NodeId Leader, Term Term)? follows =
-            Now.Role == Role.Follower && !Now.Leader.IsNone && Now.Leader != self ? (Now.Leader, Now.Term) : null;
+        bool isFollowing = Now.Role == Role.Follower && !Now.Leader.IsNone && Now.Leader != self;
+        (NodeId Leader, Term Term)? follows = isFollowing ? (Now.Leader, Now.Term) : null;
         if (_following is { } old && old != follows)
         {
             _following = null;

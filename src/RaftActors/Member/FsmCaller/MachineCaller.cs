@@ -8,22 +8,45 @@ using RaftActors.Internal.Members.Snapshots;
 namespace RaftActors.Internal.Members.FsmCaller;
 
 /// <summary>
-/// The only caller of a stream's user code: in order, one call at a time, on its own dispatcher. It passes each message to the part that
-/// owns the state for it.
+/// Handles the messages that the <c>NodeActor</c> sends to one stream's state machine, and passes each to the part that owns the state for
+/// it. The <see cref="MachineMailbox"/> calls it in order, one message at a time, on the state machine's dispatcher. The state machine and
+/// the observer are called only through these parts.
 /// </summary>
 internal sealed class MachineCaller
 {
+    /// <summary>The stream's link, clock, log, node actor and mailbox, which all parts share.</summary>
     private readonly CallerContext _context;
+
+    /// <summary>The application's state machine, with its applied index and its apply mode.</summary>
     private readonly GuardedMachine _machine;
+
+    /// <summary>The features' share of the replicated state, such as versions, timers and idempotency keys.</summary>
     private readonly MachineFeatures _features;
+
+    /// <summary>The replicated table of client sessions, which detects repeated commands.</summary>
     private readonly AppliedSessions _sessions;
+
+    /// <summary>Opens and commits the transactions of a state on disk. It has nothing to do for a state in memory.</summary>
     private readonly StoredState _stored;
+
+    /// <summary>Applies committed entries, and answers their clients.</summary>
     private readonly CommandRunner _commands;
+
+    /// <summary>Runs the application's migrations. While one is open, it may intercept the messages that decide its fate.</summary>
     private readonly MigrationRunner _migrations;
+
+    /// <summary>Holds reads until their index is applied, and then runs them.</summary>
     private readonly QueryRunner _queries;
+
+    /// <summary>Captures and loads the state machine's snapshots.</summary>
     private readonly MachineSnapshots _snapshots;
+
+    /// <summary>Does the state machine's part of an operator's purge of deleted data, in short steps between batches.</summary>
     private readonly StatePurge _purge;
 
+    /// <summary>
+    /// Creates and connects the parts. The state machine itself is created later, by the <see cref="CreateStateMachine"/> message.
+    /// </summary>
     public MachineCaller(CallerContext context, NodeEnvironment environment, IScheduler scheduler)
     {
         _context = context;
@@ -34,7 +57,8 @@ internal sealed class MachineCaller
         _stored = new StoredState(_context, _machine, _features, _sessions, scheduler);
         _queries = new QueryRunner(_context, _machine, _stored);
         _commands = new CommandRunner(_context, _machine, _features, _sessions, _stored, _queries, environment.Settings.PublishCommits);
-        _features.Migrations = _migrations = new MigrationRunner(_context, _machine, _features, _stored, _commands);
+        _migrations = new MigrationRunner(_context, _machine, _features, _stored, _commands);
+        _features.Migrations = _migrations;
         _snapshots = new MachineSnapshots(_context, _machine, _features, _sessions, _stored);
         _purge = new StatePurge(_context, _machine, _features, _stored);
         _machine.Failed += _queries.RunHeld;
@@ -42,7 +66,10 @@ internal sealed class MachineCaller
         context.Self.Crashes?.Attach(context, () => _features.State.Machine.Code);
     }
 
-    /// <summary>The kind of call that a message counts as, until a part names another. A task is a step of loading a snapshot.</summary>
+    /// <summary>
+    /// Classifies a message for the <see cref="CallbackWatch"/>, which reports calls that take long or hang. The kind holds until a part
+    /// names a more specific one. A <see cref="Task"/> is a continuation of loading a snapshot.
+    /// </summary>
     public static MachineCallKind KindOf(object message) => message switch
     {
         CreateStateMachine => MachineCallKind.Creation,
@@ -54,7 +81,10 @@ internal sealed class MachineCaller
     /// <summary>True if the call runs in the storage engine, and not in the application's code. Thread-safe.</summary>
     public bool IsInStore(MachineCall call) => _machine.Store is not null && call.Kind is MachineCallKind.Store or MachineCallKind.Snapshot;
 
-    /// <inheritdoc cref="GuardedMachine.Release"/>
+    /// <summary>
+    /// Frees the resources of a state machine that was abandoned in a call, so that a new instance can open the store. The state machine
+    /// gets no last calls. This may run on another thread while that call still hangs.
+    /// </summary>
     public void Release()
     {
         _migrations.CloseStandIn();
@@ -62,6 +92,10 @@ internal sealed class MachineCaller
         _machine.Release();
     }
 
+    /// <summary>
+    /// Shuts down in order, as the mailbox's last message: commits the store's open transaction, makes the state machine's last calls, and
+    /// fails the reads that still wait.
+    /// </summary>
     public void End()
     {
         _migrations.CloseStandIn();
@@ -72,10 +106,15 @@ internal sealed class MachineCaller
         _context.Self.Crashes?.End();
     }
 
+    /// <summary>
+    /// Handles one message from the mailbox, and then reports the features' effects to the node. A failure of the store stops the state
+    /// machine. A callback that has blocked on a request to its own stream is logged.
+    /// </summary>
     public void Receive(object message)
     {
         try
         {
+            // Only further entries may join a store's open transaction. Any other message has to find the state committed.
             if (message is not ApplyRuns)
             {
                 _stored.CommitHeld();
@@ -100,16 +139,25 @@ internal sealed class MachineCaller
         }
     }
 
-    /// <inheritdoc cref="StoreQueries.RunDue"/>
+    /// <summary>
+    /// Runs the queries of a state on disk that are ready; the mailbox calls this after each message. Returns false if a query took so long
+    /// that the mailbox has continued on another thread, so that this thread must stop running it.
+    /// </summary>
     public bool RunDueQueries() => _queries.OfStore?.RunDue() ?? true;
 
-    private void Create()
+    /// <summary>
+    /// Has the application's factory create the state machine, sets up the features, and tells the node that it is ready.
+    /// </summary>
+    private void CreateMachine()
     {
         _machine.Create();
         _features.Start();
         _context.Node.Tell(new StateMachineReady(_features.State.Traits, _machine.Typed));
     }
 
+    /// <summary>
+    /// Dispatches a message to the part that is responsible for it. The mailbox delivers only what the current mode accepts.
+    /// </summary>
     private void Handle(object message)
     {
         Invariant.That(_machine.Mode.Takes(message), $"{message.GetType().Name} was delivered in the state {_machine.Mode.State}.");
@@ -132,7 +180,7 @@ internal sealed class MachineCaller
                 _queries.OfStore!.Retry();
                 break;
             case CompleteStatus status:
-                Complete(status.Request);
+                AnswerStatus(status.Request);
                 break;
             case MachineRequest request:
                 request.Run(_features.State);
@@ -142,10 +190,10 @@ internal sealed class MachineCaller
                 break;
             case RestoreSnapshot restore:
                 _machine.Replays.BeforeChange();
-                Restore(restore);
+                StartRestore(restore);
                 break;
             case CreateStateMachine:
-                _machine.Call(_ => Create(), "the state machine could not be created");
+                _machine.Call(_ => CreateMachine(), "the state machine could not be created");
                 break;
             case OpenStore open:
                 _stored.Open(open);
@@ -166,7 +214,7 @@ internal sealed class MachineCaller
                 _machine.ChangeRole(notice);
                 break;
             case UserMessageReceived received:
-                Deliver(received);
+                DeliverUserMessage(received);
                 break;
             case TellObserver tell:
                 _machine.Observer.Call(tell.Call);
@@ -181,20 +229,31 @@ internal sealed class MachineCaller
         }
     }
 
-    private void Restore(RestoreSnapshot restore) => _context.Self.RunTask(async () =>
+    /// <summary>
+    /// Starts loading a snapshot, and afterwards runs the reads that were waiting for an index that it covers. The mailbox delivers no
+    /// other message until then.
+    /// </summary>
+    private void StartRestore(RestoreSnapshot restore) => _context.Self.RunTask(async () =>
     {
         await _snapshots.RestoreAsync(restore).ConfigureAwait(true);
         _queries.RunHeld();
     });
 
-    private void Deliver(UserMessageReceived received)
+    /// <summary>
+    /// Passes a message from a peer's application to the observer and the event stream, and frees its bytes in the receive budget.
+    /// </summary>
+    private void DeliverUserMessage(UserMessageReceived received)
     {
         _machine.Observer.Call(o => o.OnMessage(received.From, received.Data));
         received.Room.Release(received.Data.Length);
         _context.Events.Publish(new StreamMessageReceived(_context.Id, _context.NodeId, received.From, received.Data));
     }
 
-    private void Complete(PendingStatus request)
+    /// <summary>
+    /// Adds the state machine's figures to the status that the node has prepared, and answers the request. The hash is computed only if it
+    /// was asked for and the state may be read, and is otherwise 0.
+    /// </summary>
+    private void AnswerStatus(PendingStatus request)
     {
         if (request.SoFar is { } status)
         {

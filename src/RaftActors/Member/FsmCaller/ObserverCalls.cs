@@ -9,12 +9,13 @@ namespace RaftActors.Internal.Members.FsmCaller;
 /// <remarks>All instances of the state machine share the observer, so an abandoned instance must not call it.</remarks>
 internal sealed class ObserverCalls(StreamDefinition definition, ILoggingAdapter log, ITimeProvider clock, CallbackWatch calls)
 {
-    // The log is rate-limited because the observer is told of every entry, and may throw each time.
+    /// <summary>Limits the log lines about the observer's exceptions, because it is told of every entry, and may throw each time.</summary>
     private readonly RateLimitedLog _failures = new(TimeSpan.FromSeconds(10));
 
+    /// <summary>Makes a callback to the observer, if the stream has one. An exception is only logged.</summary>
     public void Call(Action<IStreamObserver> call) => Call(call, static (observer, action) => action(observer));
 
-    /// <summary>Tells the observer of each entry.</summary>
+    /// <summary>Tells the observer of each applied command, as the leader's own write or as a follower's commit.</summary>
     /// <param name="entries">What was applied.</param>
     /// <param name="isOwn">This member leads and has proposed them.</param>
     public void OnApplied(CommittedEntries entries, bool isOwn)
@@ -30,6 +31,10 @@ internal sealed class ObserverCalls(StreamDefinition definition, ILoggingAdapter
         }
     }
 
+    /// <summary>
+    /// Makes a callback with an argument, which needs no closure, and logs an exception. It throws only if the state machine was abandoned
+    /// before or during the callback.
+    /// </summary>
     private void Call<T>(T argument, Action<IStreamObserver, T> call)
     {
         calls.ThrowIfAbandoned();

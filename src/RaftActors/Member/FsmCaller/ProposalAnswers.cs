@@ -3,12 +3,19 @@ using RaftActors.Internal.Client.Requests;
 
 namespace RaftActors.Internal.Members.FsmCaller;
 
-/// <summary>Answers the callers of applied entries, through an <see cref="AnswerGate"/> that the node controls. Thread-safe.</summary>
+/// <summary>
+/// Answers the clients of applied entries. The answers pass an <see cref="AnswerGate"/>, which the node closes when this member has
+/// promised not to acknowledge entries that the others may skip. Thread-safe.
+/// </summary>
 internal sealed class ProposalAnswers : IAnswerGate
 {
+    /// <summary>Guards the gate, which the state machine's thread and the node's actor both use.</summary>
     private readonly Lock _lock = new();
+
+    /// <summary>Decides up to which index clients may be answered, and keeps the answers beyond that.</summary>
     private readonly AnswerGate _gate = new();
 
+    /// <summary>The highest index whose answer is withheld; null if no client waits for one.</summary>
     public LogIndex? LastWithheld
     {
         get
@@ -18,14 +25,18 @@ internal sealed class ProposalAnswers : IAnswerGate
         }
     }
 
-    /// <summary>On the state machine's thread, for every run that it has applied.</summary>
+    /// <summary>
+    /// Answers the clients of a run, or withholds the answers if the node has closed the gate. Called on the state machine's thread for
+    /// every applied run, also one without clients, because the gate tracks the applied index.
+    /// </summary>
     public void Give(ApplyRun run, SessionPass? pass, ClientThreads threads)
     {
         lock (_lock)
         {
-            if (!_gate.TryPass(run.To) && run.Waiters is not null)
+            bool mayAnswer = _gate.TryPass(run.To);
+            if (!mayAnswer && run.Waiters is not null)
             {
-                _gate.Withhold(new Withheld(run, pass));
+                _gate.Withhold(new WithheldAnswers(run, pass));
                 return;
             }
         }
@@ -38,39 +49,52 @@ internal sealed class ProposalAnswers : IAnswerGate
         }
     }
 
+    /// <summary>
+    /// Withholds the answers to all entries that are applied from now on. Returns the last applied entry; no later one has been answered.
+    /// </summary>
     public LogIndex Close()
     {
         using Lock.Scope scope = _lock.EnterScope();
         return _gate.Close();
     }
 
+    /// <summary>Lets the answers up to this index through the closed gate, including those of entries that are not applied yet.</summary>
     public void Release(LogIndex upTo)
     {
         using Lock.Scope scope = _lock.EnterScope();
         _gate.Release(upTo);
     }
 
+    /// <summary>Gives all withheld answers, and withholds no more.</summary>
     public void Open()
     {
         using Lock.Scope scope = _lock.EnterScope();
         _gate.Open();
     }
 
+    /// <summary>Tells the clients of all withheld answers that their outcome is unknown.</summary>
     public void Abandon()
     {
         using Lock.Scope scope = _lock.EnterScope();
         _gate.Abandon();
     }
 
-    /// <summary>The node gives these under the lock, so that no later answer overtakes them. No caller's code runs there.</summary>
-    private sealed class Withheld(ApplyRun run, SessionPass? pass) : IWithheldAnswers
+    /// <summary>
+    /// The answers to one applied run, while the gate withholds them. The node gives them under the lock, so that no later answer overtakes
+    /// them. No client's continuation runs there.
+    /// </summary>
+    private sealed class WithheldAnswers(ApplyRun run, SessionPass? pass) : IWithheldAnswers
     {
+        /// <summary>The last entry of the run. The answers are given when the gate is released up to it.</summary>
         public LogIndex Index => run.To;
 
+        /// <summary>True while a client of the run still waits; false when all have been answered, usually by their timeouts.</summary>
         public bool IsAwaited => Waiters.Any(static waiter => !waiter.IsAnswered);
 
+        /// <summary>The proposals of the run's own entries, which may be only a part of the batch.</summary>
         private ArraySegment<PendingProposal> Waiters => new(run.Waiters!, (int)(run.From - run.Batch.FirstIndex), run.Entries);
 
+        /// <summary>Gives the run's clients their results, on the node's thread, once the gate lets them through.</summary>
         public void Give()
         {
             pass?.AnswerUnapplied(run);
@@ -80,6 +104,7 @@ internal sealed class ProposalAnswers : IAnswerGate
             }
         }
 
+        /// <summary>Tells the run's clients that the outcome is unknown, because the other members may have skipped the entries.</summary>
         public void Abandon() => run.Abandon("the entry is committed, but this member cannot tell whether the others have skipped it");
     }
 }

@@ -6,57 +6,83 @@ using RaftActors.Internal.Scheduling;
 
 namespace RaftActors.Internal.Members.FsmCaller;
 
-/// <summary>The first message of a <see cref="MachineMailbox"/>.</summary>
+/// <summary>The first message of a <see cref="MachineMailbox"/>: it has the application's factory create the state machine.</summary>
 internal sealed record CreateStateMachine;
 
-/// <summary>To the state machine's actor: apply these, in order.</summary>
+/// <summary>From the node to the state machine's mailbox: apply these committed entries, in order.</summary>
 internal sealed record ApplyRuns(IReadOnlyList<ApplyRun> Runs);
 
-/// <summary>To the state machine's actor: run these reads when <paramref name="Index"/> is applied.</summary>
+/// <summary>
+/// From the node to the state machine's mailbox: run these reads as soon as the entry at <paramref name="Index"/> is applied.
+/// </summary>
 internal sealed record RunReads(LogIndex Index, PendingRead[] Reads);
 
-/// <summary>From the state machine's actor: who answers reads during the migration that is open; null for nobody.</summary>
+/// <summary>
+/// From the state machine's mailbox to the node: the stand-in that answers reads during the open migration; null if there is none.
+/// </summary>
 internal sealed record StandInChanged(StandIn? StandIn);
 
-/// <summary>To the state machine's actor itself: the store's open transaction is due, or a sync in the background has failed.</summary>
+/// <summary>
+/// From a timer or a background sync to the state machine's mailbox: the store's open transaction is due to be committed, or the sync has
+/// failed. It needs no handler, because the store is committed and checked around every such message.
+/// </summary>
 internal sealed record CheckStore;
 
-/// <summary>Queries that have had to wait for a long one may be able to run.</summary>
+/// <summary>To the state machine's mailbox: check whether the queries that wait for a long query to end can run now.</summary>
 internal sealed record RetryQueries;
 
-/// <summary>To the state machine's actor: add applied index and state hash.</summary>
+/// <summary>From the node to the state machine's mailbox: add the applied index and the state hash to this status, and answer it.</summary>
 internal sealed record CompleteStatus(PendingStatus Request);
 
-/// <summary>To the state machine's actor, in order with what it applies. A caretaker is about to hand over: its state machine leads nothing.</summary>
-internal sealed record RoleNotice(Role Role, Term Term, NodeId Leader, string Reason, bool TakesCare = false);
+/// <summary>
+/// From the node to the state machine's mailbox, in order with the committed entries: the member's role, term or leader has changed.
+/// <paramref name="IsCaretaker"/> is true for a leader that is about to transfer its leadership, whose state machine is not told that it
+/// leads.
+/// </summary>
+internal sealed record RoleNotice(Role Role, Term Term, NodeId Leader, string Reason, bool IsCaretaker = false);
 
-/// <summary>To the state machine's actor: last calls, then stop.</summary>
+/// <summary>
+/// From the node to the state machine's mailbox: make the last calls, and then stop. <paramref name="Failure"/> is the exception that ends
+/// the member, which the observer is told; null for an ordinary stop.
+/// </summary>
 internal sealed record ShutdownStateMachine(string Reason, Exception? Failure);
 
-/// <summary>From the state machine's actor: it exists.</summary>
+/// <summary>
+/// From the state machine's mailbox to the node: the state machine was created, and has these traits. <paramref name="Typed"/> is null for
+/// a byte state machine.
+/// </summary>
 internal sealed record StateMachineReady(MachineTraits Traits, ITypedMachine? Typed = null);
 
-/// <summary>From the state machine's actor: the time that the log has told last, and when it should be told again (null: no need).</summary>
+/// <summary>
+/// From the state machine's mailbox to the node: the latest time that the log has given to the sessions, and the time at which the leader
+/// should write the next one, so that sessions expire. <paramref name="NextClock"/> is null if none is needed.
+/// </summary>
 internal sealed record SessionsReport(TimeSpan LogTime, TimeSpan? NextClock);
 
-/// <summary>From the state machine's actor: no entry after <paramref name="Applied"/> will be applied.</summary>
+/// <summary>
+/// From the state machine's mailbox to the node: the state machine has stopped, and applies no entry after <paramref name="Applied"/>.
+/// </summary>
 /// <remarks>With <paramref name="IsExact"/>, it is certain that no later entry has changed the state.</remarks>
 internal sealed record ApplyFailed(string Reason, Exception Cause, LogIndex Applied, bool IsExact = false)
 {
+    /// <summary>The health that the member reports from now on.</summary>
     public StreamHealth Health { get; init; } = StreamHealth.Failed;
 
-    /// <summary>One of these entries has stopped the state machine; null when something else has.</summary>
+    /// <summary>The entries of which one has stopped the state machine, and may be skipped; null if no entry is to blame.</summary>
     public ApplyRun? Suspects { get; init; }
 
     /// <summary>Why a feature has stopped the state machine; null if none has.</summary>
     public StopCause? StopCause { get; init; }
 
-    /// <summary>The state on disk is damaged, and a restart fetches another copy.</summary>
+    /// <summary>True if the state on disk is damaged and was marked so. A restart then fetches another copy.</summary>
     public bool IsStoreDiscarded { get; init; }
 }
 
-/// <summary>From a replicator, through the node, to the state machine's actor: a message of the peer's application.</summary>
+/// <summary>
+/// From a replicator, through the node, to the state machine's mailbox: a message from the peer's application, for the observer. Its bytes
+/// count against the budget <paramref name="Room"/> until it is delivered.
+/// </summary>
 internal sealed record UserMessageReceived(NodeId From, ReadOnlyMemory<byte> Data, ByteBudget Room) : IBehindClients;
 
-/// <summary>To the state machine's actor: the observer is to hear this, in order with everything else.</summary>
+/// <summary>From the node to the state machine's mailbox: make this call to the observer, in order with all other callbacks.</summary>
 internal sealed record TellObserver(Action<IStreamObserver> Call);

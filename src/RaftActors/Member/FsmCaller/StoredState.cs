@@ -19,38 +19,66 @@ namespace RaftActors.Internal.Members.FsmCaller;
 internal sealed class StoredState(
     CallerContext context, GuardedMachine machine, MachineFeatures features, AppliedSessions sessions, IScheduler scheduler)
 {
+    /// <summary>How long after a commit further batches may be held in one open transaction before that is committed too.</summary>
     private static readonly TimeSpan CommitInterval = TimeSpan.FromMilliseconds(50);
 
+    /// <summary>Reads and writes the client sessions in the store; null until a store is opened or taken over.</summary>
     private SessionRecords? _sessionRecords;
+
+    /// <summary>The stream identity, log incarnation and last applied entry that the next commit writes to the store.</summary>
     private StorePosition _position;
+
+    /// <summary>
+    /// The log rules, such as the version, that were last read from or written to the store. A batch writes the current rules if they are
+    /// another object; null forces that.
+    /// </summary>
     private LogRules? _storedRules;
-    private TimeSpan _nextCommit;
+
+    /// <summary>Until when a batch may be held open: the time of the last commit plus <see cref="CommitInterval"/>.</summary>
+    private TimeSpan _nextCommitAt;
+
+    /// <summary>
+    /// The timer that has the held batch committed at <see cref="_nextCommitAt"/>; null if no batch was held since the last commit.
+    /// </summary>
     private ICancelable? _commitTimer;
-    private bool _isHeld;
 
-    // The last of the restored entries, if several versions of SQLite had applied those; otherwise zero.
-    private LogIndex _mixedUpTo;
+    /// <summary>True while the store's transaction is left open between messages, so that further entries can join it.</summary>
+    private bool _isBatchHeld;
 
-    /// <summary>A state on disk gets its schema with version 1.</summary>
+    /// <summary>
+    /// The last entry that was restored from a backup, if several versions of SQLite had applied those entries; otherwise zero. See
+    /// <see cref="NeedsOwnBatch"/>.
+    /// </summary>
+    private LogIndex _mixedSqliteUpTo;
+
+    /// <summary>
+    /// True if the state is on disk, and its schema has not been created yet. The entry that raises the version to 1 creates it.
+    /// </summary>
     public bool LacksSchema => machine.Store is not null && features.Rules.Version == 0;
 
+    /// <summary>Moves a state from memory to disk, when a version raise replaces the application's class in memory.</summary>
     public StateMove Move => field ??= new(context, machine, features, sessions, this);
 
+    /// <summary>The key of the store's record that holds the log rules, such as the effective version.</summary>
     private static ReadOnlySpan<byte> RulesKey => [RecordKeys.Rules];
 
+    /// <summary>
+    /// Opens the state on disk when the member starts, and loads the runtime's records from it. The node is told the index that the store
+    /// has applied, or why the store cannot be used, such as damage. Any other error stops the state machine.
+    /// </summary>
     public void Open(OpenStore open)
     {
         MemberStore store = machine.Store!;
         _position = new StorePosition(open.Journal.Identity, open.Journal.Incarnation, EntryId.Zero);
-        string? why;
+        string? whyUnusable;
         try
         {
             store.Admit(context.Link);
-            StorePosition? opened = store.TryOpen(open.Folder, open.Journal, out why);
+            StorePosition? opened = store.TryOpen(open.Folder, open.Journal, out whyUnusable);
             NoteOtherSqlite(open, opened);
             if (opened is not null && Move.IsLeftOver(StoredRules()))
             {
-                why = "it is from before the move to disk";
+                whyUnusable = "it is from before the move to disk";
             }
             else if (opened is { } found)
             {
@@ -59,7 +87,7 @@ internal sealed class StoredState(
         }
         catch (Exception e) when (e is InvalidDataException or StoreFailedException { IsDamage: true })
         {
-            why = $"it is damaged: {(e as StoreFailedException)?.InnerException?.Message ?? e.Message}";
+            whyUnusable = $"it is damaged: {(e as StoreFailedException)?.InnerException?.Message ?? e.Message}";
         }
         catch (Exception e)
         {
@@ -67,18 +95,22 @@ internal sealed class StoredState(
             return;
         }
 
-        if (why is not null && machine.Typed!.Movable is not null)
+        if (whyUnusable is not null && machine.Typed!.Movable is not null)
         {
             machine.Call(_ => Move.StartInMemory(), "the state machine could not be created");
         }
 
         if (!machine.HasFailed)
         {
-            context.Node.Tell(why is null ? new StateRestored(machine.Applied) : new StoreUnusable($"{store.Description}: {why}"));
+            context.Node.Tell(
+                whyUnusable is null ? new StateRestored(machine.Applied) : new StoreUnusable($"{store.Description}: {whyUnusable}"));
         }
     }
 
-    /// <summary>Replaces the state with the content of a snapshot, or with an empty one.</summary>
+    /// <summary>
+    /// Replaces the state on disk with the content of a snapshot, or with an empty state if there is none, and reloads the runtime's
+    /// records.
+    /// </summary>
     public async Task ReplaceAsync(SnapshotInfo? snapshot, Stream? content)
     {
         StorePosition position = _position.At(snapshot?.Last ?? EntryId.Zero, snapshot?.Membership.Identity ?? default);
@@ -86,26 +118,33 @@ internal sealed class StoredState(
         LoadRecords(position);
     }
 
-    /// <summary>Puts the rules, sessions and tables of a state in memory into the open batch of its new store.</summary>
+    /// <summary>
+    /// During a move from memory to disk, puts the rules, sessions and tables into the open transaction of the new store.
+    /// </summary>
     public void TakeOver()
     {
-        (_storedRules, _sessionRecords) = (null, SessionRecords.Adopt(machine.Store!, sessions.Table));
+        _sessionRecords = SessionRecords.Adopt(machine.Store!, sessions.Table);
+        _storedRules = null;
         features.State.Tables!.MoveTo(machine.Store!);
     }
 
+    /// <summary>Logs that an existing store of another history was moved to this path instead of being deleted.</summary>
     public void OnSetAside(string path) => StoreLogLines.ForeignStoreKept(context.Log, context.Id, context.NodeId, path);
 
-    /// <summary>For committed entries: they join the batch that is held, if there is one.</summary>
+    /// <summary>Prepares the store for newly committed entries. They join the transaction that is held open, or begin a new one.</summary>
     public void ContinueBatch()
     {
-        if (!_isHeld)
+        if (!_isBatchHeld)
         {
             BeginBatch();
         }
 
-        _isHeld = false;
+        _isBatchHeld = false;
     }
 
+    /// <summary>
+    /// Begins a new transaction in the store, after committing one that is held open. A failure of the store stops the state machine.
+    /// </summary>
     public void BeginBatch()
     {
         CommitHeld();
@@ -124,11 +163,15 @@ internal sealed class StoredState(
     }
 
     /// <summary>
-    /// True for a restored entry from a time with several versions of SQLite. It may need this one, and the next entry another. A failure
-    /// loses the open batch, so without a batch for each entry no sequence of versions would get past both.
+    /// True if an entry has to be committed in a transaction of its own, because it was restored from a time with several versions of
+    /// SQLite. It may need one version, and the next entry another. A failure loses the open transaction, so no sequence of versions would
+    /// get past both entries if they shared one.
     /// </summary>
-    public bool NeedsOwnBatch(LogIndex entry) => entry <= _mixedUpTo;
+    public bool NeedsOwnBatch(LogIndex entry) => entry <= _mixedSqliteUpTo;
 
+    /// <summary>
+    /// Advances the position that the next commit writes to the applied index. A state in memory needs it only if it may move to disk.
+    /// </summary>
     public void OnApplied(EntryBatch batch)
     {
         if (machine.Store is not null || Move.IsPending)
@@ -138,20 +181,26 @@ internal sealed class StoredState(
     }
 
     /// <summary>
-    /// Clients need not wait for this: if the transaction is lost, the log is applied again. After a failure it stays open and is never
-    /// committed, so that further entries can be tried on the same state.
+    /// Commits the open transaction now. Clients need not wait for a commit: if the transaction is lost, the log is applied again. After a
+    /// failure of the state machine it stays open and is never committed, so that further entries can be tried on the same state.
     /// </summary>
     public void CommitBatch() => EndBatch(mayHold: false);
 
+    /// <summary>
+    /// Commits the transaction that is held open for further entries, if there is one, so that others see the applied state.
+    /// </summary>
     public void CommitHeld()
     {
-        if (_isHeld)
+        if (_isBatchHeld)
         {
             CommitBatch();
         }
     }
 
-    /// <summary>Before the store is copied or closed: in a batch of its own, makes it one that release 0.5.0 can open too.</summary>
+    /// <summary>
+    /// Writes the names of idempotency keys that are kept only in memory, in a transaction of its own. Called before the store is copied or
+    /// closed, because release 0.5.0 cannot open a store that lacks them.
+    /// </summary>
     public void WriteDeferred()
     {
         if (machine is not { Store: not null, Mode.State: ApplyState.Applying } || !features.State.Tables!.HasDeferred)
@@ -164,7 +213,10 @@ internal sealed class StoredState(
         CommitBatch();
     }
 
-    /// <summary>In a batch of its own, deletes records that batches would delete only as they add others. True if there are more.</summary>
+    /// <summary>
+    /// Deletes a limited number of obsolete records of the sessions and tables, in a transaction of its own. Ordinary batches delete those
+    /// only as they add others. Returns true if more remain.
+    /// </summary>
     public bool DeleteGarbage(int limit)
     {
         BeginBatch();
@@ -174,7 +226,10 @@ internal sealed class StoredState(
         return hasMore;
     }
 
-    /// <summary>A failure is recorded at once: an idle member might otherwise restart first, and trust the store again.</summary>
+    /// <summary>
+    /// Makes the store's committed content durable. A failure is also sent to the mailbox at once, because an idle member might otherwise
+    /// restart first, and trust the store again.
+    /// </summary>
     public async Task SyncAsync()
     {
         try
@@ -188,7 +243,9 @@ internal sealed class StoredState(
         }
     }
 
-    /// <summary>For failures outside of a batch: in a query, or in the engine's background work.</summary>
+    /// <summary>
+    /// Stops the state machine if the store has failed outside of a batch: in a query, or in the engine's background work.
+    /// </summary>
     public void Check()
     {
         if (!machine.HasFailed && machine.Store?.Failure is { } failure)
@@ -197,12 +254,19 @@ internal sealed class StoredState(
         }
     }
 
+    /// <summary>
+    /// Creates the error for a log or snapshot that was written for the other kind of state, in memory or on disk, than this state machine
+    /// has.
+    /// </summary>
     public WrongKindOfStateException WrongKindOfState() => new(isMachineOnDisk: machine.Store is not null);
 
-    /// <summary>Ends the batch after its last entry. Its transaction is committed, or held open for further entries.</summary>
+    /// <summary>
+    /// Ends a batch after its last entry. The transaction is held open for further entries if <paramref name="mayHold"/> and the store
+    /// allow it, and the commit interval has not passed. Otherwise it is committed.
+    /// </summary>
     public void EndBatch(bool mayHold = true)
     {
-        _isHeld = false;
+        _isBatchHeld = false;
         if (machine.Store is not { } store || machine.HasFailed)
         {
             return;
@@ -212,25 +276,21 @@ internal sealed class StoredState(
         {
             using CallbackWatch.Scope call = machine.Calls.During(MachineCallKind.Store);
 
-            // Not only for a commit, because the tables delete a bounded amount of garbage each time.
+            // A held batch is flushed too, because the tables delete only a bounded amount of garbage with each flush.
             features.State.Tables!.Flush();
             if (!ReferenceEquals(features.Rules, _storedRules))
             {
-                // Their raise may have been large, so it is not held.
-                store.Put(RulesKey, (_storedRules = features.Rules).Encode());
+                // The version raise that changed the rules may have written a lot, so this batch is not held.
+                _storedRules = features.Rules;
+                store.Put(RulesKey, _storedRules.Encode());
             }
             else if (mayHold && store.MayHoldBatch && TryScheduleCommit())
             {
-                _isHeld = true;
+                _isBatchHeld = true;
                 return;
             }
 
-            Invariant.That(_position.Applied.Index == machine.Applied, $"The state at {machine.Applied} would be stored as {_position}.");
-            _commitTimer?.Cancel();
-            _sessionRecords!.Flush(sessions.Table);
-            store.CommitBatch(_position with { HasDeferredRecords = features.State.Tables!.HasDeferred });
-            (_commitTimer, _nextCommit) = (null, context.Clock.Now + CommitInterval);
-            Move.OnCommitted();
+            CommitTransaction(store);
         }
         catch (StoreFailedException e)
         {
@@ -238,6 +298,22 @@ internal sealed class StoredState(
         }
     }
 
+    /// <summary>Commits the open transaction with the sessions and the applied position, and starts the next commit interval.</summary>
+    private void CommitTransaction(MemberStore store)
+    {
+        Invariant.That(_position.Applied.Index == machine.Applied, $"The state at {machine.Applied} would be stored as {_position}.");
+        _commitTimer?.Cancel();
+        _sessionRecords!.Flush(sessions.Table);
+        store.CommitBatch(_position with { HasDeferredRecords = features.State.Tables!.HasDeferred });
+        _commitTimer = null;
+        _nextCommitAt = context.Clock.Now + CommitInterval;
+        Move.OnCommitted();
+    }
+
+    /// <summary>
+    /// Records in the status whether another version of SQLite wrote this store, and warns if entries that were restored from a backup had
+    /// been applied by another version.
+    /// </summary>
     private void NoteOtherSqlite(OpenStore open, StorePosition? opened)
     {
         if (machine.Store!.Machine is not IStateInSqlite sqlite)
@@ -249,16 +325,20 @@ internal sealed class StoredState(
         if (RestoredEntries.In(open.Folder) is { } restored
             && restored.WarningFor(open.Journal, opened?.Applied.Index, sqlite.SqliteVersion) is { } warning)
         {
-            _mixedUpTo = restored.HasSeveralVersions ? restored.Last : LogIndex.Zero;
+            _mixedSqliteUpTo = restored.HasSeveralVersions ? restored.Last : LogIndex.Zero;
             context.Link.Status.RestoreWarning = warning;
             BackupLogLines.OtherSqlite(context.Log, context.Id, context.NodeId, warning);
         }
     }
 
-    /// <summary>False if it is due now.</summary>
+    /// <summary>
+    /// Ensures that a timer will have the held batch committed at the end of the interval. Returns false if the batch must be committed
+    /// now, because the interval has passed or no timer can be set.
+    /// </summary>
     private bool TryScheduleCommit()
     {
-        if (_nextCommit - context.Clock.Now is not { Ticks: > 0 } delay)
+        TimeSpan delay = _nextCommitAt - context.Clock.Now;
+        if (delay <= TimeSpan.Zero)
         {
             return false;
         }
@@ -275,10 +355,14 @@ internal sealed class StoredState(
         }
     }
 
+    /// <summary>Reads the log rules from the store. A new store has none, and a record that cannot be decoded counts as damage.</summary>
     private LogRules StoredRules() => machine.Store!.Get(RulesKey) is not { } bytes
         ? LogRules.None
         : LogRules.Decode(bytes) ?? throw new InvalidDataException("its version record is damaged");
 
+    /// <summary>
+    /// Loads the runtime's rules, sessions and tables from a store that was just opened or replaced, and adopts its applied index.
+    /// </summary>
     private void LoadRecords(StorePosition position)
     {
         _storedRules = StoredRules();
@@ -287,6 +371,7 @@ internal sealed class StoredState(
         sessions.Restore(_sessionRecords.Load(), position.Applied.Index);
         features.State.Tables!.Open(machine.Store!, position.Applied.Index);
         features.Publish();
-        (_position, machine.Applied) = (position, position.Applied.Index);
+        _position = position;
+        machine.Applied = position.Applied.Index;
     }
 }

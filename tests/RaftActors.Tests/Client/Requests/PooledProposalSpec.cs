@@ -79,7 +79,7 @@ public sealed class PooledProposalSpec
         PooledProposal proposal = Begin(new ProposeOptions { Key = 5, ExpectedTerm = new Term(3), Forward = false });
         ValueTask<ProposalAnswer> answer = proposal.Task;
         Take(proposal);
-        proposal.SetResult("one"u8.ToArray(), proposal.Life);
+        proposal.SetResult("one"u8.ToArray(), proposal.ReuseCount);
         Finish(proposal);
         Assert.Equal("one"u8.ToArray(), Assert.IsType<ProposalCommitted>(await answer).Result.ToArray());
 
@@ -96,13 +96,13 @@ public sealed class PooledProposalSpec
     {
         PooledProposal proposal = Begin();
         ValueTask<ProposalAnswer> answer = proposal.Task;
-        int life = proposal.Life;
+        int reuseCount = proposal.ReuseCount;
         Apply(proposal);
         await answer;
         Assert.Same(proposal, Begin());
         ValueTask<ProposalAnswer> second = proposal.Task;
 
-        proposal.SetResult("late"u8.ToArray(), life);
+        proposal.SetResult("late"u8.ToArray(), reuseCount);
 
         Apply(proposal);
         Assert.True(Assert.IsType<ProposalCommitted>(await second).Result.IsEmpty);
@@ -272,7 +272,7 @@ public sealed class PooledProposalSpec
         PooledProposal proposal = Begin();
         ValueTask<ProposalOutcome> outcome = proposal.Outcome;
         Take(proposal);
-        proposal.SetResult("reply"u8.ToArray(), proposal.Life);
+        proposal.SetResult("reply"u8.ToArray(), proposal.ReuseCount);
         Finish(proposal);
         ProposalOutcome committed = await outcome;
         Assert.True(committed.IsCommitted);

@@ -309,7 +309,7 @@ public sealed class RetryEngineSpec
     private static RetryEngine EngineOf(Address self, params Address[] members) => new(new(), new MemberRotation(members, self, 0));
 
     private void Submit(CallKind kind, int seconds = 100) =>
-        _engine.Submit(new Call(kind) { Deadline = _now + TimeSpan.FromSeconds(seconds) }, _now);
+        _engine.Submit(new RetryableCall(kind) { Deadline = _now + TimeSpan.FromSeconds(seconds) }, _now);
 
     private Attempt Next()
     {

@@ -21,11 +21,11 @@ internal sealed class RetryModel
     private readonly RetryEngine _engine;
     private readonly PriorityQueue<Action, (TimeSpan At, int Order)> _events = new();
     private readonly Dictionary<ulong, SortedSet<ulong>> _sessions = [];
-    private readonly Dictionary<Call, int> _applied = [];
-    private readonly Dictionary<Call, object> _answers = [];
+    private readonly Dictionary<RetryableCall, int> _applied = [];
+    private readonly Dictionary<RetryableCall, object> _answers = [];
     private readonly HashSet<Attempt> _queued = [];
-    private readonly HashSet<Call> _withdrawn = [];
-    private readonly HashSet<Call> _keys = [];
+    private readonly HashSet<RetryableCall> _withdrawn = [];
+    private readonly HashSet<RetryableCall> _keys = [];
     private readonly bool _mayUseKeys;
     private TimeSpan _now;
     private Address _leader = Members[0];
@@ -82,7 +82,7 @@ internal sealed class RetryModel
         }
 
         // Only now, when the last delayed attempt has arrived.
-        foreach ((Call call, int times) in _applied)
+        foreach ((RetryableCall call, int times) in _applied)
         {
             object answer = _answers[call];
             bool isNotApplied = _withdrawn.Contains(call)
@@ -124,7 +124,7 @@ internal sealed class RetryModel
         if (!_isStopped)
         {
             TimeSpan timeout = TimeSpan.FromMilliseconds(_heals ? 100_000 : _random.Next(1, 8000));
-            Call call = new(_random.Next(4) == 0 ? CallKind.Query : CallKind.Command) { Deadline = _now + timeout };
+            RetryableCall call = new(_random.Next(4) == 0 ? CallKind.Query : CallKind.Command) { Deadline = _now + timeout };
             call.MayUseKey = _mayUseKeys && !call.IsRead;
             _applied[call] = 0;
             _engine.Submit(call, _now);
@@ -139,7 +139,7 @@ internal sealed class RetryModel
             Send(attempt);
         }
 
-        while (_engine.Outcomes.TryDequeue(out (Call Call, object Answer) outcome))
+        while (_engine.Outcomes.TryDequeue(out (RetryableCall Call, object Answer) outcome))
         {
             Assert.True(_answers.TryAdd(outcome.Call, outcome.Answer), "answered twice");
             Assert.True(_now <= outcome.Call.Deadline + TimeSpan.FromMilliseconds(20), "answered after the deadline");
@@ -191,7 +191,7 @@ internal sealed class RetryModel
 
     private object Serve(Attempt attempt, SessionSerial? sent)
     {
-        Call call = attempt.Call;
+        RetryableCall call = attempt.Call;
         if (call.IsRead)
         {
             return new ReadCompleted(default, new LogIndex(_index));

@@ -103,7 +103,7 @@ public sealed class SessionUseSpec
     {
         for (int i = 0; i < count; i++)
         {
-            _engine.Submit(new Call(CallKind.Command) { Deadline = _now + TimeSpan.FromSeconds(10), MayUseKey = mayUseKey }, _now);
+            _engine.Submit(new RetryableCall(CallKind.Command) { Deadline = _now + TimeSpan.FromSeconds(10), MayUseKey = mayUseKey }, _now);
         }
     }
 

@@ -39,7 +39,7 @@ internal sealed class VerifiedRuns(Action<ReadOnlyMemory<byte>> write, ExtendedA
             ReadOnlySpan<byte> again = writer.WriteRoot(items, shape);
             int json = again.IndexOf(ValueFormat.Separator) + 1;
             return again[json..].SequenceEqual(run.Span)
-                || ValueDigest.Of(again, Likeness.Exact) == ValueDigest.Of([.. again[..json], .. run.Span], Likeness.Exact);
+                || ValueDigest.Of(again, EqualityMode.Exact) == ValueDigest.Of([.. again[..json], .. run.Span], EqualityMode.Exact);
         }
         catch (Exception e) when (e is InvalidDataException or RaftActorsException)
         {

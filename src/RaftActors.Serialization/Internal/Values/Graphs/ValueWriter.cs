@@ -7,89 +7,159 @@ using Akka.Actor;
 
 namespace RaftActors.Internal.Values.Graphs;
 
-/// <summary>The state of one encoding: limits, shared references and the first failure. Each thread reuses its instance.</summary>
+/// <summary>
+/// Serializes one object graph at a time in the <see cref="ValueFormat"/>. It tracks the limits, the shared references and the first
+/// failure, while each type's <see cref="Shape"/> writes the content. Each thread reuses one instance.
+/// </summary>
 internal sealed class ValueWriter : IDisposable
 {
+    /// <summary>How deeply values may be nested. The limit keeps writing and reading from overflowing the stack.</summary>
     public const int MaxDepth = 256;
+
+    /// <summary>The largest encoded request or reply, in bytes.</summary>
     public const int MaxMessageBytes = 128 << 20;
+
+    /// <summary>The most items of a lazy sequence, so that an endless one fails instead of filling the memory.</summary>
     public const int MaxLazyItems = 10_000_000;
 
-    /// <summary>A snapshot is read from one array.</summary>
+    /// <summary>The largest encoded state, in bytes. It is just below 2 GiB, because a snapshot is read from one array.</summary>
     public const int MaxStateBytes = 2000 << 20;
 
+    /// <summary>
+    /// A writer whose buffer or set of seen instances has grown beyond this capacity is not reused, so that one large value does not stay
+    /// in memory.
+    /// </summary>
     private const int MaxRetainedBytes = 64 << 10;
 
+    /// <summary>This thread's writer that is ready for reuse; null while it is rented, so that a nested encoding creates another.</summary>
     [ThreadStatic]
     private static ValueWriter? _idle;
 
+    /// <summary>The output: the header with the type's name, and the JSON as far as it has been flushed.</summary>
     private readonly ArrayBufferWriter<byte> _buffer = new(1024);
+
+    /// <summary>The instances with identity that the current pass has written. Meeting one again shows that it is shared.</summary>
     private readonly HashSet<object> _seen = new(ReferenceEqualityComparer.Instance);
+
+    /// <summary>The ID of each instance that has several references. The first pass finds them, and the second writes the IDs.</summary>
     private readonly Dictionary<object, int> _shared = new(ReferenceEqualityComparer.Instance);
+
+    /// <summary>The names of the members that lead from the root to the value that could not be written, for the error message.</summary>
     private readonly Stack<string> _failedPath = new();
+
+    /// <summary>Backs <see cref="Definitions"/>; null until the current pass needs it.</summary>
     private Dictionary<(Type Type, string Name), string>? _definitions;
+
+    /// <summary>The objects whose <c>OnSerializing</c> callbacks have run during this encoding; null if there is none.</summary>
     private PackedObjects? _packed;
+
+    /// <summary>Links the <c>Keys</c> and <c>Values</c> views in a state to their dictionaries; null until the first view is met.</summary>
     private ViewLinks? _views;
+
+    /// <summary>The first exception of this encoding; null if there is none. Once it is set, no further content is written.</summary>
     private Exception? _failure;
+
+    /// <summary>
+    /// What the value is encoded for, such as a request or a snapshot. It decides the size limit and several details of the format.
+    /// </summary>
     private ValueUse _use;
+
+    /// <summary>The nesting level of the value that is being written; 1 for the root.</summary>
     private int _depth;
+
+    /// <summary>The size limit of the current encoding, in bytes.</summary>
     private int _maxBytes;
+
+    /// <summary>
+    /// True while the content of a static instance is being written. Its parts get no IDs, because the reader uses its own process's
+    /// instance.
+    /// </summary>
     private bool _isInConstant;
+
+    /// <summary>True during the first pass over a captured value, which only finds the shared instances, and discards its output.</summary>
     private bool _isDiscovering;
 
-    // Counts what ties an item to the rest of the value: ids, references, and runs that were taken out of it.
+    /// <summary>
+    /// Counts what ties items to the rest of the value: IDs, references, and runs that were taken out. An item during which it changes
+    /// cannot be part of a run; see <see cref="ItemRuns"/>.
+    /// </summary>
     private int _links;
 
+    /// <summary>Creates a writer with its own buffer. Callers use <see cref="Rent"/>.</summary>
     private ValueWriter() =>
         Json = new(_buffer, new JsonWriterOptions { Encoder = Encoder, SkipValidation = true, MaxDepth = ValueFormat.MaxJsonDepth });
 
-    /// <summary>The output is not embedded in HTML, so text needs only JSON's own escapes.</summary>
+    /// <summary>The encoder for text. The output is not embedded in HTML, so it needs only JSON's own escapes.</summary>
     public static JavaScriptEncoder Encoder => JavaScriptEncoder.UnsafeRelaxedJsonEscaping;
 
+    /// <summary>The JSON writer to which the shapes write their content.</summary>
     public Utf8JsonWriter Json { get; }
 
+    /// <summary>The actor system that names actor references and provides Akka's serializers. Set while the writer is rented.</summary>
     public ExtendedActorSystem System { get; private set; } = null!;
 
+    /// <summary>What writing has revealed about the value so far, such as that it has to be checked by reading it back.</summary>
     public ValueTraits Traits { get; set; }
 
+    /// <summary>Caches what must be computed only once for an instance, although the value may be written in two passes.</summary>
     public InstanceMemo Memo { get; } = new();
 
     /// <summary>The instances with identity that were written.</summary>
     public IReadOnlySet<object> Seen => _seen;
 
-    /// <summary>For digests: sequences whose order does not count are marked as unordered.</summary>
+    /// <summary>
+    /// Decides which sequences are marked as unordered, because their order must not affect a state's digest. Null unless such a digest is
+    /// written.
+    /// </summary>
     public SequenceOrder? Order { get; set; }
 
-    /// <summary>While a deployment is not finalized: the previous build's names.</summary>
+    /// <summary>
+    /// Translates names into those of the previous build while a deployment is not finalized, so that it can read the value. Otherwise
+    /// null.
+    /// </summary>
     public Translation? Translation { get; set; }
 
-    /// <summary>Without a translation: the members that are not written.</summary>
+    /// <summary>Selects the members that are not written, for an encoding without a <see cref="Translation"/>. Null to write all.</summary>
     public Predicate<StoredMember>? LeavesOut { get; set; }
 
-    /// <summary>Where the content of mutable instances is taken from, if not from themselves.</summary>
+    /// <summary>
+    /// The saved content of the mutable instances, which is written instead of their current content, so that the value may change
+    /// meanwhile. Null to write the instances themselves.
+    /// </summary>
     public GraphCapture? Capture { get; set; }
 
-    /// <summary>Only with a <see cref="Capture"/>: takes items out of the result as they are written.</summary>
+    /// <summary>
+    /// Takes runs of items out of the buffer as they are written, so that a large value is never in memory at once. Only used with a
+    /// <see cref="Capture"/>; otherwise null.
+    /// </summary>
     public ItemRuns? Runs { get; set; }
 
-    /// <summary>What <see cref="WriteRoot"/> has returned.</summary>
+    /// <summary>The bytes that <see cref="WriteRoot"/> has produced, as memory. Valid until the writer is disposed.</summary>
     public ReadOnlyMemory<byte> Written => _buffer.WrittenMemory;
 
-    /// <summary>The definition that was last written for each name of a <see cref="DefinedShape"/>.</summary>
+    /// <summary>
+    /// The definition that was last written for each name of a <see cref="DefinedShape"/>, such as a time zone, so that it is not repeated.
+    /// </summary>
     public Dictionary<(Type Type, string Name), string> Definitions => _definitions ??= [];
 
+    /// <summary>True if the value is a command or query, as opposed to a reply, a state or a value to compare.</summary>
     public bool IsRequest => _use == ValueUse.Request;
 
+    /// <summary>The length of the output so far, in bytes, including what the JSON writer has not flushed.</summary>
     private int Position => _buffer.WrittenCount + Json.BytesPending;
 
+    /// <summary>Takes this thread's idle writer, or a new one, and prepares it for one encoding. Dispose it afterwards.</summary>
     public static ValueWriter Rent(ExtendedActorSystem system, ValueUse use)
     {
         ValueWriter writer = _idle ?? new ValueWriter();
-        (writer.System, writer._use) = (system, use);
+        writer.System = system;
+        writer._use = use;
         writer._maxBytes = use is ValueUse.Request or ValueUse.Reply ? MaxMessageBytes : MaxStateBytes;
         _idle = null;
         return writer;
     }
 
+    /// <summary>Resets the writer, and keeps it for this thread's next encoding, unless it has failed or has grown too large.</summary>
     public void Dispose()
     {
         if (_failure is null && _buffer.Capacity <= MaxRetainedBytes && _seen.Capacity <= MaxRetainedBytes)
@@ -97,8 +167,15 @@ internal sealed class ValueWriter : IDisposable
             _seen.Clear();
             _shared.Clear();
             Memo.Clear();
-            (System, Order, Translation, Traits, _isInConstant) = (null!, null, null, ValueTraits.None, false);
-            (Capture, Runs, LeavesOut, _views) = (null, null, null, null);
+            System = null!;
+            Order = null;
+            Translation = null;
+            Traits = ValueTraits.None;
+            _isInConstant = false;
+            Capture = null;
+            Runs = null;
+            LeavesOut = null;
+            _views = null;
             _idle = this;
         }
     }
@@ -111,14 +188,17 @@ internal sealed class ValueWriter : IDisposable
         return _buffer.WrittenSpan;
     }
 
-    /// <summary>Only finds what a captured value has <see cref="Seen"/>.</summary>
+    /// <summary>Walks a captured value only to fill <see cref="Seen"/> with its instances. The output is discarded.</summary>
     public void Discover(object value, Shape declared)
     {
         WritePasses(value, declared, onlyDiscovers: true);
         ThrowIfFailed(value);
     }
 
-    /// <summary>Whether writing fails before it ends within this size.</summary>
+    /// <summary>
+    /// Tests whether a value is larger than <paramref name="bytes"/>, by writing no more than about that much. Any other failure to write
+    /// it also returns true.
+    /// </summary>
     public bool Exceeds(object value, Shape declared, int bytes)
     {
         _maxBytes = bytes;
@@ -133,17 +213,24 @@ internal sealed class ValueWriter : IDisposable
         return WriteRoot(value, Shape.Any);
     }
 
-    /// <summary>Runs an object's <c>[OnSerializing]</c> callbacks. A static instance arrives as itself, and needs none.</summary>
+    /// <summary>
+    /// Runs an object's <c>OnSerializing</c> callbacks, once for each encoding. A static instance needs none, because the reader uses its
+    /// own.
+    /// </summary>
     public void Pack(object instance, Callbacks callbacks)
     {
         if (!_isInConstant)
         {
             Traits |= ValueTraits.IsPacked;
-            (_packed ??= new PackedObjects(undoes: !IsRequest)).Pack(instance, callbacks);
+            _packed ??= new PackedObjects(undoes: !IsRequest);
+            _packed.Pack(instance, callbacks);
         }
     }
 
-    // A failure is recorded and not thrown: rethrowing at every level to collect the path would overflow the stack for deep values.
+    /// <summary>
+    /// Writes a nested value; shapes call this for each member and item. A failure is recorded and not thrown, because rethrowing at every
+    /// level to collect the path would overflow the stack for deep values. <paramref name="member"/> names the value in that path.
+    /// </summary>
     public void Write(object? value, Shape declared, string? member = null)
     {
         if (value is null || _failure is not null)
@@ -155,12 +242,14 @@ internal sealed class ValueWriter : IDisposable
         int level = Json.CurrentDepth;
         try
         {
-            if (++_depth > MaxDepth || (_depth > 16 && !RuntimeHelpers.TryEnsureSufficientExecutionStack()))
+            _depth++;
+            if (_depth > MaxDepth || (_depth > 16 && !RuntimeHelpers.TryEnsureSufficientExecutionStack()))
             {
                 throw new NotSupportedException($"it is nested deeper than {_depth - 1} levels; keep long chains in a collection.");
             }
 
-            if ((Order is null && _use != ValueUse.StorableParts) || (declared.IsLeaf && value.GetType() == declared.Type))
+            bool isForComparison = Order is not null || _use == ValueUse.StorableParts;
+            if (!isForComparison || (declared.IsLeaf && value.GetType() == declared.Type))
             {
                 WriteValue(value, declared);
             }
@@ -190,6 +279,10 @@ internal sealed class ValueWriter : IDisposable
         }
     }
 
+    /// <summary>
+    /// Writes the items of a sequence as an array. A lazy sequence is evaluated first. For a digest, a sequence whose order does not count
+    /// is marked as a set.
+    /// </summary>
     public void WriteSequence(object owner, IEnumerable items, Shape item)
     {
         if (ReferenceEquals(owner, items) && items is not ICollection)
@@ -215,8 +308,8 @@ internal sealed class ValueWriter : IDisposable
     /// <summary>Writes an array of items, or of pairs if there is a second shape.</summary>
     /// <param name="items">The items, or alternating keys and values.</param>
     /// <param name="first">The declared shape of the items or keys.</param>
-    /// <param name="second">That of the values.</param>
-    /// <param name="keepsAll">The array would not be valid with fewer items, so <see cref="Runs"/> gets none.</param>
+    /// <param name="second">The declared shape of the values; null if the items are not pairs.</param>
+    /// <param name="keepsAll">True if the array would not be valid with fewer items, so that <see cref="Runs"/> must take none out.</param>
     public void WriteItems(IEnumerable items, Shape first, Shape? second, bool keepsAll = false)
     {
         if (_isDiscovering && CapturePlan.HasNoIdentity(first.Type) && (second is null || CapturePlan.HasNoIdentity(second.Type)))
@@ -225,52 +318,64 @@ internal sealed class ValueWriter : IDisposable
         }
 
         Json.WriteStartArray();
-        IEnumerator each = items.GetEnumerator();
-        using IDisposable? cleanup = each as IDisposable;
-        bool hasRuns = Runs is not null && !keepsAll && !_isInConstant && !_isDiscovering, wasCut = false;
-        int run = -1, links = _links;
-        while (_failure is null && each.MoveNext())
+        IEnumerator enumerator = items.GetEnumerator();
+        using IDisposable? cleanup = enumerator as IDisposable;
+        bool hasRuns = Runs is not null && !keepsAll && !_isInConstant && !_isDiscovering;
+        bool wasCut = false;
+        int runStart = -1;
+        int links = _links;
+        while (_failure is null && enumerator.MoveNext())
         {
             if (second is null)
             {
-                Write(each.Current, first);
+                Write(enumerator.Current, first);
             }
             else
             {
                 Json.WriteStartArray();
-                Write(each.Current, first);
-                each.MoveNext();
-                Write(each.Current, second);
+                Write(enumerator.Current, first);
+                enumerator.MoveNext();
+                Write(enumerator.Current, second);
                 Json.WriteEndArray();
             }
 
             if (_isDiscovering && Position >= ItemRuns.MinBytes)
             {
-                CutAt(0);
+                TruncateBuffer(0);
             }
-            else if (hasRuns && (run < 0 || links != _links))
+            else if (hasRuns && (runStart < 0 || links != _links))
             {
-                (run, links) = (Position, _links);
+                // A run begins after the first item, and again after each item that is tied to the rest of the value.
+                runStart = Position;
+                links = _links;
             }
-            else if (hasRuns && Position - run >= ItemRuns.MinBytes)
+            else if (hasRuns && Position - runStart >= ItemRuns.MinBytes)
             {
-                TakeRun(run, first, second);
-                (links, wasCut) = (_links, true);
+                TakeRun(runStart, first, second);
+                links = _links;
+                wasCut = true;
             }
         }
 
-        if (wasCut && Position > run)
+        if (wasCut && Position > runStart)
         {
-            TakeRun(run, first, second);
+            TakeRun(runStart, first, second);
         }
 
         Json.WriteEndArray();
     }
 
-    // Reading gives the one empty instance of an immutable collection, whether or not the writer had it.
-    private static bool IsEmptyForGood(object value, Shape shape) => value is Array { Length: 0 }
+    /// <summary>
+    /// True for an empty array or an empty immutable collection. Its identity is not tracked, because reading gives the one shared empty
+    /// instance anyway.
+    /// </summary>
+    private static bool IsEmptyAndImmutable(object value, Shape shape) => value is Array { Length: 0 }
         || (shape is CollectionShape { IsMutable: false } && value is ICollection { Count: 0 });
 
+    /// <summary>
+    /// Returns the shape that writes a value's actual type. It throws if that type cannot be stored, or would not be read back as the
+    /// declared type.
+    /// </summary>
     private static Shape ShapeOf(object value, Shape declared)
     {
         if (value.GetType() == declared.Type || declared is JsonNetShape)
@@ -287,17 +392,24 @@ internal sealed class ValueWriter : IDisposable
         };
     }
 
+    /// <summary>
+    /// Returns the UTF-8 name under which a type is written, which is the previous build's name during a <see cref="Translation"/>.
+    /// </summary>
     private byte[] NameOf(Shape shape, Shape declared)
     {
         byte[] name = declared.Names.NameOf(shape.Type, _use is ValueUse.Request or ValueUse.State);
         return Translation?.NameOf(shape.Type, declared, name) ?? name;
     }
 
+    /// <summary>
+    /// Writes the root value in one or two passes. The first finds out which instances are shared. A second follows if those need IDs, or
+    /// if the first only explored a captured value. A failure is left in <see cref="_failure"/>.
+    /// </summary>
     private void WritePasses(object value, Shape declared, bool onlyDiscovers)
     {
         try
         {
-            // The bytes of a capture leave as they are written, so a pass that keeps none comes first.
+            // A captured value's bytes are handed on as they are written, so its first pass only discovers the shared instances.
             Shape shape = ShapeOf(value, declared);
             _isDiscovering = Capture is not null;
             _seen.EnsureCapacity(Capture?.Count ?? 0);
@@ -328,10 +440,14 @@ internal sealed class ValueWriter : IDisposable
         finally
         {
             Exception? failure = _packed?.Finish();
-            (_failure, _packed) = (_failure ?? failure, null);
+            _failure ??= failure;
+            _packed = null;
         }
     }
 
+    /// <summary>
+    /// Throws the recorded failure, if there is one, with the path from the root's type to the member that could not be written.
+    /// </summary>
     private void ThrowIfFailed(object value)
     {
         if (_failure is not null)
@@ -341,24 +457,31 @@ internal sealed class ValueWriter : IDisposable
         }
     }
 
+    /// <summary>
+    /// Hands the items that were written since position <paramref name="start"/> to <see cref="Runs"/>, and removes them from the buffer.
+    /// </summary>
     private void TakeRun(int start, Shape first, Shape? second)
     {
         if (_failure is null)
         {
             Json.Flush();
             Runs!.Take(_buffer.WrittenMemory, start, first, second);
-            CutAt(start);
+            TruncateBuffer(start);
             _links++;
         }
     }
 
-    private void CutAt(int length)
+    /// <summary>Flushes the JSON writer, and discards the output after the first <paramref name="length"/> bytes.</summary>
+    private void TruncateBuffer(int length)
     {
         Json.Flush();
         _buffer.ResetWrittenCount();
         _buffer.Advance(length);
     }
 
+    /// <summary>
+    /// Writes the whole value once, from an empty buffer: the format's first byte, the type's name, a space, and the JSON.
+    /// </summary>
     private void WritePass(object value, Shape shape, Shape declared)
     {
         _buffer.ResetWrittenCount();
@@ -374,6 +497,10 @@ internal sealed class ValueWriter : IDisposable
         Json.Flush();
     }
 
+    /// <summary>
+    /// Writes a value for a digest. With an <see cref="Order"/>, it tracks the position in the state, which decides whose order counts.
+    /// Without one, a value that cannot be stored is written as null.
+    /// </summary>
     private void WriteForComparison(object value, Shape declared, string? member)
     {
         if (Order is not null)
@@ -393,23 +520,23 @@ internal sealed class ValueWriter : IDisposable
         }
     }
 
+    /// <summary>
+    /// Writes a value that is not null: as a reference if it was written before, as plain content if the declared type says all, and
+    /// otherwise in an envelope with its type, ID or static name.
+    /// </summary>
     private void WriteValue(object value, Shape declared)
     {
         Shape shape = ShapeOf(value, declared);
         int id = 0;
         string? constant = null;
-        if (shape.HasIdentity && !IsEmptyForGood(value, shape))
+        if (shape.HasIdentity && !IsEmptyAndImmutable(value, shape))
         {
             // A constant is read as this process's instance, so its parts are never the same instances as anything outside it.
             constant = _isInConstant && _depth == 1 ? null : (shape as ObjectShape)?.Constants.NameOf(value);
             bool isTree = Capture is not null && !_isDiscovering && _shared.Count == 0;
-            if (constant is null && !_isInConstant && !isTree && !_seen.Add(value))
+            bool mayBeShared = constant is null && !_isInConstant && !isTree;
+            if (mayBeShared && TryWriteReference(value))
             {
-                _links++;
-                _shared.TryAdd(value, _shared.Count + 1);
-                Json.WriteStartObject();
-                Json.WriteNumber(Tags.Ref, _shared[value]);
-                Json.WriteEndObject();
                 return;
             }
 
@@ -438,8 +565,40 @@ internal sealed class ValueWriter : IDisposable
             return;
         }
 
+        WriteEnvelope(value, shape, isNamed ? declared : null, id, constant, definition);
+    }
+
+    /// <summary>
+    /// Writes a reference if this instance was written before, and returns true. Otherwise it notes the instance as seen, and returns
+    /// false, so that the caller writes its content.
+    /// </summary>
+    private bool TryWriteReference(object value)
+    {
+        bool isNew = _seen.Add(value);
+        if (isNew)
+        {
+            return false;
+        }
+
+        _links++;
+        _shared.TryAdd(value, _shared.Count + 1);
         Json.WriteStartObject();
-        if (isNamed)
+        Json.WriteNumber(Tags.Ref, _shared[value]);
+        Json.WriteEndObject();
+        return true;
+    }
+
+    /// <summary>Writes a value inside a JSON object whose <see cref="Tags"/> tell the reader more than its content does.</summary>
+    /// <param name="value">The value.</param>
+    /// <param name="shape">The shape of its actual type.</param>
+    /// <param name="declared">The declared shape if the type has to be named; otherwise null.</param>
+    /// <param name="id">The ID by which later references name this instance; 0 if there are none.</param>
+    /// <param name="constant">The name of the static member that holds this instance, if any.</param>
+    /// <param name="definition">Any other text for <see cref="Tags.Static"/>, such as the link of a view.</param>
+    private void WriteEnvelope(object value, Shape shape, Shape? declared, int id, string? constant, string? definition)
+    {
+        Json.WriteStartObject();
+        if (declared is not null)
         {
             Json.WriteString(Tags.Type, NameOf(shape, declared));
         }
@@ -472,11 +631,19 @@ internal sealed class ValueWriter : IDisposable
         Json.WriteEndObject();
     }
 
-    // A request or reply does not change, so there a list is as good as the view.
+    /// <summary>
+    /// Returns the tag that links a <c>Keys</c> or <c>Values</c> view to its dictionary, so that it is a live view again after reading.
+    /// Null for any other value, and in requests and replies: those do not change, so a list is as good as the view.
+    /// </summary>
     private string? LinkOf(object value)
     {
-        if (_use is ValueUse.Request or ValueUse.Reply || _isInConstant || ViewLinks.KindOf(value.GetType()) is not { } kind
-            || (_views ??= new()).Meet(value) is not { } owner)
+        if (_use is ValueUse.Request or ValueUse.Reply || _isInConstant || ViewLinks.KindOf(value.GetType()) is not { } kind)
+        {
+            return null;
+        }
+
+        _views ??= new();
+        if (_views.Meet(value) is not { } owner)
         {
             return null;
         }
@@ -485,7 +652,9 @@ internal sealed class ValueWriter : IDisposable
         return FormattableString.Invariant($"{kind}{_shared[owner]}");
     }
 
-    // A lazy sequence runs once, even if the value is written twice.
+    /// <summary>
+    /// Enumerates a lazy sequence into a list, only once even if the value is written twice. It throws beyond <see cref="MaxLazyItems"/>.
+    /// </summary>
     private List<object?> Evaluate(IEnumerable lazy)
     {
         List<object?> items = Memo.Of(lazy, static l => l.Cast<object?>().Take(MaxLazyItems + 1).ToList());

@@ -71,7 +71,7 @@ internal sealed class LegacyFallback(IValueRules rules)
     }
 
     private static bool AreAlike(byte[] first, byte[] second) =>
-        ValueDigest.Of(first, Likeness.ExceptOrdinalOrder) == ValueDigest.Of(second, Likeness.ExceptOrdinalOrder);
+        ValueDigest.Of(first, EqualityMode.ExceptOrdinalOrder) == ValueDigest.Of(second, EqualityMode.ExceptOrdinalOrder);
 
     // In an array, because the value may itself be of a type that is refused.
     private static byte[] StorableParts(object value, ExtendedActorSystem system, out ValueTraits traits) =>

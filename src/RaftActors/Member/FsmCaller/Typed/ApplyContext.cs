@@ -9,34 +9,70 @@ using RaftActors.Internal.Members.FsmCaller.Stores;
 
 namespace RaftActors.Internal.Members.FsmCaller.Typed;
 
-/// <summary>Applies one command at a time to a typed state machine, and changes the timers if it accepts the command.</summary>
+/// <summary>
+/// Applies one command at a time to a typed state machine, and is the <see cref="IApplyContext"/> that its handler gets. It collects the
+/// handler's timers and events, which take effect only if the command is accepted.
+/// </summary>
 internal sealed class ApplyContext(TimerTable timers, MachineCodec codec, bool isTimed, MemberStore? store = null) : IApplyContext
 {
-    /// <summary>A constant, because all members must decide alike. The entry fits into a message to a peer under any settings.</summary>
+    /// <summary>
+    /// The largest encoded command that a timer may have. It is a constant, because all members must decide alike. An entry of this size
+    /// fits into a message to a peer under any settings.
+    /// </summary>
     private const int MaxCommandBytes = 32 * 1024;
 
-    // A change without a command is a cancellation.
-    private readonly List<(string Key, long Due, byte[]? Command)> _changes = [];
-    private readonly HashSet<Type> _withheld = [];
+    /// <summary>
+    /// The timers that the current command has scheduled, with their due times in UTC ticks, or cancelled (no command). They reach the
+    /// timer table only if the command is accepted.
+    /// </summary>
+    private readonly List<(string Key, long Due, byte[]? Command)> _timerChanges = [];
+
+    /// <summary>
+    /// The types of the current command's events that were left out, because they require a version that is not effective yet.
+    /// </summary>
+    private readonly HashSet<Type> _withheldEventTypes = [];
+
+    /// <summary>Collects the encoded events that the current command emits.</summary>
     private readonly FinalizedEvents _events = codec.Finalized.NewEvents();
+
+    /// <summary>
+    /// Asks the store whether an exception rejects the command, and returns the reason or null. Null for a state in memory.
+    /// </summary>
     private readonly Func<Exception, string?>? _whyRejected = store is null ? null : store.RejectionFor;
-    private HashSet<Type>? _unreachable;
+
+    /// <summary>
+    /// The event types that <see cref="ReportUnreachable"/> has warned of, so that each is reported once; null while there is none.
+    /// </summary>
+    private HashSet<Type>? _reportedEventTypes;
+
+    /// <summary>The replicated time of the current command, in UTC ticks; null if its entry has no timestamp.</summary>
     private long? _time;
+
+    /// <summary>The flags that the leader has put into the current command's envelope, such as that the timer table is full.</summary>
     private byte _flags;
+
+    /// <summary>True while a handler runs, which is the only time at which it may use this context.</summary>
     private bool _isApplying;
+
+    /// <summary>True while <see cref="Replay"/> runs a command again, which must not change the timers a second time.</summary>
     private bool _isReplaying;
 
-    /// <summary>Where the latest command has thrown.</summary>
+    /// <summary>
+    /// The stage that the latest command has reached. It returns to <see cref="ApplyStage.None"/> unless the command throws, and then tells
+    /// where it did.
+    /// </summary>
     public ApplyStage Stage { get; private set; }
 
-    /// <inheritdoc cref="IRewindable.Failed"/>
+    /// <summary>The input of the latest command, if its handler threw and may have half changed the state; otherwise null.</summary>
     public FailedCommand? Failed { get => Stage == ApplyStage.Handling ? field : null; private set; }
 
     /// <summary>The keys of the timers that the latest command could not schedule because the table was full; nearly always null.</summary>
     public List<string>? RefusedTimers { get; private set; }
 
+    /// <summary>The term and log index of the command that is being applied.</summary>
     public EntryId Id { get; private set; }
 
+    /// <summary>The state machine version that is effective for the command that is being applied.</summary>
     public int Version { get; private set; }
 
     /// <summary>The events of the latest command; null if it has emitted none or was rejected.</summary>
@@ -45,27 +81,49 @@ internal sealed class ApplyContext(TimerTable timers, MachineCodec codec, bool i
     /// <summary>Describes the last type of event that was left out because it requires a version that the state machine lacks.</summary>
     public string? UnreachableEvent { get; private set; }
 
-    /// <summary>Of the latest command that was not rejected.</summary>
+    /// <summary>A summary of the result of the latest command that was not rejected. Replays are checked against these summaries.</summary>
     public Outcome Outcome { get; private set; }
 
-    /// <summary>The fields of a result count too, because nothing else shows of the state.</summary>
+    /// <summary>
+    /// True if an <see cref="Outcome"/> also covers the fields of a result. That is for a state that cannot be hashed, of which only the
+    /// results show.
+    /// </summary>
     public bool CountsFields { get; init; }
 
-    /// <inheritdoc cref="ITypedMachine.AfterHandler"/>
+    /// <summary>Called after a command's handler has returned. Only the test kit sets it, and throws there to force an undo.</summary>
     public Action<EntryId>? AfterHandler { get; set; }
 
-    /// <summary>Null unless the state is in memory and immutable.</summary>
+    /// <summary>
+    /// Restores the fields of the application's object if a handler throws. Null unless the state is in memory and immutable.
+    /// </summary>
     public FieldUndo? Undo { get; set; }
 
+    /// <summary>The replicated time of the current command, which is the same on every member.</summary>
     public DateTimeOffset Now => new(Ticks, TimeSpan.Zero);
 
-    private long Ticks =>
-        !_isApplying ? throw UsedTooLate()
-        : _time ?? throw new InvalidOperationException(
-            $"Entry {Id.Index} has no time, because it was written by a version of the application that used none. "
-            + "Raise StateMachineVersion, and keep the old logic for entries whose context has a lower Version.");
+    /// <summary>
+    /// The replicated time of the current command, in UTC ticks. It throws outside of a handler, and for an entry without a timestamp.
+    /// </summary>
+    private long Ticks
+    {
+        get
+        {
+            if (!_isApplying)
+            {
+                throw UsedTooLate();
+            }
 
-    /// <summary>Returns the reply, as <see cref="MachineCodec.Complete"/> does. An iterator can use the context while it runs.</summary>
+            return _time ?? throw new InvalidOperationException(
+                $"Entry {Id.Index} has no time, because it was written by a version of the application that used none. "
+                + "Raise StateMachineVersion, and keep the old logic for entries whose context has a lower Version.");
+        }
+    }
+
+    /// <summary>
+    /// Decodes a command, runs its handler, and returns the encoded result or rejection. Any other exception is rethrown, after the changes
+    /// are undone where possible. If <paramref name="isWanted"/> is false, the result may be left empty. The context stays valid while the
+    /// result is encoded, because a handler that is an iterator runs only then.
+    /// </summary>
     public byte[] Apply<TCommand, TResult>(
         IStateMachine<TCommand, TResult> machine,
         ReadOnlyMemory<byte> encoded,
@@ -76,21 +134,23 @@ internal sealed class ApplyContext(TimerTable timers, MachineCodec codec, bool i
         byte flags = 0)
         where TCommand : notnull
     {
-        (Stage, RefusedTimers) = (ApplyStage.Decoding, _isReplaying ? RefusedTimers : null);
+        Stage = ApplyStage.Decoding;
+        if (!_isReplaying)
+        {
+            RefusedTimers = null;
+        }
+
         TCommand command = (TCommand)codec.DecodeCommand(encoded);
         Begin(id, version, time, flags);
         Undo?.Remember(machine);
         byte[]? reply = null;
         try
         {
-            TResult result = !isTimed ? machine.Apply(command, id, version)
-                : machine is ITimedStateMachine<TCommand, TResult> timed ? timed.Apply(command, this)
-                : Handlers.TryApplyTimed(machine, command, this, out object? handled) ? (TResult)handled!
-                : machine.Apply(command, id, version);
+            TResult result = CallHandler(machine, command, id, version);
             AfterHandler?.Invoke(id);
             reply = codec.Complete(result, encoded.Span, isWanted, _whyRejected);
             Outcome = Outcome.Of(command.GetType(), result, CountsFields);
-            if (_withheld.Count > 0)
+            if (_withheldEventTypes.Count > 0)
             {
                 ReportUnreachable(machine.GetType(), machine.StateMachineVersion);
             }
@@ -114,11 +174,15 @@ internal sealed class ApplyContext(TimerTable timers, MachineCodec codec, bool i
         return Complete(reply);
     }
 
-    /// <summary>Applies an <see cref="OperatorChange"/> under the same rules.</summary>
+    /// <summary>
+    /// Has the store apply an <see cref="OperatorChange"/>, and returns the encoded result or rejection. As for a command, a rejection or
+    /// an exception undoes its changes.
+    /// </summary>
     public byte[] Change(in CommandEnvelope envelope, EntryId id, int version, long time)
     {
         (ReadOnlyMemory<byte> change, bool isSql) = OperatorChange.Decode(envelope.Command);
-        (RefusedTimers, Outcome) = (null, default);
+        RefusedTimers = null;
+        Outcome = default;
         Begin(id, version, time, envelope.Flags);
         byte[]? reply = null;
         try
@@ -138,12 +202,16 @@ internal sealed class ApplyContext(TimerTable timers, MachineCodec codec, bool i
         return Complete(reply);
     }
 
-    /// <summary>Runs a command again, for the state machine alone: the timers have its changes already.</summary>
+    /// <summary>
+    /// Runs a command again to rebuild a state in memory. The timer table is left alone, because it has the command's changes already.
+    /// <paramref name="refused"/> names the timers that were refused the first time, and must be again.
+    /// </summary>
     public byte[] Replay<TCommand, TResult>(
         IStateMachine<TCommand, TResult> machine, ReadOnlyMemory<byte> encoded, EntryId id, int version, long? time, List<string>? refused)
         where TCommand : notnull
     {
-        (_isReplaying, RefusedTimers) = (true, refused);
+        _isReplaying = true;
+        RefusedTimers = refused;
         try
         {
             return Apply(machine, encoded, id, version, isWanted: false, time);
@@ -154,25 +222,37 @@ internal sealed class ApplyContext(TimerTable timers, MachineCodec codec, bool i
         }
     }
 
-    /// <summary>The command that has thrown is dealt with.</summary>
+    /// <summary>Clears the <see cref="Stage"/> of a command that threw, once that command has been skipped.</summary>
     public void Reset() => Stage = ApplyStage.None;
 
+    /// <summary>
+    /// Adds an event to the current command, for subscribers. An event that requires a version that is not effective yet is left out.
+    /// </summary>
     public void Emit(IRaftEvent emitted)
     {
         ArgumentNullException.ThrowIfNull(emitted);
-        if (RequiredVersions.Of(_isApplying ? emitted : throw UsedTooLate()) <= Version)
+        if (!_isApplying)
+        {
+            throw UsedTooLate();
+        }
+
+        if (RequiredVersions.Of(emitted) <= Version)
         {
             _events.Add(codec.EncodeEvent(emitted), codec.Finalized.Form, isEarly: (_flags & CommandEnvelope.Unfinalized) != 0);
         }
         else
         {
-            _withheld.Add(emitted.GetType());
+            _withheldEventTypes.Add(emitted.GetType());
         }
     }
 
+    /// <summary>Schedules a timer that proposes the command at this replicated time.</summary>
     public void Schedule(string key, object command, DateTimeOffset due) => Schedule(key, command, due - Now);
 
-    // Keys and commands are often made of a client's input, which must not be able to stop the state machine.
+    /// <summary>
+    /// Schedules a timer that proposes the command after a delay, provided that the current command is accepted. A bad key or command, or a
+    /// full table, rejects the current command: those are often made of a client's input, which must not stop the state machine.
+    /// </summary>
     public void Schedule(string key, object command, TimeSpan delay)
     {
         long now = Ticks;
@@ -183,54 +263,95 @@ internal sealed class ApplyContext(TimerTable timers, MachineCodec codec, bool i
 
         if ((_flags & CommandEnvelope.TimersFull) != 0 && !timers.Contains(key))
         {
-            (RefusedTimers ??= []).Add(key);
+            RefusedTimers ??= [];
+            RefusedTimers.Add(key);
         }
 
         if (RefusedTimers?.Contains(key) == true)
         {
-            throw Refusal(
+            throw TimerRejection(
                 key, $"the pending timers have reached max-timer-bytes. Wait, or {FeatureOptions.HowToRaiseLimit(timers.IsOnDisk)}.");
         }
 
-        _changes.Add((key, now + Math.Clamp(delay.Ticks, -now, DateTimeOffset.MaxValue.UtcTicks - now), Encode(key, command)));
+        long due = now + Math.Clamp(delay.Ticks, -now, DateTimeOffset.MaxValue.UtcTicks - now);
+        _timerChanges.Add((key, due, EncodeTimerCommand(key, command)));
     }
 
+    /// <summary>Cancels the timer with this key, provided that the current command is accepted.</summary>
     public void Cancel(string key)
     {
+        // Throws where Schedule would: outside of a handler, or for an entry without a time.
         _ = Ticks;
         if (!string.IsNullOrEmpty(key))
         {
-            _changes.Add((key, 0, null));
+            _timerChanges.Add((key, 0, null));
         }
     }
 
+    /// <summary>Creates the error for a handler that has kept its context, and uses it after it has returned.</summary>
     private static InvalidOperationException UsedTooLate() => new($"An {nameof(IApplyContext)} is valid only during the call of Apply.");
 
-    private static CommandRejectedException Refusal(string key, string why) => new($"The timer '{key}' cannot be scheduled: {why}");
+    /// <summary>Creates the exception that rejects the current command because one of its timers cannot be scheduled.</summary>
+    private static CommandRejectedException TimerRejection(string key, string why) =>
+        new($"The timer '{key}' cannot be scheduled: {why}");
 
+    /// <summary>
+    /// Returns the reason if an exception rejects the command, because the handler or the store says so. Null if it is a failure.
+    /// </summary>
     private string? RejectionFor(Exception e) => e is CommandRejectedException ? e.Message : store?.RejectionFor(e);
 
-    private void Begin(EntryId id, int version, long? time, byte flags)
+    /// <summary>Calls the command's handler: one that takes this context if there is one, and otherwise the plain <c>Apply</c>.</summary>
+    private TResult CallHandler<TCommand, TResult>(IStateMachine<TCommand, TResult> machine, TCommand command, EntryId id, int version)
+        where TCommand : notnull
     {
-        (Id, Version, _time, _flags) = (id, version, time, flags);
-        _changes.Clear();
-        _events.Clear();
-        _withheld.Clear();
-        Events = null;
-        store?.BeginCommand(id, time ?? 0);
-        (_isApplying, Stage) = (true, ApplyStage.Handling);
+        if (isTimed)
+        {
+            if (machine is ITimedStateMachine<TCommand, TResult> timed)
+            {
+                return timed.Apply(command, this);
+            }
+
+            if (Handlers.TryApplyTimed(machine, command, this, out object? handled))
+            {
+                return (TResult)handled!;
+            }
+        }
+
+        return machine.Apply(command, id, version);
     }
 
+    /// <summary>Resets the context for a new command, and begins that command in the store, so that it can be undone alone.</summary>
+    private void Begin(EntryId id, int version, long? time, byte flags)
+    {
+        Id = id;
+        Version = version;
+        _time = time;
+        _flags = flags;
+        _timerChanges.Clear();
+        _events.Clear();
+        _withheldEventTypes.Clear();
+        Events = null;
+        store?.BeginCommand(id, time ?? 0);
+        _isApplying = true;
+        Stage = ApplyStage.Handling;
+    }
+
+    /// <summary>
+    /// Invalidates the context, and has the store keep the command's changes, or undo them if it was rejected or threw (null reply).
+    /// </summary>
     private void End(byte[]? reply)
     {
         _isApplying = false;
         store?.EndCommand(keepChanges: reply is not null && !ObjectCodec.IsRejection(reply));
     }
 
+    /// <summary>
+    /// Finishes a command that did not throw, and returns its reply. Its timers and events take effect unless it was rejected.
+    /// </summary>
     private byte[] Complete(byte[] reply)
     {
         Stage = ApplyStage.None;
-        if (_changes.Count > 0 && !_isReplaying && !ObjectCodec.IsRejection(reply))
+        if (_timerChanges.Count > 0 && !_isReplaying && !ObjectCodec.IsRejection(reply))
         {
             ChangeTimers();
         }
@@ -239,15 +360,26 @@ internal sealed class ApplyContext(TimerTable timers, MachineCodec codec, bool i
         return reply;
     }
 
+    /// <summary>
+    /// Warns once of each left-out event type that requires a higher version than the state machine declares, so that it can never be
+    /// emitted.
+    /// </summary>
     private void ReportUnreachable(Type machine, int version)
     {
-        foreach (Type type in _withheld.Where(type => RequiredVersions.OfType(type) > version && (_unreachable ??= []).Add(type)))
+        foreach (Type type in _withheldEventTypes.Where(type => RequiredVersions.OfType(type) > version))
         {
-            UnreachableEvent = OmissionWarning.WriteUnreachable(codec.System, machine, version, type);
+            _reportedEventTypes ??= [];
+            if (_reportedEventTypes.Add(type))
+            {
+                UnreachableEvent = OmissionWarning.WriteUnreachable(codec.System, machine, version, type);
+            }
         }
     }
 
-    private byte[] Encode(string key, object command)
+    /// <summary>
+    /// Encodes the command of a timer. It rejects the current command if the timer's could not be stored or applied when it fires.
+    /// </summary>
+    private byte[] EncodeTimerCommand(string key, object command)
     {
         byte[] bytes;
         try
@@ -258,19 +390,28 @@ internal sealed class ApplyContext(TimerTable timers, MachineCodec codec, bool i
         }
         catch (Exception e) when (e is RaftSerializationException or ArgumentException)
         {
-            throw Refusal(key, e.Message);
+            throw TimerRejection(key, e.Message);
         }
 
         int required = CommandVersion.Of(bytes);
-        string? why = bytes.Length > MaxCommandBytes ? $"its command has {bytes.Length} bytes, and the limit is {MaxCommandBytes}."
-            : required > Version ? $"its command requires state machine version {required}, but the effective version is {Version}."
-            : codec.WhyUnhandled(bytes);
-        return why is null ? bytes : throw Refusal(key, why);
+        if (bytes.Length > MaxCommandBytes)
+        {
+            throw TimerRejection(key, $"its command has {bytes.Length} bytes, and the limit is {MaxCommandBytes}.");
+        }
+
+        if (required > Version)
+        {
+            throw TimerRejection(key, $"its command requires state machine version {required}, but the effective version is {Version}.");
+        }
+
+        string? why = codec.WhyUnhandled(bytes);
+        return why is null ? bytes : throw TimerRejection(key, why);
     }
 
+    /// <summary>Writes the timers that an accepted command has scheduled or cancelled to the timer table, in order.</summary>
     private void ChangeTimers()
     {
-        foreach ((string key, long due, byte[]? command) in _changes)
+        foreach ((string key, long due, byte[]? command) in _timerChanges)
         {
             if (command is null)
             {

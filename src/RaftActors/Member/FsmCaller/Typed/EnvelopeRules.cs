@@ -10,7 +10,10 @@ namespace RaftActors.Internal.Members.FsmCaller.Typed;
 /// <summary>Turns the decision of the <see cref="StreamTables"/> about an envelope into a reply in the typed format.</summary>
 internal static class EnvelopeRules
 {
-    /// <summary>Null if the command is to be applied; otherwise the reply that replaces its result.</summary>
+    /// <summary>
+    /// Lets the runtime's tables decide about an entry's envelope, which also advances their time. Returns null if the command is to be
+    /// applied, and otherwise the reply that replaces its result.
+    /// </summary>
     /// <param name="tables">The stream's tables.</param>
     /// <param name="envelope">The entry.</param>
     /// <param name="codec">Null if nobody wants the reply. It never decides whether the command is applied.</param>
@@ -25,7 +28,9 @@ internal static class EnvelopeRules
         _ => [],
     };
 
-    /// <summary>Keeps the reply to an admitted command that has an idempotency key.</summary>
+    /// <summary>
+    /// Stores the reply to an admitted command under its idempotency key, if it has one, so that a repetition gets the same reply.
+    /// </summary>
     public static void Remember(StreamTables tables, in CommandEnvelope envelope, byte[] reply)
     {
         if (envelope.Kind == EnvelopeKind.Idempotent)
@@ -36,7 +41,10 @@ internal static class EnvelopeRules
         }
     }
 
-    /// <summary>The reply to a command whose key is in use.</summary>
+    /// <summary>
+    /// Returns the reply to a command whose idempotency key is in use: the first reply if it is the same command, also in the form of an
+    /// earlier build, and otherwise a refusal.
+    /// </summary>
     private static byte[] Answer(IdempotencyTable.Record first, ReadOnlyMemory<byte> command, IdempotencyTable keys, MachineCodec codec)
     {
         bool isSameContent = first.Command == KeyedCommand.DigestOf(command.Span);

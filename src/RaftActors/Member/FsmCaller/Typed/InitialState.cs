@@ -11,7 +11,7 @@ internal sealed class InitialState(MachineCodec codec, IObjectSnapshots empty)
     {
         byte[] held = codec.EncodeOwnState(((IObjectSnapshots)machine).SaveObject(), readsBack: false);
         return held.AsSpan().SequenceEqual(_bytes) || (held is [ValueFormat.Kind, ..] && _bytes is [ValueFormat.Kind, ..]
-            && ValueDigest.Of(held, Likeness.Content) == ValueDigest.Of(_bytes, Likeness.Content));
+            && ValueDigest.Of(held, EqualityMode.Content) == ValueDigest.Of(_bytes, EqualityMode.Content));
     }
 
     public void LoadInto(object machine) => ((IObjectSnapshots)machine).LoadObject(codec.DecodeState(_bytes));

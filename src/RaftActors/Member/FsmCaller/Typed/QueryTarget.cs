@@ -9,7 +9,9 @@ internal sealed class QueryTarget(Func<object, object?> handler, MachineCodec co
     /// <summary>True for the object that applies the log, which <see cref="OnShutdown"/> leaves alone.</summary>
     public bool IsShared => shutDown is null;
 
-    /// <inheritdoc cref="ITypedMachine.Answer"/>
+    /// <summary>
+    /// Runs the query's handler, and encodes its answer, or its rejection, in a format that the sender of <paramref name="encoded"/> reads.
+    /// </summary>
     public byte[] Answer(object query, ReadOnlySpan<byte> encoded, FinalizedForm? form)
     {
         try
@@ -22,5 +24,6 @@ internal sealed class QueryTarget(Func<object, object?> handler, MachineCodec co
         }
     }
 
+    /// <summary>Shuts down a second object that only answered queries. Does nothing for the object that applies the log.</summary>
     public void OnShutdown() => shutDown?.Invoke();
 }
