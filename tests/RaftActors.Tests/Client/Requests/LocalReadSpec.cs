@@ -15,7 +15,7 @@ public sealed class LocalReadSpec
     [InlineData(true)]
     public void Answer_that_is_delivered_later_must_reach_only_a_caller_who_has_not_cancelled(bool isCancelled)
     {
-        LocalRead read = new(default, isBarrier: false, ReadConsistency.Linearizable, together: true)
+        LocalRead read = new(default, isBarrier: false, ReadConsistency.Linearizable, canDeferDelivery: true)
         {
             Cancellation = new CancellationToken(isCancelled),
         };
