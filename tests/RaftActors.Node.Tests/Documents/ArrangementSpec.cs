@@ -58,6 +58,7 @@ public sealed partial class ArrangementSpec
     [InlineData(0)]
     [InlineData(1)]
     [InlineData(2)]
+    [InlineData(3)]
     public void Reading_before_production_must_take_under_an_hour(int column)
     {
         const int WordsAMinute = 160;
@@ -68,6 +69,15 @@ public sealed partial class ArrangementSpec
 
         Assert.Contains("docs/getting-started/guarantees.md", path);
         Assert.InRange(words / WordsAMinute, 1, 59);
+    }
+
+    [Fact]
+    public void Pages_for_users_must_have_at_most_75000_words()
+    {
+        IEnumerable<string> pages = Manual.Files.Where(file => file.StartsWith("docs/", StringComparison.Ordinal)
+            && !file.StartsWith("docs/internals/", StringComparison.Ordinal));
+
+        Assert.InRange(pages.Sum(page => Manual.Text(page).Split([' ', '\n'], StringSplitOptions.RemoveEmptyEntries).Length), 1, 75_000);
     }
 
     [Fact]

@@ -38,8 +38,10 @@ public sealed partial class DocumentsSpec
         using TemporaryFolder folder = new();
         foreach ((string file, string block) in Manual.Blocks("hocon"))
         {
-            await File.WriteAllTextAsync(folder.File("block.conf"), block);
-            Config config = await HoconFile.LoadAsync(folder.File("block.conf"));
+            // A block that names its file in a first comment may be included by a later one.
+            string path = folder.File(ConfigName().Match(block) is { Success: true } name ? name.Value : "block.conf");
+            await File.WriteAllTextAsync(path, block);
+            Config config = await HoconFile.LoadAsync(path);
             Assert.False(config.IsEmpty, file);
         }
     }
@@ -133,6 +135,9 @@ public sealed partial class DocumentsSpec
 
     [GeneratedRegex(@"(?<=[^\w`]`)raftactors(?<command>( [a-z]+)+)(?<options>[^`]*)`")]
     private static partial Regex Inline();
+
+    [GeneratedRegex(@"(?<=^# )\w+\.conf(?=\n)")]
+    private static partial Regex ConfigName();
 
     [GeneratedRegex("--[a-z-]+")]
     private static partial Regex Option();

@@ -10,9 +10,12 @@ public sealed partial class TutorialSpec
 {
     private const string Page = "docs/getting-started/state-machine.md";
     private const string WalletsPage = "docs/getting-started/persistent-actors.md";
+    private const string CountersPage = "docs/getting-started/runtime.md";
     private const string Settings = "Version1/Tickets/appsettings.json";
     private static readonly string Example = Path.Combine(Repository.Root, "examples", "StateMachines", "Tutorial");
-    private static readonly string WalletsExample = Path.Combine(Repository.Root, "examples", "PersistentActors", "PersistenceTutorial");
+    private static readonly string WalletsExample =
+        Path.Combine(Repository.Root, "examples", "PersistentActors", "PersistenceTutorial");
+    private static readonly string CountersExample = Path.Combine(Repository.Root, "examples", "Runtime", "RuntimeTutorial");
 
     // Such as bin/Release/net10.0: the examples are built like this project.
     private static readonly string Output =
@@ -52,9 +55,26 @@ public sealed partial class TutorialSpec
         Assert.Equal(expected.Order(), Blocks("csharp", WalletsPage).Concat(Blocks("json", WalletsPage)).Order());
     }
 
+    [Fact]
+    public void Page_on_the_runtime_must_print_every_file_of_its_example_and_nothing_else()
+    {
+        IEnumerable<string> programs =
+            from project in Directory.GetDirectories(CountersExample)
+            from file in Directory.GetFiles(project, "*.cs")
+            select $"// {Path.GetRelativePath(CountersExample, file).Replace('\\', '/')}\n{Manual.Text(file)}";
+
+        Assert.Equal(programs.Order(), Blocks("csharp", CountersPage).Order());
+        Assert.Equal([$"# cluster.conf\n{Config("cluster")}", $"# node1.conf\n{Config("node1")}"], Blocks("hocon", CountersPage));
+        Assert.Equal(Config("node1").Replace('1', '2'), Config("node2"));
+        Assert.Equal(Config("node1").Replace('1', '3'), Config("node3"));
+
+        static string Config(string name) => Manual.Text(Path.Combine(CountersExample, $"{name}.conf"));
+    }
+
     [Theory]
     [InlineData("EfCore/DatabaseTutorial/Storefront.Tests", "Storefront.Tests.dll")]
     [InlineData("PersistentActors/PersistenceTutorial/Wallets.Tests", "Wallets.Tests.dll")]
+    [InlineData("Runtime/RuntimeTutorial/Counters.Tests", "Counters.Tests.dll")]
     [InlineData("StateMachines/Tutorial/Version1/Tickets.Tests", "Tickets1.Tests.dll")]
     [InlineData("StateMachines/Tutorial/Version2/Tickets.Tests", "Tickets2.Tests.dll")]
     [InlineData("StateMachines/StateMachineTests", "StateMachineTests.dll")]
@@ -89,6 +109,31 @@ public sealed partial class TutorialSpec
     }
 
     [Fact]
+    public async Task Commands_on_the_runtime_must_give_the_output_that_the_page_shows()
+    {
+        string output = await FollowAsync(CountersPage, CountersConfigs(), new() { ["app/Counters.dll"] = CountersProgram() });
+
+        Assert.Contains("expect 'node 1 has counted to'", output, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Cluster_of_the_readme_must_start_with_one_command_and_count_on_after_a_restart()
+    {
+        const string Script = """
+            run() { dotnet Counters.dll > node$1.log & pid=$!; timeout 60 grep -m $2 counted <(tail -F --pid=$pid node$1.log) > $1; }
+            run a 9; kill $pid; wait
+            run b 1; kill $pid; wait
+            read -r _ _ _ _ _ count _ < b
+            [ "$count" -gt 9 ] && echo "the count has survived"
+            """;
+
+        string output = await RunScriptAsync(Script.Split('\n'), CountersConfigs(), new() { ["Counters.dll"] = CountersProgram() });
+
+        Assert.Contains("run --project examples/Runtime/RuntimeTutorial/Counters`", Manual.Text("README.md"), StringComparison.Ordinal);
+        Assert.Contains("echo 'the count has survived'", output, StringComparison.Ordinal);
+    }
+
+    [Fact]
     [Trait("Tier", "Extended")]
     public async Task Commands_of_the_complete_service_must_give_the_output_that_the_page_shows()
     {
@@ -113,26 +158,52 @@ public sealed partial class TutorialSpec
         Assert.Contains("Node 3 is process", await RunAsync(folder, "bash", "-c", script), StringComparison.Ordinal);
     }
 
-    /// <summary>Runs a page's commands, with the programs that it would publish into these folders.</summary>
-    private static async Task<string> FollowAsync(string page, string project, string settings, Dictionary<string, string> published)
+    private static string CountersProgram() => Path.Combine(CountersExample, "Counters", Output, "Counters.dll");
+
+    private static Dictionary<string, string> CountersConfigs() =>
+        Directory.GetFiles(CountersExample, "*.conf").ToDictionary(file => Path.GetFileName(file), Manual.Text);
+
+    /// <summary>Runs the commands of a page on a web application, with the programs that it would publish into these folders.</summary>
+    private static Task<string> FollowAsync(string page, string project, string settings, Dictionary<string, string> published) =>
+        FollowAsync(
+            page,
+            published.Keys.Append(project).ToDictionary(folder => $"{folder}/appsettings.json", _ => settings),
+            published.ToDictionary(program => $"{program.Key}/{project}.dll", program => program.Value));
+
+    // The first block installs the packages, and the lines that begin with "dotnet" build what is built already.
+    private static Task<string> FollowAsync(string page, Dictionary<string, string> files, Dictionary<string, string> programs) =>
+        RunScriptAsync(
+            Blocks("sh", page).Skip(1).SelectMany(block => block.Split('\n'))
+                .Where(line => !line.StartsWith("dotnet ", StringComparison.Ordinal)),
+            files,
+            programs);
+
+    /// <summary>Runs shell commands in a new folder, on free ports. A comment after a command must be part of its output.</summary>
+    /// <param name="commands">The lines of the script.</param>
+    /// <param name="files">The texts of the folder's files, by their paths.</param>
+    /// <param name="programs">The built programs, by the paths at which the commands expect them.</param>
+    private static async Task<string> RunScriptAsync(
+        IEnumerable<string> commands, Dictionary<string, string> files, Dictionary<string, string> programs)
     {
         using ProcessGroup nodes = new(output: null);
         TemporaryFolder folder = nodes.Folder;
-        string WithFreePorts(string text) => RaftPort().Replace(text, address => $"localhost:{nodes.PortOf(0, address.Value)}");
-        foreach (string name in published.Keys.Append(project))
+        string WithFreePorts(string text) => RaftPort().Replace(text, port => $"{nodes.PortOf(0, port.Value)}");
+        foreach (string path in files.Keys.Concat(programs.Keys))
         {
-            Directory.CreateDirectory(folder.File(name));
-            await File.WriteAllTextAsync(folder.File($"{name}/appsettings.json"), WithFreePorts(settings));
+            Directory.CreateDirectory(Path.GetDirectoryName(folder.File(path))!);
         }
 
-        foreach ((string name, string program) in published)
+        foreach ((string path, string text) in files)
         {
-            File.CreateSymbolicLink(folder.File($"{name}/{project}.dll"), program);
+            await File.WriteAllTextAsync(folder.File(path), WithFreePorts(text));
         }
 
-        // The first block installs the packages, and the lines that begin with "dotnet" build what is built already.
-        IEnumerable<string> lines = Blocks("sh", page).Skip(1).SelectMany(block => block.Split('\n'))
-            .Where(line => !line.StartsWith("dotnet ", StringComparison.Ordinal))
+        foreach ((string path, string program) in programs)
+        {
+            File.CreateSymbolicLink(folder.File(path), program);
+        }
+
+        IEnumerable<string> lines = commands
             .Select(line => line.Replace("raftactors status ", "raftactors status --timeout 60 ")) // The default is for an idle machine.
             .Select(line => Promise().Replace(line, "{ ${command}; } > output || true; expect '${output}'"))
             .Select(line => WebPort().Replace(WithFreePorts(line), "localhost:$${web[$1]}"));
@@ -168,7 +239,7 @@ public sealed partial class TutorialSpec
     [GeneratedRegex(@"localhost:\d+")]
     private static partial Regex AnyPort();
 
-    [GeneratedRegex(@"localhost:400\d")]
+    [GeneratedRegex(@"\b400\d\b")]
     private static partial Regex RaftPort();
 
     [GeneratedRegex(@"localhost:500(\$?\d)")]

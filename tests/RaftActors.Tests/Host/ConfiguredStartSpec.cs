@@ -1,7 +1,6 @@
 using System.Text;
 using Akka.Actor;
 using Akka.Configuration;
-using RaftActors.Tests.Shared;
 using RaftActors.Tests.Support;
 
 namespace RaftActors.Tests.Host;
@@ -31,12 +30,46 @@ public sealed class ConfiguredStartSpec
         {
             RaftStreams streams = RaftStreams.Get(system);
             Assert.Equal(new NodeId(1), streams.NodeId);
-            RaftStream first = await Started(streams, id);
+            RaftStream first = await streams.GetStreamAsync("first");
             Assert.Equal("first", (await first.GetStatusAsync()).Name);
             Assert.Equal("1", Result(await first.ProposeAsync("x"u8.ToArray())));
             Assert.IsType<ProposalRefused>(await first.ProposeAsync(new byte[101]));
-            Assert.Equal("1", Result(await (await Started(streams, second)).ProposeAsync(new byte[101])));
+            Assert.Equal("1", Result(await (await streams.GetStreamAsync($"{second}")).ProposeAsync(new byte[101])));
             Assert.Equal(2, (await streams.GetStatusAsync()).Count);
+        }
+        finally
+        {
+            await system.Terminate();
+        }
+    }
+
+    [Fact]
+    public async Task Waiting_for_a_stream_of_the_configuration_must_say_why_there_is_none()
+    {
+        StreamId stopped = TestConfig.NewStream();
+        ActorSystem system = ActorSystem.Create("configured", ConfigurationFactory.ParseString(
+            $$"""
+            akka.loglevel = OFF
+            raft-actors {
+              node-id = 1
+              nodes { 1 = "localhost:1" }
+              streams = [
+                { id = {{stopped}}, name = stopped, state-machine = "{{typeof(CountingStateMachine).AssemblyQualifiedName}}" }
+                { id = {{TestConfig.NewStream()}}, name = broken, state-machine = "{{typeof(ThrowingFactory).AssemblyQualifiedName}}" }
+              ]
+            }
+            """).WithFallback(TestConfig.Fast));
+        try
+        {
+            RaftStreams streams = RaftStreams.Get(system);
+            await streams.GetStreamAsync("stopped");
+            await streams.StopStreamAsync(stopped);
+
+            Exception misspelt = await Assert.ThrowsAsync<RaftConfigurationException>(() => streams.GetStreamAsync("stoped"));
+            Exception broken = await Assert.ThrowsAsync<StreamStartException>(() => streams.GetStreamAsync("broken"));
+            await Assert.ThrowsAsync<StreamNotFoundException>(() => streams.GetStreamAsync("stopped"));
+            Assert.Equal("Setting 'raft-actors.streams': has no stream 'stoped'. It has stopped, broken.", misspelt.Message);
+            Assert.Contains(ThrowingFactory.Reason, broken.Message, StringComparison.Ordinal);
         }
         finally
         {
@@ -190,7 +223,7 @@ public sealed class ConfiguredStartSpec
         ActorSystem system = ActorSystem.Create("members", ConfigurationFactory.ParseString(hocon).WithFallback(TestConfig.Fast));
         try
         {
-            return (await (await Started(RaftStreams.Get(system), id)).GetStatusAsync()).Membership;
+            return (await (await RaftStreams.Get(system).GetStreamAsync($"{id}")).GetStatusAsync()).Membership;
         }
         finally
         {
@@ -199,14 +232,6 @@ public sealed class ConfiguredStartSpec
     }
 
     private static string Result(ProposalAnswer answer) => Encoding.UTF8.GetString(Assert.IsType<ProposalCommitted>(answer).Result.Span);
-
-    private static async Task<RaftStream> Started(RaftStreams streams, uint id)
-    {
-        await Poll.UntilAsync(() => streams.Streams.Contains(new StreamId(id)));
-        RaftStream stream = streams.GetStream(new StreamId(id));
-        await Poll.UntilAsync(() => stream.GetStatusAsync(), s => s.Health != StreamHealth.Starting);
-        return stream;
-    }
 }
 
 /// <summary>The smallest state machine that HOCON can name.</summary>
@@ -227,4 +252,12 @@ public sealed class CountingStateMachine : IStateMachine
 public sealed class CountingFactory : IStateMachineFactory
 {
     public IStateMachine Create(StreamId stream, ExtendedActorSystem system) => new CountingStateMachine();
+}
+
+/// <summary>A factory whose stream cannot start.</summary>
+public sealed class ThrowingFactory : IStateMachineFactory
+{
+    public const string Reason = "the price list is missing";
+
+    public IStateMachine Create(StreamId stream, ExtendedActorSystem system) => throw new InvalidOperationException(Reason);
 }

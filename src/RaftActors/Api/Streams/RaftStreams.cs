@@ -38,6 +38,9 @@ public sealed partial class RaftStreams : IExtension
 
     // All of them; above, the first of each stream.
     private readonly ConcurrentDictionary<(StreamId Stream, NodeId Member), RaftStream> _members = new();
+
+    // The starts of the streams in raft-actors.streams, by name. Only the constructor adds to it.
+    private readonly Dictionary<string, Task<RaftStream>> _configuredStarts = [];
     private readonly PeerTraffic _traffic = new();
     private readonly IPeerTransport _transport;
     private readonly RaftClock _clock;
@@ -114,7 +117,9 @@ public sealed partial class RaftStreams : IExtension
             new StatusWatch(this, status => StatusSurvey.Describe(this, status), system.WhenTerminated).Begin();
             foreach (StreamDefinition definition in configured)
             {
-                StartConfigured(definition);
+                Task<RaftStream> start = StartStreamAsync(definition);
+                _configuredStarts.TryAdd(definition.Label, start);
+                LogIfFailed(start, definition);
             }
         }
         catch (RaftConfigurationException e)
@@ -235,7 +240,29 @@ public sealed partial class RaftStreams : IExtension
     /// <param name="cancellationToken">Stops waiting, not the stop.</param>
     public Task StopAllAsync(CancellationToken cancellationToken = default) => Task.WhenAll(_members.Keys.Select(m => StopIfRunning(m.Stream, m.Member, cancellationToken)));
 
-    /// <summary>The handle of a stream that runs here.</summary>
+    /// <summary>
+    /// Waits until a stream of the setting <c>raft-actors.streams</c> has started, and returns its handle. The extension starts those
+    /// streams in the background. As with <see cref="StartStreamAsync"/>, a leader need not be known yet.
+    /// </summary>
+    /// <param name="name">The stream's name in that setting, or its ID if it has no name.</param>
+    /// <param name="cancellationToken">Stops waiting, not the stream.</param>
+    /// <exception cref="RaftConfigurationException">The setting has no such stream, or one of the stream's settings is invalid.</exception>
+    /// <exception cref="StreamStartException">The journal or the state machine failed.</exception>
+    /// <exception cref="StreamNotFoundException">The stream has since been stopped.</exception>
+    public async Task<RaftStream> GetStreamAsync(string name, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(name);
+        if (!_configuredStarts.TryGetValue(name, out Task<RaftStream>? start))
+        {
+            string known = _configuredStarts.Count == 0 ? "It is empty" : $"It has {string.Join(", ", _configuredStarts.Keys)}";
+            throw new RaftConfigurationException("raft-actors.streams", value: null, $"has no stream '{name}'. {known}.");
+        }
+
+        RaftStream started = await start.WaitAsync(cancellationToken).ConfigureAwait(false);
+        return GetStream(started.Id, started.NodeId);
+    }
+
+    /// <summary>The handle of a stream that runs here. To wait for one that HOCON starts, use <see cref="GetStreamAsync"/>.</summary>
     /// <param name="id">The stream.</param>
     /// <exception cref="StreamNotFoundException">It does not run here.</exception>
     public RaftStream GetStream(StreamId id) => TryGetStream(id, out RaftStream? stream) ? stream : throw new StreamNotFoundException(id);
@@ -402,15 +429,15 @@ public sealed partial class RaftStreams : IExtension
         await answer.ConfigureAwait(false);
     }
 
-    private async void StartConfigured(StreamDefinition definition)
+    private async void LogIfFailed(Task start, StreamDefinition definition)
     {
         try
         {
-            await StartStreamAsync(definition).ConfigureAwait(false);
+            await start.ConfigureAwait(false);
         }
         catch (Exception e)
         {
-            // Nobody awaits this start; the stream's status and a StreamFailed event say the same.
+            // The application need not await this start; the stream's status and a StreamFailed event say the same.
             LogLines.StartFailed(StreamLog.Of(_system, this, definition), e, definition.Id);
         }
     }
