@@ -4,9 +4,13 @@ using RaftActors.Protocol;
 
 namespace RaftActors.Journal;
 
-/// <summary>The bytes of events: from where they are already, when their serializer says where (<see cref="IMemorySerializer"/>).</summary>
+/// <summary>Serializes events, without a copy if their serializer is an <see cref="IMemorySerializer"/>.</summary>
 internal static class PayloadBytes
 {
+    /// <summary>
+    /// Serializes a payload with Akka's transport information set, which actor references in it need. An <see cref="IMemorySerializer"/>
+    /// may return memory that the payload already has, instead of a copy.
+    /// </summary>
     public static ReadOnlyMemory<byte> Of(ExtendedActorSystem system, Serializer serializer, object payload) =>
         Akka.Serialization.Serialization.WithTransport(
             system,

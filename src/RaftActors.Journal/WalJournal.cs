@@ -27,30 +27,77 @@ namespace RaftActors.Journal;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class WalJournal : WriteJournalBase, IAsyncRecovery, IWithTimers
 {
-    /// <summary>Answered with the persistence ids that have events. The runtime asks so to find out whose log this is.</summary>
+    /// <summary>The request message for the persistence ids that have events. The runtime sends it to find out whose log this is.</summary>
     private const string ListPersistenceIds = "list-persistence-ids";
 
-    /// <summary>Answered with an empty text when the bytes of deleted events are gone, or with the reason why they are not.</summary>
+    /// <summary>
+    /// The request message to erase the bytes of deleted events from the log's files. The answer is an empty string on success, and
+    /// otherwise the reason for the failure.
+    /// </summary>
     private const string Purge = "purge";
 
-    private static readonly TimeSpan FirstPause = TimeSpan.FromMilliseconds(100);
-    private static readonly TimeSpan LongestPause = TimeSpan.FromSeconds(5);
+    /// <summary>
+    /// The delay before the first retry of opening the log while another program holds one of its files. It doubles each time.
+    /// </summary>
+    private static readonly TimeSpan FirstRetryDelay = TimeSpan.FromMilliseconds(100);
+
+    /// <summary>The longest delay between attempts to open the log while another program holds one of its files.</summary>
+    private static readonly TimeSpan MaxRetryDelay = TimeSpan.FromSeconds(5);
 
     private readonly ExtendedActorSystem _system = (ExtendedActorSystem)Context.System;
     private readonly ILoggingAdapter _log = Context.GetLogger();
     private readonly WalSettings _settings;
+
+    /// <summary>
+    /// How long a request may wait for the log's writer before it fails: the setting <c>circuit-breaker.call-timeout</c>.
+    /// </summary>
     private readonly TimeSpan _callTimeout;
-    private readonly bool _publishes;
+
+    /// <summary>
+    /// True if finished replays and deletions are published on the event stream, for tests (<c>publish-plugin-commands</c>).
+    /// </summary>
+    private readonly bool _publishesCommands;
+
+    /// <summary>Serializes events, on this actor's thread, before they go to the log's writer.</summary>
     private readonly EventEncoder _encoder;
+
+    /// <summary>Answers the writes of ordinary persistent actors, in the order of their requests.</summary>
     private readonly WriteAnswers _answers;
-    private readonly GroupCommit _groups;
-    private readonly Queue<(object Request, IActorRef Sender)> _early = new();
+
+    /// <summary>
+    /// Writes the events of the node's Raft streams, which arrive as an <see cref="IWriteGroup"/>, with one sync for many streams.
+    /// </summary>
+    private readonly GroupCommit _groupCommit;
+
+    /// <summary>
+    /// The requests that arrived while the log was being opened, in order. <see cref="Unstash"/> handles them when that has ended.
+    /// </summary>
+    private readonly Queue<(object Request, IActorRef Sender)> _stash = new();
+
+    /// <summary>
+    /// The opening of the log, which the constructor starts. Asynchronous methods await it; the actor gets its outcome as a message.
+    /// </summary>
     private readonly Task<WriteAheadLog> _opening;
+
+    /// <summary>
+    /// Completes when this actor has stopped and the log's files are closed. The shutdown of the actor system waits for it.
+    /// </summary>
     private readonly TaskCompletionSource _closed = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+    /// <summary>Completes when this actor stops, which ends the retries of <see cref="OpenAsync"/>.</summary>
     private readonly TaskCompletionSource _stopped = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+    /// <summary>The open log; null while it is being opened, and for good if that has failed.</summary>
     private WriteAheadLog? _opened;
-    private Exception? _notOpened;
-    private volatile string? _heldFile;
+
+    /// <summary>Why the log could not be opened; null unless the opening has failed. All requests then fail with this exception.</summary>
+    private Exception? _openFailure;
+
+    /// <summary>
+    /// The latest error which said that another program holds a file of the log; null if there was none. The health check shows it while
+    /// the log is being opened, and the same error is logged only once.
+    /// </summary>
+    private volatile string? _heldFileError;
 
     /// <summary>Created by Akka.Persistence with the plugin's section of the configuration.</summary>
     /// <exception cref="ConfigurationException">A setting is invalid.</exception>
@@ -59,17 +106,20 @@ public sealed class WalJournal : WriteJournalBase, IAsyncRecovery, IWithTimers
         Config config = journalConfig.WithFallback(RaftJournal.DefaultConfig().GetConfig(RaftJournal.JournalPluginId));
         _settings = WalSettings.From(config);
         _callTimeout = config.GetTimeSpan("circuit-breaker.call-timeout", TimeSpan.FromMinutes(1));
-        _publishes = Persistence.Instance.Apply(_system).Settings.Internal.PublishPluginCommands;
+        _publishesCommands = Persistence.Instance.Apply(_system).Settings.Internal.PublishPluginCommands;
         _encoder = new EventEncoder(_system, config.GetString("serializer", null), _settings.MaxAtomicWriteBytes);
         _answers = new WriteAnswers(Self);
-        _groups = new GroupCommit(Self, _encoder, _settings.MaxBatchBytes, Submit);
+        _groupCommit = new GroupCommit(Self, _encoder, _settings.MaxBatchBytes, Submit);
         _opening = OpenAsync();
     }
 
     /// <inheritdoc/>
     public ITimerScheduler Timers { get; set; } = null!;
 
-    /// <inheritdoc/>
+    /// <summary>
+    /// Reads the stored events of a persistence id between two sequence numbers, at most <paramref name="max"/>, and passes each to the
+    /// callback, deserialized. It first waits until the log is open.
+    /// </summary>
     public async Task ReplayMessagesAsync(
         IActorContext context,
         string persistenceId,
@@ -83,23 +133,29 @@ public sealed class WalJournal : WriteJournalBase, IAsyncRecovery, IWithTimers
             .ConfigureAwait(false);
     }
 
-    /// <inheritdoc/>
+    /// <summary>
+    /// Returns the highest stored sequence number of a persistence id, or 0, after the writes submitted earlier have ended.
+    /// </summary>
     public async Task<long> ReadHighestSequenceNrAsync(string persistenceId, long fromSequenceNr, CancellationToken cancellationToken)
     {
         WriteAheadLog log = await _opening.ConfigureAwait(false);
         return await log.HighestAsync(persistenceId).WaitAsync(cancellationToken).ConfigureAwait(false);
     }
 
-    /// <inheritdoc/>
+    /// <summary>
+    /// Has the outcome of opening the log sent to this actor, starts the timer that fails overdue writes, and makes the actor system's
+    /// shutdown wait until the log is closed.
+    /// </summary>
     protected override void PreStart()
     {
         base.PreStart();
-        _ = _opening.PipeTo(Self, Self, static log => new Opened(log), static e => new NotOpened((e as AggregateException)?.InnerException ?? e));
+        _ = _opening.PipeTo(
+            Self, Self, static log => new Opened(log), static e => new NotOpened((e as AggregateException)?.InnerException ?? e));
         Timers.StartPeriodicTimer(LookForOverdue.Instance, LookForOverdue.Instance, _callTimeout / 4);
         PluginShutdown.WaitFor(_closed.Task, _system, _settings.Directory);
     }
 
-    /// <inheritdoc/>
+    /// <summary>Ends any further attempts to open the log, and closes the log in the background.</summary>
     protected override void PostStop()
     {
         _stopped.TrySetResult();
@@ -107,7 +163,10 @@ public sealed class WalJournal : WriteJournalBase, IAsyncRecovery, IWithTimers
         base.PostStop();
     }
 
-    /// <inheritdoc/>
+    /// <summary>
+    /// Handles the journal protocol of Akka.Persistence, and the runtime's own requests. Writes, replays, deletions and purges are stashed
+    /// while the log is being opened. Returns false for an unknown message.
+    /// </summary>
     protected override bool Receive(object message)
     {
         switch (message)
@@ -116,14 +175,14 @@ public sealed class WalJournal : WriteJournalBase, IAsyncRecovery, IWithTimers
                 Sender.Tell(new JournalHealthCheckResponse(Health()), Self);
                 return true;
             case WriteMessages or ReplayMessages or ReplayWhile or DeleteMessagesTo or Purge or GroupCommit.Round or IWriteGroup
-                when _opened is null && _notOpened is null:
-                _early.Enqueue((message, Sender));
+                when _opened is null && _openFailure is null:
+                _stash.Enqueue((message, Sender));
                 return true;
             case GroupCommit.Round round:
-                _groups.End(round);
+                _groupCommit.End(round);
                 return true;
             case IWriteGroup group:
-                _groups.Begin(group);
+                _groupCommit.Begin(group);
                 return true;
             case WriteMessages write:
                 Write(write);
@@ -141,32 +200,35 @@ public sealed class WalJournal : WriteJournalBase, IAsyncRecovery, IWithTimers
                 _ = _opening.PipeTo(Sender, Self, static log => log.PersistenceIds());
                 return true;
             case Purge:
-                _ = (_opened?.PurgeAsync() ?? Task.FromException(_notOpened!))
+                _ = (_opened?.PurgeAsync() ?? Task.FromException(_openFailure!))
                     .PipeTo(Sender, Self, static () => string.Empty, static e => e.GetBaseException().Message);
                 return true;
             case LookForOverdue:
-                _answers.GiveUp(_callTimeout, _settings.Directory);
-                _groups.GiveUp(_callTimeout, _settings.Directory);
+                _answers.FailOverdue(_callTimeout, _settings.Directory);
+                _groupCommit.FailOverdue(_callTimeout, _settings.Directory);
                 return true;
             case Opened opened:
                 _opened = opened.Log;
-                TakeUpEarly();
+                Unstash();
                 return true;
             case NotOpened failed:
                 // Every request is answered with the same reason.
-                _notOpened = failed.Reason;
+                _openFailure = failed.Reason;
                 LogLine.NotOpened(failed.Reason).WriteTo(_log);
-                TakeUpEarly();
+                Unstash();
                 return true;
             default:
                 return false;
         }
     }
 
-    /// <summary>Waits for as long as another program holds one of the files.</summary>
+    /// <summary>
+    /// Opens the log. While another program holds one of its files, it retries with growing delays, until this actor stops.
+    /// </summary>
     private async Task<WriteAheadLog> OpenAsync()
     {
-        for (TimeSpan pause = FirstPause; ; pause = pause * 2 < LongestPause ? pause * 2 : LongestPause)
+        TimeSpan delay = FirstRetryDelay;
+        while (true)
         {
             try
             {
@@ -174,19 +236,24 @@ public sealed class WalJournal : WriteJournalBase, IAsyncRecovery, IWithTimers
             }
             catch (JournalException e) when (e.InnerException is { } cause && HeldFiles.IsHeld(cause))
             {
-                if (_heldFile != cause.Message)
+                if (_heldFileError != cause.Message)
                 {
-                    LogLine.WaitsForFile(_settings.Directory, _heldFile = cause.Message).WriteTo(_log);
+                    _heldFileError = cause.Message;
+                    LogLine.WaitsForFile(_settings.Directory, cause.Message).WriteTo(_log);
                 }
 
-                if (await Task.WhenAny(_stopped.Task, Task.Delay(pause)).ConfigureAwait(false) == _stopped.Task)
+                Task first = await Task.WhenAny(_stopped.Task, Task.Delay(delay)).ConfigureAwait(false);
+                if (first == _stopped.Task)
                 {
                     throw;
                 }
             }
+
+            delay = delay * 2 < MaxRetryDelay ? delay * 2 : MaxRetryDelay;
         }
     }
 
+    /// <summary>Waits for the opening to end, closes the log if it was opened, and then completes <see cref="_closed"/>.</summary>
     private async Task CloseAsync()
     {
         try
@@ -196,26 +263,33 @@ public sealed class WalJournal : WriteJournalBase, IAsyncRecovery, IWithTimers
         }
         catch (Exception)
         {
-            // It never opened, and said so then.
+            // The log never opened, which was reported at that time.
         }
 
         _closed.TrySetResult();
     }
 
-    private void TakeUpEarly()
+    /// <summary>
+    /// Handles the requests that arrived while the log was being opened, in order, once the opening has succeeded or failed.
+    /// </summary>
+    private void Unstash()
     {
-        while (_early.TryDequeue(out (object Request, IActorRef Sender) early))
+        while (_stash.TryDequeue(out (object Request, IActorRef Sender) stashed))
         {
-            Receive(early.Request);
+            Receive(stashed.Request);
         }
     }
 
+    /// <summary>
+    /// Serializes the write of an ordinary persistent actor, and submits it to the log. <see cref="_answers"/> replies when it is durable
+    /// or has failed, in the order of the requests.
+    /// </summary>
     private void Write(WriteMessages request)
     {
-        WriteAnswers.Place place = _answers.Expect(request);
+        WriteAnswers.PendingWrite pending = _answers.Expect(request);
         if (_opened is null)
         {
-            _answers.Fail(place, _notOpened!);
+            _answers.Fail(pending, _openFailure!);
             return;
         }
 
@@ -226,20 +300,21 @@ public sealed class WalJournal : WriteJournalBase, IAsyncRecovery, IWithTimers
         }
         catch (Exception e)
         {
-            _answers.Fail(place, e);
+            _answers.Fail(pending, e);
             return;
         }
 
         if (write.Events.Count == 0)
         {
-            _answers.Succeed(place, write.Rejections);
+            _answers.Succeed(pending, write.Rejections);
         }
         else
         {
-            _opened.Append(new JournalWrite(write, _answers, place));
+            _opened.Append(new JournalWrite(write, _answers, pending));
         }
     }
 
+    /// <summary>Submits the writes of one group commit round to the log, or fails them all if the log could not be opened.</summary>
     private void Submit(IReadOnlyList<Request> requests)
     {
         if (_opened is not null)
@@ -250,13 +325,16 @@ public sealed class WalJournal : WriteJournalBase, IAsyncRecovery, IWithTimers
 
         foreach (Request request in requests)
         {
-            request.Fail(_notOpened!);
+            request.Fail(_openFailure!);
         }
     }
 
+    /// <summary>
+    /// Starts the replay for a recovering persistent actor. The events go through the replay filter, if one is configured.
+    /// </summary>
     private void Replay(ReplayMessages request)
     {
-        // A filter is an actor, and many requests want only the highest number.
+        // A filter costs an actor, so a request that wants only the highest sequence number gets none.
         bool isEmpty = request.ToSequenceNr < request.FromSequenceNr;
         IActorRef receiver = isEmpty ? request.PersistentActor : _settings.ReplayFilter.Before(request.PersistentActor, Context);
         _ = ReplayAsync(request, receiver, e =>
@@ -266,6 +344,10 @@ public sealed class WalJournal : WriteJournalBase, IAsyncRecovery, IWithTimers
         });
     }
 
+    /// <summary>
+    /// Waits for earlier writes, and then passes the requested events to <paramref name="take"/> until it returns false. Finally tells
+    /// <paramref name="receiver"/> the highest sequence number, or the failure.
+    /// </summary>
     private async Task ReplayAsync(ReplayMessages request, IActorRef receiver, Func<IPersistentRepresentation, bool> take)
     {
         try
@@ -302,6 +384,7 @@ public sealed class WalJournal : WriteJournalBase, IAsyncRecovery, IWithTimers
         }
     }
 
+    /// <summary>Deserializes a stored event into the form in which Akka.Persistence replays it.</summary>
     private Persistent Decode(string persistenceId, in StoredEvent e) => new(
         _system.Serialization.Deserialize(e.Payload, e.SerializerId, e.Manifest),
         e.SequenceNr,
@@ -310,6 +393,10 @@ public sealed class WalJournal : WriteJournalBase, IAsyncRecovery, IWithTimers
         writerGuid: e.Writer,
         timestamp: e.Ticks);
 
+    /// <summary>
+    /// Deletes a persistence id's events up to a sequence number, and tells the persistent actor whether that has become durable within the
+    /// call timeout.
+    /// </summary>
     private async Task DeleteAsync(DeleteMessagesTo request, IActorRef self)
     {
         try
@@ -325,34 +412,56 @@ public sealed class WalJournal : WriteJournalBase, IAsyncRecovery, IWithTimers
         }
     }
 
+    /// <summary>
+    /// Returns the journal's health: unhealthy if the log could not be opened or has failed for good, and degraded while it is being opened
+    /// or lacks a resource such as disk space.
+    /// </summary>
     private PersistenceHealthCheckResult Health()
     {
-        (PersistenceHealthStatus status, string text, Exception? reason) = _notOpened is not null
-            ? (PersistenceHealthStatus.Unhealthy, _notOpened.Message, _notOpened)
-            : _opened is null
-                ? (PersistenceHealthStatus.Degraded, $"The journal in {_settings.Directory} is being opened. {_heldFile}".TrimEnd(), null)
-                : _opened.Trouble is { } trouble
-                    ? (trouble is JournalFailedException ? PersistenceHealthStatus.Unhealthy : PersistenceHealthStatus.Degraded,
-                        trouble.Message, trouble)
-                    : (PersistenceHealthStatus.Healthy, "Ok", (Exception?)null);
-        return new PersistenceHealthCheckResult(status, text, reason, ImmutableDictionary<string, object>.Empty.Add("journal", Self.Path.Name));
+        if (_openFailure is not null)
+        {
+            return HealthResult(PersistenceHealthStatus.Unhealthy, _openFailure.Message, _openFailure);
+        }
+
+        if (_opened is null)
+        {
+            string text = $"The journal in {_settings.Directory} is being opened. {_heldFileError}".TrimEnd();
+            return HealthResult(PersistenceHealthStatus.Degraded, text, null);
+        }
+
+        return _opened.Trouble switch
+        {
+            null => HealthResult(PersistenceHealthStatus.Healthy, "Ok", null),
+            JournalFailedException failure => HealthResult(PersistenceHealthStatus.Unhealthy, failure.Message, failure),
+            var shortage => HealthResult(PersistenceHealthStatus.Degraded, shortage.Message, shortage),
+        };
     }
 
-    // Akka.Persistence offers that to tests (publish-plugin-commands).
+    /// <summary>Builds the answer to a health check, labelled with the name of this journal's actor.</summary>
+    private PersistenceHealthCheckResult HealthResult(PersistenceHealthStatus status, string text, Exception? reason) =>
+        new(status, text, reason, ImmutableDictionary<string, object>.Empty.Add("journal", Self.Path.Name));
+
+    /// <summary>
+    /// Publishes a finished request on the event stream if <c>publish-plugin-commands</c> is on, which Akka.Persistence offers to tests.
+    /// </summary>
     private void Publish(object request)
     {
-        if (_publishes)
+        if (_publishesCommands)
         {
             _system.EventStream.Publish(request);
         }
     }
 
+    /// <summary>Tells the journal's actor that the log is open.</summary>
     private sealed record Opened(WriteAheadLog Log);
 
+    /// <summary>Tells the journal's actor that the log could not be opened, and why.</summary>
     private sealed record NotOpened(Exception Reason);
 
+    /// <summary>The periodic timer message on which the journal fails the writes that have exceeded the call timeout.</summary>
     private sealed class LookForOverdue
     {
+        /// <summary>The only instance, which is both the key and the message of the timer that fails overdue writes.</summary>
         public static readonly LookForOverdue Instance = new();
     }
 }

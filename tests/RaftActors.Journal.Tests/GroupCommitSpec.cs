@@ -104,10 +104,10 @@ public sealed class GroupCommitSpec() : PluginContractSpec(Config.Empty), IAsync
         _commit.Begin(_group);
         Write behind = _group.Add("b", 1, "b");
 
-        _commit.GiveUp(TimeSpan.FromDays(1), "folder");
+        _commit.FailOverdue(TimeSpan.FromDays(1), "folder");
         Assert.Empty(hanging.Outcomes);
-        _commit.GiveUp(TimeSpan.FromTicks(-1), "folder");
-        _commit.GiveUp(TimeSpan.FromTicks(-1), "folder");
+        _commit.FailOverdue(TimeSpan.FromTicks(-1), "folder");
+        _commit.FailOverdue(TimeSpan.FromTicks(-1), "folder");
         Task<long> highest = _log.HighestAsync("a");
         Assert.False(highest.IsCompleted);
         _files.SyncGate.Set();

@@ -78,10 +78,10 @@ public sealed class WalJournalSpec : PluginContractSpec
     {
         TestProbe actor = CreateTestProbe();
         WriteAnswers answers = new(_journal);
-        WriteAnswers.Place hanging = answers.Expect(Write(actor, 1, 1));
+        WriteAnswers.PendingWrite hanging = answers.Expect(Write(actor, 1, 1));
 
-        answers.GiveUp(TimeSpan.FromMinutes(10), "folder");
-        answers.GiveUp(TimeSpan.Zero, "folder");
+        answers.FailOverdue(TimeSpan.FromMinutes(10), "folder");
+        answers.FailOverdue(TimeSpan.Zero, "folder");
         answers.Succeed(hanging, null);
         answers.Succeed(answers.Expect(Write(actor, 2, 2)), null);
 

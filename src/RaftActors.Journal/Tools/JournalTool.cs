@@ -71,7 +71,7 @@ public static class JournalTool
                 content.Records,
                 content.State.Streams.Count,
                 content.State.Streams.Values.Sum(s => s.Events.Count),
-                content.State.Segments.Values.Sum(s => s.Live),
+                content.State.Segments.Values.Sum(s => s.LiveBytes),
                 content.State.Segments.Values.Sum(s => (long)s.End - SegmentHeader.Length),
                 content.NextLsn,
                 content.Cut is { } cut ? string.Create(CultureInfo.InvariantCulture, $"{cut.File}, offset {cut.Offset}") : null)

@@ -3,132 +3,195 @@ using System.Text;
 
 namespace RaftActors.Journal.Wal;
 
-/// <summary>The records of one write, as they will stand in the active segment. Large payloads are not copied: they are written from where they are.</summary>
+/// <summary>
+/// Encodes the records of one disk write, exactly as they will be in the active segment. Large payloads are not copied: they are written
+/// from their owner's memory. Only the <see cref="LogWriter"/>'s thread uses it.
+/// </summary>
 internal sealed class BatchBuffer
 {
-    private readonly Dictionary<string, uint> _names = new(StringComparer.Ordinal);
-    private readonly List<(int At, ReadOnlyMemory<byte> Payload)> _outside = [];
-    private readonly List<ReadOnlyMemory<byte>> _pieces = [];
+    /// <summary>
+    /// The number of each name (persistence id, manifest or writer) that the active segment or this buffer defines. Records refer to names
+    /// by these numbers.
+    /// </summary>
+    private readonly Dictionary<string, uint> _nameNumbers = new(StringComparer.Ordinal);
 
-    // Below this a copy costs less than a piece of its own in the write.
-    private const int MinOutside = 4096;
+    /// <summary>
+    /// The payloads that are not copied into <see cref="_bytes"/>, in order, each with the offset there at which it belongs.
+    /// </summary>
+    private readonly List<(int At, ReadOnlyMemory<byte> Payload)> _largePayloads = [];
 
+    /// <summary>The list that <see cref="Slices"/> fills and returns, reused to avoid an allocation for each write.</summary>
+    private readonly List<ReadOnlyMemory<byte>> _slices = [];
+
+    /// <summary>
+    /// The size in bytes from which a payload is written from where it is. Copying a smaller one costs less than another slice.
+    /// </summary>
+    private const int MinLargePayload = 4096;
+
+    /// <summary>The encoded records without their large payloads. The first <see cref="_filled"/> bytes are in use.</summary>
     private byte[] _bytes = new byte[64 * 1024];
-    private int _inside;
+
+    /// <summary>
+    /// The number of bytes in use in <see cref="_bytes"/>. Unlike <see cref="Length"/>, it does not count large payloads.
+    /// </summary>
+    private int _filled;
+
+    /// <summary>The CRC state after the active segment's salt, from which the checksum of each record starts.</summary>
     private uint _saltState;
-    private uint _records;
 
-    // Consecutive events mostly carry the very same text objects.
-    private (string? Text, uint Reference) _lastId;
-    private (string? Text, uint Reference) _lastManifest;
-    private (string? Text, uint Reference) _lastWriter;
+    /// <summary>
+    /// The number of buffered records. Each record stores its index in the batch, so that recovery can tell where a write began.
+    /// </summary>
+    private uint _recordCount;
 
-    public int Used { get; private set; }
+    /// <summary>
+    /// The persistence id of the last record and its name number. Consecutive events mostly share the string, which saves a lookup.
+    /// </summary>
+    private (string? Text, uint Number) _lastId;
 
+    /// <summary>
+    /// The manifest of the last event and its name number. Consecutive events mostly share the string, which saves a lookup.
+    /// </summary>
+    private (string? Text, uint Number) _lastManifest;
+
+    /// <summary>
+    /// The writer id of the last event and its name number. Consecutive events mostly share the string, which saves a lookup.
+    /// </summary>
+    private (string? Text, uint Number) _lastWriter;
+
+    /// <summary>The bytes that the buffered records will take in the segment, with their padding and large payloads.</summary>
+    public int Length { get; private set; }
+
+    /// <summary>
+    /// The log sequence number (LSN) that the next record gets. LSNs count all records of the log, across segments, without a gap.
+    /// </summary>
     public ulong NextLsn { get; set; }
 
-    /// <summary>What is to be written, in order.</summary>
-    public List<ReadOnlyMemory<byte>> Pieces()
+    /// <summary>
+    /// Returns the bytes to write, in order: ranges of the buffer, with the large payloads between them. The list is reused by the next
+    /// call.
+    /// </summary>
+    public List<ReadOnlyMemory<byte>> Slices()
     {
-        _pieces.Clear();
+        _slices.Clear();
         int from = 0;
-        foreach ((int at, ReadOnlyMemory<byte> payload) in _outside)
+        foreach ((int at, ReadOnlyMemory<byte> payload) in _largePayloads)
         {
-            _pieces.Add(_bytes.AsMemory(from, at - from));
-            _pieces.Add(payload);
+            _slices.Add(_bytes.AsMemory(from, at - from));
+            _slices.Add(payload);
             from = at;
         }
 
-        if (from < _inside)
+        if (from < _filled)
         {
-            _pieces.Add(_bytes.AsMemory(from, _inside - from));
+            _slices.Add(_bytes.AsMemory(from, _filled - from));
         }
 
-        return _pieces;
+        return _slices;
     }
 
-    /// <summary>Every record, where it stands behind the first, and as much of it as is not in a large payload: all fields are.</summary>
+    /// <summary>
+    /// Calls <paramref name="visit"/> for each buffered record, with its offset from the start of the write. An event with a large payload
+    /// is passed without that payload, but with all its other fields.
+    /// </summary>
     public void Visit(RecordVisitor visit)
     {
         int at = 0;
         int offset = 0;
-        int outside = 0;
-        while (at < _inside)
+        int nextLarge = 0;
+        while (at < _filled)
         {
             int length = (int)RecordFormat.LengthOf(_bytes.AsSpan(at));
-            int left = outside < _outside.Count && _outside[outside].At - at == RecordFormat.EventHeader ? _outside[outside++].Payload.Length : 0;
-            visit(_bytes.AsSpan(at, length - left), offset);
-            at += RecordFormat.Padded(length) - left;
+            int omitted = 0;
+            bool hasLargePayload = nextLarge < _largePayloads.Count && _largePayloads[nextLarge].At == at + RecordFormat.EventHeader;
+            if (hasLargePayload)
+            {
+                omitted = _largePayloads[nextLarge].Payload.Length;
+                nextLarge++;
+            }
+
+            visit(_bytes.AsSpan(at, length - omitted), offset);
+            at += RecordFormat.Padded(length) - omitted;
             offset += RecordFormat.Padded(length);
         }
     }
 
-    /// <summary>Begins to write for another segment. The buffer must be empty.</summary>
-    public void Use(Segment segment)
+    /// <summary>Encodes further records for another segment, with that segment's salt and names. The buffer must be empty.</summary>
+    public void SwitchTo(Segment segment)
     {
-        _saltState = segment.Salt;
-        _names.Clear();
+        _saltState = segment.SaltState;
+        _nameNumbers.Clear();
         for (int i = 0; i < segment.Names.Count; i++)
         {
-            _names.TryAdd(segment.Names[i], (uint)i);
+            _nameNumbers.TryAdd(segment.Names[i], (uint)i);
         }
 
-        ForgetTexts();
+        ClearNameCaches();
     }
 
     /// <summary>Copies the large payloads, so that the buffer stays valid after their owners have been answered.</summary>
     public void CopyPayloads()
     {
-        for (int i = 0; i < _outside.Count; i++)
+        for (int i = 0; i < _largePayloads.Count; i++)
         {
-            _outside[i] = (_outside[i].At, _outside[i].Payload.ToArray());
+            _largePayloads[i] = (_largePayloads[i].At, _largePayloads[i].Payload.ToArray());
         }
     }
 
-    /// <summary>After the write: the next record begins another one.</summary>
+    /// <summary>
+    /// Empties the buffer after a write, so that the next record begins a new batch. An array that has grown large is released.
+    /// </summary>
     public void Clear()
     {
-        Used = 0;
-        _inside = 0;
-        _outside.Clear();
-        _pieces.Clear();
-        _records = 0;
+        Length = 0;
+        _filled = 0;
+        _largePayloads.Clear();
+        _slices.Clear();
+        _recordCount = 0;
         if (_bytes.Length > 16 * 1024 * 1024)
         {
             _bytes = new byte[64 * 1024];
         }
     }
 
-    /// <summary>How many bytes the events take at most, with the names that the segment does not have yet.</summary>
-    public long Measure(string persistenceId, ReadOnlySpan<EventToWrite> events, bool fresh)
+    /// <summary>Returns an upper bound of the bytes that the events take, with the name records that they need.</summary>
+    /// <param name="persistenceId">The owner of the events.</param>
+    /// <param name="events">The events of one atomic write.</param>
+    /// <param name="inNewSegment">True to measure for a segment without names, false for the active one.</param>
+    public long Measure(string persistenceId, ReadOnlySpan<EventToWrite> events, bool inNewSegment)
     {
-        long size = NameSize(persistenceId, fresh);
-        EventToWrite before = default;
+        long size = NameSize(persistenceId, inNewSegment);
+        EventToWrite previous = default;
         foreach (ref readonly EventToWrite e in events)
         {
             size += RecordFormat.Padded(RecordFormat.EventLength(e.Payload.Length));
-            size += ReferenceEquals(e.Manifest, before.Manifest) ? 0 : NameSize(e.Manifest, fresh);
-            size += ReferenceEquals(e.Writer, before.Writer) ? 0 : NameSize(e.Writer, fresh);
-            size += ReferenceEquals(e.AdapterManifest, before.AdapterManifest) ? 0 : NameSize(e.AdapterManifest, fresh);
-            before = e;
+            size += ReferenceEquals(e.Manifest, previous.Manifest) ? 0 : NameSize(e.Manifest, inNewSegment);
+            size += ReferenceEquals(e.Writer, previous.Writer) ? 0 : NameSize(e.Writer, inNewSegment);
+            size += ReferenceEquals(e.AdapterManifest, previous.AdapterManifest) ? 0 : NameSize(e.AdapterManifest, inNewSegment);
+            previous = e;
         }
 
         return size;
     }
 
-    public int NameSize(string name, bool fresh) =>
-        name.Length == 0 || (!fresh && _names.ContainsKey(name)) ? 0 : RecordFormat.Padded(RecordFormat.NameLength(name));
+    /// <summary>
+    /// Returns the bytes of the record that defines <paramref name="name"/>, or 0 if none is needed: the name is empty, or the active
+    /// segment has it and <paramref name="inNewSegment"/> is false.
+    /// </summary>
+    public int NameSize(string name, bool inNewSegment) =>
+        name.Length == 0 || (!inNewSegment && _nameNumbers.ContainsKey(name)) ? 0 : RecordFormat.Padded(RecordFormat.NameLength(name));
 
+    /// <summary>Adds an event record, after a name record for each of its names that the segment does not have yet.</summary>
     public void AddEvent(string persistenceId, in EventToWrite e, RecordFlags flags)
     {
-        uint id = Reference(persistenceId, ref _lastId);
-        uint manifest = Reference(e.Manifest, ref _lastManifest);
-        uint writer = Reference(e.Writer, ref _lastWriter);
-        (string?, uint) none = default;
-        uint adapter = e.AdapterManifest.Length == 0 ? 0 : Reference(e.AdapterManifest, ref none);
-        bool outside = e.Payload.Length >= MinOutside;
+        uint id = NumberOf(persistenceId, ref _lastId);
+        uint manifest = NumberOf(e.Manifest, ref _lastManifest);
+        uint writer = NumberOf(e.Writer, ref _lastWriter);
+        (string?, uint) noCache = default;
+        uint adapter = e.AdapterManifest.Length == 0 ? 0 : NumberOf(e.AdapterManifest, ref noCache);
+        bool isLarge = e.Payload.Length >= MinLargePayload;
         int length = RecordFormat.EventLength(e.Payload.Length);
-        Span<byte> record = outside ? NextOutside(e.Payload) : Next(length);
+        Span<byte> record = isLarge ? AllocateForLargePayload(e.Payload) : Allocate(length);
         BinaryPrimitives.WriteUInt32LittleEndian(record[24..], id);
         BinaryPrimitives.WriteUInt32LittleEndian(record[28..], manifest);
         BinaryPrimitives.WriteUInt32LittleEndian(record[32..], writer);
@@ -137,9 +200,9 @@ internal sealed class BatchBuffer
         BinaryPrimitives.WriteInt64LittleEndian(record[48..], e.Ticks);
         BinaryPrimitives.WriteInt32LittleEndian(record[56..], e.SerializerId);
         BinaryPrimitives.WriteInt32LittleEndian(record[60..], e.Payload.Length);
-        if (outside)
+        if (isLarge)
         {
-            RecordFormat.Seal(record, e.Payload.Span, _saltState, NextLsn++, _records++, RecordType.Event, flags);
+            Seal(record, RecordType.Event, flags, e.Payload.Span);
             return;
         }
 
@@ -147,10 +210,14 @@ internal sealed class BatchBuffer
         Seal(record, RecordType.Event, flags);
     }
 
+    /// <summary>
+    /// Adds a <see cref="RecordType.Delete"/> or <see cref="RecordType.Head"/> record. Both store a persistence id's highest sequence
+    /// number, and the number up to which its events are deleted.
+    /// </summary>
     public void AddState(RecordType type, string persistenceId, long highest, long deletedTo)
     {
-        uint id = Reference(persistenceId, ref _lastId);
-        Span<byte> record = Next(RecordFormat.StateLength);
+        uint id = NumberOf(persistenceId, ref _lastId);
+        Span<byte> record = Allocate(RecordFormat.StateLength);
         BinaryPrimitives.WriteUInt32LittleEndian(record[24..], id);
         BinaryPrimitives.WriteInt32LittleEndian(record[28..], 0);
         BinaryPrimitives.WriteInt64LittleEndian(record[32..], highest);
@@ -158,72 +225,109 @@ internal sealed class BatchBuffer
         Seal(record, type, RecordFlags.None);
     }
 
+    /// <summary>
+    /// Adds a trim record, which declares that the segments up to number <paramref name="to"/> hold nothing live and may be removed.
+    /// </summary>
     public void AddTrim(ulong to)
     {
-        Span<byte> record = Next(RecordFormat.TrimLength);
+        Span<byte> record = Allocate(RecordFormat.TrimLength);
         BinaryPrimitives.WriteUInt64LittleEndian(record[24..], 0);
         BinaryPrimitives.WriteUInt64LittleEndian(record[32..], to);
         Seal(record, RecordType.Trim, RecordFlags.None);
     }
 
+    /// <summary>
+    /// Adds a mark, a record with only the time. Its presence proves to recovery that the writes before it were complete.
+    /// </summary>
     public void AddMark(RecordFlags flags)
     {
-        Span<byte> record = Next(RecordFormat.MarkLength);
+        Span<byte> record = Allocate(RecordFormat.MarkLength);
         BinaryPrimitives.WriteInt64LittleEndian(record[24..], DateTime.UtcNow.Ticks);
         Seal(record, RecordType.Mark, flags);
     }
 
-    private uint Reference(string text, ref (string? Text, uint Reference) last)
+    /// <summary>
+    /// Returns the number by which records of the active segment refer to a name. For a new name, it first adds the name record that
+    /// defines the number.
+    /// </summary>
+    /// <param name="text">The name: a persistence id, a manifest or a writer.</param>
+    /// <param name="last">The caller's cache of its previous result, compared by reference.</param>
+    private uint NumberOf(string text, ref (string? Text, uint Number) last)
     {
         if (ReferenceEquals(last.Text, text))
         {
-            return last.Reference;
+            return last.Number;
         }
 
-        if (!_names.TryGetValue(text, out uint reference))
+        if (!_nameNumbers.TryGetValue(text, out uint number))
         {
-            reference = (uint)_names.Count;
-            _names.Add(text, reference);
-            Span<byte> record = Next(RecordFormat.NameLength(text));
-            BinaryPrimitives.WriteUInt32LittleEndian(record[24..], reference);
+            number = (uint)_nameNumbers.Count;
+            _nameNumbers.Add(text, number);
+            Span<byte> record = Allocate(RecordFormat.NameLength(text));
+            BinaryPrimitives.WriteUInt32LittleEndian(record[24..], number);
             BinaryPrimitives.WriteInt32LittleEndian(record[28..], record.Length - RecordFormat.NameHeader);
             Encoding.UTF8.GetBytes(text, record[RecordFormat.NameHeader..]);
             Seal(record, RecordType.Name, RecordFlags.None);
         }
 
-        last = (text, reference);
-        return reference;
+        last = (text, number);
+        return number;
     }
 
-    private Span<byte> Next(int length) => Next(length, RecordFormat.Padded(length) - length);
+    /// <summary>
+    /// Reserves the space for a record of <paramref name="length"/> bytes and its padding, and returns the record for the caller to fill.
+    /// </summary>
+    private Span<byte> Allocate(int length) => Allocate(length, RecordFormat.Padded(length) - length);
 
-    /// <summary>The fields of an event whose payload is written from where it is.</summary>
-    private Span<byte> NextOutside(ReadOnlyMemory<byte> payload)
+    /// <summary>
+    /// Reserves the header and padding of an event whose payload is not copied, and notes that the payload belongs between them. Returns
+    /// the header for the caller to fill.
+    /// </summary>
+    private Span<byte> AllocateForLargePayload(ReadOnlyMemory<byte> payload)
     {
         int length = RecordFormat.EventLength(payload.Length);
-        Span<byte> fields = Next(RecordFormat.EventHeader, RecordFormat.Padded(length) - length);
-        _outside.Add((_inside - (RecordFormat.Padded(length) - length), payload));
-        Used += payload.Length;
+        int padding = RecordFormat.Padded(length) - length;
+        Span<byte> fields = Allocate(RecordFormat.EventHeader, padding);
+        _largePayloads.Add((_filled - padding, payload));
+        Length += payload.Length;
         return fields;
     }
 
-    private Span<byte> Next(int length, int padding)
+    /// <summary>
+    /// Reserves <paramref name="length"/> bytes and then <paramref name="padding"/> zeroes at the end of the buffer, which grows if
+    /// necessary. Returns the former for the caller to fill.
+    /// </summary>
+    private Span<byte> Allocate(int length, int padding)
     {
         int size = length + padding;
-        if (_bytes.Length - _inside < size)
+        if (_bytes.Length - _filled < size)
         {
-            Array.Resize(ref _bytes, (int)Math.Min(Array.MaxLength, Math.Max((long)_bytes.Length * 2, (long)_inside + size)));
+            Array.Resize(ref _bytes, (int)Math.Min(Array.MaxLength, Math.Max((long)_bytes.Length * 2, (long)_filled + size)));
         }
 
-        _bytes.AsSpan(_inside + length, padding).Clear();
-        Span<byte> record = _bytes.AsSpan(_inside, length);
-        _inside += size;
-        Used += size;
+        _bytes.AsSpan(_filled + length, padding).Clear();
+        Span<byte> record = _bytes.AsSpan(_filled, length);
+        _filled += size;
+        Length += size;
         return record;
     }
 
-    private void Seal(Span<byte> record, RecordType type, RecordFlags flags) =>
-        RecordFormat.Seal(record, _saltState, NextLsn++, _records++, type, flags);
+    /// <summary>
+    /// Finishes a record whose fields are written: gives it the next LSN and its index in the batch, and writes its checksum, which also
+    /// covers a <paramref name="largePayload"/> outside the buffer.
+    /// </summary>
+    private void Seal(Span<byte> record, RecordType type, RecordFlags flags, ReadOnlySpan<byte> largePayload = default)
+    {
+        RecordFormat.Seal(record, largePayload, _saltState, NextLsn, _recordCount, type, flags);
+        NextLsn++;
+        _recordCount++;
+    }
 
-    private void ForgetTexts() => _lastId = _lastManifest = _lastWriter = default;
+    /// <summary>Clears the cached name numbers, which are valid only within one segment.</summary>
+    private void ClearNameCaches()
+    {
+        _lastId = default;
+        _lastManifest = default;
+        _lastWriter = default;
+    }
 }

@@ -6,19 +6,22 @@ using RaftActors.Protocol;
 
 namespace RaftActors.Journal.Wal;
 
-/// <summary>One request of a persistent actor, as bytes.</summary>
+/// <summary>One write request of a persistent actor, serialized.</summary>
 /// <param name="PersistenceId">Whose events they are.</param>
 /// <param name="Events">The atomic writes, without those that are rejected.</param>
-/// <param name="Rejections">One for each atomic write, null where it is not rejected; null when none is.</param>
+/// <param name="Rejections">For each atomic write, why it is rejected, or null. The list is null if none is rejected.</param>
 internal sealed record EncodedWrite(string PersistenceId, List<EventToWrite[]> Events, IReadOnlyList<Exception?>? Rejections);
 
-/// <summary>Turns events into bytes. Belongs to one actor.</summary>
+/// <summary>Serializes events for the log, and enforces <c>max-atomic-write-bytes</c>. Only the journal's actor calls it.</summary>
 internal sealed class EventEncoder(ExtendedActorSystem system, string? defaultSerializer, int maxAtomicWriteBytes)
 {
-
-    /// <summary>What cannot be serialized cannot be stored: that atomic write is rejected, the others are not concerned.</summary>
-    /// <exception cref="JournalException">They are not of one persistence id.</exception>
-    public EncodedWrite Encode(IEnumerable<IPersistentEnvelope> messages, Func<IPersistentRepresentation, IPersistentRepresentation> adapt)
+    /// <summary>
+    /// Adapts and serializes the atomic writes of one request of a persistent actor. One that cannot be serialized, or is too large, is
+    /// rejected, and does not affect the others.
+    /// </summary>
+    /// <exception cref="JournalException">The writes have different persistence ids.</exception>
+    public EncodedWrite Encode(
+        IEnumerable<IPersistentEnvelope> messages, Func<IPersistentRepresentation, IPersistentRepresentation> adapt)
     {
         List<EventToWrite[]> events = new(messages.TryGetNonEnumeratedCount(out int count) ? count : 0);
         string? persistenceId = null;
@@ -38,13 +41,7 @@ internal sealed class EventEncoder(ExtendedActorSystem system, string? defaultSe
             }
 
             Exception? rejection = null;
-            IImmutableList<IPersistentRepresentation> payload = (IImmutableList<IPersistentRepresentation>)write.Payload;
-            IPersistentRepresentation[] adapted = new IPersistentRepresentation[payload.Count];
-            for (int i = 0; i < adapted.Length; i++)
-            {
-                adapted[i] = adapt(payload[i]);
-            }
-
+            IPersistentRepresentation[] adapted = Adapt(write, adapt);
             try
             {
                 events.Add(Encode(persistenceId, adapted));
@@ -66,7 +63,10 @@ internal sealed class EventEncoder(ExtendedActorSystem system, string? defaultSe
         return new EncodedWrite(persistenceId ?? string.Empty, events, rejections);
     }
 
-    /// <summary>Encodes a stream's write like that of a persistent actor, and adds its size to <paramref name="bytes"/>.</summary>
+    /// <summary>
+    /// Serializes the events of a Raft stream's write, with consecutive sequence numbers, and adds the size of their payloads to
+    /// <paramref name="bytes"/>. Throws if an event cannot be serialized, or the write is too large.
+    /// </summary>
     public EventToWrite[] Encode(IWriteGroup.IWrite write, ref long bytes)
     {
         EventToWrite[] writes = new EventToWrite[write.Events.Count];
@@ -80,6 +80,23 @@ internal sealed class EventEncoder(ExtendedActorSystem system, string? defaultSe
         return writes;
     }
 
+    /// <summary>Passes each event of an atomic write through the journal's event adapters.</summary>
+    private static IPersistentRepresentation[] Adapt(AtomicWrite write, Func<IPersistentRepresentation, IPersistentRepresentation> adapt)
+    {
+        IImmutableList<IPersistentRepresentation> events = (IImmutableList<IPersistentRepresentation>)write.Payload;
+        IPersistentRepresentation[] adapted = new IPersistentRepresentation[events.Count];
+        for (int i = 0; i < adapted.Length; i++)
+        {
+            adapted[i] = adapt(events[i]);
+        }
+
+        return adapted;
+    }
+
+    /// <summary>
+    /// Serializes the events of one atomic write of a persistent actor. Tags are dropped, and an event without a timestamp gets the current
+    /// time. Throws if an event cannot be serialized, or the write is too large.
+    /// </summary>
     private EventToWrite[] Encode(string persistenceId, IPersistentRepresentation[] events)
     {
         EventToWrite[] writes = new EventToWrite[events.Length];
@@ -95,6 +112,7 @@ internal sealed class EventEncoder(ExtendedActorSystem system, string? defaultSe
         return writes;
     }
 
+    /// <summary>Serializes one event with the Akka serializer of its type, and adds the metadata that the log stores with it.</summary>
     private EventToWrite Encode(object payload, long sequenceNr, string adapterManifest, string writer, long ticks)
     {
         Akka.Serialization.Serializer serializer = system.Serialization.FindSerializerForType(payload.GetType(), defaultSerializer);
@@ -103,6 +121,8 @@ internal sealed class EventEncoder(ExtendedActorSystem system, string? defaultSe
         return new EventToWrite(sequenceNr, serializer.Identifier, manifest, adapterManifest, writer, ticks, bytes);
     }
 
+    /// <summary>Returns the total payload bytes of an atomic write.</summary>
+    /// <exception cref="JournalException">They exceed <c>max-atomic-write-bytes</c>.</exception>
     private long CheckSize(string persistenceId, EventToWrite[] writes)
     {
         long total = 0;
@@ -111,8 +131,12 @@ internal sealed class EventEncoder(ExtendedActorSystem system, string? defaultSe
             total += e.Payload.Length;
         }
 
-        return total <= maxAtomicWriteBytes
-            ? total
-            : throw new JournalException($"An atomic write of [{persistenceId}] has {total} bytes; max-atomic-write-bytes is {maxAtomicWriteBytes}.");
+        if (total > maxAtomicWriteBytes)
+        {
+            throw new JournalException(
+                $"An atomic write of [{persistenceId}] has {total} bytes; max-atomic-write-bytes is {maxAtomicWriteBytes}.");
+        }
+
+        return total;
     }
 }

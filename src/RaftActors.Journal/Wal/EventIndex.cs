@@ -1,20 +1,28 @@
 namespace RaftActors.Journal.Wal;
 
-/// <summary>Where a record is.</summary>
+/// <summary>
+/// Where a record is in the log: the number of its segment, its offset in that file, and its length in bytes without padding.
+/// </summary>
 internal readonly record struct RecordLocation(ulong Segment, int Offset, int Length);
 
 /// <summary>
-/// Sequence number to location, for one persistence id: runs of consecutive numbers, 16 bytes an event. Numbers normally come in order;
-/// copies of old events, and gaps, make runs of their own.
+/// Maps the sequence numbers of one persistence id to the locations of their records. It stores runs of consecutive numbers, which keeps it
+/// small. Numbers normally arrive in order; gaps and copies of old events begin runs of their own.
 /// </summary>
 internal sealed class EventIndex
 {
-    private const int RunLimit = 64 * 1024;
+    /// <summary>The most events in one run of consecutive sequence numbers, which bounds the size of a run's array.</summary>
+    private const int MaxRunLength = 64 * 1024;
+
+    /// <summary>The runs of consecutive sequence numbers, in ascending order and without overlap.</summary>
     private readonly List<Run> _runs = [];
 
+    /// <summary>The number of events in the index.</summary>
     public long Count { get; private set; }
 
-    /// <summary>Puts the location in; returns the one it replaces.</summary>
+    /// <summary>
+    /// Stores the location of an event. Returns its previous location if the event was already indexed, and null otherwise.
+    /// </summary>
     public RecordLocation? Set(long sequenceNr, RecordLocation location)
     {
         int at = FindRun(sequenceNr);
@@ -24,7 +32,7 @@ internal sealed class EventIndex
         }
 
         Count++;
-        if (at >= 0 && _runs[at].End == sequenceNr && _runs[at].Count < RunLimit)
+        if (at >= 0 && _runs[at].End == sequenceNr && _runs[at].Count < MaxRunLength)
         {
             _runs[at].Append(location);
             return null;
@@ -36,21 +44,25 @@ internal sealed class EventIndex
         return null;
     }
 
+    /// <summary>Returns the location of an event; null if it is not in the index.</summary>
     public RecordLocation? Get(long sequenceNr)
     {
         int at = FindRun(sequenceNr);
         return at >= 0 && _runs[at].Contains(sequenceNr) ? _runs[at][sequenceNr] : null;
     }
 
-    /// <summary>Up to <paramref name="most"/> events from <paramref name="from"/> to <paramref name="to"/>, in order.</summary>
-    public void Copy(long from, long to, int most, List<(long SequenceNr, RecordLocation Location)> into)
+    /// <summary>
+    /// Adds the indexed events from sequence number <paramref name="from"/> through <paramref name="to"/> to a list, in order, until the
+    /// list has <paramref name="maxEvents"/> items.
+    /// </summary>
+    public void Copy(long from, long to, int maxEvents, List<(long SequenceNr, RecordLocation Location)> into)
     {
         for (int i = Math.Max(0, FindRun(from)); i < _runs.Count && _runs[i].Start <= to; i++)
         {
             Run run = _runs[i];
             for (long n = Math.Max(from, run.Start); n < run.End && n <= to; n++)
             {
-                if (into.Count == most)
+                if (into.Count == maxEvents)
                 {
                     return;
                 }
@@ -60,13 +72,15 @@ internal sealed class EventIndex
         }
     }
 
-    /// <summary>Takes out everything up to the number.</summary>
+    /// <summary>
+    /// Removes the events up to and including a sequence number, and calls <paramref name="removed"/> with the location of each.
+    /// </summary>
     public void RemoveTo(long sequenceNr, Action<RecordLocation> removed)
     {
-        int whole = 0;
-        while (whole < _runs.Count && _runs[whole].Start <= sequenceNr)
+        int emptiedRuns = 0;
+        while (emptiedRuns < _runs.Count && _runs[emptiedRuns].Start <= sequenceNr)
         {
-            Run run = _runs[whole];
+            Run run = _runs[emptiedRuns];
             long stop = Math.Min(sequenceNr + 1, run.End);
             for (long n = run.Start; n < stop; n++)
             {
@@ -80,29 +94,52 @@ internal sealed class EventIndex
                 break;
             }
 
-            whole++;
+            emptiedRuns++;
         }
 
-        _runs.RemoveRange(0, whole);
+        _runs.RemoveRange(0, emptiedRuns);
     }
 
-    // The last run that begins at or before the number; -1 when none does.
-    private int FindRun(long number) => _runs is [.., var last] && last.Start <= number
-        ? _runs.Count - 1
-        : (int)Bisection.First(0, _runs.Count, (_runs, number), static (at, i) => at._runs[(int)i].Start > at.number) - 1;
+    /// <summary>Returns the index of the last run that begins at or before a sequence number; -1 if none does.</summary>
+    private int FindRun(long number)
+    {
+        // An append concerns the last run, and needs no search.
+        if (_runs is [.., var last] && last.Start <= number)
+        {
+            return _runs.Count - 1;
+        }
 
+        int firstLater = (int)Bisection.First(0, _runs.Count, (_runs, number), static (at, i) => at._runs[(int)i].Start > at.number);
+        return firstLater - 1;
+    }
+
+    /// <summary>The record locations of events with consecutive sequence numbers, in one array.</summary>
     private sealed class Run(long start)
     {
+        /// <summary>
+        /// The locations of the run's events, valid from <see cref="_skipped"/> up to <see cref="_count"/>. Segment numbers take 32 bits,
+        /// to save memory.
+        /// </summary>
         private (uint Segment, int Offset, int Length)[] _items = new (uint, int, int)[4];
+
+        /// <summary>
+        /// The number of deleted events at the front of <see cref="_items"/>. They stay there until they fill more than half of the array.
+        /// </summary>
         private int _skipped;
+
+        /// <summary>The number of used slots in <see cref="_items"/>, including the deleted events at its front.</summary>
         private int _count;
 
+        /// <summary>The sequence number of the run's first event that is not deleted.</summary>
         public long Start { get; private set; } = start;
 
+        /// <summary>The number of the run's events that are not deleted.</summary>
         public int Count => _count - _skipped;
 
+        /// <summary>The sequence number after the run's last event.</summary>
         public long End => Start + Count;
 
+        /// <summary>The location of the event with this sequence number, which the run must contain.</summary>
         public RecordLocation this[long sequenceNr]
         {
             get
@@ -114,6 +151,7 @@ internal sealed class EventIndex
 
         public bool Contains(long sequenceNr) => sequenceNr >= Start && sequenceNr < End;
 
+        /// <summary>Adds the location of the event with the next sequence number, <see cref="End"/>.</summary>
         public void Append(RecordLocation location)
         {
             if (_count == _items.Length)
@@ -124,6 +162,7 @@ internal sealed class EventIndex
             _items[_count++] = (checked((uint)location.Segment), location.Offset, location.Length);
         }
 
+        /// <summary>Gives an event of this run a new location, after it was copied, and returns the old one.</summary>
         public RecordLocation Replace(long sequenceNr, RecordLocation location)
         {
             RecordLocation old = this[sequenceNr];
@@ -131,6 +170,9 @@ internal sealed class EventIndex
             return old;
         }
 
+        /// <summary>
+        /// Drops the events before sequence number <paramref name="newStart"/>, and shrinks the array once more than half of it is dropped.
+        /// </summary>
         public void DropTo(long newStart)
         {
             _skipped += (int)(newStart - Start);

@@ -1,9 +1,15 @@
 namespace RaftActors.Journal.Wal;
 
-/// <summary>A persistent actor's write, answered by the thread that has made it durable: an answer is a message, and a detour over another thread would cost more.</summary>
-internal sealed class JournalWrite(EncodedWrite write, WriteAnswers answers, WriteAnswers.Place place) : AppendRequest(write.PersistenceId, write.Events)
+/// <summary>
+/// A persistent actor's write as a request to the log. The log's thread answers it directly: an answer is only a message, and a detour over
+/// another thread would cost more.
+/// </summary>
+internal sealed class JournalWrite(EncodedWrite write, WriteAnswers answers, WriteAnswers.PendingWrite pending)
+    : AppendRequest(write.PersistenceId, write.Events)
 {
-    public override void Complete() => answers.Succeed(place, write.Rejections);
+    /// <summary>Has the persistent actor told, in its turn, that its events are durable, except for the rejected ones.</summary>
+    public override void Complete() => answers.Succeed(pending, write.Rejections);
 
-    public override void Fail(Exception cause) => answers.Fail(place, cause);
+    /// <summary>Has the persistent actor told, in its turn, that its write has failed.</summary>
+    public override void Fail(Exception cause) => answers.Fail(pending, cause);
 }

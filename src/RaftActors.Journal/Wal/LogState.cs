@@ -1,71 +1,110 @@
 namespace RaftActors.Journal.Wal;
 
-/// <summary>What is known of one persistence id.</summary>
+/// <summary>What the log knows of one persistence id: where its events are, and its highest and deleted sequence numbers.</summary>
 internal sealed class StreamState(string persistenceId)
 {
     public string PersistenceId { get; } = persistenceId;
 
+    /// <summary>The location in the segments of each durable event of this persistence id that is not deleted.</summary>
     public EventIndex Events { get; } = new();
 
+    /// <summary>The highest durable sequence number of this persistence id. Deleting events does not lower it.</summary>
     public long Highest { get; set; }
 
+    /// <summary>The sequence number up to which, inclusive, the events are durably deleted; 0 if none are.</summary>
     public long DeletedTo { get; set; }
 
-    /// <summary>The segments whose records say what the two numbers are; when one goes, they are written again.</summary>
+    /// <summary>
+    /// The number of the segment with the latest record of <see cref="Highest"/>; 0 if there is none. Before that segment is dropped, the
+    /// value is written again.
+    /// </summary>
     public ulong HighestSegment { get; set; }
 
+    /// <summary>
+    /// The number of the segment with the latest record of <see cref="DeletedTo"/>; 0 if there is none. Before that segment is dropped, the
+    /// value is written again.
+    /// </summary>
     public ulong DeletedSegment { get; set; }
 
-    /// <summary>The highest number handed to the writer, durable or not. The writer's own.</summary>
+    /// <summary>
+    /// The highest sequence number that the writer has buffered, durable or not. The next event needs a higher one. Only the writer's
+    /// thread uses it.
+    /// </summary>
     public long Accepted { get; set; }
 
     /// <summary>
-    /// The log of a stream's member, and all of it is deleted. Akka.Persistence keeps the highest number of an id for ever. A member does
-    /// not need that, and a node would otherwise remember every tenant that it has ever held.
+    /// True if this id is the log of a stream's member, and all its events are deleted, so that the id may be forgotten. Akka.Persistence
+    /// keeps the highest number of an id for ever. A member does not need that, and a node would otherwise remember every tenant that it
+    /// has ever held.
     /// </summary>
     /// <remarks>Events that wait for disk space count, although they are not stored yet.</remarks>
     public bool IsErased => DeletedTo >= Math.Max(Highest, Accepted) && PersistenceId.Split('-') is ["raft", "stream", _, "node", _];
 }
 
-/// <summary>An open segment file.</summary>
+/// <summary>One open file of the write-ahead log, with its position and usage. Records are appended only to the newest segment.</summary>
 internal sealed class Segment(SegmentHeader header, string path, Storage.IStorageFile file)
 {
+    /// <summary>The file's first block, which never changes: the segment's number, capacity, salt and first record number.</summary>
     public SegmentHeader Header { get; } = header;
 
+    /// <summary>The segment's position in the log, which also names its file. Consecutive segments have consecutive numbers.</summary>
     public ulong Number => Header.Number;
 
     public string Path { get; } = path;
 
     public Storage.IStorageFile File { get; } = file;
 
-    public uint Salt { get; } = RecordFormat.SaltState(header.Salt);
+    /// <summary>
+    /// The CRC state after this segment's random salt. Record checksums start from it, so that records from an earlier use of the file are
+    /// invalid.
+    /// </summary>
+    public uint SaltState { get; } = RecordFormat.SaltState(header.Salt);
 
-    /// <summary>Number to text, as the segment's name records say; number 0 is the empty text.</summary>
+    /// <summary>
+    /// The persistence ids, manifests and writers that this segment's name records define, indexed by the number that other records use for
+    /// them. Number 0 is the empty string. Replays read the list under its own lock.
+    /// </summary>
     public List<string> Names { get; } = [""];
 
-    /// <summary>Where the records end. For the active segment: where the next one goes.</summary>
+    /// <summary>The file offset after the last durable record. In the active segment, the next write begins there.</summary>
     public int End { get; set; } = SegmentHeader.Length;
 
-    /// <summary>Bytes of events that are not deleted.</summary>
-    public long Live { get; set; }
+    /// <summary>
+    /// The bytes of this segment's events that are neither deleted nor copied elsewhere. The segment can be dropped only at 0.
+    /// </summary>
+    public long LiveBytes { get; set; }
 
-    /// <summary>Reads going on; the file stays as long as there is one.</summary>
+    /// <summary>The number of replays that have pinned this segment. Its file is not dropped while there is one.</summary>
     public int Readers { get; set; }
 }
 
-/// <summary>Everything that is rebuilt from the log at the start. Anyone who reads or changes it holds the lock.</summary>
+/// <summary>
+/// The in-memory index of the log, rebuilt from the segments at each start. Only the writer's thread changes it, and other threads read it
+/// under <see cref="Gate"/>.
+/// </summary>
 internal sealed class LogState
 {
-    public Lock Sync { get; } = new();
+    /// <summary>
+    /// The lock under which the writer adds records, segments and persistence ids, and under which other threads read them.
+    /// </summary>
+    public Lock Gate { get; } = new();
 
+    /// <summary>The state of each persistence id that the log knows, by that id.</summary>
     public Dictionary<string, StreamState> Streams { get; } = new(StringComparer.Ordinal);
 
+    /// <summary>The open segments by number, without a gap from <see cref="OldestSegment"/> to the active one.</summary>
     public Dictionary<ulong, Segment> Segments { get; } = [];
 
+    /// <summary>
+    /// The number of the last segment that the log has durably declared dead; 0 if there is none. Segments up to it may be missing without
+    /// that being damage.
+    /// </summary>
     public ulong TrimmedTo { get; set; }
 
+    /// <summary>The number of the oldest segment that has not been dropped.</summary>
     public ulong OldestSegment { get; set; }
 
+    /// <summary>Returns the state of a persistence id, and creates an empty one if the id is new.</summary>
     public StreamState Stream(string persistenceId)
     {
         if (!Streams.TryGetValue(persistenceId, out StreamState? stream))
@@ -78,12 +117,12 @@ internal sealed class LogState
     }
 
     /// <summary>
-    /// Lets the numbers of erased logs start again. Call it only when the dropped segments are gone for good: the next start would apply
-    /// a deletion that it finds there to the new events.
+    /// Forgets the members' logs that are completely deleted, so that their sequence numbers start again. Call it only when the removal of
+    /// the dropped segments is durable: the next start would apply a deletion that it finds there to the new events.
     /// </summary>
     public void ForgetErased()
     {
-        lock (Sync)
+        lock (Gate)
         {
             foreach (StreamState stream in Streams.Values.Where(s => s.DeletedSegment < OldestSegment && s.IsErased).ToArray())
             {
@@ -92,11 +131,14 @@ internal sealed class LogState
         }
     }
 
-    /// <summary>The last of the oldest segments that hold no live event; one less than the oldest when there is none.</summary>
+    /// <summary>
+    /// Returns the highest segment number up to which all segments have no live event, not counting the active one. That is one less than
+    /// <see cref="OldestSegment"/> if the oldest segment is still needed.
+    /// </summary>
     public ulong LastDeadBefore(Segment active)
     {
         ulong last = OldestSegment - 1;
-        while (last + 1 < active.Number && Segments[last + 1].Live == 0)
+        while (last + 1 < active.Number && Segments[last + 1].LiveBytes == 0)
         {
             last++;
         }
@@ -104,7 +146,10 @@ internal sealed class LogState
         return last;
     }
 
-    /// <summary>True if more than this share of a log of several segments is deleted.</summary>
+    /// <summary>
+    /// Returns whether the log has at least three segments, and more than <paramref name="ratio"/> of its written bytes are not live
+    /// events. Copying live events to free old segments is then worth its cost.
+    /// </summary>
     public bool HasGarbage(double ratio)
     {
         long used = 0;
@@ -112,46 +157,29 @@ internal sealed class LogState
         foreach (Segment segment in Segments.Values)
         {
             used += segment.End - SegmentHeader.Length;
-            live += segment.Live;
+            live += segment.LiveBytes;
         }
 
         return Segments.Count >= 3 && used - live > used * ratio;
     }
 
-    /// <summary>Takes in a record that is durable. Of an event, the fields are enough.</summary>
+    /// <summary>
+    /// Updates the index with a durable record, after a write or during recovery. An event's payload may be missing from
+    /// <paramref name="record"/>.
+    /// </summary>
     public void Apply(Segment segment, ReadOnlySpan<byte> record, int offset)
     {
         switch (RecordFormat.TypeOf(record))
         {
             case RecordType.Name:
-                if (RecordFormat.ReferenceOf(record) != (uint)segment.Names.Count)
-                {
-                    throw new JournalDamagedException(segment.Path, offset, "a name is out of order.");
-                }
-
-                string name = RecordFormat.NameOf(record);
-
-                // The same texts come again in every segment; one object each is enough.
-                string shared = Streams.TryGetValue(name, out StreamState? known) ? known.PersistenceId : string.IsInterned(name) ?? name;
-                lock (segment.Names)
-                {
-                    segment.Names.Add(shared);
-                }
-
+                ApplyName(segment, record, offset);
                 break;
             case RecordType.Event:
-                ApplyEvent(segment, Named(segment, record, offset), record, offset);
+                ApplyEvent(segment, StreamOf(segment, record, offset), record, offset);
                 break;
             case RecordType.Delete:
             case RecordType.Head:
-                StreamState stream = Named(segment, record, offset);
-                if (RecordFormat.HighestOf(record) >= stream.Highest)
-                {
-                    stream.Highest = RecordFormat.HighestOf(record);
-                    stream.HighestSegment = segment.Number;
-                }
-
-                Delete(stream, RecordFormat.DeletedToOf(record), segment.Number);
+                ApplySequenceNumbers(segment, StreamOf(segment, record, offset), record);
                 break;
             case RecordType.Trim:
                 TrimmedTo = Math.Max(TrimmedTo, RecordFormat.TrimmedToOf(record));
@@ -159,6 +187,40 @@ internal sealed class LogState
         }
     }
 
+    /// <summary>Adds the name that a name record defines to its segment. Names must be numbered consecutively.</summary>
+    private void ApplyName(Segment segment, ReadOnlySpan<byte> record, int offset)
+    {
+        if (RecordFormat.ReferenceOf(record) != (uint)segment.Names.Count)
+        {
+            throw new JournalDamagedException(segment.Path, offset, "a name is out of order.");
+        }
+
+        string name = RecordFormat.NameOf(record);
+
+        // Every segment repeats the same names, so an existing string is reused.
+        string shared = Streams.TryGetValue(name, out StreamState? known) ? known.PersistenceId : string.IsInterned(name) ?? name;
+        lock (segment.Names)
+        {
+            segment.Names.Add(shared);
+        }
+    }
+
+    /// <summary>Applies a delete or head record, which states a persistence id's highest and last deleted sequence numbers.</summary>
+    private void ApplySequenceNumbers(Segment segment, StreamState stream, ReadOnlySpan<byte> record)
+    {
+        if (RecordFormat.HighestOf(record) >= stream.Highest)
+        {
+            stream.Highest = RecordFormat.HighestOf(record);
+            stream.HighestSegment = segment.Number;
+        }
+
+        Delete(stream, RecordFormat.DeletedToOf(record), segment.Number);
+    }
+
+    /// <summary>
+    /// Removes the events up to sequence number <paramref name="to"/> from the index, and notes the <paramref name="segment"/> that records
+    /// this deletion. Does nothing if more is deleted already.
+    /// </summary>
     private void Delete(StreamState stream, long to, ulong segment)
     {
         if (to < stream.DeletedTo)
@@ -168,9 +230,13 @@ internal sealed class LogState
 
         stream.DeletedTo = to;
         stream.DeletedSegment = segment;
-        stream.Events.RemoveTo(to, Unaccount);
+        stream.Events.RemoveTo(to, SubtractLiveBytes);
     }
 
+    /// <summary>
+    /// Indexes an event record, unless the event is already deleted, and raises the highest sequence number. A copy of an event replaces
+    /// the location of the original.
+    /// </summary>
     private void ApplyEvent(Segment segment, StreamState stream, ReadOnlySpan<byte> record, int offset)
     {
         long number = RecordFormat.SequenceNrOf(record);
@@ -188,21 +254,25 @@ internal sealed class LogState
         int length = (int)RecordFormat.LengthOf(record);
         if (stream.Events.Set(number, new RecordLocation(segment.Number, offset, length)) is { } replaced)
         {
-            Unaccount(replaced);
+            SubtractLiveBytes(replaced);
         }
 
-        segment.Live += RecordFormat.Padded(length);
+        segment.LiveBytes += RecordFormat.Padded(length);
     }
 
-    private void Unaccount(RecordLocation location)
+    /// <summary>Subtracts a deleted or copied event from the live bytes of its segment, if that segment is still open.</summary>
+    private void SubtractLiveBytes(RecordLocation location)
     {
         if (Segments.TryGetValue(location.Segment, out Segment? segment))
         {
-            segment.Live -= RecordFormat.Padded(location.Length);
+            segment.LiveBytes -= RecordFormat.Padded(location.Length);
         }
     }
 
-    private StreamState Named(Segment segment, ReadOnlySpan<byte> record, int offset)
+    /// <summary>
+    /// Returns the state of the persistence id that a record refers to by its name number. An unknown number means damage.
+    /// </summary>
+    private StreamState StreamOf(Segment segment, ReadOnlySpan<byte> record, int offset)
     {
         uint reference = RecordFormat.ReferenceOf(record);
         return reference < (uint)segment.Names.Count

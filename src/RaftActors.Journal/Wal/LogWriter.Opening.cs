@@ -7,8 +7,12 @@ namespace RaftActors.Journal.Wal;
 /// <content>How the log is opened and closed.</content>
 internal sealed partial class LogWriter
 {
+    /// <summary>The name of the file in the log's directory whose lock keeps other processes and journals out.</summary>
     public const string LockFile = "wal.lock";
 
+    /// <summary>
+    /// Takes the exclusive lock of a log's directory, and retries until <paramref name="timeout"/>. Dispose the result to release it.
+    /// </summary>
     /// <exception cref="JournalInUseException">Somebody else has the directory.</exception>
     public static IDisposable TakeLock(IFileSystem files, string directory, TimeSpan timeout)
     {
@@ -32,11 +36,12 @@ internal sealed partial class LogWriter
         }
     }
 
+    /// <summary>Locks the directory and rebuilds the index from the segments, or creates the first segment of a new log.</summary>
     private void Open()
     {
         Dependencies.Preload();
         _files.CreateDirectory(_settings.Directory);
-        _lock = TakeLock(_files, _settings.Directory, _settings.LockTimeout);
+        _directoryLock = TakeLock(_files, _settings.Directory, _settings.LockTimeout);
         _factory.Adopt();
         long begin = Stopwatch.GetTimestamp();
         LogContent content = LogReader.Read(_files, _settings.Directory, StorageMode.ReadWrite);
@@ -50,22 +55,25 @@ internal sealed partial class LogWriter
         }
 
         _active = content.Last;
-        _buffer.Use(_active);
-        Settle(content);
+        _buffer.SwitchTo(_active);
+        RecoverTail(content);
         _report(LogLine.Opened(
             _settings.Directory, content.Records, _state.Streams.Count, _state.Segments.Count, Stopwatch.GetElapsedTime(begin)));
         DropTrimmed();
     }
 
-    /// <summary>Ends a torn write, and makes durable what was read: it may be in the system's cache only, and will now be seen.</summary>
-    private void Settle(LogContent content)
+    /// <summary>
+    /// Prepares the last segment for appends after a start. It wipes what is left of a torn write, and makes the last intact write durable:
+    /// that may be only in the page cache, and readers are about to see it.
+    /// </summary>
+    private void RecoverTail(LogContent content)
     {
         if (content.Cut is { } cut)
         {
             _report(LogLine.TornWrite(cut.File, cut.Offset));
         }
 
-        // Intact records behind the hole must not look like the continuation of what is written into it.
+        // Intact records after the torn one must not look like the continuation of what is written in its place.
         if (content.LeftoverEnd > _active.End)
         {
             _active.File.Write(new byte[content.LeftoverEnd - _active.End], _active.End);
@@ -73,21 +81,24 @@ internal sealed partial class LogWriter
 
         if (_settings.Fsync != FsyncMode.Off)
         {
-            // The last write may be one whose sync failed: the system then holds its pages for clean, shows them to every reader, and syncs them never again. Every write before it was durable when it began.
-            // What was checked is what is written, not what a second read brings.
+            // The last write may be one whose sync failed. The kernel then treats its pages as clean: readers see them, but no sync writes
+            // them. So it is written again, from the bytes that were verified. Every earlier write was durable before this one began.
             _active.File.Write(content.LastWrite, _active.End - content.LastWrite.Length);
             _active.File.Sync(metadata: true);
             _factory.SyncDirectory();
         }
     }
 
+    /// <summary>
+    /// The last step of the writer's thread: fails the requests that are still open, closes all files, and unlocks the directory.
+    /// </summary>
     private void Close()
     {
         _factory.Stop();
         List<Request> late;
         lock (_gate)
         {
-            _closing = true;
+            _isClosing = true;
             late = _queue;
             _queue = [];
         }
@@ -95,13 +106,13 @@ internal sealed partial class LogWriter
         JournalException closed = new($"The journal in {_settings.Directory} is closed.");
         late.ForEach(r => r.Fail(closed));
         _purge.End(closed);
-        lock (_state.Sync)
+        lock (_state.Gate)
         {
             LogReader.Close(_state);
         }
 
-        _blocks?.Dispose();
-        _lock?.Dispose();
+        _blockWriter?.Dispose();
+        _directoryLock?.Dispose();
         _closed.TrySetResult();
     }
 }

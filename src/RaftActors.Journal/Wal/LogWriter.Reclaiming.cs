@@ -1,61 +1,91 @@
 namespace RaftActors.Journal.Wal;
 
-/// <content>How space comes back: the oldest segments go when nothing in them is live; few live events are written again at the end.</content>
+/// <content>
+/// How disk space is reclaimed: the oldest segments are dropped once all their events are deleted. If much of the log is deleted, the live
+/// events of the oldest segment are first copied to the end.
+/// </content>
 internal sealed partial class LogWriter
 {
+    /// <summary>The purge requests that wait until the old segment files, with the bytes of deleted events, are gone.</summary>
     private readonly LogPurge _purge = new();
-    private bool _reclaim;
-    private bool _reclaimAgain;
 
-    // Dead, and its file would not go. No later one may go before it: a log with a gap is a damaged one.
-    private Segment? _stuck;
+    /// <summary>
+    /// True if a segment may have become droppable, as after a deletion or a new segment. <see cref="ReclaimNext"/> checks and resets it.
+    /// </summary>
+    private bool _isReclaimDue;
 
-    /// <summary>All segments so far are to go, and so are the spare files, which are former segments.</summary>
+    /// <summary>True if reclaiming has more steps to take, so the writer's thread continues without waiting for a request.</summary>
+    private bool _hasMoreToReclaim;
+
+    /// <summary>
+    /// A dropped segment whose file could not be deleted or recycled yet; null if there is none. No later segment may be dropped before it,
+    /// because a log with a gap counts as damaged.
+    /// </summary>
+    private Segment? _undeletedSegment;
+
+    /// <summary>
+    /// Begins to erase the bytes of deleted events from the disk. It deletes the spare files, which are former segments, and starts a new
+    /// segment. The request is answered when reclaiming has dropped all earlier segments.
+    /// </summary>
     private void BeginPurge(PurgeRequest request)
     {
         Flush();
-        if ((Refusal ?? _factory.DeleteSpares() ?? Roll(0)) is { } why)
+        JournalException? failure = Refusal;
+        failure ??= _factory.DeleteSpares();
+        failure ??= RollSegment(0);
+        if (failure is not null)
         {
-            request.Fail(why);
+            request.Fail(failure);
             return;
         }
 
         _purge.Begin(request, upTo: _active.Number - 1);
     }
 
+    /// <summary>
+    /// Takes one step of reclaiming disk space after a batch of requests, and schedules another if a purge is making progress.
+    /// </summary>
     private void Reclaim()
     {
         ulong before = _state.OldestSegment;
         ReclaimNext();
-        if (_purge.Continues(before, _stuck?.Number ?? _state.OldestSegment, Trouble))
+        if (_purge.Continues(before, _undeletedSegment?.Number ?? _state.OldestSegment, Trouble))
         {
-            _reclaim = _reclaimAgain = true;
+            _isReclaimDue = true;
+            _hasMoreToReclaim = true;
         }
     }
 
+    /// <summary>
+    /// Drops the oldest segments that hold no live event. If the oldest one still has some, they are first copied to the end of the log,
+    /// but only during a purge or when enough of the log is garbage.
+    /// </summary>
     private void ReclaimNext()
     {
-        _reclaimAgain = false;
-        if (!_reclaim || Refusal is not null)
+        _hasMoreToReclaim = false;
+        if (!_isReclaimDue || Refusal is not null)
         {
             return;
         }
 
-        _reclaim = false;
-        ulong dead = _state.LastDeadBefore(_active);
-        if (dead < _state.OldestSegment && (_purge.Includes(_state.OldestSegment) || _state.HasGarbage(_settings.RewriteGarbageRatio)))
+        _isReclaimDue = false;
+        ulong lastDead = _state.LastDeadBefore(_active);
+        bool isOldestInUse = lastDead < _state.OldestSegment;
+        if (isOldestInUse && (_purge.Includes(_state.OldestSegment) || _state.HasGarbage(_settings.RewriteGarbageRatio)))
         {
-            // One segment at a time: those who wait to write have their turn in between.
+            // One segment at a time, so that queued writes get their turn in between.
             if (!Rewrite(_state.Segments[_state.OldestSegment]))
             {
                 return;
             }
 
-            dead = _state.LastDeadBefore(_active);
-            _reclaim = _reclaimAgain = dead >= _state.OldestSegment;
+            lastDead = _state.LastDeadBefore(_active);
+            _hasMoreToReclaim = lastDead >= _state.OldestSegment;
+            _isReclaimDue = _hasMoreToReclaim;
         }
 
-        if (dead > _state.TrimmedTo && dead >= _state.OldestSegment && !Trim(dead))
+        bool needsTrimRecord = lastDead > _state.TrimmedTo && lastDead >= _state.OldestSegment;
+        if (needsTrimRecord && !Trim(lastDead))
         {
             return;
         }
@@ -63,6 +93,8 @@ internal sealed partial class LogWriter
         DropTrimmed();
     }
 
+    /// <summary>Copies the live events of a segment to the end of the log, so that the segment can be dropped.</summary>
+    /// <returns>True if the copies are durable, and the segment has no live event left.</returns>
     private bool Rewrite(Segment segment)
     {
         IEnumerable<(string Id, EventToWrite Event)> live;
@@ -78,7 +110,7 @@ internal sealed partial class LogWriter
 
         foreach ((string id, EventToWrite copy) in live)
         {
-            if (MakeRoom(id, [copy]) is not null)
+            if (EnsureSpace(id, [copy]) is not null)
             {
                 break;
             }
@@ -87,23 +119,28 @@ internal sealed partial class LogWriter
         }
 
         Flush();
-        return Refusal is null && segment.Live == 0;
+        return Refusal is null && segment.LiveBytes == 0;
     }
 
-    /// <summary>Says what only the dying segments say once more, and then that they are dead.</summary>
+    /// <summary>
+    /// Writes a trim record, which declares the segments up to number <paramref name="to"/> dead, so that their files may be removed.
+    /// Before that, it repeats each persistence id's highest and deleted sequence numbers if one of those segments holds their latest
+    /// record.
+    /// </summary>
+    /// <returns>True if the trim record is durable.</returns>
     private bool Trim(ulong to)
     {
         foreach (StreamState stream in _state.Streams.Values)
         {
-            bool saysHighest = stream.HighestSegment != 0 && stream.HighestSegment <= to;
-            bool saysDeleted = stream.DeletedSegment != 0 && stream.DeletedSegment <= to;
-            if ((!saysHighest && !saysDeleted) || stream.IsErased)
+            bool losesHighest = stream.HighestSegment != 0 && stream.HighestSegment <= to;
+            bool losesDeleted = stream.DeletedSegment != 0 && stream.DeletedSegment <= to;
+            if ((!losesHighest && !losesDeleted) || stream.IsErased)
             {
                 continue;
             }
 
-            int size = RecordFormat.StateLength + _buffer.NameSize(stream.PersistenceId, fresh: true);
-            if (MakeRoom(size, size, useReserve: true) is not null)
+            int size = RecordFormat.StateLength + _buffer.NameSize(stream.PersistenceId, inNewSegment: true);
+            if (EnsureSpace(size, size, useReserve: true) is not null)
             {
                 Flush();
                 return false;
@@ -112,7 +149,7 @@ internal sealed partial class LogWriter
             _buffer.AddState(RecordType.Head, stream.PersistenceId, stream.Highest, stream.DeletedTo);
         }
 
-        if (MakeRoom(RecordFormat.TrimLength, RecordFormat.TrimLength, useReserve: true) is not null)
+        if (EnsureSpace(RecordFormat.TrimLength, RecordFormat.TrimLength, useReserve: true) is not null)
         {
             Flush();
             return false;
@@ -123,28 +160,32 @@ internal sealed partial class LogWriter
         return Refusal is null;
     }
 
+    /// <summary>
+    /// Deletes or recycles the files of the segments that a durable trim record has declared dead, oldest first. It stops at one that is
+    /// still being read. A failure is only logged, and is retried later.
+    /// </summary>
     private void DropTrimmed()
     {
         bool dropped = false;
         try
         {
-            if (_stuck is not null)
+            if (_undeletedSegment is not null)
             {
-                _factory.Recycle(_stuck, mayKeep: !_purge.Includes(_stuck.Number));
-                _stuck = null;
+                _factory.Recycle(_undeletedSegment, mayKeep: !_purge.Includes(_undeletedSegment.Number));
+                _undeletedSegment = null;
                 dropped = true;
             }
 
             while (_state.OldestSegment <= _state.TrimmedTo && _state.OldestSegment < _active.Number)
             {
                 Segment segment;
-                lock (_state.Sync)
+                lock (_state.Gate)
                 {
                     segment = _state.Segments[_state.OldestSegment];
-                    if (segment.Readers > 0 || segment.Live != 0)
+                    if (segment.Readers > 0 || segment.LiveBytes != 0)
                     {
-                        // Somebody is reading what was deleted meanwhile; the next time, then.
-                        _reclaim = true;
+                        // A replay still reads this segment. The next reclaiming tries again.
+                        _isReclaimDue = true;
                         break;
                     }
 
@@ -152,9 +193,9 @@ internal sealed partial class LogWriter
                     _state.OldestSegment++;
                 }
 
-                _stuck = segment;
+                _undeletedSegment = segment;
                 _factory.Recycle(segment, mayKeep: !_purge.Includes(segment.Number));
-                _stuck = null;
+                _undeletedSegment = null;
                 dropped = true;
             }
 
@@ -166,7 +207,7 @@ internal sealed partial class LogWriter
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            // The log says that the segments are dead; the next deletion that finds one tries again, and so does the next start.
+            // The log says that the segments are lastDead; the next deletion that finds one tries again, and so does the next start.
             _report(LogLine.SegmentNotDropped(_settings.Directory, e.Message));
         }
     }

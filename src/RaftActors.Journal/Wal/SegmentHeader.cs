@@ -4,29 +4,55 @@ using System.Globalization;
 namespace RaftActors.Journal.Wal;
 
 /// <summary>The first block of a segment file. It is durable before the file gets its name, so a segment without one is damaged.</summary>
+/// <param name="Number">The segment's position in the log, which also names its file.</param>
+/// <param name="FirstLsn">The log sequence number of the segment's first record.</param>
+/// <param name="Salt">A random value that is part of each record's checksum.</param>
+/// <param name="TrimmedTo">The last segment that had been declared dead when this one was created.</param>
+/// <param name="Capacity">The size of the file in bytes, including this header.</param>
 /// <remarks>
-/// Little-endian: <c>RAFTWAL1</c> 8, version 4, reserved 4, number 8, number of the first record 8, salt 8 (random, so that records of an
-/// earlier use of the file are invalid), dead segments up to 8, size of the file 8, reserved 4, CRC32C of all that 4. Records begin at 4096.
+/// The fields, little-endian, with their sizes in bytes: <c>RAFTWAL1</c> 8, version 4, reserved 4, number 8, first LSN 8, salt 8, dead
+/// segments up to 8, size of the file 8, reserved 4, CRC32C of all that 4. Records begin at offset 4096.
 /// </remarks>
 internal sealed record SegmentHeader(ulong Number, ulong FirstLsn, ulong Salt, ulong TrimmedTo, long Capacity)
 {
-    /// <summary>A block of its own: no later write touches the sectors of the header.</summary>
+    /// <summary>
+    /// The bytes of a segment before its first record. The header has a whole block, so that no later write touches its sectors.
+    /// </summary>
     public const int Length = 4096;
+
+    /// <summary>The extension of segment files.</summary>
     public const string Extension = ".wal";
+
+    /// <summary>The version of the segment format. A file with any other version is refused.</summary>
     private const uint Version = 1;
-    private const int Checked = 60;
+
+    /// <summary>The offset of the header's CRC32C, which covers all bytes before it.</summary>
+    private const int ChecksumOffset = 60;
+
+    /// <summary>The first eight bytes of every segment file, which identify the format.</summary>
     private static ReadOnlySpan<byte> Magic => "RAFTWAL1"u8;
 
+    /// <summary>Returns the name of a segment's file: its number as 16 hexadecimal digits, so that names sort in log order.</summary>
     public static string FileName(ulong number) => number.ToString("x16", CultureInfo.InvariantCulture) + Extension;
 
-    /// <summary>The number in a file's name; null when the file is none of ours.</summary>
-    public static ulong? NumberOf(string path) =>
-        path.EndsWith(Extension, StringComparison.Ordinal)
-        && ulong.TryParse(Path.GetFileNameWithoutExtension(path), NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out ulong number)
-        && string.Equals(Path.GetFileName(path), FileName(number), StringComparison.Ordinal)
-            ? number
-            : null;
+    /// <summary>Returns the segment number in a file's name; null if the name is not exactly that of a segment.</summary>
+    public static ulong? NumberOf(string path)
+    {
+        if (!path.EndsWith(Extension, StringComparison.Ordinal))
+        {
+            return null;
+        }
 
+        string digits = Path.GetFileNameWithoutExtension(path);
+        if (!ulong.TryParse(digits, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out ulong number))
+        {
+            return null;
+        }
+
+        return string.Equals(Path.GetFileName(path), FileName(number), StringComparison.Ordinal) ? number : null;
+    }
+
+    /// <summary>Encodes the header, with its checksum, as the first block of a segment file.</summary>
     public byte[] ToBytes()
     {
         byte[] block = new byte[Length];
@@ -37,15 +63,16 @@ internal sealed record SegmentHeader(ulong Number, ulong FirstLsn, ulong Salt, u
         BinaryPrimitives.WriteUInt64LittleEndian(block.AsSpan(32), Salt);
         BinaryPrimitives.WriteUInt64LittleEndian(block.AsSpan(40), TrimmedTo);
         BinaryPrimitives.WriteInt64LittleEndian(block.AsSpan(48), Capacity);
-        BinaryPrimitives.WriteUInt32LittleEndian(block.AsSpan(Checked), Castagnoli.Compute(block.AsSpan(0, Checked)));
+        BinaryPrimitives.WriteUInt32LittleEndian(block.AsSpan(ChecksumOffset), Castagnoli.Compute(block.AsSpan(0, ChecksumOffset)));
         return block;
     }
 
+    /// <summary>Decodes and verifies the first block of a segment file, and checks it against the file's name and length.</summary>
     /// <exception cref="JournalDamagedException">The block is not a header, or not this segment's.</exception>
     public static SegmentHeader Parse(ReadOnlySpan<byte> block, string path, long fileLength)
     {
         if (block.Length < Length || !block[..8].SequenceEqual(Magic)
-            || BinaryPrimitives.ReadUInt32LittleEndian(block[Checked..]) != Castagnoli.Compute(block[..Checked]))
+            || BinaryPrimitives.ReadUInt32LittleEndian(block[ChecksumOffset..]) != Castagnoli.Compute(block[..ChecksumOffset]))
         {
             throw new JournalDamagedException(path, 0, "the segment's header is not intact.");
         }
@@ -69,6 +96,7 @@ internal sealed record SegmentHeader(ulong Number, ulong FirstLsn, ulong Salt, u
 
         return header.Capacity <= fileLength && header.Capacity is > Length and <= int.MaxValue
             ? header
-            : throw new JournalDamagedException(path, fileLength, $"the file is shorter than the {header.Capacity} bytes that it was created with.");
+            : throw new JournalDamagedException(
+                path, fileLength, $"the file is shorter than the {header.Capacity} bytes that it was created with.");
     }
 }

@@ -5,100 +5,130 @@ using Akka.Persistence;
 namespace RaftActors.Journal.Wal;
 
 /// <summary>
-/// Answers writes in the order in which they were asked for, whatever order they end in, as journals of Akka.Persistence do. Anyone who
-/// ends a write tells the answers. Thread-safe.
+/// Answers the writes of persistent actors in the order of their requests, whatever order they end in, as journals of Akka.Persistence do.
+/// The thread that ends a write sends the answers that have become due. Thread-safe.
 /// </summary>
 /// <param name="journal">The sender of the answers.</param>
 internal sealed class WriteAnswers(IActorRef journal)
 {
-    private readonly Queue<Place> _open = new();
-    private bool _answering;
+    /// <summary>
+    /// The writes that have not been answered, in the order of their requests. The queue is also the lock of this object.
+    /// </summary>
+    private readonly Queue<PendingWrite> _unanswered = new();
 
-    /// <summary>Takes the place of a request in the order.</summary>
-    public Place Expect(WriteMessages request)
+    /// <summary>
+    /// True while one thread is sending answers. Others then only record their outcome, which keeps the answers in order.
+    /// </summary>
+    private bool _isAnswering;
+
+    /// <summary>
+    /// Reserves a request's position in the order of answers. Pass the result to <see cref="Succeed"/> or <see cref="Fail"/>.
+    /// </summary>
+    public PendingWrite Expect(WriteMessages request)
     {
-        Place place = new(request);
-        lock (_open)
+        PendingWrite pending = new(request);
+        lock (_unanswered)
         {
-            _open.Enqueue(place);
+            _unanswered.Enqueue(pending);
         }
 
-        return place;
+        return pending;
     }
 
-    /// <summary>It is durable, but for atomic writes with a rejection.</summary>
-    public void Succeed(Place place, IReadOnlyList<Exception?>? rejections) => End(place, rejections, null);
+    /// <summary>Records that a write is durable, except for its rejected atomic writes. It is answered after all earlier writes.</summary>
+    public void Succeed(PendingWrite pending, IReadOnlyList<Exception?>? rejections) => End(pending, rejections, null);
 
-    /// <summary>Whether anything of it is stored is not known.</summary>
-    public void Fail(Place place, Exception reason) => End(place, null, reason);
+    /// <summary>
+    /// Records that a write has failed, so it is unknown whether any of it is stored. It is answered after all earlier writes.
+    /// </summary>
+    public void Fail(PendingWrite pending, Exception reason) => End(pending, null, reason);
 
-    /// <summary>Fails what has been waiting for too long. Its outcome, if there is ever one, goes nowhere: the persistent actor reads what is stored when it starts again.</summary>
-    public void GiveUp(TimeSpan timeout, string directory)
+    /// <summary>
+    /// Fails the writes that have waited longer than <paramref name="timeout"/>. A later outcome of those is ignored: the persistent actor
+    /// reads what is stored when it restarts.
+    /// </summary>
+    public void FailOverdue(TimeSpan timeout, string directory)
     {
-        List<Place> overdue;
-        lock (_open)
+        List<PendingWrite> overdue;
+        lock (_unanswered)
         {
-            overdue = [.. _open.Where(p => !p.HasEnded && Stopwatch.GetElapsedTime(p.Since) > timeout)];
+            overdue = [.. _unanswered.Where(p => !p.HasEnded && Stopwatch.GetElapsedTime(p.StartedAt) > timeout)];
         }
 
-        foreach (Place place in overdue)
+        foreach (PendingWrite pending in overdue)
         {
-            Fail(place, Overdue(timeout, directory));
+            Fail(pending, Overdue(timeout, directory));
         }
     }
 
+    /// <summary>Creates the exception for a write that the disk has not finished within the call timeout.</summary>
     public static TimeoutException Overdue(TimeSpan timeout, string directory) =>
         new($"The disk of the journal in {directory} has not answered for {timeout.TotalSeconds} s (circuit-breaker.call-timeout).");
 
-    private void End(Place place, IReadOnlyList<Exception?>? rejections, Exception? failure)
+    /// <summary>
+    /// Records the first outcome of a write, and sends the answers that are due now, unless another thread is sending them.
+    /// </summary>
+    private void End(PendingWrite pending, IReadOnlyList<Exception?>? rejections, Exception? failure)
     {
-        lock (_open)
+        lock (_unanswered)
         {
-            if (place.HasEnded)
+            if (pending.HasEnded)
             {
                 return;
             }
 
-            place.End(rejections, failure);
-            if (_answering)
+            pending.End(rejections, failure);
+            if (_isAnswering)
             {
                 return;
             }
 
-            _answering = true;
+            _isAnswering = true;
         }
 
-        // Not under the lock: what an answer leads to may end other writes.
+        // Outside the lock, because sending an answer may end other writes.
         while (TakeNext() is { } next)
         {
             next.Answer(journal);
         }
     }
 
-    private Place? TakeNext()
+    /// <summary>
+    /// Removes and returns the oldest write if it has ended. Otherwise returns null, and the calling thread stops being the one that sends
+    /// answers.
+    /// </summary>
+    private PendingWrite? TakeNext()
     {
-        lock (_open)
+        lock (_unanswered)
         {
-            if (_open.TryPeek(out Place? first) && first.HasEnded)
+            if (_unanswered.TryPeek(out PendingWrite? first) && first.HasEnded)
             {
-                return _open.Dequeue();
+                return _unanswered.Dequeue();
             }
 
-            _answering = false;
+            _isAnswering = false;
             return null;
         }
     }
 
-    /// <summary>The place of one request.</summary>
-    internal sealed class Place(WriteMessages request)
+    /// <summary>A write request that waits for its outcome, and then for its turn to be answered.</summary>
+    internal sealed class PendingWrite(WriteMessages request)
     {
+        /// <summary>For each atomic write of the request, why it was rejected, or null. The list is null if none was.</summary>
         private IReadOnlyList<Exception?>? _rejections;
+
+        /// <summary>Why the whole request failed; null if it succeeded, or has not ended.</summary>
         private Exception? _failure;
 
-        public long Since { get; } = Stopwatch.GetTimestamp();
+        /// <summary>
+        /// The <see cref="Stopwatch"/> timestamp at which the journal took up the request, from which its timeout counts.
+        /// </summary>
+        public long StartedAt { get; } = Stopwatch.GetTimestamp();
 
+        /// <summary>True once the write has an outcome, although its answer may still wait for those of earlier writes.</summary>
         public bool HasEnded { get; private set; }
 
+        /// <summary>Stores the outcome of the write for <see cref="Answer"/>. <paramref name="failure"/> is null for a success.</summary>
         public void End(IReadOnlyList<Exception?>? rejections, Exception? failure)
         {
             HasEnded = true;
@@ -106,11 +136,18 @@ internal sealed class WriteAnswers(IActorRef journal)
             _failure = failure;
         }
 
+        /// <summary>
+        /// Sends the answers that Akka.Persistence expects: first one for the whole request, and then one for each event or deferred
+        /// message, in order.
+        /// </summary>
         public void Answer(IActorRef journal)
         {
             IActorRef actor = request.PersistentActor;
             int id = request.ActorInstanceId;
-            actor.Tell(_failure is null ? WriteMessagesSuccessful.Instance : new WriteMessagesFailed(_failure, request.Messages.Count(m => m is AtomicWrite)), journal);
+            object outcome = _failure is null
+                ? WriteMessagesSuccessful.Instance
+                : new WriteMessagesFailed(_failure, request.Messages.Count(m => m is AtomicWrite));
+            actor.Tell(outcome, journal);
             int index = 0;
             foreach (IPersistentEnvelope envelope in request.Messages)
             {
@@ -120,15 +157,25 @@ internal sealed class WriteAnswers(IActorRef journal)
                     continue;
                 }
 
-                Exception? rejection = _rejections?[index++];
+                Exception? rejection = _rejections?[index];
+                index++;
                 foreach (IPersistentRepresentation e in (IEnumerable<IPersistentRepresentation>)write.Payload)
                 {
-                    object answer = _failure is not null ? new WriteMessageFailure(e, _failure, id)
-                        : rejection is not null ? new WriteMessageRejected(e, rejection, id)
-                        : new WriteMessageSuccess(e, id);
-                    actor.Tell(answer, e.Sender);
+                    actor.Tell(AnswerFor(e, rejection), e.Sender);
                 }
             }
+        }
+
+        /// <summary>Returns the answer for one event: the request's failure, the rejection of its atomic write, or success.</summary>
+        private object AnswerFor(IPersistentRepresentation e, Exception? rejection)
+        {
+            int id = request.ActorInstanceId;
+            if (_failure is not null)
+            {
+                return new WriteMessageFailure(e, _failure, id);
+            }
+
+            return rejection is null ? new WriteMessageSuccess(e, id) : new WriteMessageRejected(e, rejection, id);
         }
     }
 }
