@@ -10,7 +10,7 @@ namespace RaftActors.Internal.Members.Log;
 /// <param name="joiner">Joins small batches.</param>
 /// <param name="joinUpTo">The last event that was written before this start.</param>
 internal sealed class EntryRange(
-    string persistenceId, ReadJournal read, IReadOnlyList<JournalPlace> places, BatchJoiner joiner, long joinUpTo)
+    string persistenceId, ReadJournal read, IReadOnlyList<BatchLocation> places, BatchJoiner joiner, long joinUpTo)
 {
     public static readonly TimeSpan Timeout = TimeSpan.FromSeconds(30);
 
@@ -30,7 +30,7 @@ internal sealed class EntryRange(
                 continue;
             }
 
-            JournalPlace place = places[found++];
+            BatchLocation place = places[found++];
             EntryBatch? batch = (stored.Payload as JournaledEvent)?.Batch;
             if (batch is null || batch.FirstIndex != place.First || batch.LastIndex < place.Last)
             {

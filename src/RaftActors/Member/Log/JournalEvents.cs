@@ -10,11 +10,13 @@ public abstract class JournaledEvent
     {
     }
 
-    /// <summary>The batch that the event holds; null when it holds none.</summary>
+    /// <summary>The log entries that the event holds; null for an event without entries, such as a vote.</summary>
     internal EntryBatch? Batch => (Content as EntriesAppended)?.Batch ?? (Content as RecoveryForced)?.Batch;
 
+    /// <summary>The event of the Raft core that this object wraps for the journal.</summary>
     internal abstract RaftEvent Content { get; }
 
+    /// <summary>Wraps an event of the Raft core in the type that is bound to the <see cref="JournalSerializer"/> for its kind.</summary>
     internal static JournaledEvent For(RaftEvent raftEvent) => raftEvent switch
     {
         EntriesAppended entries => new JournaledEntries(entries),
@@ -26,13 +28,13 @@ public abstract class JournaledEvent
     };
 }
 
-/// <summary>A term and the vote cast in it.</summary>
+/// <summary>The journal event that stores a member's current term and the vote that it has cast in it.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class JournaledTermState : JournaledEvent
 {
     internal JournaledTermState(TermState state) => State = state;
 
-    /// <summary>Term and vote.</summary>
+    /// <summary>The stored term, and the vote cast in it.</summary>
     public TermState State { get; }
 
     internal override RaftEvent Content => State;
@@ -41,13 +43,13 @@ public sealed class JournaledTermState : JournaledEvent
     public override string ToString() => State.ToString();
 }
 
-/// <summary>A batch of entries. It replaces whatever the log held from its first index on.</summary>
+/// <summary>The journal event that stores a batch of log entries. It replaces whatever the log held from its first index on.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class JournaledEntries : JournaledEvent
 {
     internal JournaledEntries(EntriesAppended entries) => Entries = entries;
 
-    /// <summary>The batch.</summary>
+    /// <summary>The Raft core's event with the batch of entries that is stored.</summary>
     public EntriesAppended Entries { get; }
 
     internal override RaftEvent Content => Entries;
@@ -71,7 +73,7 @@ public sealed class JournaledRecovery : JournaledEvent
     public override string ToString() => Event.ToString();
 }
 
-/// <summary>An incarnation: this member's own, or that of another one.</summary>
+/// <summary>The journal event that stores an incarnation ID: this member's own, or that of a member it has met.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class JournaledIncarnation : JournaledEvent
 {
@@ -87,10 +89,11 @@ public sealed class JournaledIncarnation : JournaledEvent
 }
 
 /// <summary>
-/// What the serializer makes of bytes that are no event of this version. Recovery gets it with its sequence number and so can
-/// report where it is; a serializer that throws cannot.
+/// The serializer's result for stored bytes that it cannot decode. Recovery gets it with its sequence number, and so can report where the
+/// damage is, which it could not if the serializer threw.
 /// </summary>
 internal sealed class UnreadableEvent(string error)
 {
+    /// <summary>What is wrong with the stored bytes, for the message that reports the corrupt journal.</summary>
     public string Error { get; } = error;
 }

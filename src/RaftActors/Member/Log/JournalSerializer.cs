@@ -9,23 +9,41 @@ using RaftActors.Remoting;
 namespace RaftActors.Persistence;
 
 /// <summary>
-/// The encoding of journal events: public, versioned, extend-only. Manifest E1: an <see cref="EntryBatch"/> exactly as it is in the log and
-/// on the wire; E2: the same, compressed. Manifest T1: version 1, identity of the stream 3 (0: unknown), term 8, voted for 4, CRC32C 4 over
-/// the bytes before it; little-endian. T2, written once a recovery was forced or a committed entry was disputed, has generation 8, its
-/// first term 8 and the commit index 8 before the CRC. S1 to S3 belong to snapshots and are described at <c>SnapshotRecords</c>, R1 and R2
-/// to recoveries, see <c>RecoveryRecords</c>.
+/// The Akka serializer of the events in a member's journal. The encoding is public and versioned, and may only be extended.
 /// </summary>
+/// <remarks>
+/// The manifests, with the sizes of little-endian fields in bytes:
+/// <list type="bullet">
+/// <item>E1: an <see cref="EntryBatch"/>, exactly as it is in the log and on the wire. E2: the same, compressed.</item>
+/// <item>T1: version 1, identity of the stream 3 (0: unknown), term 8, voted for 4, CRC32C 4 over the bytes before it.</item>
+/// <item>
+/// T2, written once a recovery was forced or a committed entry was disputed: like T1, with generation 8, its first term 8 and the commit
+/// index 8 before the CRC.
+/// </item>
+/// <item>S1 to S3 belong to snapshots (see <c>SnapshotRecords</c>), R1 and R2 to forced recoveries (see <c>RecoveryRecords</c>).</item>
+/// </list>
+/// </remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class JournalSerializer : SerializerWithStringManifest, IMemorySerializer
 {
+    /// <summary>The Akka serializer id. Journals store it with every event, so it must never change.</summary>
     internal const int Id = 4712;
 
+    /// <summary>The stored manifest of an event that holds an uncompressed batch of log entries.</summary>
     private const string EntriesManifest = "E1";
+
+    /// <summary>The stored manifest of an event that holds a compressed batch of log entries.</summary>
     private const string CompressedEntriesManifest = "E2";
+
+    /// <summary>The stored manifest of an event that holds the current term and the vote, in the short format.</summary>
     private const string TermManifest = "T1";
+
+    /// <summary>The size in bytes of a stored term and vote in the short format, with its version, stream identity and checksum.</summary>
     private const int TermSize = 20;
 
-    // Above the largest entry and batch that settings allow.
+    /// <summary>
+    /// The most bytes to which a stored batch may decompress. It is above the largest entry and batch that settings allow.
+    /// </summary>
     private const int MaxBatchBytes = (1 << 30) + (1 << 24);
 
     /// <summary>Created by the extension, or by Akka when bound in HOCON.</summary>
@@ -35,14 +53,16 @@ public sealed class JournalSerializer : SerializerWithStringManifest, IMemorySer
     {
     }
 
-    /// <inheritdoc/>
+    /// <summary>The id by which Akka finds this serializer for a stored event. It never changes.</summary>
     public override int Identifier => Id;
 
-    /// <inheritdoc/>
+    /// <summary>
+    /// Returns the manifest that is stored with an event or snapshot record. It names the kind and the format of its bytes.
+    /// </summary>
     public override string Manifest(object o) => o switch
     {
         JournaledEntries entries => BatchPacking.IsPacked(entries.Entries.Batch) ? CompressedEntriesManifest : EntriesManifest,
-        JournaledTermState { State: var state } => IsShort(state) ? TermManifest : RecoveryRecords.TermWithGeneration,
+        JournaledTermState { State: var state } => FitsShortFormat(state) ? TermManifest : RecoveryRecords.TermWithGeneration,
         JournaledRecovery recovery => RecoveryRecords.ManifestOf(recovery.Event),
         JournaledIncarnation incarnation => IncarnationRecords.ManifestOf(incarnation.Event),
         JournaledCompaction { Compaction.Snapshot.Last.Index: var index } =>
@@ -53,18 +73,18 @@ public sealed class JournalSerializer : SerializerWithStringManifest, IMemorySer
     };
 
     /// <summary>
-    /// The same bytes as <see cref="ToBinary"/>, without a copy if they are a slice of a larger buffer, such as a batch within the frame
-    /// that carries it.
+    /// Encodes an event to the same bytes as <see cref="ToBinary"/>, but does not copy a batch that is a slice of a larger buffer, such as
+    /// the frame that carried it.
     /// </summary>
     /// <param name="obj">A journal event.</param>
     public ReadOnlyMemory<byte> ToMemory(object obj) =>
         obj is JournaledEntries entries ? BatchPacking.Shortest(entries.Entries.Batch) : ToBinary(obj);
 
-    /// <inheritdoc/>
+    /// <summary>Encodes a journal event or snapshot record in the format that <see cref="Manifest"/> names for it.</summary>
     public override byte[] ToBinary(object obj) => obj switch
     {
         JournaledEntries entries => PeerFrameSerializer.Bytes(BatchPacking.Shortest(entries.Entries.Batch)),
-        JournaledTermState { State: var state } => IsShort(state) ? Write(state) : RecoveryRecords.Write(state),
+        JournaledTermState { State: var state } => FitsShortFormat(state) ? WriteTerm(state) : RecoveryRecords.Write(state),
         JournaledRecovery recovery => RecoveryRecords.Write(recovery.Event),
         JournaledIncarnation incarnation => IncarnationRecords.Write(incarnation.Event),
         JournaledCompaction compaction => SnapshotRecords.Write(compaction.Compaction),
@@ -73,7 +93,10 @@ public sealed class JournalSerializer : SerializerWithStringManifest, IMemorySer
         _ => throw new ArgumentException($"Not a journal event: {obj?.GetType()}.", nameof(obj)),
     };
 
-    /// <inheritdoc/>
+    /// <summary>
+    /// Decodes a stored event by its manifest. Damaged bytes and unknown manifests yield a placeholder instead of an exception, so that the
+    /// recovery can report the sequence number of the event.
+    /// </summary>
     public override object FromBinary(byte[] bytes, string manifest) => manifest switch
     {
         EntriesManifest or CompressedEntriesManifest =>
@@ -82,12 +105,19 @@ public sealed class JournalSerializer : SerializerWithStringManifest, IMemorySer
                 : new UnreadableEvent(error),
         TermManifest => ReadTerm(bytes),
         IncarnationRecords.Taken or IncarnationRecords.Met => IncarnationRecords.Read(bytes, manifest)!,
-        _ => SnapshotRecords.Read(bytes, manifest) ?? RecoveryRecords.Read(bytes, manifest) ?? new UnreadableEvent($"an event with the unknown manifest '{manifest}'"),
+        _ => SnapshotRecords.Read(bytes, manifest)
+            ?? RecoveryRecords.Read(bytes, manifest)
+            ?? new UnreadableEvent($"an event with the unknown manifest '{manifest}'"),
     };
 
-    private static bool IsShort(TermState state) => state.Generation == Generation.First && state.Committed == LogIndex.Zero;
+    /// <summary>
+    /// Returns whether a term and vote can be stored in the short format T1, which has no fields for a generation or a commit index. Those
+    /// are set only after a forced recovery or a disputed entry.
+    /// </summary>
+    private static bool FitsShortFormat(TermState state) => state.Generation == Generation.First && state.Committed == LogIndex.Zero;
 
-    private static byte[] Write(TermState state)
+    /// <summary>Encodes a term and vote in the short format T1, with the stream's identity and a checksum.</summary>
+    private static byte[] WriteTerm(TermState state)
     {
         byte[] bytes = new byte[TermSize];
         SealedRecord.WriteIdentity(bytes, state.Identity);
@@ -96,6 +126,10 @@ public sealed class JournalSerializer : SerializerWithStringManifest, IMemorySer
         return SealedRecord.Seal(bytes);
     }
 
+    /// <summary>
+    /// Decodes a term and vote in the short format T1. Returns an <see cref="UnreadableEvent"/> if its length, checksum, version or term is
+    /// wrong.
+    /// </summary>
     private static object ReadTerm(byte[] bytes)
     {
         if (bytes.Length != TermSize)
@@ -114,6 +148,7 @@ public sealed class JournalSerializer : SerializerWithStringManifest, IMemorySer
             return new UnreadableEvent($"a term of format version {bytes[0]} with value {term}");
         }
 
-        return new JournaledTermState(new TermState(new Term(term), new NodeId(BinaryPrimitives.ReadUInt32LittleEndian(bytes.AsSpan(12)))) { Identity = SealedRecord.ReadIdentity(bytes) });
+        NodeId votedFor = new(BinaryPrimitives.ReadUInt32LittleEndian(bytes.AsSpan(12)));
+        return new JournaledTermState(new TermState(new Term(term), votedFor) { Identity = SealedRecord.ReadIdentity(bytes) });
     }
 }

@@ -6,36 +6,65 @@ using RaftActors.Persistence;
 namespace RaftActors.Internal.Members.Log;
 
 /// <summary>
-/// The events that a member has yet to write. One write is under way at a time, and everything that waits meanwhile becomes the next, so
-/// nothing can be in the journal behind a write that was rejected. After a failure or rejection it takes nothing more.
+/// The queue of events that a member has yet to write to its journal. One write is in progress at a time, and the events that arrive
+/// meanwhile form the next, so the journal never holds anything after a rejected write. After a failure or rejection, the queue accepts
+/// nothing more.
 /// </summary>
 /// <remarks>
-/// Like a mailbox, it is filled by one actor and emptied by another, and only the queue is shared. The write under way belongs to the actor
-/// that took it: that of the write-ahead log if there is a <see cref="Group"/>, and otherwise the <see cref="LogActor"/>.
+/// Like a mailbox, it is filled by one actor and emptied by another, and only the queue is shared. The write in progress belongs to the
+/// actor that took it: that of the write-ahead log if there is a <see cref="Group"/>, and otherwise the <see cref="LogActor"/>.
 /// </remarks>
 internal sealed class JournalTail(string persistenceId, long highest, int maxWriteBytes, JournalIndex index, JournalTail.Actors actors)
     : WriteGroup.IMember, IWriteGroup.IWrite
 {
+    /// <summary>Guards the queue and its flags, which the actor that adds events shares with the actor that writes them.</summary>
     private readonly Lock _gate = new();
+
+    /// <summary>The events that no write has taken yet, oldest first.</summary>
     private readonly Queue<Effect.Persist> _waiting = new();
+
+    /// <summary>The events of the write in progress; empty between writes.</summary>
     private readonly List<JournaledEvent> _events = [];
-    private JournalMark _newest;
+
+    /// <summary>
+    /// The mark of the last event of the write in progress. When that write is done, the node is told that everything up to this mark is
+    /// durable.
+    /// </summary>
+    private JournalMark _lastTakenMark;
+
+    /// <summary>
+    /// True while events wait or a write is in progress. A new event then needs no notification: the end of that write leads to the next.
+    /// </summary>
     private bool _isBusy;
+
+    /// <summary>True once a write has failed or the member has stopped. No event is accepted, written or confirmed after that.</summary>
     private bool _isClosed;
 
-    /// <summary>Through which the events are written; null if the <see cref="LogActor"/> persists them.</summary>
+    /// <summary>
+    /// The node's group through which the write-ahead log takes these events; null if the <see cref="LogActor"/> persists them.
+    /// </summary>
     public WriteGroup? Group { get; init; }
 
+    /// <summary>The Akka.Persistence id under which this member's events are stored.</summary>
     public string PersistenceId => persistenceId;
 
+    /// <summary>
+    /// A GUID for this run of the member, stored with each event like Akka.Persistence's writer GUID, so that recovery can detect two
+    /// processes that wrote at the same time.
+    /// </summary>
     public string Writer { get; } = Guid.NewGuid().ToString();
 
+    /// <summary>The sequence number of the first event of the write in progress, or of the next write if there is none.</summary>
     public long FirstSequenceNr { get; private set; } = highest + 1;
 
+    /// <summary>The events of the write that <see cref="Take"/> has returned. They are valid until that write ends.</summary>
     public IReadOnlyList<object> Events => _events;
 
-    /// <summary>Queues an event.</summary>
-    /// <returns>True if nothing was waiting or under way.</returns>
+    /// <summary>
+    /// Queues an event, or drops it if the queue is closed. If the queue was idle, its <see cref="Group"/> is told that this member is
+    /// ready to write.
+    /// </summary>
+    /// <returns>True if the queue was idle. Without a group, the caller then has to start the write.</returns>
     public bool Add(Effect.Persist write)
     {
         lock (_gate)
@@ -58,22 +87,34 @@ internal sealed class JournalTail(string persistenceId, long highest, int maxWri
         return true;
     }
 
+    /// <summary>Begins a write with the waiting events, up to the size limit of a write but at least one.</summary>
+    /// <returns>This object as the write; null if no event waits, or the queue is closed.</returns>
     public IWriteGroup.IWrite? Take()
     {
         lock (_gate)
         {
             long bytes = 0;
-            while (_waiting.TryPeek(out Effect.Persist? next) && ((bytes += SizeOf(next)) <= maxWriteBytes || _events.Count == 0))
+            while (_waiting.TryPeek(out Effect.Persist? next))
             {
+                bytes += SizeOf(next);
+                if (bytes > maxWriteBytes && _events.Count > 0)
+                {
+                    break;
+                }
+
                 _waiting.Dequeue();
                 _events.Add(JournaledEvent.For(next.Event));
-                _newest = next.Mark;
+                _lastTakenMark = next.Mark;
             }
 
             return _events.Count > 0 && !_isClosed ? this : null;
         }
     }
 
+    /// <summary>
+    /// Ends the write in progress as durable: indexes its events, and tells the node. If more events wait, the member joins its
+    /// <see cref="Group"/> again for the next write.
+    /// </summary>
     public void Written()
     {
         if (Volatile.Read(ref _isClosed))
@@ -83,17 +124,18 @@ internal sealed class JournalTail(string persistenceId, long highest, int maxWri
 
         foreach (JournaledEvent written in _events)
         {
-            index.Follow(written.Content, FirstSequenceNr++);
+            index.Record(written.Content, FirstSequenceNr);
+            FirstSequenceNr++;
             if (written.Content is LogCompacted compaction)
             {
-                // In this order, a purge that the node allows reaches the journal after the deletion.
+                // The deletion is sent first, so that a purge which the node then allows reaches the journal after it.
                 DeletePrefix();
                 actors.Node.Tell(new CompactionOnDisk(compaction), actors.Log);
             }
         }
 
         _events.Clear();
-        actors.Node.Tell(new RaftInput.Durable(_newest), actors.Log);
+        actors.Node.Tell(new RaftInput.Durable(_lastTakenMark), actors.Log);
         lock (_gate)
         {
             _isBusy = _waiting.Count > 0;
@@ -106,9 +148,13 @@ internal sealed class JournalTail(string persistenceId, long highest, int maxWri
         Group?.Add(this);
     }
 
+    /// <summary>
+    /// Ends the write in progress as failed or rejected: closes the queue, and tells the node, unless it was closed already.
+    /// </summary>
     public void Failed(Exception cause, bool isRejected)
     {
-        if (Close())
+        bool wasOpen = Close();
+        if (wasOpen)
         {
             string what = isRejected ? "rejected a write of" : "failed to write";
             string reason = $"the journal {what} '{persistenceId}' at sequence number {FirstSequenceNr}: {StorageTrouble.Say(cause)}";
@@ -116,8 +162,11 @@ internal sealed class JournalTail(string persistenceId, long highest, int maxWri
         }
     }
 
-    /// <summary>Drops what waits. No write is taken after this, so the member's next run finds all that this one has written.</summary>
-    /// <returns>False if it was closed already.</returns>
+    /// <summary>
+    /// Drops the waiting events, and refuses further ones. No write is taken after this, so the member's next run finds all that this one
+    /// has written.
+    /// </summary>
+    /// <returns>False if the queue was closed already.</returns>
     public bool Close()
     {
         lock (_gate)
@@ -129,7 +178,9 @@ internal sealed class JournalTail(string persistenceId, long highest, int maxWri
         }
     }
 
-    /// <summary>Deletes the events that the last compaction has made superfluous.</summary>
+    /// <summary>
+    /// Asks the journal to delete the events that the last log compaction has made superfluous, unless it was already asked to.
+    /// </summary>
     public void DeletePrefix()
     {
         if (index.TakeDeletable() is { } last)
@@ -138,10 +189,16 @@ internal sealed class JournalTail(string persistenceId, long highest, int maxWri
         }
     }
 
+    /// <summary>
+    /// Returns the bytes that an event counts towards the size limit of a write: those of its entries, and 0 for other events.
+    /// </summary>
     private static int SizeOf(Effect.Persist write) => write.Event is EntriesAppended entries ? entries.Batch.Encoded.Length : 0;
 
-    /// <param name="Node">Is told what is durable, and what has failed.</param>
-    /// <param name="Log">The member's <see cref="LogActor"/>.</param>
-    /// <param name="Journal">The plugin's actor.</param>
+    /// <summary>The actors that a <see cref="JournalTail"/> sends messages to.</summary>
+    /// <param name="Node">The member's node actor, which is told what is durable and what has failed.</param>
+    /// <param name="Log">
+    /// The member's <see cref="LogActor"/>, which is the sender of these messages and gets the answers to deletions.
+    /// </param>
+    /// <param name="Journal">The journal plugin's actor, which gets the requests to delete.</param>
     internal readonly record struct Actors(IActorRef Node, IActorRef Log, IActorRef Journal);
 }

@@ -5,17 +5,31 @@ using RaftActors.Persistence;
 
 namespace RaftActors.Internal.Members.Log;
 
-// The start: the journal is read in pages, and the next one is asked for when the node has the last one. Akka.Persistence would send all
-// events at once, however large they are.
+// The recovery at a member's start. The journal is read in pages, and the next page is requested when the last one has been sent to the
+// node. Akka.Persistence would send all events at once, however large they are.
 internal sealed partial class LogActor
 {
+    /// <summary>
+    /// Limits how many streams of this node read a page of their journals at the same time, which bounds the memory of a start.
+    /// </summary>
     private readonly ReplayTurns _turns;
+
+    /// <summary>The child actor that reads the pages during recovery; <see cref="ActorRefs.Nobody"/> if the journal is empty.</summary>
     private IActorRef _reader = ActorRefs.Nobody;
+
+    /// <summary>The position of the recovery and the size of its next page; null before the recovery reads pages, and after it.</summary>
     private JournalPages? _pages;
+
+    /// <summary>The recovered events that have not been sent to the node yet, in order.</summary>
     private List<RaftEvent> _recovered = [];
+
+    /// <summary>The sequence number of the last event that the recovery has read; 0 if it has read none.</summary>
     private long _lastRecovered;
+
+    /// <summary>The number of journal events that the recovery has read, counted before small batches are joined.</summary>
     private long _replayed;
 
+    /// <summary>Closes the queue of events, so that nothing more is written for this run, and gives up its turn to read a page.</summary>
     protected override void PostStop()
     {
         _tail?.Close();
@@ -23,6 +37,10 @@ internal sealed partial class LogActor
         base.PostStop();
     }
 
+    /// <summary>
+    /// Continues when Akka.Persistence has recovered the highest sequence number: creates the queue for new events, and begins to read the
+    /// stored ones page by page.
+    /// </summary>
     protected override void OnRecover(object message)
     {
         if (message is RecoveryCompleted)
@@ -34,11 +52,18 @@ internal sealed partial class LogActor
             // Sized pages bypass the replay filter, which has to run if it is meant to repair.
             bool areSized = access is { Group: not null, ChecksWriters: true };
             _pages = new JournalPages(LastSequenceNr, access.ChecksWriters) { AreSized = areSized };
-            _reader = _pages.IsDone ? _reader : StartReader(access.ReadTimeout);
+            if (!_pages.IsDone)
+            {
+                _reader = StartReader(access.ReadTimeout);
+            }
+
             ReadNextPage();
         }
     }
 
+    /// <summary>
+    /// Tells the node that the journal is corrupt or could not be read, and closes the queue, so that nothing is written to it.
+    /// </summary>
     protected override void OnRecoveryFailure(Exception reason, object? message = null)
     {
         _tail?.Close();
@@ -48,31 +73,35 @@ internal sealed partial class LogActor
         Context.Parent.Tell(new JournalFailed(text, reason));
     }
 
+    /// <summary>
+    /// Handles one page of the recovery: sends its events to the node, and requests the next page. An unusable event or a failed read ends
+    /// the recovery, and stops this actor.
+    /// </summary>
     private void OnPage(JournalPage page)
     {
         _turns.Leave(Self);
-        if ((Take(page.Events) ?? page.Failure) is { } cause)
+        Exception? unusableEvent = RecoverEvents(page.Events);
+        if ((unusableEvent ?? page.Failure) is { } cause)
         {
             OnRecoveryFailure(cause);
             Context.Stop(Self);
             return;
         }
 
-        HandOver();
+        SendRecovered();
         _pages!.End();
         ReadNextPage();
     }
 
+    /// <summary>
+    /// Requests the next page of the recovery, or finishes the recovery if none is left. While too many other streams are reading, the
+    /// request waits for a <see cref="ReplayTurn"/> message.
+    /// </summary>
     private void ReadNextPage()
     {
         if (_pages!.IsDone)
         {
-            _pages = null;
-            _reader.Tell(PoisonPill.Instance);
-            TakeJoined();
-            HandOver();
-            _tail.DeletePrefix();
-            Context.Parent.Tell(new RecoveryFinished(_replayed) { Tail = _tail.Group is null ? null : _tail });
+            FinishRecovery();
         }
         else if (_turns.TryEnter(Self))
         {
@@ -80,17 +109,35 @@ internal sealed partial class LogActor
         }
     }
 
-    /// <returns>Why one of the events is unusable; null if none is.</returns>
-    private Exception? Take(IReadOnlyList<IPersistentRepresentation> events)
+    /// <summary>
+    /// Ends the recovery after its last page: sends the remaining events to the node, deletes events that an earlier compaction has left
+    /// behind, and tells the node that the journal is ready for writes.
+    /// </summary>
+    private void FinishRecovery()
+    {
+        _pages = null;
+        _reader.Tell(PoisonPill.Instance);
+        FlushJoiner();
+        SendRecovered();
+        _tail.DeletePrefix();
+        Context.Parent.Tell(new RecoveryFinished(_replayed) { Tail = _tail.Group is null ? null : _tail });
+    }
+
+    /// <summary>
+    /// Checks the events of one page, and collects them for the node. It stops at the first one that is corrupt, follows a gap, or shows
+    /// that two processes wrote at once.
+    /// </summary>
+    /// <returns>Why an event is unusable; null if all are fine.</returns>
+    private Exception? RecoverEvents(IReadOnlyList<IPersistentRepresentation> events)
     {
         try
         {
             foreach (IPersistentRepresentation stored in events)
             {
-                CheckThatNothingIsMissing(stored.SequenceNr);
-                RaftEvent fact = EventOf(stored);
+                CountAndCheckForGap(stored.SequenceNr);
+                RaftEvent raftEvent = EventOf(stored);
                 _pages!.Took(stored.SequenceNr, stored.WriterGuid ?? string.Empty, JournalPages.SizeOf(stored));
-                Recovered(fact, stored.SequenceNr);
+                AddRecovered(raftEvent, stored.SequenceNr);
             }
 
             return null;
@@ -101,6 +148,8 @@ internal sealed partial class LogActor
         }
     }
 
+    /// <summary>Returns the Raft event in a stored journal event.</summary>
+    /// <exception cref="JournalCorruptException">The event is unreadable, or was not written by RaftActors.</exception>
     private RaftEvent EventOf(IPersistentRepresentation stored) => stored.Payload switch
     {
         JournaledEvent journaled => journaled.Content,
@@ -110,10 +159,10 @@ internal sealed partial class LogActor
     };
 
     /// <summary>
-    /// Events are deleted from the front only, so the numbers of those that are left have no gap. A vote that is missing would not show in
-    /// any other way.
+    /// Counts a recovered event, and throws unless it directly follows the previous one. Events are deleted from the front only, so a gap
+    /// means that one is lost. A lost vote would not show in any other way.
     /// </summary>
-    private void CheckThatNothingIsMissing(long sequenceNr)
+    private void CountAndCheckForGap(long sequenceNr)
     {
         if (_lastRecovered != 0 && sequenceNr != _lastRecovered + 1)
         {
@@ -124,22 +173,27 @@ internal sealed partial class LogActor
         _replayed++;
     }
 
-    private void Recovered(RaftEvent raftEvent, long sequenceNr)
+    /// <summary>
+    /// Indexes a recovered event, and queues it for the node. Consecutive batches of entries are joined first, while any other event ends
+    /// the joined batch, so that the order is kept.
+    /// </summary>
+    private void AddRecovered(RaftEvent raftEvent, long sequenceNr)
     {
-        _index.Follow(raftEvent, sequenceNr);
+        _index.Record(raftEvent, sequenceNr);
         if (raftEvent is not EntriesAppended { Batch: EntryBatch batch })
         {
-            TakeJoined();
+            FlushJoiner();
             _recovered.Add(raftEvent);
         }
         else if (!_joiner.TryAdd(batch))
         {
-            TakeJoined();
+            FlushJoiner();
             _joiner.TryAdd(batch);
         }
     }
 
-    private void TakeJoined()
+    /// <summary>Queues the small batches that have been collected so far, if any, for the node as one recovered event.</summary>
+    private void FlushJoiner()
     {
         if (_joiner.Count > 0)
         {
@@ -147,7 +201,8 @@ internal sealed partial class LogActor
         }
     }
 
-    private void HandOver()
+    /// <summary>Sends the events that were recovered since the last call to the node, if there are any.</summary>
+    private void SendRecovered()
     {
         if (_recovered.Count > 0)
         {

@@ -2,15 +2,22 @@ using System.Buffers.Binary;
 
 namespace RaftActors.Internal.Members.Log;
 
-/// <summary>The frame around a record in a journal: version 1 and reserved 3 before it (see <see cref="WriteIdentity"/>), a CRC32C 4 over all bytes before it behind it.</summary>
+/// <summary>
+/// The envelope of the small records in a member's journal. Four bytes come before the content: a version, and three that are reserved (see
+/// <see cref="WriteIdentity"/>). After the content comes a CRC32C of all bytes before it.
+/// </summary>
 internal static class SealedRecord
 {
+    /// <summary>The bytes before a record's content: the format version and three reserved bytes.</summary>
     public const int Prefix = 4;
+
+    /// <summary>The bytes of the CRC32C at the end of a record.</summary>
     public const int Crc = 4;
 
+    /// <summary>The format version in a record's first byte. A record with another one is unreadable.</summary>
     private const byte Version = 1;
 
-    /// <summary>Writes version and checksum around what is in <paramref name="bytes"/>.</summary>
+    /// <summary>Writes the version and the checksum into a record whose content is filled in, and returns the same array.</summary>
     public static byte[] Seal(byte[] bytes)
     {
         bytes[0] = Version;
@@ -19,7 +26,10 @@ internal static class SealedRecord
         return bytes;
     }
 
-    /// <summary>A record about the term says in its reserved bytes which stream the member belongs to; older versions write 0 and do not look.</summary>
+    /// <summary>
+    /// Writes the identity of the member's stream into the three reserved bytes of a term record. Older versions write 0 there, and ignore
+    /// it.
+    /// </summary>
     public static void WriteIdentity(byte[] bytes, StreamIdentity identity)
     {
         bytes[1] = (byte)identity.Value;
@@ -27,17 +37,31 @@ internal static class SealedRecord
         bytes[3] = (byte)(identity.Value >> 16);
     }
 
-    /// <summary>The inverse.</summary>
+    /// <summary>Reads the identity of the member's stream from the three reserved bytes of a term record; 0 means unknown.</summary>
     public static StreamIdentity ReadIdentity(byte[] bytes) => new(BinaryPrimitives.ReadUInt32LittleEndian(bytes) >> 8);
 
-    /// <summary>What is wrong with a record that has at least <paramref name="least"/> bytes within its frame; null for nothing.</summary>
-    public static string? WhyBad(byte[] bytes, int least) =>
-        bytes.Length < Prefix + least + Crc ? $"{bytes.Length} bytes"
-        : !HasItsChecksum(bytes) ? "a wrong checksum"
-        : bytes[0] != Version ? $"format version {bytes[0]}"
-        : null;
+    /// <summary>
+    /// Checks a record's checksum and version, and that its content has at least <paramref name="least"/> bytes. Returns what is wrong, or
+    /// null if the record is valid.
+    /// </summary>
+    public static string? WhyBad(byte[] bytes, int least)
+    {
+        if (bytes.Length < Prefix + least + Crc)
+        {
+            return $"{bytes.Length} bytes";
+        }
 
-    /// <summary>Whether the bytes, which must be long enough for a checksum, are those that were sealed.</summary>
+        if (!HasItsChecksum(bytes))
+        {
+            return "a wrong checksum";
+        }
+
+        return bytes[0] == Version ? null : $"format version {bytes[0]}";
+    }
+
+    /// <summary>
+    /// Returns whether the CRC32C at the end of a record matches the bytes before it. The record must be long enough for one.
+    /// </summary>
     public static bool HasItsChecksum(byte[] bytes)
     {
         int end = bytes.Length - Crc;
