@@ -5,40 +5,71 @@ using Google.Protobuf;
 namespace RaftActors.Transport.Connections;
 
 /// <summary>
-/// Sends frames on the thread that writes them as long as the peer takes them. What is written meanwhile waits, up to a bound, and leaves
-/// together.
+/// Sends length-prefixed frames to one connection. The thread that writes a frame also sends it, as long as the socket has space. Frames
+/// that are written meanwhile wait, up to a limit, and are sent together. Thread-safe.
 /// </summary>
-/// <param name="channel">Where they go.</param>
-/// <param name="highWaterMark">Bytes that may wait; one frame always may.</param>
-/// <param name="bigEndian">Order of the bytes of the length.</param>
+/// <param name="channel">The socket to send to.</param>
+/// <param name="highWaterMark">The most bytes that may wait. A single frame is accepted whatever its size.</param>
+/// <param name="bigEndian">The byte order of the length prefix.</param>
 /// <param name="fail">Called when sending fails; nothing is sent after that.</param>
 /// <param name="tryStartThread">Runs work that waits for a full socket. If it declines, the thread pool continues the sending.</param>
 internal sealed class FrameWriter(
     ByteChannel channel, int highWaterMark, bool bigEndian, Action<Exception> fail, Func<Action, bool> tryStartThread)
 {
+    /// <summary>The size in bytes of the buffer in which small frames are gathered, so that they need only one send.</summary>
     private const int BufferSize = 64 * 1024;
 
-    // The channel copies what a full socket does not take. This keeps that copy off the large object heap.
+    /// <summary>
+    /// The most bytes of a large part that are sent with one call. The channel copies what a full socket does not take, and this limit
+    /// keeps that copy off the large object heap.
+    /// </summary>
     private const int MaxChunk = 80 * 1024;
 
+    /// <summary>Guards <see cref="_waiting"/> and the flags that decide which thread sends. It is not held while sending.</summary>
     private readonly Lock _gate = new();
+
+    /// <summary>The parts of the accepted frames that the sending thread has not taken yet, in order.</summary>
     private List<Part> _waiting = [];
 
-    // The parts that the current sender has taken, and the first of them that is not sent completely.
-    private List<Part> _leaving = [];
+    /// <summary>
+    /// The parts that the sending thread is working through. When they are sent, it swaps this list with <see cref="_waiting"/>.
+    /// </summary>
+    private List<Part> _taken = [];
+
+    /// <summary>The index in <see cref="_taken"/> of the first part that has not been sent completely.</summary>
     private int _next;
-    private long _bytes;
-    private bool _sending;
-    private bool _complete;
-    private TaskCompletionSource? _done;
 
-    /// <summary>Bytes that wait for the peer.</summary>
-    public long WaitingBytes => Interlocked.Read(ref _bytes);
+    /// <summary>
+    /// The payload bytes that were accepted, and not passed to the channel yet. New frames are refused above the high-water mark.
+    /// </summary>
+    private long _waitingBytes;
 
-    /// <summary>False: there is no room at the moment, and the frame is not taken.</summary>
+    /// <summary>
+    /// True while a thread has the job of sending. Other threads then only queue their frames, so the channel has one sender.
+    /// </summary>
+    private bool _isSending;
+
+    /// <summary>True once <see cref="CompleteAsync"/> was called or sending has failed. No frame is accepted after that.</summary>
+    private bool _isClosed;
+
+    /// <summary>
+    /// Completes when the last accepted frame is sent, or sending has failed. Null unless <see cref="CompleteAsync"/> had to wait.
+    /// </summary>
+    private TaskCompletionSource? _drained;
+
+    /// <summary>The payload bytes that were accepted, and not passed to the channel yet. Any thread may read it.</summary>
+    public long WaitingBytes => Interlocked.Read(ref _waitingBytes);
+
+    /// <summary>
+    /// Sends or queues one frame, without blocking. Returns false, and takes nothing, if too many bytes wait or the writer is closed.
+    /// </summary>
     public bool Write(ByteString frame) => Write([frame.Memory]);
 
-    /// <summary>The same for a frame in parts, which must not change afterwards.</summary>
+    /// <summary>
+    /// Sends or queues one frame that consists of several parts, without blocking. The parts are not copied, and must not change
+    /// afterwards. The calling thread sends unless another one is doing so.
+    /// </summary>
+    /// <returns>False if too many bytes wait or the writer is closed. The frame is not taken then.</returns>
     public bool Write(ReadOnlySpan<ReadOnlyMemory<byte>> parts)
     {
         int length = 0;
@@ -50,7 +81,8 @@ internal sealed class FrameWriter(
         lock (_gate)
         {
             long bytes = WaitingBytes;
-            if (_complete || (bytes > 0 && bytes + length > highWaterMark))
+            bool isFull = bytes > 0 && bytes + length > highWaterMark;
+            if (_isClosed || isFull)
             {
                 return false;
             }
@@ -60,35 +92,39 @@ internal sealed class FrameWriter(
                 _waiting.Add(new Part(parts[i], i == 0 ? length : null));
             }
 
-            Interlocked.Add(ref _bytes, length);
-            if (_sending)
+            Interlocked.Add(ref _waitingBytes, length);
+            if (_isSending)
             {
                 return true;
             }
 
-            _sending = true;
+            _isSending = true;
         }
 
         SendWaiting(mayBlock: false);
         return true;
     }
 
-    /// <summary>Takes no more frames; completes when those taken are sent, or cannot be.</summary>
+    /// <summary>Refuses further frames, and returns a task that completes when the accepted ones are sent, or sending has failed.</summary>
     public Task CompleteAsync()
     {
         lock (_gate)
         {
-            _complete = true;
-            if (!_sending)
+            _isClosed = true;
+            if (!_isSending)
             {
                 return Task.CompletedTask;
             }
 
-            _done ??= new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-            return _done.Task;
+            _drained ??= new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+            return _drained.Task;
         }
     }
 
+    /// <summary>
+    /// Sends all queued frames. When the socket is full, a dedicated thread (<paramref name="mayBlock"/>) waits for it, while a writing
+    /// thread hands the job to the background and returns.
+    /// </summary>
     private void SendWaiting(bool mayBlock)
     {
         try
@@ -97,7 +133,7 @@ internal sealed class FrameWriter(
             {
                 if (!mayBlock)
                 {
-                    SendElsewhere();
+                    ContinueInBackground();
                     return;
                 }
 
@@ -110,7 +146,11 @@ internal sealed class FrameWriter(
         }
     }
 
-    private void SendElsewhere()
+    /// <summary>
+    /// Hands the sending over when the socket is full, so that the writing thread does not block: to a dedicated thread if one is
+    /// available, otherwise to the thread pool.
+    /// </summary>
+    private void ContinueInBackground()
     {
         if (!tryStartThread(() => SendWaiting(mayBlock: true)))
         {
@@ -118,6 +158,9 @@ internal sealed class FrameWriter(
         }
     }
 
+    /// <summary>
+    /// Sends all queued frames, and awaits the socket whenever it is full. It is used when no dedicated thread is available.
+    /// </summary>
     private async Task SendWaitingAsync()
     {
         try
@@ -133,7 +176,10 @@ internal sealed class FrameWriter(
         }
     }
 
-    /// <summary>True if everything is sent, and the caller is no longer the sender. False if it has to flush the channel.</summary>
+    /// <summary>Sends queued frames until none is left or the socket is full.</summary>
+    /// <returns>
+    /// True if everything is sent, and the caller is no longer the sender. False if it has to flush the channel and call again.
+    /// </returns>
     private bool SendUntilFull()
     {
         byte[] buffer = ArrayPool<byte>.Shared.Rent(BufferSize);
@@ -141,7 +187,7 @@ internal sealed class FrameWriter(
         {
             while (!channel.HasBacklog)
             {
-                if (_next == _leaving.Count && !TakeWaiting())
+                if (_next == _taken.Count && !TakeWaiting())
                 {
                     return true;
                 }
@@ -157,49 +203,57 @@ internal sealed class FrameWriter(
         }
     }
 
+    /// <summary>
+    /// Stops for good after a failed send: drops the waiting frames, refuses new ones, and reports the cause to the connection.
+    /// </summary>
     private void Fail(Exception cause)
     {
         lock (_gate)
         {
-            _complete = true;
-            _sending = false;
+            _isClosed = true;
+            _isSending = false;
             _waiting = [];
-            _done?.TrySetResult();
+            _drained?.TrySetResult();
         }
 
         fail(cause);
     }
 
+    /// <summary>Takes the parts that were queued meanwhile, when the previous ones are sent.</summary>
+    /// <returns>False if there are none. The calling thread is then no longer the sender.</returns>
     private bool TakeWaiting()
     {
         lock (_gate)
         {
-            _leaving.Clear();
+            _taken.Clear();
             _next = 0;
             if (_waiting.Count == 0)
             {
-                _sending = false;
-                _done?.TrySetResult();
+                _isSending = false;
+                _drained?.TrySetResult();
                 return false;
             }
 
-            (_waiting, _leaving) = (_leaving, _waiting);
+            (_waiting, _taken) = (_taken, _waiting);
             return true;
         }
     }
 
-    // The rest of a large part goes out from where it lies. Small parts are gathered in the buffer.
+    /// <summary>
+    /// Returns the next bytes to send. Small parts and length prefixes are gathered in <paramref name="buffer"/>. A large part that needs
+    /// no prefix is returned in slices of its own memory, without a copy.
+    /// </summary>
     private ReadOnlySpan<byte> TakeChunk(Span<byte> buffer)
     {
-        if (_leaving[_next] is { FrameLength: null, Bytes.Length: >= BufferSize })
+        if (_taken[_next] is { FrameLength: null, Bytes.Length: >= BufferSize })
         {
             return TakeBytes(MaxChunk);
         }
 
         int filled = 0;
-        while (_next < _leaving.Count && buffer.Length - filled >= FrameReader.PrefixSize)
+        while (_next < _taken.Count && buffer.Length - filled >= FrameReader.PrefixSize)
         {
-            if (_leaving[_next].FrameLength is { } length)
+            if (_taken[_next].FrameLength is { } length)
             {
                 WriteLength(buffer[filled..], length);
                 filled += FrameReader.PrefixSize;
@@ -213,23 +267,29 @@ internal sealed class FrameWriter(
         return buffer[..filled];
     }
 
-    private ReadOnlySpan<byte> TakeBytes(int most)
+    /// <summary>
+    /// Consumes and returns up to <paramref name="maxBytes"/> of the current part. What is left of it stays current, without a length
+    /// prefix; a finished part is released.
+    /// </summary>
+    private ReadOnlySpan<byte> TakeBytes(int maxBytes)
     {
-        ReadOnlyMemory<byte> bytes = _leaving[_next].Bytes;
-        int taken = Math.Min(bytes.Length, most);
+        ReadOnlyMemory<byte> bytes = _taken[_next].Bytes;
+        int taken = Math.Min(bytes.Length, maxBytes);
         if (taken < bytes.Length)
         {
-            _leaving[_next] = new Part(bytes[taken..], FrameLength: null);
+            _taken[_next] = new Part(bytes[taken..], FrameLength: null);
         }
         else
         {
-            _leaving[_next++] = default;
+            _taken[_next] = default;
+            _next++;
         }
 
-        Interlocked.Add(ref _bytes, -taken);
+        Interlocked.Add(ref _waitingBytes, -taken);
         return bytes.Span[..taken];
     }
 
+    /// <summary>Writes a frame's four-byte length prefix in the configured byte order.</summary>
     private void WriteLength(Span<byte> prefix, int length)
     {
         if (bigEndian)
@@ -242,7 +302,8 @@ internal sealed class FrameWriter(
         }
     }
 
+    /// <summary>Bytes that wait to be sent.</summary>
     /// <param name="Bytes">A frame, or a part of one.</param>
-    /// <param name="FrameLength">Null unless the part begins its frame.</param>
+    /// <param name="FrameLength">The length of the whole frame if this part begins it, and so needs the prefix; otherwise null.</param>
     private readonly record struct Part(ReadOnlyMemory<byte> Bytes, int? FrameLength);
 }

@@ -3,19 +3,28 @@ using System.Net.Sockets;
 namespace RaftActors.Transport.Connections;
 
 /// <summary>
-/// A socket without encryption. Sending and receiving go past the sockets' event loop as long as there is nothing to wait for: through
-/// it, every packet wakes
-/// two threads, and that takes longer than all the work on a small message.
+/// A socket without encryption. It sends and receives without .NET's socket event loop as long as there is nothing to wait for. Through
+/// that loop, every packet wakes two threads, which takes longer than all the work on a small message.
 /// </summary>
 internal sealed class PlainChannel : ByteChannel
 {
+    /// <summary>The timeout that makes <see cref="Socket.Poll(int, SelectMode)"/> wait without a limit.</summary>
     private const int Forever = -1;
 
-    // TLS may also send from its receiver, as when it answers with an alert. The first array stays queued until all of it is sent.
+    /// <summary>Guards the backlog, because TLS on top of this channel may also send from its receiving thread, as with an alert.</summary>
     private readonly Lock _gate = new();
-    private readonly Queue<byte[]> _backlog = new();
-    private bool _more;
 
+    /// <summary>
+    /// Copies of the bytes that the socket had no space for, in order. The first array stays queued until all of it is sent.
+    /// </summary>
+    private readonly Queue<byte[]> _backlog = new();
+
+    /// <summary>
+    /// True if the last receive filled its whole buffer. More bytes are then likely to be there, so the next one skips the poll.
+    /// </summary>
+    private bool _mayHaveMore;
+
+    /// <summary>Takes over a connected socket, and makes it non-blocking, so that <see cref="Send"/> never waits.</summary>
     public PlainChannel(Socket socket)
     {
         Socket = socket;
@@ -24,8 +33,13 @@ internal sealed class PlainChannel : ByteChannel
 
     public Socket Socket { get; }
 
+    /// <summary>True if bytes are queued that the socket had no space for. The sender then has to flush them.</summary>
     public override bool HasBacklog => PeekBacklog() is not null;
 
+    /// <summary>
+    /// Sends as many bytes as the socket takes without blocking, and copies the rest to the backlog. If there is a backlog already, all
+    /// bytes go after it, to keep their order.
+    /// </summary>
     public override void Send(ReadOnlySpan<byte> bytes)
     {
         lock (_gate)
@@ -38,6 +52,7 @@ internal sealed class PlainChannel : ByteChannel
         }
     }
 
+    /// <summary>Sends the backlog, and awaits the socket whenever it is full.</summary>
     public override async Task FlushAsync()
     {
         while (PeekBacklog() is { } bytes)
@@ -51,13 +66,16 @@ internal sealed class PlainChannel : ByteChannel
         }
     }
 
+    /// <summary>Sends the backlog, and blocks the calling thread whenever the socket is full.</summary>
     public override void Flush()
     {
         while (PeekBacklog() is { } bytes)
         {
-            for (int sent = SendSome(bytes); sent < bytes.Length; sent += SendSome(bytes.AsSpan(sent)))
+            int sent = SendSome(bytes);
+            while (sent < bytes.Length)
             {
                 _ = Socket.Poll(Forever, SelectMode.SelectWrite);
+                sent += SendSome(bytes.AsSpan(sent));
             }
 
             DequeueBacklog();
@@ -66,17 +84,20 @@ internal sealed class PlainChannel : ByteChannel
 
     public override ValueTask<int> ReceiveAsync(Memory<byte> into) => Socket.ReceiveAsync(into, SocketFlags.None);
 
+    /// <summary>
+    /// Blocks the calling thread until bytes arrive, and returns their number; 0 when the peer has closed the connection.
+    /// </summary>
     public override int Receive(Span<byte> into)
     {
         while (true)
         {
-            if (!_more)
+            if (!_mayHaveMore)
             {
                 _ = Socket.Poll(Forever, SelectMode.SelectRead);
             }
 
             int received = Socket.Receive(into, SocketFlags.None, out SocketError error);
-            _more = error == SocketError.Success && received == into.Length;
+            _mayHaveMore = error == SocketError.Success && received == into.Length;
             switch (error)
             {
                 case SocketError.Success:
@@ -89,17 +110,19 @@ internal sealed class PlainChannel : ByteChannel
         }
     }
 
+    /// <summary>Sends the backlog, and then shuts down the sending direction, so that the peer reads the end of the stream.</summary>
     public override async ValueTask FinishSendingAsync()
     {
         await FlushAsync().ConfigureAwait(false);
         Socket.Shutdown(SocketShutdown.Send);
     }
 
+    /// <summary>Shuts the socket down in both directions, and closes it. The backlog is not sent.</summary>
     public override void Dispose()
     {
         try
         {
-            // Those that wait on the socket learn of the end at once.
+            // This wakes the threads that are waiting for the socket.
             Socket.Shutdown(SocketShutdown.Both);
         }
         catch (Exception e) when (e is SocketException or ObjectDisposedException)
@@ -110,6 +133,7 @@ internal sealed class PlainChannel : ByteChannel
         Socket.Dispose();
     }
 
+    /// <summary>Sends as many bytes as the socket takes without blocking, and returns their number: 0 if the socket is full.</summary>
     private int SendSome(ReadOnlySpan<byte> bytes)
     {
         int sent = Socket.Send(bytes, SocketFlags.None, out SocketError error);
@@ -121,6 +145,9 @@ internal sealed class PlainChannel : ByteChannel
         };
     }
 
+    /// <summary>
+    /// Returns the oldest unsent array, and leaves it queued, so that later sends do not overtake it. Null if there is none.
+    /// </summary>
     private byte[]? PeekBacklog()
     {
         lock (_gate)
@@ -129,6 +156,7 @@ internal sealed class PlainChannel : ByteChannel
         }
     }
 
+    /// <summary>Removes the oldest array from the backlog, once all of it is sent.</summary>
     private void DequeueBacklog()
     {
         lock (_gate)

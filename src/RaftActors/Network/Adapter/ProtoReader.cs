@@ -1,22 +1,28 @@
 namespace RaftActors.Internal.Network.Adapter;
 
-/// <summary>Walks the fields of a Protocol Buffers message in place. Akka.Remote's generated classes are internal, and copy.</summary>
+/// <summary>
+/// Reads the fields of a Protobuf message in place. Akka.Remote's generated classes cannot be used, because they are internal, and copy.
+/// </summary>
 internal ref struct ProtoReader(ReadOnlySpan<byte> message)
 {
+    /// <summary>The bytes of the message after the current field.</summary>
     private ReadOnlySpan<byte> _rest = message;
 
-    /// <summary>Field number and wire type of the current field.</summary>
+    /// <summary>
+    /// The current field's Protobuf tag: its field number, and its wire type in the low three bits. 0 before the first field.
+    /// </summary>
     public int Tag { get; private set; }
 
-    /// <summary>The value of a varint field.</summary>
+    /// <summary>The value of the current field if it is a varint; otherwise 0.</summary>
     public ulong Number { get; private set; }
 
-    /// <summary>The content of any other field.</summary>
+    /// <summary>The content of the current field if it is length-delimited or of a fixed size; empty for a varint.</summary>
     public ReadOnlySpan<byte> Bytes { get; private set; }
 
     /// <summary>
-    /// Moves to the next field. Fields must be in ascending order, as every generated writer emits them: Akka's parser merges a field
-    /// that occurs twice, and would then deliver a different message from the one that was authorized.
+    /// Moves to the next field, and returns false at the end of the message. Fields must be in ascending order, as every generated writer
+    /// emits them: Akka's parser merges a field that occurs twice, and would then deliver a different message from the one that was
+    /// authorized.
     /// </summary>
     /// <param name="repeatedTag">The one tag that may occur several times.</param>
     /// <exception cref="InvalidDataException">The message is malformed.</exception>
@@ -28,7 +34,8 @@ internal ref struct ProtoReader(ReadOnlySpan<byte> message)
         }
 
         ulong tag = ReadVarint();
-        if (tag is 0 or > int.MaxValue || ((int)tag <= Tag && (int)tag != repeatedTag))
+        bool isOutOfOrder = (int)tag <= Tag && (int)tag != repeatedTag;
+        if (tag is 0 or > int.MaxValue || isOutOfOrder)
         {
             throw Malformed();
         }
@@ -48,7 +55,10 @@ internal ref struct ProtoReader(ReadOnlySpan<byte> message)
         return true;
     }
 
-    /// <summary>The content of a length-delimited or fixed-size field; empty if it is absent.</summary>
+    /// <summary>
+    /// Returns the content of a message's length-delimited or fixed-size field; empty if it is absent. It reads the whole message, so that
+    /// a malformed one always throws.
+    /// </summary>
     public static ReadOnlySpan<byte> BytesOf(ReadOnlySpan<byte> message, int tag, int repeatedTag = 0)
     {
         ReadOnlySpan<byte> found = default;
@@ -61,7 +71,10 @@ internal ref struct ProtoReader(ReadOnlySpan<byte> message)
         return found;
     }
 
-    /// <summary>The value of a 32-bit varint field; 0 if it is absent.</summary>
+    /// <summary>
+    /// Returns the value of a message's 32-bit varint field; 0 if it is absent. It reads the whole message, so that a malformed one always
+    /// throws.
+    /// </summary>
     public static int NumberOf(ReadOnlySpan<byte> message, int tag)
     {
         ulong found = 0;
@@ -74,8 +87,12 @@ internal ref struct ProtoReader(ReadOnlySpan<byte> message)
         return unchecked((int)found);
     }
 
+    /// <summary>
+    /// Creates the exception for bytes that are not valid Protobuf. Its text becomes the logged reason for closing the connection.
+    /// </summary>
     private static InvalidDataException Malformed() => new("it sent a malformed Akka.Remote message");
 
+    /// <summary>Consumes one Protobuf varint, seven bits from each byte, and throws if it is cut off or longer than ten bytes.</summary>
     private ulong ReadVarint()
     {
         ulong value = 0;

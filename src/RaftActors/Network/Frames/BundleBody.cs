@@ -5,17 +5,21 @@ using RaftActors.Remoting;
 namespace RaftActors.Internal.Network.Frames;
 
 /// <summary>
-/// The body of a bundle, little-endian: for each frame its length 4 and the frame, which is no bundle. The frames say who speaks to whom;
-/// the bundle's own header has node 1 for both, and stream 0.
+/// Encodes and decodes bundles: frames that carry several other frames to one node. For each of those, the body has its length in 4 bytes,
+/// little-endian, and then the frame, which must not be a bundle itself.
 /// </summary>
 internal static class BundleBody
 {
+    /// <summary>
+    /// The header of every bundle. Its node ids, both 1, and its stream 0 are placeholders: each inner frame has its own.
+    /// </summary>
     private static readonly PeerFrameHeader Header =
         new(PeerFrameType.Bundle, new NodeId(1), new NodeId(1), Term.Zero, LogIndex.Zero, false, new StreamId(0));
 
-    /// <summary>The bytes that a frame takes in a bundle.</summary>
+    /// <summary>Returns the bytes that a frame takes in a bundle, with its length prefix.</summary>
     public static int SizeOf(PeerFrame frame) => sizeof(uint) + frame.Bytes.Length;
 
+    /// <summary>Copies the frames, each after its length, into one new bundle with a checksum.</summary>
     public static PeerFrame Encode(List<PeerFrame> frames)
     {
         byte[] bundle = Header.Allocate(frames.Sum(SizeOf));
@@ -30,7 +34,10 @@ internal static class BundleBody
         return PeerFrameHeader.Seal(bundle);
     }
 
-    /// <summary>All frames of a bundle, or none. Each is checked later like one that came alone.</summary>
+    /// <summary>
+    /// Verifies a bundle, and splits it into copies of its frames. If it is malformed, no frame is returned. Each frame is verified later,
+    /// like one that came alone.
+    /// </summary>
     public static bool TryDecode(PeerFrame bundle, [NotNullWhen(true)] out List<PeerFrame>? frames, [NotNullWhen(false)] out string? error)
     {
         frames = null;
@@ -40,7 +47,8 @@ internal static class BundleBody
         }
 
         List<PeerFrame> read = [];
-        for (ReadOnlySpan<byte> rest = body.Span; !rest.IsEmpty; rest = rest[SizeOf(read[^1])..])
+        ReadOnlySpan<byte> rest = body.Span;
+        while (!rest.IsEmpty)
         {
             if (!BinaryPrimitives.TryReadInt32LittleEndian(rest, out int length)
                 || length < PeerFrameHeader.Size
@@ -51,18 +59,21 @@ internal static class BundleBody
             }
 
             // A copy: an entry that stays in one stream's log must not keep the frames of all others in memory.
-            read.Add(new PeerFrame(rest.Slice(sizeof(uint), length).ToArray()));
-            if (IsBundle(read[^1]))
+            PeerFrame frame = new(rest.Slice(sizeof(uint), length).ToArray());
+            if (IsBundle(frame))
             {
                 error = "a bundle within a bundle";
                 return false;
             }
+
+            read.Add(frame);
+            rest = rest[SizeOf(frame)..];
         }
 
         frames = read;
         return true;
     }
 
-    /// <summary>Whether it claims to be one.</summary>
+    /// <summary>Returns whether a frame's type byte says that it is a bundle. Nothing else of the frame is verified.</summary>
     public static bool IsBundle(PeerFrame frame) => frame.Bytes.Span is [_, (byte)PeerFrameType.Bundle, ..];
 }

@@ -23,7 +23,7 @@ internal sealed class BundleNegotiation(Address node, FrameBundler bundler, IAct
     /// <summary>The connection or its use has changed, and another version may be there now.</summary>
     public void Restart(bool isWanted)
     {
-        bundler.Switch(on: false);
+        bundler.SetEnabled(false);
         _question++;
         _retry = FirstRetry;
         timers.Cancel(this);
@@ -46,7 +46,7 @@ internal sealed class BundleNegotiation(Address node, FrameBundler bundler, IAct
         if (question == _question)
         {
             timers.Cancel(this);
-            bundler.Switch(on: true);
+            bundler.SetEnabled(true);
         }
     }
 }

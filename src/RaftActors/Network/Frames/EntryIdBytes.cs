@@ -2,7 +2,7 @@ using System.Buffers.Binary;
 
 namespace RaftActors.Internal.Network.Frames;
 
-/// <summary>An entry's id in records and frames: term 8, index 8, little-endian.</summary>
+/// <summary>Encodes the id of a log entry in records and frames: 8 bytes for its term, then 8 for its index, little-endian.</summary>
 internal static class EntryIdBytes
 {
     public static void Write(Span<byte> to, EntryId id)

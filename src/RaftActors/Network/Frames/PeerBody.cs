@@ -5,48 +5,91 @@ using RaftActors.Remoting;
 
 namespace RaftActors.Internal.Network.Frames;
 
-/// <summary>The bodies of peer frames. Little-endian; each is described where it is written. Extend-only.</summary>
+/// <summary>
+/// Encodes the messages of the Raft protocol as peer frames, and decodes their bodies. Numbers are little-endian. Each layout is described
+/// at its encoder, with sizes in bytes, and may only be extended.
+/// </summary>
 internal static class PeerBody
 {
-    /// <summary>Bytes in front of the only batch of an append whose header is the longest one: what <see cref="EncodeInPlace"/> needs.</summary>
-    public const int RoomOfAppend = PeerFrameHeader.MaxSize + AppendSize + sizeof(uint);
+    /// <summary>
+    /// The bytes to leave free before a new batch, so that <see cref="EncodeInPlace"/> can build an append around it without a copy: the
+    /// longest header, the append's fixed fields, and the batch's length.
+    /// </summary>
+    public const int RoomOfAppend = PeerFrameHeader.MaxSize + AppendFieldsSize + sizeof(uint);
 
-    private const int AppendSize = 28;
+    /// <summary>The bytes of an append's body before its batches: token 8, previous term 8, commit index 8, and batch count 4.</summary>
+    private const int AppendFieldsSize = 28;
+
+    /// <summary>A flag of an accepted append reply: the follower has too much to apply, and takes no entries for now.</summary>
     private const long FlagBusy = 1;
+
+    /// <summary>
+    /// A flag of an accepted append reply: the follower accepts appends without a destination, so the leader may send it the same frame as
+    /// other followers.
+    /// </summary>
     private const long FlagTakesUnaddressed = 2;
+
+    /// <summary>
+    /// A flag of an accepted append reply: the follower has applied all that is committed, so the idle stream may quiesce.
+    /// </summary>
     private const long FlagMayQuiesce = 4;
+
+    /// <summary>A flag of an accepted append reply: the follower can read compressed batches and frames.</summary>
     private const long FlagReadsCompressed = 8;
+
+    /// <summary>A flag of an accepted append reply: the follower's fitness to lead is <see cref="Fitness.Impaired"/>.</summary>
     private const long FlagImpaired = 16;
+
+    /// <summary>A flag of an accepted append reply: the follower's state machine has stopped, or the follower is shutting down.</summary>
     private const long FlagStopped = 32;
+
+    /// <summary>A flag of an accepted append reply: the follower is short of disk space.</summary>
     private const long FlagDiskFull = 64;
+
+    /// <summary>The bytes of a vote request's body: flags 1, and the term of the candidate's last entry 8.</summary>
     private const int VoteSize = 9;
+
+    /// <summary>
+    /// The bytes of a vote request's body from a candidate that joined the stream later: 16 more, for the term and index of the entry that
+    /// added it.
+    /// </summary>
     private const int VoteSizeWithTenure = 25;
+
+    /// <summary>A flag of a vote request and of its reply: this is a pre-vote, which changes nobody's term.</summary>
     private const byte FlagPreVote = 1;
+
+    /// <summary>A flag of a vote request: the leader has asked for this election, to transfer its leadership.</summary>
     private const byte FlagTransfer = 2;
+
+    /// <summary>A flag of a vote reply: the voter knows that the candidate has been removed from the stream.</summary>
     private const byte FlagCandidateIsRemoved = 2;
 
-    /// <summary>Encodes a message of the protocol into one array.</summary>
-    public static PeerFrame Encode(PeerMessage message, StreamId stream, NodeId from, NodeId to, FrameIdentity identity = default) => message switch
-    {
-        AppendEntries append => Encode(append, stream, from, to, identity),
-        AppendEntriesReply reply => Encode(reply, stream, from, to, identity),
-        RequestVote request => Encode(request, stream, from, to, identity),
-        RequestVoteReply reply => Encode(reply, stream, from, to, identity),
-        TimeoutNow request => PeerFrameHeader.Seal(new PeerFrameHeader(PeerFrameType.TimeoutNow, from, to, request.Term, LogIndex.Zero, false, stream, identity).Allocate(0)),
-        ReadIndexRequest request => Encode(request, stream, from, to, identity),
-        ReadIndexReply reply => Encode(reply, stream, from, to, identity),
-        InstallSnapshot install => SnapshotBody.Encode(install, stream, from, to, identity),
-        InstallSnapshotReply reply => SnapshotBody.Encode(reply, stream, from, to, identity),
-        RecoveryNotice notice => Encode(notice, stream, from, to, identity),
-        Introduction introduction => IntroductionBody.Encode(introduction, stream, from, to, identity),
-        _ => throw new ArgumentException($"There is no frame for a {message.GetType().Name}.", nameof(message)),
-    };
+    /// <summary>Encodes any message of the Raft protocol as one frame, with header and checksum. Batches are not compressed.</summary>
+    public static PeerFrame Encode(PeerMessage message, StreamId stream, NodeId from, NodeId to, FrameIdentity identity = default) =>
+        message switch
+        {
+            AppendEntries append => Encode(append, stream, from, to, identity, compressed: false),
+            AppendEntriesReply reply => EncodeAppendReply(reply, stream, from, to, identity),
+            RequestVote request => EncodeVote(request, stream, from, to, identity),
+            RequestVoteReply reply => EncodeVoteReply(reply, stream, from, to, identity),
+            TimeoutNow request => EncodeTimeoutNow(request, stream, from, to, identity),
+            ReadIndexRequest request => EncodeReadIndex(request, stream, from, to, identity),
+            ReadIndexReply reply => EncodeReadIndexReply(reply, stream, from, to, identity),
+            InstallSnapshot install => SnapshotBody.Encode(install, stream, from, to, identity),
+            InstallSnapshotReply reply => SnapshotBody.Encode(reply, stream, from, to, identity),
+            RecoveryNotice notice => EncodeRecoveryNotice(notice, stream, from, to, identity),
+            Introduction introduction => IntroductionBody.Encode(introduction, stream, from, to, identity),
+            _ => throw new ArgumentException($"There is no frame for a {message.GetType().Name}.", nameof(message)),
+        };
 
-    /// <summary>Reads the body of a protocol message. Nothing is believed before it is checked, nothing is copied.</summary>
+    /// <summary>
+    /// Decodes the body of a frame into a message of the Raft protocol; false if it is malformed, or no such message. Lengths and ranges
+    /// are checked before they are used, and uncompressed entries are not copied.
+    /// </summary>
     /// <param name="header">The frame's header.</param>
     /// <param name="body">The frame's body.</param>
-    /// <param name="message">The message.</param>
-    /// <param name="error">What is wrong with it.</param>
+    /// <param name="message">The decoded message; null on failure.</param>
+    /// <param name="error">What is wrong with the body; null on success.</param>
     /// <param name="maxBytes">The maximum size of the entries after decompression.</param>
     public static bool TryDecode(
         in PeerFrameHeader header,
@@ -67,31 +110,16 @@ internal static class PeerBody
                 return TryDecodeVote(header, body.Span, out message, out error);
             case PeerFrameType.RequestVoteReply:
                 return TryDecodeVoteReply(header, body.Span, out message, out error);
-            case PeerFrameType.TimeoutNow when !HasLength(body.Span, 0, out error):
-            case PeerFrameType.ReadIndexRequest or PeerFrameType.ReadIndexReply when !HasLength(body.Span, 8, out error):
-                return false;
             case PeerFrameType.TimeoutNow:
-                message = new TimeoutNow(header.Term);
-                return true;
-            case PeerFrameType.ReadIndexRequest:
-                message = new ReadIndexRequest(header.Term, BinaryPrimitives.ReadUInt64LittleEndian(body.Span));
-                return true;
-            case PeerFrameType.ReadIndexReply:
-                message = new ReadIndexReply(header.Term, BinaryPrimitives.ReadUInt64LittleEndian(body.Span), header.Accepted, header.Index);
-                return true;
+                return TryDecodeTimeoutNow(header, body.Span, out message, out error);
+            case PeerFrameType.ReadIndexRequest or PeerFrameType.ReadIndexReply:
+                return TryDecodeReadIndex(header, body.Span, out message, out error);
             case PeerFrameType.SnapshotBlock:
                 return SnapshotBody.TryDecodeBlock(header, body, out message, out error);
             case PeerFrameType.SnapshotBlockReply:
                 return SnapshotBody.TryDecodeReply(header, body.Span, out message, out error);
             case PeerFrameType.RecoveryNotice:
-                if (!MembershipCodec.TryDecode(body.Span, out StreamMembership? membership))
-                {
-                    error = "a notice of a recovery with an unreadable membership";
-                    return false;
-                }
-
-                message = new RecoveryNotice(header.Term, membership);
-                return true;
+                return TryDecodeRecoveryNotice(header, body.Span, out message, out error);
             case PeerFrameType.Introduction:
                 return IntroductionBody.TryDecode(header, body.Span, out message, out error);
             default:
@@ -100,41 +128,49 @@ internal static class PeerBody
         }
     }
 
-    // Index: previous index. Accepted: the stream is to rest. Body: token 8, previous term 8, commit 8, batch count 4, then per batch length 4 and the batch as it stands in the log.
-    private static PeerFrame Encode(AppendEntries append, StreamId stream, NodeId from, NodeId to, FrameIdentity identity) =>
-        Encode(append, stream, from, to, identity, compressed: false);
-
-    /// <summary>Encodes an append, for a peer that reads compressed batches or for one that may not.</summary>
+    /// <summary>
+    /// Encodes an append into a new frame, with copies of its batches. Those that have a compressed form are sent in it if
+    /// <paramref name="compressed"/> is true, which the peer must have announced that it reads.
+    /// </summary>
+    /// <remarks>
+    /// Header: the index is the previous index, and "accepted" tells the stream to quiesce. Body: token 8, previous term 8, commit index 8,
+    /// batch count 4, and then for each batch its length 4 and its bytes as they are in the log.
+    /// </remarks>
     public static PeerFrame Encode(AppendEntries append, StreamId stream, NodeId from, NodeId to, FrameIdentity identity, bool compressed)
     {
-        int size = AppendSize;
+        int size = AppendFieldsSize;
         foreach (EntryBatch batch in append.Batches)
         {
-            size = checked(size + 4 + Form(batch).Length);
+            size = checked(size + 4 + BytesOf(batch).Length);
         }
 
-        PeerFrameHeader header = new(PeerFrameType.AppendEntries, from, to, append.Term, append.Previous.Index, append.Quiesces, stream, identity);
+        PeerFrameHeader header = new(
+            PeerFrameType.AppendEntries, from, to, append.Term, append.Previous.Index, append.Quiesces, stream, identity);
         byte[] frame = header.Allocate(size);
         Span<byte> body = frame.AsSpan(header.Length);
-        WriteAppend(append, body);
-        int at = AppendSize;
+        WriteAppendFields(append, body);
+        int at = AppendFieldsSize;
         foreach (EntryBatch batch in append.Batches)
         {
-            ReadOnlyMemory<byte> form = Form(batch);
-            BinaryPrimitives.WriteUInt32LittleEndian(body[at..], (uint)form.Length);
-            form.Span.CopyTo(body[(at + 4)..]);
-            at += 4 + form.Length;
+            ReadOnlyMemory<byte> bytes = BytesOf(batch);
+            BinaryPrimitives.WriteUInt32LittleEndian(body[at..], (uint)bytes.Length);
+            bytes.Span.CopyTo(body[(at + 4)..]);
+            at += 4 + bytes.Length;
         }
 
         return PeerFrameHeader.Seal(frame);
 
-        ReadOnlyMemory<byte> Form(EntryBatch batch) => compressed ? BatchPacking.Shortest(batch) : batch.Encoded;
+        ReadOnlyMemory<byte> BytesOf(EntryBatch batch) => compressed ? BatchPacking.Shortest(batch) : batch.Encoded;
     }
 
     /// <summary>
-    /// Encodes an append around its only batch, without a copy of that: the frame is the batch's own array. For nobody in particular, so that it can go to every peer that lacks the same.
+    /// Encodes an append of a single batch in the free bytes before that batch, so that the batch's array becomes the frame, without a
+    /// copy. The frame has no destination, so that it can go to every peer that needs this append.
     /// </summary>
-    /// <returns>Null when the batch has no room for that, or was sent in this way before: then each peer needs a frame of its own.</returns>
+    /// <returns>
+    /// Null if the append has not exactly one batch, or the batch has no such free bytes, or they are already used. Each peer then needs a
+    /// frame of its own.
+    /// </returns>
     public static PeerFrame? EncodeInPlace(AppendEntries append, StreamId stream, NodeId from, FrameIdentity identity)
     {
         if (append.Batches.Count != 1 || !append.Batches[0].TryTakeRoom(RoomOfAppend, out byte[]? frame))
@@ -142,35 +178,45 @@ internal static class PeerBody
             return null;
         }
 
-        new PeerFrameHeader(PeerFrameType.AppendEntries, from, NodeId.None, append.Term, append.Previous.Index, false, stream, identity).WriteLongest(frame);
+        PeerFrameHeader header = new(
+            PeerFrameType.AppendEntries, from, NodeId.None, append.Term, append.Previous.Index, false, stream, identity);
+        header.WriteLongest(frame);
         Span<byte> body = frame.AsSpan(PeerFrameHeader.MaxSize);
-        WriteAppend(append, body);
-        BinaryPrimitives.WriteUInt32LittleEndian(body[AppendSize..], (uint)append.Batches[0].Encoded.Length);
+        WriteAppendFields(append, body);
+        BinaryPrimitives.WriteUInt32LittleEndian(body[AppendFieldsSize..], (uint)append.Batches[0].Encoded.Length);
         return PeerFrameHeader.Seal(frame);
     }
 
     /// <summary>
-    /// The same reply as <see cref="Encode(PeerMessage, StreamId, NodeId, NodeId, FrameIdentity)"/> makes of it; an accepted one says that its
-    /// sender takes appends that are for nobody in particular, and reads what is compressed.
+    /// Encodes an append reply that, if it is an accepted one, also announces what this member supports: it takes appends without a
+    /// destination, and reads compressed data. <paramref name="run"/> identifies this start of the member; see <see cref="RunOf"/>.
     /// </summary>
     public static PeerFrame EncodeTakesUnaddressed(
         AppendEntriesReply reply, StreamId stream, NodeId from, NodeId to, FrameIdentity identity, int run = 0) =>
-        Encode(reply, stream, from, to, identity, takesUnaddressed: true, run);
+        EncodeAppendReply(reply, stream, from, to, identity, takesUnaddressed: true, run);
 
     /// <summary>
-    /// The upper half of an accepted reply's flags: a positive number that changes when the sender restarts. Releases up to 0.2.0, which
-    /// do not read <see cref="PeerFrameType.Replica"/> frames, send 0.
+    /// Reads the sender's run from the body of an accepted append reply: a positive number, in the upper half of the flags, that changes
+    /// when the sender restarts. Releases up to 0.2.0, which do not read <see cref="PeerFrameType.Replica"/> frames, send 0.
     /// </summary>
     public static int RunOf(ReadOnlySpan<byte> reply) => BinaryPrimitives.ReadInt32LittleEndian(reply[20..]);
 
-    /// <summary>Whether the sender of an accepted reply, whose body can be read, has said that.</summary>
-    public static bool TakesUnaddressed(ReadOnlySpan<byte> reply) => (BinaryPrimitives.ReadInt64LittleEndian(reply[16..]) & FlagTakesUnaddressed) != 0;
+    /// <summary>
+    /// Returns whether the sender of an accepted append reply takes appends without a destination, which lets the leader send one frame to
+    /// several followers. <paramref name="reply"/> is the body, already validated.
+    /// </summary>
+    public static bool TakesUnaddressed(ReadOnlySpan<byte> reply) =>
+        (BinaryPrimitives.ReadInt64LittleEndian(reply[16..]) & FlagTakesUnaddressed) != 0;
 
-    /// <summary>Whether the sender of an accepted reply, whose body can be read, reads what is compressed.</summary>
+    /// <summary>
+    /// Returns whether the sender of an accepted append reply can read compressed data. <paramref name="reply"/> is the body, already
+    /// validated.
+    /// </summary>
     public static bool ReadsCompressed(ReadOnlySpan<byte> reply) =>
         (BinaryPrimitives.ReadInt64LittleEndian(reply[16..]) & FlagReadsCompressed) != 0;
 
-    private static void WriteAppend(AppendEntries append, Span<byte> body)
+    /// <summary>Writes the fixed fields at the start of an append's body: token, previous term, commit index and batch count.</summary>
+    private static void WriteAppendFields(AppendEntries append, Span<byte> body)
     {
         BinaryPrimitives.WriteUInt64LittleEndian(body, append.Token);
         BinaryPrimitives.WriteInt64LittleEndian(body[8..], append.Previous.Term.Value);
@@ -178,6 +224,10 @@ internal static class PeerBody
         BinaryPrimitives.WriteUInt32LittleEndian(body[24..], (uint)append.Batches.Count);
     }
 
+    /// <summary>
+    /// Decodes the body of an append, and verifies its fields and batches. <paramref name="maxBytes"/> limits the total size to which
+    /// compressed batches may expand.
+    /// </summary>
     private static bool TryDecodeAppend(
         in PeerFrameHeader header,
         ReadOnlyMemory<byte> body,
@@ -187,7 +237,7 @@ internal static class PeerBody
     {
         message = null;
         ReadOnlySpan<byte> span = body.Span;
-        if (span.Length < AppendSize)
+        if (span.Length < AppendFieldsSize)
         {
             error = $"append entries of {span.Length} bytes";
             return false;
@@ -197,15 +247,39 @@ internal static class PeerBody
         Term previousTerm = new(BinaryPrimitives.ReadInt64LittleEndian(span[8..]));
         long commit = BinaryPrimitives.ReadInt64LittleEndian(span[16..]);
         uint count = BinaryPrimitives.ReadUInt32LittleEndian(span[24..]);
-        if (previousTerm.Value < 0 || previousTerm > header.Term || commit < 0 || count > (uint)(span.Length - AppendSize) / (4 + EntryBatch.HeaderSize))
+        uint maxCount = (uint)(span.Length - AppendFieldsSize) / (4 + EntryBatch.HeaderSize);
+        bool isPreviousTermValid = previousTerm.Value >= 0 && previousTerm <= header.Term;
+        if (!isPreviousTermValid || commit < 0 || count > maxCount)
         {
             error = $"append entries with previous term {previousTerm}, commit {commit} and {count} batches";
             return false;
         }
 
         EntryBatch[] batches = count == 0 ? [] : new EntryBatch[count];
-        EntryId last = new(previousTerm, header.Index);
-        int at = AppendSize;
+        EntryId previous = new(previousTerm, header.Index);
+        if (!TryDecodeBatches(body[AppendFieldsSize..], previous, header.Term, maxBytes, batches, out error))
+        {
+            return false;
+        }
+
+        message = new AppendEntries(header.Term, token, previous, new LogIndex(commit), batches) { Quiesces = header.Accepted };
+        return true;
+    }
+
+    /// <summary>
+    /// Fills <paramref name="batches"/> from the length-prefixed batches of an append, which must use up <paramref name="bytes"/> exactly.
+    /// Each batch must directly follow the entry before it, with a term between that entry's and the sender's.
+    /// </summary>
+    private static bool TryDecodeBatches(
+        ReadOnlyMemory<byte> bytes,
+        EntryId previous,
+        Term senderTerm,
+        int maxBytes,
+        EntryBatch[] batches,
+        [NotNullWhen(false)] out string? error)
+    {
+        ReadOnlySpan<byte> span = bytes.Span;
+        int at = 0;
         for (int i = 0; i < batches.Length; i++)
         {
             if (!BinaryPrimitives.TryReadUInt32LittleEndian(span[at..], out uint length) || length > (uint)(span.Length - at - 4))
@@ -214,61 +288,86 @@ internal static class PeerBody
                 return false;
             }
 
-            if (!BatchPacking.TryDecode(body.Slice(at + 4, (int)length), maxBytes, out EntryBatch? batch, out error))
+            if (!BatchPacking.TryDecode(bytes.Slice(at + 4, (int)length), maxBytes, out EntryBatch? batch, out error))
             {
                 return false;
             }
 
             maxBytes -= BatchPacking.IsPacked(batch) ? batch.Encoded.Length : 0;
-
-            if (batch.FirstIndex != last.Index.Next || batch.Term < last.Term || batch.Term > header.Term)
+            if (batch.FirstIndex != previous.Index.Next || batch.Term < previous.Term || batch.Term > senderTerm)
             {
-                error = $"batch {batch} does not follow {last} in term {header.Term}";
+                error = $"batch {batch} does not follow {previous} in term {senderTerm}";
                 return false;
             }
 
             batches[i] = batch;
-            last = batch.LastId;
+            previous = batch.LastId;
             at += 4 + (int)length;
         }
 
-        if (at != span.Length)
-        {
-            error = $"{span.Length - at} bytes after the last batch";
-            return false;
-        }
-
-        error = null;
-        message = new AppendEntries(header.Term, token, new EntryId(previousTerm, header.Index), new LogIndex(commit), batches)
-        {
-            Quiesces = header.Accepted,
-        };
-        return true;
+        error = at == span.Length ? null : $"{span.Length - at} bytes after the last batch";
+        return error is null;
     }
 
-    // Index: current index. Accepted: as in the message. Body: token 8; refused: hint term 8, hint index 8; accepted: applied index 8, flags 8 (1 busy, 2 takes appends with
-    // destination 0, 4 may rest, 8 reads what is compressed, 16 impaired, 32 state machine stopped),
-    // which older nodes take for a hint and do not look at.
-    private static PeerFrame Encode(
+    /// <summary>
+    /// Encodes a follower's reply to an append. The header has the follower's current index, and whether it has accepted. The body has the
+    /// token 8, and then either the applied index 8 and flags 8 if it has accepted, or the conflict hint's term 8 and index 8 if not.
+    /// </summary>
+    /// <remarks>Older nodes take the applied index and the flags for a conflict hint, which they ignore in an accepted reply.</remarks>
+    private static PeerFrame EncodeAppendReply(
         AppendEntriesReply reply, StreamId stream, NodeId from, NodeId to, FrameIdentity identity,
         bool takesUnaddressed = false, int run = 0)
     {
-        PeerFrameHeader header = new(PeerFrameType.AppendEntriesReply, from, to, reply.Term, reply.CurrentIndex, reply.Accepted, stream, identity);
+        PeerFrameHeader header = new(
+            PeerFrameType.AppendEntriesReply, from, to, reply.Term, reply.CurrentIndex, reply.Accepted, stream, identity);
         byte[] frame = header.Allocate(24);
         Span<byte> body = frame.AsSpan(header.Length);
         BinaryPrimitives.WriteUInt64LittleEndian(body, reply.Token);
-        BinaryPrimitives.WriteInt64LittleEndian(body[8..], reply.Accepted ? reply.Applied.Value : reply.ConflictHint.Term.Value);
-        long flags = FlagsOf(reply, takesUnaddressed) | ((long)run << 32);
-        BinaryPrimitives.WriteInt64LittleEndian(body[16..], reply.Accepted ? flags : reply.ConflictHint.Index.Value);
+        if (reply.Accepted)
+        {
+            BinaryPrimitives.WriteInt64LittleEndian(body[8..], reply.Applied.Value);
+            BinaryPrimitives.WriteInt64LittleEndian(body[16..], AcceptedFlagsOf(reply, takesUnaddressed) | ((long)run << 32));
+        }
+        else
+        {
+            BinaryPrimitives.WriteInt64LittleEndian(body[8..], reply.ConflictHint.Term.Value);
+            BinaryPrimitives.WriteInt64LittleEndian(body[16..], reply.ConflictHint.Index.Value);
+        }
+
         return PeerFrameHeader.Seal(frame);
     }
 
-    private static long FlagsOf(AppendEntriesReply reply, bool takesUnaddressed) =>
-        (reply.Busy ? FlagBusy : 0) | (takesUnaddressed ? FlagTakesUnaddressed | FlagReadsCompressed : 0)
-        | (reply.MayQuiesce ? FlagMayQuiesce : 0) | (reply.IsDiskFull ? FlagDiskFull : 0)
+    /// <summary>
+    /// Returns the flags of an accepted append reply: the follower's condition and, if <paramref name="takesUnaddressed"/> is true, that it
+    /// takes appends without a destination and reads compressed data.
+    /// </summary>
+    private static long AcceptedFlagsOf(AppendEntriesReply reply, bool takesUnaddressed) =>
+        (reply.Busy ? FlagBusy : 0)
+        | (takesUnaddressed ? FlagTakesUnaddressed | FlagReadsCompressed : 0)
+        | (reply.MayQuiesce ? FlagMayQuiesce : 0)
+        | (reply.IsDiskFull ? FlagDiskFull : 0)
         | reply.Fitness switch { Fitness.Impaired => FlagImpaired, Fitness.Stopped => FlagStopped, _ => 0 };
 
-    private static bool TryDecodeAppendReply(in PeerFrameHeader header, ReadOnlySpan<byte> body, [NotNullWhen(true)] out PeerMessage? message, [NotNullWhen(false)] out string? error)
+    /// <summary>Returns a follower's fitness to lead from the flags of its accepted append reply. The worst flag counts.</summary>
+    private static Fitness FitnessOf(long flags)
+    {
+        if ((flags & FlagStopped) != 0)
+        {
+            return Fitness.Stopped;
+        }
+
+        return (flags & FlagImpaired) != 0 ? Fitness.Impaired : Fitness.Fit;
+    }
+
+    /// <summary>
+    /// Decodes a follower's reply to an append. The two numbers after the token are the applied index and the flags if the append was
+    /// accepted, and otherwise the term and index of the conflict hint.
+    /// </summary>
+    private static bool TryDecodeAppendReply(
+        in PeerFrameHeader header,
+        ReadOnlySpan<byte> body,
+        [NotNullWhen(true)] out PeerMessage? message,
+        [NotNullWhen(false)] out string? error)
     {
         message = null;
         if (!HasLength(body, 24, out error))
@@ -290,14 +389,17 @@ internal static class PeerBody
             {
                 IsDiskFull = (second & FlagDiskFull) != 0,
                 MayQuiesce = (second & FlagMayQuiesce) != 0,
-                Fitness = (second & FlagStopped) != 0 ? Fitness.Stopped : (second & FlagImpaired) != 0 ? Fitness.Impaired : Fitness.Fit,
+                Fitness = FitnessOf(second),
             }
             : new AppendEntriesReply(header.Term, token, false, header.Index, new EntryId(new Term(first), new LogIndex(second)));
         return true;
     }
 
-    // Index: last index. Body: flags 1 (1 pre-vote, 2 transfer), last term 8; for a candidate that joined later the entry that took it in 16.
-    private static PeerFrame Encode(RequestVote request, StreamId stream, NodeId from, NodeId to, FrameIdentity identity)
+    /// <summary>
+    /// Encodes a candidate's request for a vote or pre-vote. The header has the index of its last entry. The body has flags 1 and that
+    /// entry's term 8, and for a candidate that joined the stream later, the id of the entry that added it 16.
+    /// </summary>
+    private static PeerFrame EncodeVote(RequestVote request, StreamId stream, NodeId from, NodeId to, FrameIdentity identity)
     {
         PeerFrameHeader header = new(PeerFrameType.RequestVote, from, to, request.Term, request.LastEntry.Index, false, stream, identity);
         byte[] frame = header.Allocate(request.Joined == EntryId.Zero ? VoteSize : VoteSizeWithTenure);
@@ -312,30 +414,44 @@ internal static class PeerBody
         return PeerFrameHeader.Seal(frame);
     }
 
-    private static bool TryDecodeVote(in PeerFrameHeader header, ReadOnlySpan<byte> body, [NotNullWhen(true)] out PeerMessage? message, [NotNullWhen(false)] out string? error)
+    /// <summary>
+    /// Decodes a request for a vote or pre-vote, with or without the entry that added the candidate. It refuses unknown flags, and a last
+    /// term above the request's own.
+    /// </summary>
+    private static bool TryDecodeVote(
+        in PeerFrameHeader header,
+        ReadOnlySpan<byte> body,
+        [NotNullWhen(true)] out PeerMessage? message,
+        [NotNullWhen(false)] out string? error)
     {
         message = null;
-        if (!HasLength(body, body.Length == VoteSizeWithTenure ? VoteSizeWithTenure : VoteSize, out error))
+        bool hasJoined = body.Length == VoteSizeWithTenure;
+        if (!HasLength(body, hasJoined ? VoteSizeWithTenure : VoteSize, out error))
         {
             return false;
         }
 
         long lastTerm = BinaryPrimitives.ReadInt64LittleEndian(body[1..]);
-        if ((body[0] & ~(FlagPreVote | FlagTransfer)) != 0 || lastTerm < 0 || lastTerm > header.Term.Value)
+        bool hasUnknownFlags = (body[0] & ~(FlagPreVote | FlagTransfer)) != 0;
+        if (hasUnknownFlags || lastTerm < 0 || lastTerm > header.Term.Value)
         {
             error = $"vote request with flags 0x{body[0]:x2} and last term {lastTerm}";
             return false;
         }
 
-        message = new RequestVote(header.Term, new EntryId(new Term(lastTerm), header.Index), (body[0] & FlagPreVote) != 0, (body[0] & FlagTransfer) != 0)
+        EntryId lastEntry = new(new Term(lastTerm), header.Index);
+        message = new RequestVote(header.Term, lastEntry, PreVote: (body[0] & FlagPreVote) != 0, Transfer: (body[0] & FlagTransfer) != 0)
         {
-            Joined = body.Length == VoteSize ? EntryId.Zero : EntryIdBytes.Read(body[9..]),
+            Joined = hasJoined ? EntryIdBytes.Read(body[9..]) : EntryId.Zero,
         };
         return true;
     }
 
-    // Accepted: granted. Body: flags 1 (1 pre-vote, 2 the candidate was removed), request term 8.
-    private static PeerFrame Encode(RequestVoteReply reply, StreamId stream, NodeId from, NodeId to, FrameIdentity identity)
+    /// <summary>
+    /// Encodes a voter's reply. The header says whether the vote is granted. The body has flags 1, and the term of the request that it
+    /// answers 8.
+    /// </summary>
+    private static PeerFrame EncodeVoteReply(RequestVoteReply reply, StreamId stream, NodeId from, NodeId to, FrameIdentity identity)
     {
         PeerFrameHeader header = new(PeerFrameType.RequestVoteReply, from, to, reply.Term, LogIndex.Zero, reply.Granted, stream, identity);
         byte[] frame = header.Allocate(9);
@@ -345,7 +461,14 @@ internal static class PeerBody
         return PeerFrameHeader.Seal(frame);
     }
 
-    private static bool TryDecodeVoteReply(in PeerFrameHeader header, ReadOnlySpan<byte> body, [NotNullWhen(true)] out PeerMessage? message, [NotNullWhen(false)] out string? error)
+    /// <summary>
+    /// Decodes a voter's reply to a request for a vote or pre-vote. It refuses unknown flags and a negative request term.
+    /// </summary>
+    private static bool TryDecodeVoteReply(
+        in PeerFrameHeader header,
+        ReadOnlySpan<byte> body,
+        [NotNullWhen(true)] out PeerMessage? message,
+        [NotNullWhen(false)] out string? error)
     {
         message = null;
         if (!HasLength(body, 9, out error))
@@ -354,18 +477,23 @@ internal static class PeerBody
         }
 
         long requestTerm = BinaryPrimitives.ReadInt64LittleEndian(body[1..]);
-        if ((body[0] & ~(FlagPreVote | FlagCandidateIsRemoved)) != 0 || requestTerm < 0)
+        bool hasUnknownFlags = (body[0] & ~(FlagPreVote | FlagCandidateIsRemoved)) != 0;
+        if (hasUnknownFlags || requestTerm < 0)
         {
             error = $"vote reply with flags 0x{body[0]:x2} and request term {requestTerm}";
             return false;
         }
 
-        message = new RequestVoteReply(header.Term, new Term(requestTerm), (body[0] & FlagPreVote) != 0, header.Accepted, (body[0] & FlagCandidateIsRemoved) != 0);
+        bool isPreVote = (body[0] & FlagPreVote) != 0;
+        bool isCandidateRemoved = (body[0] & FlagCandidateIsRemoved) != 0;
+        message = new RequestVoteReply(header.Term, new Term(requestTerm), isPreVote, header.Accepted, isCandidateRemoved);
         return true;
     }
 
-    // Body: context 8.
-    private static PeerFrame Encode(ReadIndexRequest request, StreamId stream, NodeId from, NodeId to, FrameIdentity identity)
+    /// <summary>
+    /// Encodes a follower's request for a read index. The body is the 8 bytes of its context, by which it recognizes the reply.
+    /// </summary>
+    private static PeerFrame EncodeReadIndex(ReadIndexRequest request, StreamId stream, NodeId from, NodeId to, FrameIdentity identity)
     {
         PeerFrameHeader header = new(PeerFrameType.ReadIndexRequest, from, to, request.Term, LogIndex.Zero, false, stream, identity);
         byte[] frame = header.Allocate(8);
@@ -373,8 +501,11 @@ internal static class PeerBody
         return PeerFrameHeader.Seal(frame);
     }
 
-    // Index and accepted: as in the message. Body: context 8.
-    private static PeerFrame Encode(ReadIndexReply reply, StreamId stream, NodeId from, NodeId to, FrameIdentity identity)
+    /// <summary>
+    /// Encodes the answer to a request for a read index. The header has that index, and whether the request was accepted. The body repeats
+    /// the 8 bytes of the request's context.
+    /// </summary>
+    private static PeerFrame EncodeReadIndexReply(ReadIndexReply reply, StreamId stream, NodeId from, NodeId to, FrameIdentity identity)
     {
         PeerFrameHeader header = new(PeerFrameType.ReadIndexReply, from, to, reply.Term, reply.Index, reply.Accepted, stream, identity);
         byte[] frame = header.Allocate(8);
@@ -382,8 +513,10 @@ internal static class PeerBody
         return PeerFrameHeader.Seal(frame);
     }
 
-    // Body: the membership, see MembershipCodec.
-    private static PeerFrame Encode(RecoveryNotice notice, StreamId stream, NodeId from, NodeId to, FrameIdentity identity)
+    /// <summary>
+    /// Encodes the notice that a forced recovery has taken place. The body is the membership, as <see cref="MembershipCodec"/> writes it.
+    /// </summary>
+    private static PeerFrame EncodeRecoveryNotice(RecoveryNotice notice, StreamId stream, NodeId from, NodeId to, FrameIdentity identity)
     {
         byte[] membership = MembershipCodec.Encode(notice.Membership);
         PeerFrameHeader header = new(PeerFrameType.RecoveryNotice, from, to, notice.Term, LogIndex.Zero, false, stream, identity);
@@ -392,6 +525,70 @@ internal static class PeerBody
         return PeerFrameHeader.Seal(frame);
     }
 
+    /// <summary>Decodes the notice of a forced recovery, whose body is a membership.</summary>
+    private static bool TryDecodeRecoveryNotice(
+        in PeerFrameHeader header,
+        ReadOnlySpan<byte> body,
+        [NotNullWhen(true)] out PeerMessage? message,
+        [NotNullWhen(false)] out string? error)
+    {
+        message = null;
+        if (!MembershipCodec.TryDecode(body, out StreamMembership? membership))
+        {
+            error = "a notice of a recovery with an unreadable membership";
+            return false;
+        }
+
+        error = null;
+        message = new RecoveryNotice(header.Term, membership);
+        return true;
+    }
+
+    /// <summary>Decodes a request for a read index, or its reply, as the header's type says. The body of both is the context.</summary>
+    private static bool TryDecodeReadIndex(
+        in PeerFrameHeader header,
+        ReadOnlySpan<byte> body,
+        [NotNullWhen(true)] out PeerMessage? message,
+        [NotNullWhen(false)] out string? error)
+    {
+        message = null;
+        if (!HasLength(body, 8, out error))
+        {
+            return false;
+        }
+
+        ulong context = BinaryPrimitives.ReadUInt64LittleEndian(body);
+        message = header.Type == PeerFrameType.ReadIndexRequest
+            ? new ReadIndexRequest(header.Term, context)
+            : new ReadIndexReply(header.Term, context, header.Accepted, header.Index);
+        return true;
+    }
+
+    /// <summary>Encodes a leader's request that a voter campaign at once, to take over the leadership. It has no body.</summary>
+    private static PeerFrame EncodeTimeoutNow(TimeoutNow request, StreamId stream, NodeId from, NodeId to, FrameIdentity identity)
+    {
+        PeerFrameHeader header = new(PeerFrameType.TimeoutNow, from, to, request.Term, LogIndex.Zero, false, stream, identity);
+        return PeerFrameHeader.Seal(header.Allocate(0));
+    }
+
+    /// <summary>Decodes a leader's request that this voter campaign at once. Its body must be empty.</summary>
+    private static bool TryDecodeTimeoutNow(
+        in PeerFrameHeader header,
+        ReadOnlySpan<byte> body,
+        [NotNullWhen(true)] out PeerMessage? message,
+        [NotNullWhen(false)] out string? error)
+    {
+        message = null;
+        if (!HasLength(body, 0, out error))
+        {
+            return false;
+        }
+
+        message = new TimeoutNow(header.Term);
+        return true;
+    }
+
+    /// <summary>Returns whether a body has exactly the expected length; if not, <paramref name="error"/> gives both numbers.</summary>
     private static bool HasLength(ReadOnlySpan<byte> body, int length, [NotNullWhen(false)] out string? error)
     {
         error = body.Length == length ? null : $"a body of {body.Length} bytes where {length} belong";

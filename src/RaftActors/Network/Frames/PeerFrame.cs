@@ -4,8 +4,8 @@ using Akka.Event;
 namespace RaftActors.Remoting;
 
 /// <summary>
-/// One frame between members, encoded. What travels over Akka.Remote, with a serializer of its own. Frames to an unreachable member are not
-/// logged as dead letters.
+/// One encoded message between members, as it travels over Akka.Remote with a serializer of its own. Frames to an unreachable member are
+/// not logged as dead letters.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class PeerFrame : IDeadLetterSuppression
@@ -14,7 +14,7 @@ public sealed class PeerFrame : IDeadLetterSuppression
     /// <param name="bytes">One frame.</param>
     public PeerFrame(ReadOnlyMemory<byte> bytes) => Bytes = bytes;
 
-    /// <summary>Header and body.</summary>
+    /// <summary>The whole encoded frame: its <see cref="PeerFrameHeader"/>, followed by its body.</summary>
     public ReadOnlyMemory<byte> Bytes { get; }
 
     /// <inheritdoc/>

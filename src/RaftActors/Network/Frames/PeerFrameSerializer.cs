@@ -6,12 +6,17 @@ using Akka.Serialization;
 
 namespace RaftActors.Remoting;
 
-/// <summary>Carries <see cref="PeerFrame"/> over Akka.Remote: a fixed manifest, no type names from the wire, no copies.</summary>
+/// <summary>
+/// The Akka serializer of <see cref="PeerFrame"/>, whose bytes are already encoded. It has one fixed manifest, so no type name from the
+/// wire is resolved, and it avoids copies.
+/// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class PeerFrameSerializer : SerializerWithStringManifest
 {
+    /// <summary>The Akka serializer id of peer frames. It is part of the wire format, and must never change.</summary>
     internal const int Id = 4711;
 
+    /// <summary>The manifest of every peer frame in Akka.Remote's envelope. It is part of the wire format.</summary>
     private const string FrameManifest = "F1";
 
     /// <summary>Created by the extension, or by Akka when bound in HOCON.</summary>
@@ -24,15 +29,15 @@ public sealed class PeerFrameSerializer : SerializerWithStringManifest
     /// <inheritdoc/>
     public override int Identifier => Id;
 
-    /// <inheritdoc/>
+    /// <summary>Returns the one manifest of peer frames, and throws for any other object.</summary>
     public override string Manifest(object o) =>
         o is PeerFrame ? FrameManifest : throw new ArgumentException($"Not a peer frame: {o?.GetType()}.", nameof(o));
 
-    /// <inheritdoc/>
+    /// <summary>Returns a frame's bytes, which are already encoded, without a copy if they fill their array.</summary>
     public override byte[] ToBinary(object obj) =>
         obj is PeerFrame frame ? Bytes(frame.Bytes) : throw new ArgumentException($"Not a peer frame: {obj?.GetType()}.", nameof(obj));
 
-    /// <inheritdoc/>
+    /// <summary>Wraps received bytes in a <see cref="PeerFrame"/>, without copying or verifying them. An unknown manifest throws.</summary>
     public override object FromBinary(byte[] bytes, string manifest)
     {
         if (manifest != FrameManifest)
@@ -43,7 +48,7 @@ public sealed class PeerFrameSerializer : SerializerWithStringManifest
         return new PeerFrame(bytes);
     }
 
-    /// <summary>The array behind a memory when it is exactly that; otherwise a copy.</summary>
+    /// <summary>Returns the memory as an array: its underlying array if it covers all of that, and otherwise a copy.</summary>
     internal static byte[] Bytes(ReadOnlyMemory<byte> memory) =>
         MemoryMarshal.TryGetArray(memory, out ArraySegment<byte> segment) && segment.Offset == 0 && segment.Count == segment.Array!.Length
             ? segment.Array

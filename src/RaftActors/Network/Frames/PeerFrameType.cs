@@ -9,46 +9,46 @@ public enum PeerFrameType : byte
     /// <summary>Asks for a vote or pre-vote.</summary>
     RequestVote = 1,
 
-    /// <summary>Answers it.</summary>
+    /// <summary>Grants or refuses a <see cref="RequestVote"/>.</summary>
     RequestVoteReply = 2,
 
     /// <summary>Replicates entries, or is a heartbeat.</summary>
     AppendEntries = 3,
 
-    /// <summary>Answers it.</summary>
+    /// <summary>Accepts or refuses an <see cref="AppendEntries"/>.</summary>
     AppendEntriesReply = 4,
 
     /// <summary>Asks a leader from which index on a read is linearizable.</summary>
     ReadIndexRequest = 5,
 
-    /// <summary>Answers it.</summary>
+    /// <summary>Answers a <see cref="ReadIndexRequest"/> with the read index, or refuses it.</summary>
     ReadIndexReply = 6,
 
     /// <summary>Proposals that a member forwards to its leader.</summary>
     ForwardPropose = 7,
 
-    /// <summary>Their outcomes.</summary>
+    /// <summary>The outcomes of proposals that were forwarded to the leader.</summary>
     ForwardReply = 8,
 
-    /// <summary>Bytes from application to application.</summary>
+    /// <summary>A message that the application sends to the application on another member.</summary>
     UserMessage = 9,
 
     /// <summary>A part of a frame that was too large for the transport.</summary>
     Fragment = 10,
 
-    /// <summary>The receiver of a frame does not run its stream.</summary>
+    /// <summary>Tells the sender of a frame that the receiving node does not run that stream.</summary>
     UnknownStream = 11,
 
     /// <summary>A block of a snapshot.</summary>
     SnapshotBlock = 12,
 
-    /// <summary>Answers it.</summary>
+    /// <summary>Answers a <see cref="SnapshotBlock"/>.</summary>
     SnapshotBlockReply = 13,
 
     /// <summary>Asks a voter to campaign at once; no body.</summary>
     TimeoutNow = 14,
 
-    /// <summary>A fragment has arrived: the next may be sent.</summary>
+    /// <summary>Acknowledges a <see cref="Fragment"/>, so that its sender may send the next.</summary>
     FragmentReceived = 15,
 
     /// <summary>Tells which incarnations of the members its sender knows, and may ask the same.</summary>

@@ -12,25 +12,55 @@ using RaftActors.Internal.Scheduling;
 
 namespace RaftActors.Remoting;
 
-/// <summary>Peers talk over Akka.Remote, to the one well-known path <c>/user/raft</c> of each node, whatever the stream.</summary>
+/// <summary>
+/// The default transport between members. It sends frames over Akka.Remote, to the one well-known actor <c>/user/raft</c> of each node,
+/// whatever their stream.
+/// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class AkkaRemoteTransport : IPeerTransport
 {
-    // Akka.Remote wraps a message into an envelope with the paths of sender and recipient, serializer id and manifest.
+    /// <summary>
+    /// The bytes of Akka.Remote's <c>maximum-frame-size</c> that are reserved for its envelope around a frame: the paths of sender and
+    /// recipient, the serializer id and the manifest.
+    /// </summary>
     private const int EnvelopeBytes = 2048;
 
+    /// <summary>The setting that lists Akka.Remote's transports. The first one's section has the frame size limit.</summary>
     private const string TransportsKey = "akka.remote.enabled-transports";
 
     private readonly ExtendedActorSystem _system;
+
+    /// <summary>
+    /// The filter for Akka.Remote's own log lines about peers, which is told each peer's address; null if the system has none.
+    /// </summary>
     private readonly PeerLogFilter? _logFilter;
 
-    // Lazy, because streams start concurrently: a second Open would hand the negotiation a bundler that nobody sends through.
+    /// <summary>
+    /// The one connection to each peer node, shared by all streams. The values are lazy, because streams start concurrently, and a second
+    /// <see cref="Open"/> would give the bundle negotiation a bundler that nobody sends through.
+    /// </summary>
     private readonly ConcurrentDictionary<Address, Lazy<Connection>> _connections = new();
+
+    /// <summary>
+    /// The largest frame that a bundler may produce: <c>remoting.max-frame-bytes</c> if that is set and lower than the transport's limit.
+    /// </summary>
     private readonly int _maxBundleBytes;
+
+    /// <summary>
+    /// This node's <c>/user/raft</c>, which receives frames and is the sender of outgoing ones. Set by <see cref="Start"/>.
+    /// </summary>
     private IActorRef _receiver = ActorRefs.Nobody;
+
+    /// <summary>
+    /// The <see cref="MemberWatch"/> actor, which follows Akka.Remote's connections and reports their changes to subscribers. Set by
+    /// <see cref="Start"/>.
+    /// </summary>
     private IActorRef _reachability = ActorRefs.Nobody;
 
-    /// <summary>Created by the extension.</summary>
+    /// <summary>
+    /// Derives the frame size limits from the configuration, and checks that Akka.Remote's settings suit RaftActors. The extension creates
+    /// one for each actor system.
+    /// </summary>
     /// <param name="system">The actor system.</param>
     public AkkaRemoteTransport(ExtendedActorSystem system)
     {
@@ -39,7 +69,8 @@ public sealed class AkkaRemoteTransport : IPeerTransport
         long frame = FrameSizeOf(config, out string key);
         if (frame < EnvelopeBytes * 2)
         {
-            throw new RaftConfigurationException(key, config.GetString(key), $"must be at least {EnvelopeBytes * 2} bytes for frames between members");
+            throw new RaftConfigurationException(
+                key, config.GetString(key), $"must be at least {EnvelopeBytes * 2} bytes for frames between members");
         }
 
         MaxFrameBytes = (int)Math.Min(frame - EnvelopeBytes, int.MaxValue);
@@ -55,10 +86,13 @@ public sealed class AkkaRemoteTransport : IPeerTransport
         }
     }
 
-    /// <inheritdoc/>
+    /// <summary>The largest frame, in bytes, that fits into one message of Akka.Remote together with its envelope.</summary>
     public int MaxFrameBytes { get; }
 
-    /// <inheritdoc/>
+    /// <summary>
+    /// Registers the actor that receives frames, so that the adapter can deliver them directly, and starts the actor that watches the
+    /// connections. Called once, before any connection is opened.
+    /// </summary>
     public void Start(IActorRef receiver)
     {
         _receiver = receiver;
@@ -73,22 +107,39 @@ public sealed class AkkaRemoteTransport : IPeerTransport
         _reachability = _system.SystemActorOf(watch, BundleNegotiation.ActorName);
     }
 
-    /// <inheritdoc/>
-    public string? WhyNot(string address) =>
-        _system.Provider is not IRemoteActorRefProvider
-            ? "members on other nodes need akka.actor.provider = remote"
-            : PeerAddress.IsValid(address) ? null : $"'{address}' is neither host:port nor akka.tcp://system@host:port";
+    /// <summary>
+    /// Returns why a member at this address can never be reached: remoting is off, or the address is malformed. Null if it can be.
+    /// </summary>
+    public string? WhyNot(string address)
+    {
+        if (_system.Provider is not IRemoteActorRefProvider)
+        {
+            return "members on other nodes need akka.actor.provider = remote";
+        }
 
-    /// <inheritdoc/>
+        return PeerAddress.IsValid(address) ? null : $"'{address}' is neither host:port nor akka.tcp://system@host:port";
+    }
+
+    /// <summary>
+    /// Returns the connection to the node at this address, which all streams share, and creates it on first use. It neither blocks nor
+    /// fails when the node is down.
+    /// </summary>
     public IPeerConnection Connect(string address) =>
         _connections.GetOrAdd(PeerAddress.Resolve(address, _system.Provider.DefaultAddress), peer => new(() => Open(peer))).Value;
 
+    /// <summary>
+    /// Returns the <c>maximum-frame-size</c> in bytes of Akka.Remote's first transport, or Akka's default, and the key of that setting.
+    /// </summary>
     internal static long FrameSizeOf(Config config, out string key)
     {
         key = config.GetStringList(TransportsKey, []).FirstOrDefault("akka.remote.dot-netty.tcp") + ".maximum-frame-size";
         return config.HasPath(key) ? config.GetByteSize(key, null) ?? 128_000 : 128_000;
     }
 
+    /// <summary>
+    /// Sets up the way to a peer node: a bundler, which transmits through a <see cref="MemberRoute"/> if the adapter is present and the
+    /// peer is another system, and otherwise by ordinary messages. It also has the connection watched.
+    /// </summary>
     private Connection Open(Address peer)
     {
         _logFilter?.Add(peer);
@@ -103,21 +154,32 @@ public sealed class AkkaRemoteTransport : IPeerTransport
         return new Connection(this, peer, bundler);
     }
 
-    /// <summary>Shared by all streams that talk to this node.</summary>
+    /// <summary>The way to one peer node, shared by all streams that talk to it.</summary>
     private sealed class Connection(AkkaRemoteTransport transport, Address address, FrameBundler bundler) : IPeerConnection
     {
+        /// <summary>
+        /// Sends a frame to the node without blocking, possibly in a bundle with frames of other streams. It may be lost.
+        /// </summary>
         public void Send(PeerFrame frame) => bundler.Send(frame);
 
-        // A peer in this very actor system has no host in its path.
+        /// <summary>
+        /// Returns whether the sender of a frame is an actor at this peer's address. A peer in this very actor system has no host in its
+        /// path.
+        /// </summary>
         public bool IsPeer(IActorRef sender) =>
             sender.Path.Address == address || (sender.Path.Address.HasLocalScope && address == transport._system.Provider.DefaultAddress);
 
+        /// <summary>
+        /// Has the actor told when the connection to this node opens or breaks, in messages that <see cref="Interpret"/> understands.
+        /// </summary>
         public void Subscribe(IActorRef subscriber) =>
             transport._reachability.Tell(new MemberWatch.Subscribe(address, subscriber), subscriber);
 
+        /// <summary>Stops telling the actor about changes of the connection to this node.</summary>
         public void Unsubscribe(IActorRef subscriber) =>
             transport._reachability.Tell(new MemberWatch.Unsubscribe(address, subscriber), subscriber);
 
+        /// <summary>Translates a message that a subscriber has got into what it means for the connection to this node.</summary>
         public PeerConnectionChange Interpret(object message) => RemotingEvents.Interpret(message, address);
     }
 }

@@ -22,7 +22,7 @@ public sealed class FrameBundlerSpec
     [Fact]
     public void Frames_that_wait_together_must_be_one_message_and_a_lone_one_must_stay_as_it_is()
     {
-        _bundler.Switch(on: true);
+        _bundler.SetEnabled(true);
         PeerFrame[] frames = [Frame(1), Frame(2), Frame(3)];
         Array.ForEach(frames, _bundler.Send);
         Assert.Empty(_wire);
@@ -42,9 +42,9 @@ public sealed class FrameBundlerSpec
         _bundler.Send(frames[0]);
         Assert.Single(_wire);
 
-        _bundler.Switch(on: true);
+        _bundler.SetEnabled(true);
         Array.ForEach(frames[1..], _bundler.Send);
-        _bundler.Switch(on: false);
+        _bundler.SetEnabled(false);
         Assert.Equal(frames, _wire);
     }
 
@@ -65,7 +65,7 @@ public sealed class FrameBundlerSpec
                     RunDeferred();
                     break;
                 case 1:
-                    _bundler.Switch(on: random.Next(4) > 0);
+                    _bundler.SetEnabled(random.Next(4) > 0);
                     break;
             }
         }
