@@ -223,6 +223,7 @@ public sealed class CommittedEntries : IEnumerable<CommittedEntry>
     /// <summary>Walks committed entries in order.</summary>
     public struct Enumerator : IEnumerator<CommittedEntry>
     {
+        /// <summary>The entries that are enumerated, which give the index range, the skips and the waiters.</summary>
         private readonly CommittedEntries _entries;
 
         /// <summary>
@@ -231,6 +232,9 @@ public sealed class CommittedEntries : IEnumerable<CommittedEntry>
         /// </summary>
         private readonly bool _isTracked;
 
+        /// <summary>
+        /// The position in the whole batch, which also has entries that are not the application's, or are outside of the range.
+        /// </summary>
         private EntryBatch.Enumerator _batch;
 
         internal Enumerator(CommittedEntries entries, bool isTracked)

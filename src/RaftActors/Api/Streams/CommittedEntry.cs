@@ -13,6 +13,7 @@ public readonly struct CommittedEntry
     /// </summary>
     private readonly int _reuseCount;
 
+    /// <summary>Copies the fields of a log entry, and remembers the receiver of its reply with that one's current reuse count.</summary>
     internal CommittedEntry(in LogEntry entry, IProposalResult? waiter)
     {
         Index = entry.Id.Index;

@@ -5,44 +5,80 @@ using RaftActors.Internal.Scheduling;
 
 namespace RaftActors.Internal.Client.Requests;
 
-/// <summary>Knows the call that one instance of a state machine is in. Its caller writes, and any thread may read.</summary>
+/// <summary>
+/// Tracks the call that one instance of a state machine is in, so that a call that hangs can be reported and abandoned. The state machine's
+/// mailbox writes it, and any thread may read it.
+/// </summary>
 /// <remarks>
 /// It also recognizes a callback that waits for a request to its own stream. Making such a request is fine, so it cannot be refused up
 /// front. The mistake shows when the request times out while the callback is still running.
 /// </remarks>
 internal sealed class CallbackWatch(StreamContext member, RaftClock clock, DiskSpeed disk) : IRunningCommand
 {
+    /// <summary>The explanation for logs and errors when a callback has blocked on a request to its own stream.</summary>
     public const string Mistake =
         "a state machine callback blocked on a proposal or query. The stream cannot answer until the callback returns, so do not use "
         + ".Result, .Wait() or .GetResult() there: start the request and return";
 
+    /// <summary>The watch of the state machine whose message this thread is handling; null on any other thread.</summary>
     [ThreadStatic]
     private static CallbackWatch? _current;
 
+    /// <summary>The member that this state machine belongs to, by which requests to its own stream are recognized.</summary>
     private readonly StreamContext _member = member;
-    private readonly Lock _gate = new();
+
+    /// <summary>Guards the description of the current call, which other threads read.</summary>
+    private readonly Lock _lock = new();
+
+    /// <summary>The kind of the current call; null while the state machine is idle.</summary>
     private MachineCallKind? _kind;
+
+    /// <summary>When the current call began.</summary>
     private TimeSpan _since;
+
+    /// <summary>The entries that the current call applies; null for any other call.</summary>
     private CommittedEntries? _entries;
+
+    /// <summary>The type of the typed command or query that is being handled; null until it is decoded, and for other calls.</summary>
     private Type? _type;
+
+    /// <summary>The read whose query was started last. It is meaningful only while the current call is a query.</summary>
     private PendingRead? _read;
-    private TimeSpan? _deadline;
+
+    /// <summary>
+    /// The deadline of the first request that the current message's callbacks have made to their own stream; null if they have made none.
+    /// </summary>
+    private TimeSpan? _ownRequestDeadline;
+
+    /// <summary>True while an asynchronous call has given up its thread. Such a call does not count as hung.</summary>
     private bool _isAwaiting;
+
+    /// <summary>
+    /// Describes the current call if it is expected to take long; otherwise null. See <see cref="MachineCall.LongWork"/>.
+    /// </summary>
     private volatile string? _longWork;
+
+    /// <summary>Set for good when the runtime gives up on the current call, because it hangs or its entry is skipped.</summary>
     private volatile bool _isAbandoned;
 
-    // The last long work since Enter. The store then has to commit what that has written, which takes long too.
+    /// <summary>
+    /// The last long work in the current message; null if there was none. The store then has to commit what that has written, which takes
+    /// long too.
+    /// </summary>
     private string? _longWorkToStore;
 
-    /// <summary>Nothing may follow the current call, which stays the current one even if it returns.</summary>
+    /// <summary>
+    /// True if the runtime has given up on the current call. No other call may follow, and it is still reported as the current one after it
+    /// returns.
+    /// </summary>
     public bool IsAbandoned => _isAbandoned;
 
-    /// <summary>Null while the state machine is idle.</summary>
+    /// <summary>Describes the current call, with its kind and duration; null while the state machine is idle. Thread-safe.</summary>
     public MachineCall? Call
     {
         get
         {
-            lock (_gate)
+            lock (_lock)
             {
                 return _kind is not { } kind ? null : new MachineCall(kind, clock.Now - _since, _entries?.Reached ?? LogIndex.Zero, _type)
                 {
@@ -53,22 +89,35 @@ internal sealed class CallbackWatch(StreamContext member, RaftClock clock, DiskS
         }
     }
 
-    public bool HasBlocked => _deadline is { } deadline && clock.Now >= deadline;
+    /// <summary>
+    /// True if a callback has made a request to its own stream, and the message is still being handled after that request's deadline. The
+    /// callback has then probably waited for the answer.
+    /// </summary>
+    public bool HasBlocked => _ownRequestDeadline is { } deadline && clock.Now >= deadline;
 
+    /// <summary>
+    /// Notes the deadline of a request if it is made from a callback of the same member's state machine, for <see cref="HasBlocked"/>.
+    /// </summary>
     public static void OnRequest(StreamContext member, ClientRequest request)
     {
         if (_current is { } watch && watch._member == member)
         {
-            watch._deadline ??= request.Deadline;
+            watch._ownRequestDeadline ??= request.Deadline;
         }
     }
 
-    /// <summary>Only a caller that waits gets these exceptions, whichever thread made the request.</summary>
+    /// <summary>
+    /// True if an exception, or an inner one, reports a failed proposal, query or session. Only code that waits for a request gets those,
+    /// so it shows that a callback has blocked.
+    /// </summary>
     public static bool ComesFromWaiting(Exception? error) =>
         error is ProposalFailedException or ProposalCanceledException or QueryFailedException or SessionNotOpenedException
         || (error is not null && ComesFromWaiting(error.InnerException));
 
-    /// <summary>A typed command or query is about to be handled on this thread.</summary>
+    /// <summary>
+    /// Records the type of the command or query that is about to be handled on this thread, and restarts the call's timer. Returns the
+    /// request unchanged.
+    /// </summary>
     /// <param name="request">The command or query.</param>
     /// <param name="longWork">See <see cref="MachineCall.LongWork"/>.</param>
     public static object OnDecoded(object request, string? longWork = null)
@@ -83,9 +132,10 @@ internal sealed class CallbackWatch(StreamContext member, RaftClock clock, DiskS
         return request!;
     }
 
-    /// <summary>The command on this thread stores a part of a large write.</summary>
+    /// <summary>Tells the measurement of the disk's speed that the command on this thread stores a part of a large write.</summary>
     public static void OnLargeWrite(int bytes) => _current?.NoteLargeWrite(bytes);
 
+    /// <summary>Begins to watch a message of the mailbox on this thread, as a call of this kind. <see cref="Leave"/> ends it.</summary>
     public void Enter(MachineCallKind kind)
     {
         _current = this;
@@ -93,45 +143,59 @@ internal sealed class CallbackWatch(StreamContext member, RaftClock clock, DiskS
         Begin(kind);
     }
 
-    /// <summary>The previous call has returned, and this one begins.</summary>
+    /// <summary>Records that the previous call has returned, and that a call of this kind begins now.</summary>
     /// <exception cref="CallAbandonedException">The previous one was abandoned.</exception>
     public void Begin(MachineCallKind kind, CommittedEntries? entries = null, Type? type = null)
     {
-        lock (_gate)
+        lock (_lock)
         {
             ThrowIfAbandoned();
-            (_kind, _since, _entries, _type, _isAwaiting) = (kind, clock.Now, entries, type, false);
+            _since = clock.Now;
+            _kind = kind;
+            _entries = entries;
+            _type = type;
+            _isAwaiting = false;
             _longWork = kind == MachineCallKind.Store ? _longWorkToStore : null;
         }
     }
 
+    /// <summary>Records that the query of this read begins now.</summary>
     public void Begin(PendingRead read)
     {
         Begin(MachineCallKind.Query);
         _read = read;
     }
 
-    /// <summary>A call within another one, until the result is disposed.</summary>
+    /// <summary>Records a call of this kind until the result is disposed. The rest of the message then counts as a callback.</summary>
     public Scope During(MachineCallKind kind, CommittedEntries? entries = null)
     {
         Begin(kind, entries);
         return new Scope(this);
     }
 
+    /// <summary>
+    /// Ends the watch of a message on this thread. The call stays the current one if it is asynchronous and unfinished, or was abandoned.
+    /// </summary>
     /// <param name="isAwaiting">The call is asynchronous, and has only given up its thread.</param>
     public void Leave(bool isAwaiting)
     {
-        (_current, _deadline) = (null, null);
-        lock (_gate)
+        _current = null;
+        _ownRequestDeadline = null;
+        lock (_lock)
         {
             _isAwaiting = isAwaiting;
             if (!isAwaiting && !_isAbandoned)
             {
-                (_kind, _entries, _read) = (null, null, null);
+                _kind = null;
+                _entries = null;
+                _read = null;
             }
         }
     }
 
+    /// <summary>
+    /// Throws if the runtime has given up on this state machine, so that nothing is answered or committed after a late return.
+    /// </summary>
     public void ThrowIfAbandoned()
     {
         if (_isAbandoned)
@@ -140,28 +204,36 @@ internal sealed class CallbackWatch(StreamContext member, RaftClock clock, DiskS
         }
     }
 
-    /// <summary>Returns the call that is abandoned, now or earlier. One that only awaits does not hold up the last calls.</summary>
+    /// <summary>
+    /// Abandons the current call if it hangs, and returns the call that is abandoned, now or earlier; otherwise null. A call that only
+    /// awaits is left alone, because it does not hold up the last calls.
+    /// </summary>
     public MachineCall? AbandonIfHung()
     {
-        lock (_gate)
+        lock (_lock)
         {
             _isAbandoned |= !_isAwaiting && Call is { IsHung: true };
             return _isAbandoned ? Call : null;
         }
     }
 
+    /// <summary>Returns the bytes of the command at this index if the state machine may be running it right now; otherwise null.</summary>
     public ReadOnlyMemory<byte>? Find(LogIndex entry)
     {
-        lock (_gate)
+        lock (_lock)
         {
             // A byte state machine may have enumerated its entries ahead, so any of this call can be the cause.
             return _kind == MachineCallKind.Command && (_type is null || _entries?.Reached == entry) ? _entries?.DataOf(entry) : null;
         }
     }
 
+    /// <summary>
+    /// Abandons the current call if it is running the command at this index, so that the entry can be skipped. Returns that command, or
+    /// null if nothing was abandoned.
+    /// </summary>
     public ReadOnlyMemory<byte>? Abandon(LogIndex entry)
     {
-        lock (_gate)
+        lock (_lock)
         {
             ReadOnlyMemory<byte>? command = Find(entry);
             _isAbandoned |= command is not null;
@@ -169,10 +241,13 @@ internal sealed class CallbackWatch(StreamContext member, RaftClock clock, DiskS
         }
     }
 
+    /// <summary>Passes a large write, with the current time, to the measurement of the disk's speed.</summary>
     private void NoteLargeWrite(int bytes) => disk.OnLargeWrite(clock.Now, bytes);
 
+    /// <summary>The duration of a call that <see cref="During"/> has begun. Disposing it throws if that call was abandoned.</summary>
     internal readonly struct Scope(CallbackWatch watch) : IDisposable
     {
+        /// <summary>Ends the call, so that the rest of the message counts as a callback. It throws if the call was abandoned.</summary>
         public void Dispose() => watch.Begin(MachineCallKind.Callback);
     }
 }

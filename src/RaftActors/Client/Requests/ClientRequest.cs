@@ -26,7 +26,7 @@ internal abstract class ClientRequest
     private CallOutcomes? _outcomes;
 
     /// <summary>
-    /// The original deadline while <see cref="ShortenDeadline"/> has moved <see cref="Deadline"/> forward; otherwise null.
+    /// The original deadline while <see cref="ShortenDeadline"/> has made <see cref="Deadline"/> earlier; otherwise null.
     /// </summary>
     private TimeSpan? _clientDeadline;
 
@@ -78,7 +78,7 @@ internal abstract class ClientRequest
     }
 
     /// <summary>
-    /// Moves the deadline forward to <paramref name="latest"/>, because what the request needs, such as a leader, is missing, and its
+    /// Makes the request time out at <paramref name="latest"/> at the latest, because what it needs, such as a leader, is missing, and its
     /// client should learn that early. <see cref="RestoreDeadline"/> undoes this.
     /// </summary>
     public void ShortenDeadline(TimeSpan latest)

@@ -272,5 +272,6 @@ internal sealed class LocalRead(ReadOnlyMemory<byte> request, bool isBarrier, Re
 /// <summary>A read that an actor has made with a <see cref="Query"/> message, and that is answered with a message.</summary>
 internal sealed class ActorRead(Query query, IActorRef replyTo, IActorRef self) : ForeignRead(query.Request, query.Consistency)
 {
+    /// <summary>Sends the answer to the actor that has asked.</summary>
     protected override void Reply(ReadAnswer answer) => replyTo.Tell(answer, self);
 }

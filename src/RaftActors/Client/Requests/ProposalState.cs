@@ -20,30 +20,56 @@ namespace RaftActors.Internal.Client.Requests;
 /// </remarks>
 internal struct ProposalState
 {
-    /// <summary>The answer when the time is up while another leader has the proposal.</summary>
+    /// <summary>The answer to a proposal whose deadline passes after it was forwarded, and before the leader has answered.</summary>
     public static readonly OutcomeUnknown Unanswered = new("the request timed out while the leader had it");
 
+    /// <summary>The answer to a forwarded proposal whose leader was replaced, if this member cannot find out what became of it.</summary>
     private static readonly OutcomeUnknown Replaced = new("the leader was replaced before it answered");
+
+    /// <summary>
+    /// The answer to a proposal that was certainly lost, but is not repeated, because it would be applied after a later command that is
+    /// committed already.
+    /// </summary>
     private static readonly NotLeader Overtaken = new(NodeId.None, null) { Reason = "it was lost, and a later command is committed" };
 
+    /// <summary>The current phase. It is volatile, because a cancellation changes it from another thread.</summary>
     private volatile ProposalPhase _phase;
+
+    /// <summary>
+    /// True once the client has cancelled. A proposal that was not waiting then is withdrawn if it returns for another attempt.
+    /// </summary>
     private volatile bool _isCancelRequested;
+
+    /// <summary>
+    /// The answer that has put the outcome in doubt, which the caller gets if the doubt is never resolved. Null unless
+    /// <see cref="HasDoubt"/>.
+    /// </summary>
     private ProposalAnswer? _doubt;
 
+    /// <summary>What this member currently knows about the proposal's entry.</summary>
     public readonly ProposalPhase Phase => _phase;
 
-    /// <summary>The member can recognize the entry in its log, and so find out the outcome when a leader fails. Set on arrival.</summary>
+    /// <summary>
+    /// True if this member can recognize the entry in its log, and so find out the outcome when a leader fails. Set when the proposal
+    /// arrives.
+    /// </summary>
     public bool IsTracked { get; set; }
 
     /// <summary>When the proposal first had to wait for a leader; null if it never had to.</summary>
     public TimeSpan? StalledSince { get; private set; }
 
+    /// <summary>True if some log may hold the entry, so that the caller must not be told "not applied".</summary>
     public readonly bool MayBeInLog => _phase is not (Waiting or Withdrawn);
 
+    /// <summary>True if the proposal's leader could not tell its outcome, and this member has not settled it yet.</summary>
     public readonly bool HasDoubt => _phase is InDoubt or Fenced or FoundInDoubt;
 
+    /// <summary>True if this member has found the entry among its committed ones, but the result is not confirmed yet.</summary>
     public readonly bool IsFound => _phase is Found or FoundInDoubt;
 
+    /// <summary>
+    /// True while the outcome depends on a leader's answer or on this member's log: the proposal is forwarded, found or in doubt.
+    /// </summary>
     private readonly bool IsUnsettled => _phase is Forwarded or Found || HasDoubt;
 
     /// <summary>True if a leader's answer means that the proposal is in no log, and that another attempt may succeed.</summary>
@@ -52,15 +78,33 @@ internal struct ProposalState
         answer is NotLeader or ProposalRefused { Code: RefusalCode.Stopping }
         || (isTracked && answer is ProposalRefused { Code: RefusalCode.StreamFailed or RefusalCode.TermChanged });
 
-    /// <summary>What the caller is told when its time is up.</summary>
-    public readonly ProposalAnswer AtTimeout(NotLeader redirect) =>
-        !MayBeInLog ? redirect : _doubt ?? (_phase == InLog ? new OutcomeUnknown("the request timed out") : Unanswered);
+    /// <summary>
+    /// Returns what the caller is told when the deadline passes: <paramref name="redirect"/> if the proposal is certainly in no log, and
+    /// otherwise the recorded doubt or "outcome unknown".
+    /// </summary>
+    public readonly ProposalAnswer AtTimeout(NotLeader redirect)
+    {
+        if (!MayBeInLog)
+        {
+            return redirect;
+        }
 
-    /// <summary>What the caller is told when the member stops or fails.</summary>
+        if (_doubt is { } doubt)
+        {
+            return doubt;
+        }
+
+        return _phase == InLog ? new OutcomeUnknown("the request timed out") : Unanswered;
+    }
+
+    /// <summary>
+    /// Returns what the caller is told when the member stops or fails: a refusal if the proposal is certainly in no log, and otherwise
+    /// "outcome unknown".
+    /// </summary>
     public readonly ProposalAnswer AtStop(string reason, RefusalCode code) =>
         MayBeInLog ? new OutcomeUnknown(reason) : new ProposalRefused(code, reason);
 
-    /// <summary>Withdraws the proposal if it is waiting, or else when it returns. For any thread.</summary>
+    /// <summary>Withdraws the proposal now if it is waiting, and otherwise if it ever returns for another attempt. Thread-safe.</summary>
     public void Cancel()
     {
         _isCancelRequested = true;
@@ -74,28 +118,37 @@ internal struct ProposalState
         StalledSince ??= now;
     }
 
-    /// <summary>Precedes giving the proposal to this member's core. False if it is withdrawn, and must not go there.</summary>
+    /// <summary>
+    /// Marks the proposal as in the log, just before it is given to this member's core. Returns false if it was withdrawn, and must not go
+    /// there.
+    /// </summary>
     public bool TryAppend() => TryLeaveQueue(InLog);
 
-    /// <summary>Precedes sending the proposal to another leader. False if it is withdrawn, and must not go there.</summary>
+    /// <summary>
+    /// Marks the proposal as forwarded, just before it is sent to the leader. Returns false if it was withdrawn, and must not go there.
+    /// </summary>
     public bool TryForward() => TryLeaveQueue(Forwarded);
 
-    /// <summary>This member's core has refused the proposal.</summary>
+    /// <summary>Returns the proposal to waiting, because this member's core has refused to append it.</summary>
     public void OnRefused()
     {
         Require(_phase == InLog);
-        Return();
+        ReturnToWaiting();
     }
 
-    /// <summary>This member may never commit its own entry. False if the proposal is untracked, so that its caller must be told.</summary>
+    /// <summary>
+    /// Puts the proposal in doubt, because this member may never commit the entry that it has appended. Returns false if the proposal is
+    /// untracked, so that its caller has to be told that the outcome is unknown.
+    /// </summary>
     public bool TryDoubt(OutcomeUnknown reason)
     {
         Require(_phase is InLog or InDoubt);
-        (_phase, _doubt) = IsTracked ? (InDoubt, reason) : (InLog, null);
+        _phase = IsTracked ? InDoubt : InLog;
+        _doubt = IsTracked ? reason : null;
         return IsTracked;
     }
 
-    /// <summary>The proposal's entry is among the committed entries of this member's log.</summary>
+    /// <summary>Records that the proposal's entry is among the committed entries of this member's log.</summary>
     public void OnFound()
     {
         Require(IsTracked && IsUnsettled);
@@ -115,13 +168,21 @@ internal struct ProposalState
         {
             // Only the first doubt counts, and only that can fence.
             _doubt ??= isContradicted ? new OutcomeUnknown("it is committed, but its leader has restarted") : answer;
-            _phase = IsFound ? FoundInDoubt : HasDoubt ? _phase : isFenced ? Fenced : InDoubt;
+            if (IsFound)
+            {
+                _phase = FoundInDoubt;
+            }
+            else if (!HasDoubt)
+            {
+                _phase = isFenced ? Fenced : InDoubt;
+            }
+
             return false;
         }
 
         if (IsReturned(answer, IsTracked))
         {
-            Return();
+            ReturnToWaiting();
         }
 
         return MayBeInLog;
@@ -147,7 +208,7 @@ internal struct ProposalState
                 return _doubt ?? Replaced;
             }
 
-            Return();
+            ReturnToWaiting();
             return log.IsOvertaken ? Overtaken : null;
         }
 
@@ -158,20 +219,27 @@ internal struct ProposalState
         }
 
         ProposalAnswer answer = log.Applied ?? _doubt ?? Replaced;
-        (_phase, _doubt) = (Confirmed, null);
+        _phase = Confirmed;
+        _doubt = null;
         return answer;
     }
 
+    /// <summary>Moves atomically from waiting to the next phase. Returns false if a cancellation came first.</summary>
     private bool TryLeaveQueue(ProposalPhase next, [CallerMemberName] string transition = "")
     {
         Require(!MayBeInLog, transition);
         return Interlocked.CompareExchange(ref _phase, next, Waiting) == Waiting;
     }
 
-    // The exchange is a full fence: a concurrent Cancel either finds the proposal waiting, or its request is seen here.
-    private void Return()
+    /// <summary>
+    /// Makes the proposal wait for another attempt, because it is certainly in no log. A cancellation that was requested meanwhile now
+    /// withdraws it.
+    /// </summary>
+    private void ReturnToWaiting()
     {
         _doubt = null;
+
+        // The exchange is a full fence: a concurrent Cancel either finds the proposal waiting, or its request is seen here.
         Interlocked.Exchange(ref _phase, Waiting);
         if (_isCancelRequested)
         {
@@ -179,6 +247,7 @@ internal struct ProposalState
         }
     }
 
+    /// <summary>Throws an invariant violation, which names the transition and the phase, if a transition is illegal.</summary>
     private readonly void Require(bool isLegal, [CallerMemberName] string transition = "") =>
         Invariant.That(isLegal, $"{transition} is illegal for a proposal in the phase {_phase} (tracked: {IsTracked}).");
 }

@@ -8,19 +8,41 @@ using RaftActors.Internal.Values;
 
 namespace RaftActors.Internal.Members.FsmCaller.Typed;
 
-/// <summary>The commands, replies and snapshots of one state machine. Thread-safe, except for <see cref="Finalized"/>.</summary>
+/// <summary>
+/// Encodes and decodes the commands, replies and snapshots of one typed state machine. Thread-safe, except for <see cref="Finalized"/>.
+/// </summary>
 internal sealed class MachineCodec
 {
-    // A catalog starts many streams of one type.
+    /// <summary>This build's schema for each class of state machine, cached because a catalog starts many streams of one type.</summary>
     private static readonly ConcurrentDictionary<(Type Machine, Type Command, Type Result), Lazy<BuildSchema>> Schemas = new();
+
+    /// <summary>
+    /// The types that each class of state machine declares in its handlers, with the events that it may emit. Cached like
+    /// <see cref="Schemas"/>.
+    /// </summary>
     private static readonly ConcurrentDictionary<(Type Machine, Type Command), Type[]> Declarations = new();
 
+    /// <summary>The general codec for the values of typed streams.</summary>
     private readonly ObjectCodec _codec;
+
+    /// <summary>The shape of the declared result type of commands.</summary>
     private readonly Shape _result;
+
+    /// <summary>The shape of the object that the state machine saves in a snapshot; that of <c>object</c> if it declares none.</summary>
     private readonly Shape _state;
+
+    /// <summary>
+    /// The state machine's class if its command types cannot all be listed at the start, so that each command has to be checked for a
+    /// handler; otherwise null.
+    /// </summary>
     private readonly Type? _withUnlistedCommands;
+
+    /// <summary>True if every value of the result type is plain data, whose encoding runs none of the application's code.</summary>
     private readonly bool _areResultsPlain;
 
+    /// <summary>
+    /// Creates the codec, and checks that the state machine's types can be stored, and that every known command has a handler.
+    /// </summary>
     /// <exception cref="RaftSerializationException">One of the state machine's types cannot be stored.</exception>
     public MachineCodec(ObjectCodec codec, Type machine, Type command, Type result, int lastVersion = int.MaxValue)
     {
@@ -44,19 +66,28 @@ internal sealed class MachineCodec
         Finalized = new FinalizedCodec(codec, machine, Command, _state, schema);
     }
 
+    /// <summary>The shape of the base type of all commands.</summary>
     public Shape Command { get; }
 
+    /// <summary>The actor system whose serializers and actor references the values use.</summary>
     public ExtendedActorSystem System => _codec.System;
 
+    /// <summary>
+    /// The state machine's schema, and the forms in which values are written so that the previous build can read them during a deployment.
+    /// </summary>
     public FinalizedCodec Finalized { get; }
 
-    /// <summary>Changes when a type or member of the commands or the state is added, removed or renamed, but not when it moves.</summary>
+    /// <summary>
+    /// A fingerprint of the command and state types. It changes when a type or member is added, removed or renamed, but not when it moves.
+    /// </summary>
     public ulong Contracts => ValueCodec.Fingerprint(Command.Type) + ValueCodec.Fingerprint(_state.Type);
 
-    /// <summary>False if one of Akka's serializers decides what belongs to the state.</summary>
+    /// <summary>True if the runtime can hash the saved state. False if one of Akka's serializers decides what belongs to it.</summary>
     public bool CanDigest => _codec.Values.CanDigest(_state.Type);
 
-    /// <summary>Null unless it is certain that the command has no handler, and would stop every member.</summary>
+    /// <summary>
+    /// Explains why an encoded command has no handler, so that it can be refused before it stops every member. Null unless that is certain.
+    /// </summary>
     public string? WhyUnhandled(ReadOnlyMemory<byte> command)
     {
         if (_withUnlistedCommands is null || CommandVersion.Unwrap(command).Span is not ([ValueFormat.Kind, ..] and var value))
@@ -75,45 +106,71 @@ internal sealed class MachineCodec
         }
     }
 
+    /// <summary>Serializes a command of this state machine, such as that of a timer, for the log.</summary>
     public byte[] EncodeCommand(object command) => _codec.EncodeCommand(command, Command);
 
+    /// <summary>Serializes an event that a handler has emitted, for subscribers.</summary>
     public byte[] EncodeEvent(IRaftEvent emitted) => _codec.Values.Encode(emitted, Shape.Any, ValueUse.Request);
 
+    /// <summary>
+    /// Deserializes a command, and tells the <see cref="CallbackWatch"/> its type, so that a call that hangs can be named.
+    /// </summary>
     public object DecodeCommand(ReadOnlyMemory<byte> command) =>
         CallbackWatch.OnDecoded(_codec.DecodeInstance(command, Command, ValueUse.Request));
 
+    /// <summary>Deserializes a query, and tells the <see cref="CallbackWatch"/> its type, so that a call that hangs can be named.</summary>
     public object DecodeQuery(ReadOnlyMemory<byte> query) => CallbackWatch.OnDecoded(_codec.Decode(query, Shape.Any, ValueUse.Request)!);
 
+    /// <summary>Deserializes the state object of a snapshot.</summary>
     public object DecodeState(ReadOnlyMemory<byte> state) => _codec.DecodeInstance(state, _state, ValueUse.State);
 
+    /// <summary>Returns a deep copy of a state object.</summary>
     public object CopyState(object state) => _codec.Values.Copy(state, _state);
 
-    /// <summary>The state in this build's own form, for this process only.</summary>
+    /// <summary>
+    /// Serializes a state in this build's own form, for use within this process only. With <paramref name="readsBack"/>, it also checks
+    /// that the bytes read back equal.
+    /// </summary>
     public byte[] EncodeOwnState(object state, bool readsBack)
     {
         byte[] bytes = _codec.Values.EncodeState(state, _state, exact: true, out Action? readBack);
-        (readsBack ? readBack : null)?.Invoke();
+        if (readsBack)
+        {
+            readBack?.Invoke();
+        }
+
         return bytes;
     }
 
+    /// <summary>
+    /// Serializes a command's result in a format that its sender reads. A result that cannot be encoded becomes a reply that says so.
+    /// </summary>
     public byte[] EncodeResult(object? result, ReadOnlySpan<byte> command, Func<Exception, string?>? whyRejected = null) =>
         _codec.EncodeReply(
             result, _result, command, "The command was applied, but its result cannot be returned.", Finalized.Form, whyRejected);
 
     /// <summary>
-    /// The last step of applying a command. Encoding can run the application's code, such as a lazy sequence, and that code can change the
-    /// state. So a result that nobody wants is left out only if it is plain data, and is otherwise encoded as on every other member.
+    /// Encodes a command's result as the last step of applying it, or returns an empty reply if nobody wants it. Encoding can run the
+    /// application's code, such as a lazy sequence, and that code can change the state. So a result is left out only if it is plain data,
+    /// and is otherwise encoded as on every other member.
     /// </summary>
     public byte[] Complete<TResult>(
-        TResult result, ReadOnlySpan<byte> command, bool isWanted, Func<Exception, string?>? whyRejected = null) =>
-        !isWanted && (_areResultsPlain || _codec.Values.IsPlainReply(result, command)) ? [] : EncodeResult(result, command, whyRejected);
+        TResult result, ReadOnlySpan<byte> command, bool isWanted, Func<Exception, string?>? whyRejected = null)
+    {
+        bool mayBeLeftOut = !isWanted && (_areResultsPlain || _codec.Values.IsPlainReply(result, command));
+        return mayBeLeftOut ? [] : EncodeResult(result, command, whyRejected);
+    }
 
+    /// <summary>Serializes a query's answer in a format that its sender reads, with the names that are currently finalized.</summary>
     public byte[] EncodeAnswer(object? answer, ReadOnlySpan<byte> query) => EncodeAnswer(answer, query, Finalized.Form);
 
+    /// <summary>
+    /// Serializes a query's answer in a format that its sender reads, with the names of <paramref name="form"/>; null for this build's own.
+    /// </summary>
     public byte[] EncodeAnswer(object? answer, ReadOnlySpan<byte> query, FinalizedForm? form) =>
         _codec.EncodeReply(answer, Shape.Any, query, "The answer to the query cannot be returned.", form);
 
-    /// <summary>A snapshot that has been read back and compared.</summary>
+    /// <summary>Serializes a state for a snapshot, and checks that the bytes read back equal.</summary>
     public byte[] EncodeState(object state, bool exact)
     {
         byte[] bytes = EncodeState(state, exact, out Action? readBack);
@@ -121,7 +178,10 @@ internal sealed class MachineCodec
         return bytes;
     }
 
-    /// <summary>Does only the part of <see cref="EncodeState(object, bool)"/> during which the state must not change.</summary>
+    /// <summary>
+    /// Captures or serializes a state for a snapshot. It does only the part during which the state must not change, and the result does the
+    /// rest.
+    /// </summary>
     /// <exception cref="RaftSerializationException">Here or later: it cannot be encoded, or does not read back equal.</exception>
     /// <exception cref="NotFinalizedException">Here or later: the finalized build, or this one, could not load it without loss.</exception>
     public SavedState SaveState(object state, bool exact)
@@ -140,10 +200,15 @@ internal sealed class MachineCodec
         });
     }
 
-    /// <inheritdoc cref="ValueCodec.Digest(Func{object}, Shape, FinalizedForm, DigestLayout)"/>
+    /// <summary>
+    /// Hashes the state that <paramref name="save"/> returns, for a comparison between members; null if it cannot be hashed.
+    /// </summary>
     public ulong? Digest(Func<object> save) => _codec.Values.Digest(save, _state);
 
-    /// <summary>Does only the part of <see cref="Digest"/> during which the state must not change. The result does the rest.</summary>
+    /// <summary>
+    /// Begins to hash the state: it does only the part during which the state must not change, and the returned function does the rest.
+    /// <paramref name="isLarge"/> says whether that is worth another thread.
+    /// </summary>
     public Func<CancellationToken, ulong?> BeginDigest(Func<object> save, out bool isLarge, DigestLayout? layout = null)
     {
         FinalizedForm? form = Finalized.HasFinalizedState ? Finalized.Form : null;
@@ -152,7 +217,8 @@ internal sealed class MachineCodec
         long allocated = GC.GetAllocatedBytesForCurrentThread();
         object saved = save();
         bool makesNothing = GC.GetAllocatedBytesForCurrentThread() == allocated && ReferenceEquals(saved, save());
-        CapturedState? earlier = _codec.Values.Capture(saved, _state, withValues: makesNothing), state = earlier;
+        CapturedState? earlier = _codec.Values.Capture(saved, _state, withValues: makesNothing);
+        CapturedState? state = earlier;
         if (earlier is { HasMadeParts: false } && makesNothing)
         {
             earlier = null;
@@ -173,6 +239,10 @@ internal sealed class MachineCodec
         return _ => digest;
     }
 
+    /// <summary>
+    /// Serializes a state in the form that the finalized build can load. The check that it reads back equal is left to the caller, in
+    /// <paramref name="readBack"/>.
+    /// </summary>
     private byte[] EncodeState(object state, bool exact, out Action? readBack)
     {
         _ = state ?? throw new RaftSerializationException("Save() returned null.");
