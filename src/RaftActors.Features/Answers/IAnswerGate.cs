@@ -32,7 +32,9 @@ internal interface IWithheldAnswers
     /// <summary>False when all callers have timed out.</summary>
     bool IsAwaited { get; }
 
+    /// <summary>Gives the callers their results.</summary>
     void Give();
 
+    /// <summary>Tells the callers that the outcome is unknown, instead of giving them their results.</summary>
     void Abandon();
 }

@@ -6,50 +6,81 @@ using RaftActors.Features.Versions;
 
 namespace RaftActors.Features.Commands;
 
-/// <summary>Keeps commands that some member could not apply out of the log, and stamps those that need the time.</summary>
+/// <summary>
+/// Decides whether clients' commands may enter the log now. It keeps out those that some member could not apply, and adds the replicated
+/// time to those that need it. The node's command gate calls it for each flush.
+/// </summary>
 /// <remarks>
 /// Clients always encode the current typed format with their own names. The member that takes a command from a client has it converted
 /// while the stream has a member of release 0.2.0, and while a deployment is not finalized, because an earlier build may lead.
 /// </remarks>
 internal sealed class CommandAdmission(FeatureContext member)
 {
-    // A dated command is taken only this close to its date. All its attempts are then stamped well within the retention of each other.
+    /// <summary>
+    /// How far the date of a command's first attempt may be from the leader's time for the command to be accepted. All accepted attempts
+    /// are then stamped well within the key retention of each other, so a repetition is recognized.
+    /// </summary>
     private static readonly TimeSpan DateTolerance = TimeSpan.FromMinutes(2);
+
+    /// <summary>
+    /// The shortest retention of idempotency keys with which dated commands are accepted. It is well above <see cref="DateTolerance"/>, so
+    /// that an earlier attempt's key is still known.
+    /// </summary>
     private static readonly TimeSpan MinRetentionForDated = TimeSpan.FromMinutes(10);
 
+    /// <summary>The feature that writes the stream's rules. Commands wait while it is deciding the first ones.</summary>
     private readonly VersionRaising _versions = member.Get<VersionRaising>();
+
+    /// <summary>
+    /// The feature that finds out whether the leader runs release 0.2.0 or earlier, for which a follower has to convert commands.
+    /// </summary>
     private readonly LeaderRelease _leader = member.Get<LeaderRelease>();
+
+    /// <summary>The feature that runs migrations, during which all commands wait.</summary>
     private readonly MigrationRound _migration = member.Get<MigrationRound>();
+
+    /// <summary>The feature that provides the replicated time which a leader stamps on commands.</summary>
     private readonly LeaderTime _time = member.Get<LeaderTime>();
+
+    /// <summary>The feature that decides whether a command that has thrown is skipped. New commands wait for its decision.</summary>
     private readonly FailureJudge _judge = member.Get<FailureJudge>();
+
+    /// <summary>The feature that throttles a command which is sent again and again, and keeps failing.</summary>
     private readonly RepeatedFailures _repeated = member.Get<RepeatedFailures>();
 
-    /// <summary>What holds for an entry that is appended now.</summary>
+    /// <summary>
+    /// The rules at the end of the log, such as the typed format and the state machine's version. They apply to an entry that is appended
+    /// now.
+    /// </summary>
     public LogRules Rules => member.Rules.AtEnd;
 
     /// <summary>
-    /// The rules for which commands are converted. A follower that lacks those of its stream, as while a tenant is founded, takes the
-    /// cluster's. It cannot leave the conversion to its leader, whose build may be too old to read the command.
+    /// The rules for which commands are converted: normally <see cref="Rules"/>. A follower of a current leader that lacks its stream's
+    /// rules, as while a tenant is founded, takes the cluster's. It cannot leave the conversion to its leader, whose build may be too old
+    /// to read the command.
     /// </summary>
-    public LogRules RulesForConversion =>
-        Rules.Format == 0 && !member.Leads && _leader.IsCurrent && member.Build.RulesInCluster is { Format: > 0 } known ? known : Rules;
+    public LogRules RulesForConversion
+    {
+        get
+        {
+            bool lacksRules = Rules.Format == 0 && !member.Leads && _leader.IsCurrent;
+            return lacksRules && member.Build.RulesInCluster is { Format: > 0 } ofCluster ? ofCluster : Rules;
+        }
+    }
 
-    /// <summary>All proposals wait, on every member, because the state is being migrated.</summary>
+    /// <summary>True while the state is being migrated. All proposals wait meanwhile, on every member.</summary>
     public bool AwaitsMigration => _migration.HoldsCommands;
 
-    /// <summary>Begins a pass over the commands that have arrived while a leader is known. The other methods belong to that pass.</summary>
-    /// <param name="conditions">The present ones.</param>
-    /// <param name="heardAt">When each peer was last heard from.</param>
+    /// <summary>
+    /// Decides what happens to the commands that have arrived while a leader is known: they pass as they are, are converted for an earlier
+    /// build, or wait. Called at the start of each flush, before the methods for single commands.
+    /// </summary>
+    /// <param name="conditions">The member's current conditions, which the other methods then use.</param>
+    /// <param name="heardAt">Returns when a peer was last heard from.</param>
     public Intake Begin(Conditions conditions, Func<NodeId, TimeSpan> heardAt)
     {
         member.Conditions = conditions;
-        if (AwaitsMigration || (member.Leads && member.Rules.Applied.Format == 0 && _versions.IsFounding))
-        {
-            return Intake.Wait;
-        }
-
-        // An import as version 0 has data, so its first raise is a migration, and no founding.
-        if (member.Leads && conditions.IsOnDisk && Rules.Version == 0 && member.Raft.Snapshot is not null && member.Failure is null)
+        if (AwaitsMigration || AwaitsFirstRules(conditions))
         {
             return Intake.Wait;
         }
@@ -64,26 +95,31 @@ internal sealed class CommandAdmission(FeatureContext member)
             return member.Leads ? Intake.Pass : Intake.Convert;
         }
 
-        bool isLoading = member.Failure is null && member.Raft.AppliedIndex < member.Raft.LogBase.Index;
-        if (isLoading || (!member.Leads && _leader.AwaitSign(heardAt(member.Raft.Leader))))
-        {
-            return Intake.Wait;
-        }
-
-        return member.Leads || !_leader.IsCurrent || RulesForConversion.Format > 0 ? Intake.Convert : Intake.Pass;
+        return DecideWithoutRules(heardAt);
     }
 
-    /// <summary>On the leader: true if the command needs the replicated time, and has to wait until that is known.</summary>
+    /// <summary>
+    /// On the leader: true if the command needs the replicated time, and has to wait because the leader may not stamp entries yet.
+    /// </summary>
     public bool AwaitsTime(EntryKind kind, ReadOnlySpan<byte> command) =>
         NeedsTime(kind, command) && member.Failure is null && !_time.Prepare();
 
-    /// <summary>On the leader: true if the command has to wait for the outcome of an earlier one that fails.</summary>
+    /// <summary>
+    /// On the leader: true if the command has to wait, until an earlier command that threw is decided, or until the outcome of an earlier
+    /// copy of this failing command is known.
+    /// </summary>
     public bool AwaitsOutcome(ReadOnlyMemory<byte> proposal) => _judge.HoldsCommands || _repeated.Holds(proposal);
 
-    /// <inheritdoc cref="RepeatedFailures.Admit"/>
+    /// <summary>
+    /// On the leader: explains why a command that has failed repeatedly is not run again for now; null if it may be appended. An admitted
+    /// copy of such a command counts as its next trial.
+    /// </summary>
     public string? WhyNotAgain(ReadOnlyMemory<byte> proposal) => _repeated.Admit(proposal);
 
-    /// <summary>The entry as the log gets it.</summary>
+    /// <summary>
+    /// On the leader: puts a stamp in front of a command that needs the time, replacing a client's date. The stamp has the replicated time
+    /// and the flags by which all members apply the command alike. Any other entry is returned unchanged.
+    /// </summary>
     public ProposedEntry Stamp(ProposedEntry entry)
     {
         if (!NeedsTime(entry.Kind, entry.Data.Span))
@@ -91,27 +127,35 @@ internal sealed class CommandAdmission(FeatureContext member)
             return entry;
         }
 
-        (long now, byte flags) = (_time.Now(), CommandEvents.StampFlag(member));
+        long now = _time.Now();
+        byte flags = CommandEvents.StampFlag(member);
         foreach (Feature feature in member.Features)
         {
             flags |= feature.StampFlags(now, member.Options);
         }
 
         ReadOnlySpan<byte> proposal = CommandEnvelope.Undated(entry.Data.Span);
-        flags |= proposal.SequenceEqual(CommandEnvelope.KeyExpiry.Span) ? CommandEnvelope.KeysFull : (byte)0;
+        if (proposal.SequenceEqual(CommandEnvelope.KeyExpiry.Span))
+        {
+            flags |= CommandEnvelope.KeysFull;
+        }
+
         return entry with { Data = CommandEnvelope.Stamp(proposal, now, flags, member.Options.IdempotencyKeyRetention) };
     }
 
-    /// <summary>Why a client's typed command must stay out of the log; null if it need not.</summary>
-    /// <param name="proposal">What the client has proposed.</param>
-    /// <param name="command">That without its envelope.</param>
+    /// <summary>
+    /// Checks a client's typed command: its envelope must be one that a client may write, its date must be recent, and the version that it
+    /// requires must be in effect.
+    /// </summary>
+    /// <param name="proposal">The bytes that the client has proposed.</param>
+    /// <param name="command">The command without its envelope, if it is accepted.</param>
+    /// <returns>Why the command must stay out of the log; null if it may be appended.</returns>
     public CommandRefusal? WhyNot(ReadOnlyMemory<byte> proposal, out ReadOnlyMemory<byte> command)
     {
         command = proposal;
         if (CommandEnvelope.IsPresent(proposal.Span))
         {
-            if (CommandEnvelope.TryRead(proposal) is not { Kind: not EnvelopeKind.Timer } envelope
-                || envelope is { Time: not null, Kind: not EnvelopeKind.Idempotent })
+            if (CommandEnvelope.TryRead(proposal) is not { } envelope || IsOnlyForLeaders(envelope))
             {
                 return new("the command's envelope is damaged, or is one that only a leader writes", AwaitsFinalization: false);
             }
@@ -131,42 +175,123 @@ internal sealed class CommandAdmission(FeatureContext member)
         }
 
 #endif
-        return CommandVersion.Of(command.Span) is > 0 and int required && required > Rules.Version
-            ? new(
+        int required = CommandVersion.Of(command.Span);
+        if (required > 0 && required > Rules.Version)
+        {
+            return new(
                 $"the command requires state machine version {required}, but the effective version is {Rules.Version}. "
                 + "It rises when the deployment of the newer version is finalized",
-                AwaitsFinalization: true)
-            : null;
+                AwaitsFinalization: true);
+        }
+
+        return null;
     }
 
     /// <summary>
-    /// On the leader: true if the members convert what they forward. One that has just joined, or waits for a snapshot, may not know the
-    /// finalized schema.
+    /// On the leader: true if it can rely on its followers to convert the commands that they forward. A follower that has just joined, or
+    /// waits for a snapshot, may not know the finalized schema. One that has been silent for long forwards nothing, and does not count.
     /// </summary>
-    public bool TrustsPeers(Func<NodeId, TimeSpan> heardAt) => !Rules.Schema.IsEmpty && !_leader.WasAsked && member.Raft.Peers.All(peer =>
-        (peer.Match > LogIndex.Zero && peer.Match >= member.Raft.LogBase.Index)
-        || member.Now - heardAt(peer.Id) > member.Options.LongestSilence);
+    public bool TrustsPeers(Func<NodeId, TimeSpan> heardAt)
+    {
+        if (Rules.Schema.IsEmpty || _leader.WasAsked)
+        {
+            return false;
+        }
 
-    // With typed format 1 only the leader asks, after AwaitsTime.
-    private bool KeepsKeysOf(long date) => Rules.Format > 0 && member.Failure is null
-        && member.Options.IdempotencyKeyRetention >= MinRetentionForDated && Math.Abs(_time.Now() - date) <= DateTolerance.Ticks;
+        return member.Raft.Peers.All(peer =>
+        {
+            bool followsLog = peer.Match > LogIndex.Zero && peer.Match >= member.Raft.LogBase.Index;
+            return followsLog || member.Now - heardAt(peer.Id) > member.Options.LongestSilence;
+        });
+    }
 
-    private bool NeedsTime(EntryKind kind, ReadOnlySpan<byte> command) =>
-        (member.Machine.IsTimed || (member.Machine.IsTyped && CommandEnvelope.IsIdempotent(CommandEnvelope.Undated(command))))
-        && kind == EntryKind.Normal && Rules.Format > 0;
+    /// <summary>
+    /// True for an envelope that a client must not propose: a timer's, or one with a time but no idempotency key. A client may add a date
+    /// only to a command with a key.
+    /// </summary>
+    private static bool IsOnlyForLeaders(in CommandEnvelope envelope) =>
+        envelope.Kind == EnvelopeKind.Timer || (envelope.Time is not null && envelope.Kind != EnvelopeKind.Idempotent);
+
+    /// <summary>
+    /// True on a leader whose commands must wait for the stream's first rules: it is still founding the stream, or an imported state has
+    /// not been raised to its first version.
+    /// </summary>
+    private bool AwaitsFirstRules(Conditions conditions)
+    {
+        if (!member.Leads)
+        {
+            return false;
+        }
+
+        if (member.Rules.Applied.Format == 0 && _versions.IsFounding)
+        {
+            return true;
+        }
+
+        // An import as version 0 has data, so its first raise is a migration, and no founding.
+        return conditions.IsOnDisk && Rules.Version == 0 && member.Raft.Snapshot is not null && member.Failure is null;
+    }
+
+    /// <summary>
+    /// Decides about typed commands while the log names no typed format, so that a member may run release 0.2.0. They wait while this
+    /// member's snapshot, which may have the rules, is being loaded, or while a follower does not know its leader's release yet.
+    /// </summary>
+    private Intake DecideWithoutRules(Func<NodeId, TimeSpan> heardAt)
+    {
+        bool isLoading = member.Failure is null && member.Raft.AppliedIndex < member.Raft.LogBase.Index;
+        if (isLoading || (!member.Leads && _leader.AwaitSign(heardAt(member.Raft.Leader))))
+        {
+            return Intake.Wait;
+        }
+
+        // A current leader converts commands itself, unless this follower knows the cluster's rules.
+        bool leaderConverts = !member.Leads && _leader.IsCurrent && RulesForConversion.Format == 0;
+        return leaderConverts ? Intake.Pass : Intake.Convert;
+    }
+
+    /// <summary>
+    /// True if the leader certainly still knows the idempotency key of any earlier attempt of a command with this date, in UTC ticks: keys
+    /// are retained long enough, and the date is close to the replicated time.
+    /// </summary>
+    private bool KeepsKeysOf(long date)
+    {
+        if (Rules.Format == 0 || member.Failure is not null || member.Options.IdempotencyKeyRetention < MinRetentionForDated)
+        {
+            return false;
+        }
+
+        // The time is known here: with typed format 1 or later, only the leader checks commands, and only after AwaitsTime.
+        return Math.Abs(_time.Now() - date) <= DateTolerance.Ticks;
+    }
+
+    /// <summary>
+    /// True if a command has to be stamped with the replicated time: the state machine uses the time, or the command has an idempotency
+    /// key. Only an application's commands are stamped, and only from typed format 1 on.
+    /// </summary>
+    private bool NeedsTime(EntryKind kind, ReadOnlySpan<byte> command)
+    {
+        bool usesTime = member.Machine.IsTimed
+            || (member.Machine.IsTyped && CommandEnvelope.IsIdempotent(CommandEnvelope.Undated(command)));
+        return usesTime && kind == EntryKind.Normal && Rules.Format > 0;
+    }
 }
 
 /// <summary>What happens to the commands that have arrived.</summary>
 internal enum Intake
 {
+    /// <summary>The commands proceed as they are.</summary>
     Pass,
 
-    /// <summary>They stay queued, in order, until the rules are known or a migration has ended.</summary>
+    /// <summary>The commands stay queued, in order, until the rules are known or a migration has ended.</summary>
     Wait,
 
-    /// <summary>They have to be rewritten for <see cref="CommandAdmission.RulesForConversion"/>.</summary>
+    /// <summary>The commands have to be rewritten for <see cref="CommandAdmission.RulesForConversion"/>.</summary>
     Convert,
 }
 
-/// <summary>A command that does not wait for a finalization is invalid for good.</summary>
+/// <summary>Why a command must stay out of the log.</summary>
+/// <param name="Reason">The explanation for the caller.</param>
+/// <param name="AwaitsFinalization">
+/// True if the command will be accepted once a deployment is finalized. False if it is invalid for good.
+/// </param>
 internal sealed record CommandRefusal(string Reason, bool AwaitsFinalization);

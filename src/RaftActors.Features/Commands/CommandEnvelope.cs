@@ -6,7 +6,10 @@ using RaftActors.Features.Versions;
 
 namespace RaftActors.Features.Commands;
 
-/// <summary>What an entry of a typed stream may have in front of its command. Part of typed format 1 (<see cref="LogRules"/>).</summary>
+/// <summary>
+/// The decoded prefix that an entry of a typed stream may have in front of its command: the leader's stamp, and an idempotency key, a timer
+/// or a reader's position. Part of typed format 1 (<see cref="LogRules"/>).
+/// </summary>
 /// <remarks>
 /// Two parts, each optional, little-endian. The leader's stamp: 0x11, flags 1, time 8 (UTC, in ticks of 100 ns since the year 1); flag 1
 /// says that the idempotency keys, and flag 2 that the timers, have reached their limit. Then: <see cref="EnvelopeKind"/> 1, number 8,
@@ -16,44 +19,80 @@ namespace RaftActors.Features.Commands;
 internal readonly record struct CommandEnvelope(
     long? Time, byte Flags, EnvelopeKind Kind, long Number, string Key, ReadOnlyMemory<byte> Command)
 {
+    /// <summary>
+    /// The flag in a stamp which says that the idempotency keys have reached their limit. The leader decides that for all members.
+    /// </summary>
     public const byte KeysFull = 1;
+
+    /// <summary>The flag in a stamp which says that the timers have reached their limit. The leader decides that for all members.</summary>
     public const byte TimersFull = 2;
 
-    /// <summary>The leader's types are not the finalized ones. Releases up to 0.4.0 neither set nor heed it.</summary>
+    /// <summary>
+    /// The flag in a stamp which says that the leader's types are not the finalized ones. Releases up to 0.4.0 neither set nor read it.
+    /// </summary>
     public const byte Unfinalized = 4;
+
+    /// <summary>The number in a reader's envelope which says that this reader no longer holds the log.</summary>
     public const long Released = -1;
+
+    /// <summary>The longest idempotency key, timer key or reader's name, in UTF-8 bytes.</summary>
     public const int MaxKeyBytes = 256;
+
+    /// <summary>The bytes of a stamp: 1 for its kind, 1 for the flags, and 8 for the time.</summary>
     public const int StampSize = 10;
 
+    /// <summary>
+    /// The first byte of a stamp. The values of <see cref="EnvelopeKind"/> follow it, so one range identifies any envelope.
+    /// </summary>
     private const byte StampKind = 0x11;
+
+    /// <summary>
+    /// The bytes in front of the key in the keyed part of an envelope: 1 for the kind, 8 for the number, and 2 for the key's length.
+    /// </summary>
     private const int HeadSize = 11;
 
+    /// <summary>The highest <see cref="EnvelopeKind"/>, which ends the range of first bytes that begin an envelope.</summary>
     private static readonly byte LastKind = (byte)Enum.GetValues<EnvelopeKind>().Max();
 
     /// <summary>
-    /// A key without a command. Its leader stamps it with <see cref="KeysFull"/>, so that members of every release remove their expired
-    /// keys and do nothing else. A leader of release 0.4.0 does not, so it is never forwarded.
+    /// The proposal that makes members remove their expired idempotency keys: a key without a command. The leader stamps it with
+    /// <see cref="KeysFull"/>, so that members of every release do nothing else with it. A leader of release 0.4.0 would not, so it is
+    /// never forwarded.
     /// </summary>
     public static ReadOnlyMemory<byte> KeyExpiry { get; } = Wrap(EnvelopeKind.Idempotent, 0, "\0expire", []);
 
+    /// <summary>True if the bytes begin with an envelope: with a stamp, or with one of the <see cref="EnvelopeKind"/> values.</summary>
     public static bool IsPresent(ReadOnlySpan<byte> entry) => entry is [>= StampKind and var kind, ..] && kind <= LastKind;
 
+    /// <summary>
+    /// True if the bytes begin with an idempotency key. A stamp or date in front of it must have been removed, as by <see cref="Undated"/>.
+    /// </summary>
     public static bool IsIdempotent(ReadOnlySpan<byte> proposal) => proposal is [(byte)EnvelopeKind.Idempotent, ..];
 
-    /// <summary>False for the entries of a typed stream that hold nothing of the application's, such as a reader's position.</summary>
+    /// <summary>
+    /// True if an entry of a typed stream has a command of the application, or a damaged envelope. False if it is only an envelope, such as
+    /// a reader's position.
+    /// </summary>
     public static bool HasCommand(ReadOnlyMemory<byte> entry) => TryRead(entry) is not { Command.IsEmpty: true };
 
     /// <summary>
-    /// A command with a key, and the date of its first attempt. A leader takes it only while it would still know the key of any earlier
-    /// attempt, so that not even a copy that arrives hours later is applied again. Releases up to 0.3.0 refuse it.
+    /// Puts the date of its first attempt in front of a command with an idempotency key, in the form of a stamp. A leader accepts it only
+    /// while it would still know the key of any earlier attempt, so that not even a copy that arrives hours later is applied again.
+    /// Releases up to 0.3.0 refuse it.
     /// </summary>
     public static byte[] Dated(ReadOnlySpan<byte> keyed, DateTimeOffset date) => Stamp(keyed, date.UtcTicks, 0, TimeSpan.Zero);
 
-    /// <summary>The proposal without the date of its client.</summary>
+    /// <summary>
+    /// Returns the bytes without the stamp at their start, which in a proposal is the client's date. Bytes without a stamp are returned
+    /// unchanged.
+    /// </summary>
     public static ReadOnlySpan<byte> Undated(ReadOnlySpan<byte> proposal) =>
         proposal is [StampKind, ..] && proposal.Length > StampSize ? proposal[StampSize..] : proposal;
 
-    /// <summary>The bytes as they were proposed.</summary>
+    /// <summary>
+    /// Returns a copy of an entry without what the leader has added: the stamp, and the key's retention. These are the bytes that were
+    /// proposed, apart from a client's date.
+    /// </summary>
     public static byte[] WithoutStamp(ReadOnlySpan<byte> entry)
     {
         byte[] proposal = Undated(entry).ToArray();
@@ -65,20 +104,30 @@ internal readonly record struct CommandEnvelope(
         return proposal;
     }
 
-    /// <summary>Null if the key can be stored exactly.</summary>
+    /// <summary>
+    /// Explains why a key cannot be stored exactly, as the end of a sentence about it: it is empty, too long or not valid Unicode. Null if
+    /// it is valid.
+    /// </summary>
     public static string? WhyInvalid(string? key)
     {
+        if (string.IsNullOrEmpty(key))
+        {
+            return "must not be empty";
+        }
+
         Span<byte> bytes = stackalloc byte[MaxKeyBytes];
-        return string.IsNullOrEmpty(key)
-            ? "must not be empty"
-            : Utf8.FromUtf16(key, bytes, out _, out _, replaceInvalidSequences: false) switch
-            {
-                OperationStatus.Done => null,
-                OperationStatus.DestinationTooSmall => $"must not be longer than {MaxKeyBytes} bytes in UTF-8",
-                _ => "must not contain half of a surrogate pair",
-            };
+        return Utf8.FromUtf16(key, bytes, out _, out _, replaceInvalidSequences: false) switch
+        {
+            OperationStatus.Done => null,
+            OperationStatus.DestinationTooSmall => $"must not be longer than {MaxKeyBytes} bytes in UTF-8",
+            _ => "must not contain half of a surrogate pair",
+        };
     }
 
+    /// <summary>
+    /// Throws an <see cref="ArgumentException"/> for <paramref name="parameter"/> if a key cannot be stored exactly.
+    /// <paramref name="what"/> names the key in the message, as in "An idempotency key".
+    /// </summary>
     public static void CheckKey(string? key, string what, string parameter)
     {
         if (WhyInvalid(key) is { } why)
@@ -87,6 +136,9 @@ internal readonly record struct CommandEnvelope(
         }
     }
 
+    /// <summary>
+    /// Puts the keyed part of an envelope in front of a command: its kind, its number, and the key in UTF-8 with its length.
+    /// </summary>
     public static byte[] Wrap(EnvelopeKind kind, long number, string key, ReadOnlySpan<byte> command)
     {
         int length = Encoding.UTF8.GetByteCount(key);
@@ -99,10 +151,15 @@ internal readonly record struct CommandEnvelope(
         return bytes;
     }
 
+    /// <summary>
+    /// Puts a stamp with these flags and this time, in UTC ticks, in front of a proposal. If the proposal has an idempotency key, the
+    /// retention becomes that envelope's number, so that all members keep the key equally long.
+    /// </summary>
     public static byte[] Stamp(ReadOnlySpan<byte> proposal, long time, byte flags, TimeSpan keyRetention)
     {
         byte[] bytes = new byte[StampSize + proposal.Length];
-        (bytes[0], bytes[1]) = (StampKind, flags);
+        bytes[0] = StampKind;
+        bytes[1] = flags;
         BinaryPrimitives.WriteInt64LittleEndian(bytes.AsSpan(2), time);
         proposal.CopyTo(bytes.AsSpan(StampSize));
         if (IsIdempotent(proposal))
@@ -113,17 +170,27 @@ internal readonly record struct CommandEnvelope(
         return bytes;
     }
 
+    /// <summary>Splits an entry into its envelope and its command, like <see cref="TryRead"/>, but throws if that fails.</summary>
     /// <exception cref="InvalidDataException">The envelope is damaged.</exception>
     public static CommandEnvelope Read(ReadOnlyMemory<byte> entry) =>
         TryRead(entry) ?? throw new InvalidDataException("The envelope of the command is damaged.");
 
-    /// <summary>Null if the envelope is damaged. An entry without one is all command.</summary>
+    /// <summary>
+    /// Splits an entry into its envelope and its command; null if the envelope is damaged. Both parts of an envelope are optional, and an
+    /// entry without either is all command.
+    /// </summary>
     public static CommandEnvelope? TryRead(ReadOnlyMemory<byte> entry)
     {
-        (long? time, byte flags) = (null, 0);
+        long? time = null;
+        byte flags = 0;
         if (entry.Span is [StampKind, ..])
         {
-            time = entry.Length < StampSize ? -1 : BinaryPrimitives.ReadInt64LittleEndian(entry.Span[2..]);
+            if (entry.Length < StampSize)
+            {
+                return null;
+            }
+
+            time = BinaryPrimitives.ReadInt64LittleEndian(entry.Span[2..]);
             if (time < 0 || time > DateTimeOffset.MaxValue.UtcTicks)
             {
                 return null;
@@ -139,14 +206,20 @@ internal readonly record struct CommandEnvelope(
             return new(time, flags, EnvelopeKind.None, 0, string.Empty, entry);
         }
 
-        int length = rest.Length < HeadSize || rest[0] == StampKind ? 0 : BinaryPrimitives.ReadUInt16LittleEndian(rest[9..]);
-        if (length is 0 or > MaxKeyBytes || length > rest.Length - HeadSize)
+        bool isSecondStamp = rest[0] == StampKind;
+        if (isSecondStamp || rest.Length < HeadSize)
+        {
+            return null;
+        }
+
+        int keyLength = BinaryPrimitives.ReadUInt16LittleEndian(rest[9..]);
+        if (keyLength is 0 or > MaxKeyBytes || keyLength > rest.Length - HeadSize)
         {
             return null;
         }
 
         long number = BinaryPrimitives.ReadInt64LittleEndian(rest[1..]);
-        string key = Encoding.UTF8.GetString(rest.Slice(HeadSize, length));
-        return new(time, flags, (EnvelopeKind)rest[0], number, key, entry[(HeadSize + length)..]);
+        string key = Encoding.UTF8.GetString(rest.Slice(HeadSize, keyLength));
+        return new(time, flags, (EnvelopeKind)rest[0], number, key, entry[(HeadSize + keyLength)..]);
     }
 }

@@ -8,9 +8,15 @@ namespace RaftActors.Features.Commands;
 /// </summary>
 internal static class CommandVersion
 {
+    /// <summary>The first byte of a command that names the version which it requires.</summary>
     private const byte Kind = 0x10;
+
+    /// <summary>The bytes in front of the command: 1 for the kind, and 4 for the version.</summary>
     private const int HeaderSize = 5;
 
+    /// <summary>
+    /// Puts the required state machine version in front of an encoded command. A command that requires none is returned unchanged.
+    /// </summary>
     public static byte[] Wrap(int version, byte[] encoded)
     {
         if (version <= 0)
@@ -23,9 +29,10 @@ internal static class CommandVersion
         return bytes;
     }
 
-    /// <summary>0 for a command without the envelope.</summary>
+    /// <summary>Returns the state machine version that an encoded command requires; 0 if it names none.</summary>
     public static int Of(ReadOnlySpan<byte> command) =>
         command.Length > HeaderSize && command[0] == Kind ? BinaryPrimitives.ReadInt32LittleEndian(command[1..]) : 0;
 
+    /// <summary>Returns an encoded command without its required version, if it names one.</summary>
     public static ReadOnlyMemory<byte> Unwrap(ReadOnlyMemory<byte> command) => Of(command.Span) > 0 ? command[HeaderSize..] : command;
 }

@@ -20,23 +20,58 @@ using RaftActors.Storage;
 namespace RaftActors.Internal.Host;
 
 /// <summary>
-/// <c>/user/raft</c>: the one place where frames of all streams arrive, and the parent of all streams. A frame is routed by the ids in its
-/// header; what is in it is checked by anyone who gets it.
+/// The actor <c>/user/raft</c>: the parent of all streams of a node, and the one address at which all their frames arrive. It starts and
+/// stops streams, and routes each frame by the ids in its header. The recipient verifies the frame's content.
 /// </summary>
 [LogCategory("RaftActors.Streams")]
 internal sealed class RaftSupervisor : UntypedActor
 {
+    /// <summary>The node's Akka extension, which this actor tells about the streams that run and about faults.</summary>
     private readonly RaftStreams _streams;
+
+    /// <summary>What all streams of this node share, such as the settings, the transport and the clock.</summary>
     private readonly NodeEnvironment _environment;
+
+    /// <summary>Serves operators' requests, and is passed on to each stream's actor.</summary>
     private readonly IHostOperations _operations;
+
     private readonly ILoggingAdapter _log = Context.GetLogger();
-    private readonly RateLimitedLog _badFrames;
-    private readonly RateLimitedLog _unknown;
-    private readonly LastingProblems _missing = new();
-    private readonly Dictionary<StreamId, Entry> _entries = [];
-    private readonly Dictionary<IActorRef, Entry> _byActor = [];
+
+    /// <summary>Limits how often an invalid frame is logged.</summary>
+    private readonly RateLimitedLog _badFrameLog;
+
+    /// <summary>Limits how often a frame for a stream that does not run here is logged.</summary>
+    private readonly RateLimitedLog _unknownStreamLog;
+
+    /// <summary>
+    /// Tracks for how long frames have been arriving for each stream that does not run here. That is logged only if it lasts.
+    /// </summary>
+    private readonly LastingProblems _missingStreams = new();
+
+    /// <summary>
+    /// The member that runs here for each stream. If this node runs several members of one stream, this is the first, and the others are
+    /// linked through <c>Next</c>.
+    /// </summary>
+    private readonly Dictionary<StreamId, HostedMember> _byStream = [];
+
+    /// <summary>
+    /// All members that run here, by their <see cref="StreamActor"/>, to identify the sender of a report or of a <c>Terminated</c>.
+    /// </summary>
+    private readonly Dictionary<IActorRef, HostedMember> _byActor = [];
+
+    /// <summary>
+    /// The state machine dispatchers on which a <see cref="DispatcherKeeper"/> has been started, so that their threads outlast a stream's
+    /// restart.
+    /// </summary>
     private readonly HashSet<string> _keptDispatchers = [];
+
+    /// <summary>The actor that finalizes deployments; null until the first message for it arrives.</summary>
     private IActorRef? _finalizer;
+
+    /// <summary>
+    /// The date at which the current frame or bundle arrived. It is read once for a whole bundle, and recorded as each recipient's last
+    /// contact with a peer.
+    /// </summary>
     private DateTimeOffset _receivedAt;
 
     public RaftSupervisor(RaftStreams streams, NodeEnvironment environment, IHostOperations operations)
@@ -44,18 +79,26 @@ internal sealed class RaftSupervisor : UntypedActor
         _streams = streams;
         _environment = environment;
         _operations = operations;
-        _badFrames = new RateLimitedLog(environment.Settings.Remoting.LogInterval);
-        _unknown = new RateLimitedLog(environment.Settings.Remoting.LogInterval);
+        _badFrameLog = new RateLimitedLog(environment.Settings.Remoting.LogInterval);
+        _unknownStreamLog = new RateLimitedLog(environment.Settings.Remoting.LogInterval);
     }
 
     private TimeSpan Now => _environment.Clock.Now;
 
+    /// <summary>The props of the supervisor, which runs on the consensus dispatcher.</summary>
     public static Props Props(RaftStreams streams, NodeEnvironment environment, IHostOperations operations) =>
         ActorProps.Of(() => new RaftSupervisor(streams, environment, operations)).WithDispatcher(HoconNames.Consensus);
 
-    // A stream's actor handles what happens below it; when it crashes itself, nothing can be trusted any more.
+    /// <summary>
+    /// Stops a child that throws. A stream's actor handles the failures below it, so if it crashes itself, its state can no longer be
+    /// trusted.
+    /// </summary>
     protected override SupervisorStrategy SupervisorStrategy() => new OneForOneStrategy(_ => Directive.Stop);
 
+    /// <summary>
+    /// Starts the children that exist once on a node: the gateway for remote clients, the heartbeat actor, and the leader balancer if it is
+    /// enabled. An empty actor under a fixed name shows remote clients that this release reads their newer requests.
+    /// </summary>
     protected override void PreStart()
     {
         Dependencies.Preload();
@@ -70,6 +113,10 @@ internal sealed class RaftSupervisor : UntypedActor
         }
     }
 
+    /// <summary>
+    /// Handles a message, and catches any exception, because a restart of this actor would restart every stream. If the message was a
+    /// request to start or stop a stream, its caller gets the failure.
+    /// </summary>
     protected override void OnReceive(object message)
     {
         try
@@ -78,13 +125,15 @@ internal sealed class RaftSupervisor : UntypedActor
         }
         catch (Exception e)
         {
-            // A restart of this actor would restart every stream. One message that cannot be handled is no reason for that.
             LogLines.NotHandled(_log, e, message.GetType());
             TaskCompletionSource? waiting = (message as AddStream)?.Started ?? (message as RemoveStream)?.Stopped;
             waiting?.TrySetException(new RaftActorsException($"The request failed: {e.FullMessage()}", e));
         }
     }
 
+    /// <summary>
+    /// Dispatches one message: a peer's frame, a request to start or stop a stream, a stream's report, or an operator's request.
+    /// </summary>
     private void Handle(object message)
     {
         switch (message)
@@ -109,22 +158,23 @@ internal sealed class RaftSupervisor : UntypedActor
 
                 break;
             case StreamUp up:
-                if (_byActor.TryGetValue(Sender, out Entry? entry))
+                if (_byActor.TryGetValue(Sender, out HostedMember? member))
                 {
-                    entry.Failed = up.Failure is not null;
-                    entry.Report(up.Failure);
+                    member.HasFailed = up.Failure is not null;
+                    member.CompleteStart(up.Failure);
                 }
 
                 break;
-            case RestartNeeded needed when _byActor.TryGetValue(Sender, out Entry? failed):
+            case RestartNeeded needed when _byActor.TryGetValue(Sender, out HostedMember? failed):
                 _streams.Liveness.Fail(failed.Link, needed.Reason);
                 break;
             case Terminated terminated:
-                Removed(terminated.ActorRef);
+                OnStreamTerminated(terminated.ActorRef);
                 break;
             case IFinalizerMessage:
                 // Started on demand: most of the time, no deployment is under way.
-                (_finalizer ??= Context.ActorOf(FinalizerActor.Props(_streams, _environment), "finalizer")).Forward(message);
+                _finalizer ??= Context.ActorOf(FinalizerActor.Props(_streams, _environment), "finalizer");
+                _finalizer.Forward(message);
                 break;
             case AdminRequest request:
                 _ = _operations.ServeAsync(request.Verb, Sender.Path.Address)
@@ -136,20 +186,25 @@ internal sealed class RaftSupervisor : UntypedActor
         }
     }
 
+    /// <summary>
+    /// Closes the gates of all streams, fails the starts and completes the stops that callers still wait for, and records that the
+    /// supervisor has ended.
+    /// </summary>
     protected override void PostStop()
     {
-        foreach (Entry entry in _byActor.Values)
+        foreach (HostedMember member in _byActor.Values)
         {
-            entry.Link.Gate.End("the node is shutting down", RefusalCode.Stopping);
-            entry.Report(new StreamStartException(entry.Link.Id, "the node is shutting down"));
-            entry.Replacement?.Started.TrySetException(new StreamStartException(entry.Link.Id, "the node is shutting down"));
-            entry.Stopped();
+            member.Link.Gate.End("the node is shutting down", RefusalCode.Stopping);
+            member.CompleteStart(new StreamStartException(member.Link.Id, "the node is shutting down"));
+            member.Replacement?.Started.TrySetException(new StreamStartException(member.Link.Id, "the node is shutting down"));
+            member.CompleteStops();
         }
 
         _streams.Liveness.End();
         _streams.SupervisorEnded();
     }
 
+    /// <summary>Routes a frame from another node, or each frame of a bundle. A bundle that cannot be decoded is rejected.</summary>
     private void Receive(PeerFrame frame)
     {
         _receivedAt = _environment.Clock.Date;
@@ -164,19 +219,24 @@ internal sealed class RaftSupervisor : UntypedActor
         else
         {
             _environment.Traffic.Received(frame.Bytes.Length);
-            Refuse(error);
+            RejectFrame(error);
         }
     }
 
-    private void Refuse(string error)
+    /// <summary>Counts an invalid frame, and logs what is wrong with it at a limited rate. The sender gets no answer.</summary>
+    private void RejectFrame(string error)
     {
         _environment.Traffic.BadFrame();
-        if (_badFrames.MayWrite(Now, out long suppressed))
+        if (_badFrameLog.MayWrite(Now, out long suppressed))
         {
             LogLines.BadFrame(_log, Sender.Path.Address.ToString(), error, suppressed);
         }
     }
 
+    /// <summary>
+    /// Passes a frame to its recipient: a node heartbeat to the heartbeat actor, and any other to the local member that its header names.
+    /// Only the header's route is read here.
+    /// </summary>
     private void Route(PeerFrame frame)
     {
         if (HeartbeatBody.IsHeartbeat(frame.Bytes.Span))
@@ -188,233 +248,306 @@ internal sealed class RaftSupervisor : UntypedActor
         _environment.Traffic.Received(frame.Bytes.Length);
         if (!PeerFrameHeader.TryReadRoute(frame.Bytes.Span, out PeerFrameHeader header, out string? error))
         {
-            Refuse(error);
+            RejectFrame(error);
             return;
         }
 
-        if (!_entries.TryGetValue(header.Stream, out Entry? entry) || (entry.Next is null && !header.IsFor(entry.Member)))
+        if (!_byStream.TryGetValue(header.Stream, out HostedMember? member))
         {
-            Unknown(frame, header);
+            OnUnroutable(frame, header);
         }
-        else if (entry.Next is null)
+        else if (member.Next is not null)
         {
-            Deliver(frame, header, entry);
+            DeliverToEach(frame, header, member);
+        }
+        else if (header.IsFor(member.Self))
+        {
+            Deliver(frame, header, member);
         }
         else
         {
-            DeliverAmong(frame, header, entry);
+            OnUnroutable(frame, header);
         }
     }
 
-    /// <summary>Several members of the stream are here. What a leader sends to all names none of them, and comes once for each: everybody gets all of it, and takes it once.</summary>
-    private void DeliverAmong(PeerFrame frame, in PeerFrameHeader header, Entry first)
+    /// <summary>
+    /// Delivers a frame when several members of its stream run on this node: to each that it is for, except its sender. A leader's shared
+    /// append names no destination and arrives once for each member, so each gets all copies, and ignores the duplicates.
+    /// </summary>
+    private void DeliverToEach(PeerFrame frame, in PeerFrameHeader header, HostedMember first)
     {
         bool isForNobody = true;
-        for (Entry? entry = first; entry is not null; entry = entry.Next)
+        for (HostedMember? member = first; member is not null; member = member.Next)
         {
-            if (header.IsFor(entry.Link.Self) && header.Source != entry.Link.Self)
+            if (header.IsFor(member.Link.Self) && header.Source != member.Link.Self)
             {
                 isForNobody = false;
-                Deliver(frame, header, entry);
+                Deliver(frame, header, member);
             }
         }
 
         if (isForNobody)
         {
-            Unknown(frame, header);
+            OnUnroutable(frame, header);
         }
     }
 
-    private void Deliver(PeerFrame frame, in PeerFrameHeader header, Entry entry)
+    /// <summary>
+    /// Gives a frame to a local member's channel for the sender. A frame from a sender without a channel goes to the member's node, if
+    /// strangers may send its type. It is dropped while the member is recovering or has failed.
+    /// </summary>
+    private void Deliver(PeerFrame frame, in PeerFrameHeader header, HostedMember member)
     {
-        entry.Status.Touch(_receivedAt);
-        if (entry.Gate.Channels is not { } channels)
+        member.Status.Touch(_receivedAt);
+        if (member.Gate.Channels is not { } channels)
         {
-            // Recovering, or failed: as good as lost, and the protocol lives with loss.
+            // The protocol tolerates lost frames.
             return;
         }
 
         if (channels.TryGetValue(header.Source, out IActorRef? channel))
         {
             channel.Tell(new InboundFrame(frame), Sender);
+            return;
         }
-        else if (header.Source != entry.Link.Self && entry.Link.Gate.Node is { } node && MayComeFromStrangers(header.Type)
-            && _environment.Transport.AddressOf(Sender) is { } address)
+
+        bool mayOpenChannel = header.Source != member.Link.Self && MayComeFromStrangers(header.Type);
+        if (mayOpenChannel && member.Link.Gate.Node is { } node && _environment.Transport.AddressOf(Sender) is { } address)
         {
             node.Tell(new StrangerFrame(header.Source, address, frame), Sender);
         }
         else
         {
-            Unknown(frame, header);
+            OnUnroutable(frame, header);
         }
     }
 
-    // What a leader or candidate says that has joined the stream while this member was away, and what an empty node asks.
+    /// <summary>
+    /// True for the frame types that are accepted from a node which the member does not know: those of a leader or candidate that has
+    /// joined while the member was away, and those with which an empty node introduces itself.
+    /// </summary>
     private static bool MayComeFromStrangers(PeerFrameType type) =>
-        type is PeerFrameType.RequestVote or PeerFrameType.AppendEntries or PeerFrameType.SnapshotBlock or PeerFrameType.Fragment or PeerFrameType.RecoveryNotice
-            or PeerFrameType.Introduction;
+        type is PeerFrameType.RequestVote or PeerFrameType.AppendEntries or PeerFrameType.SnapshotBlock or PeerFrameType.Fragment
+            or PeerFrameType.RecoveryNotice or PeerFrameType.Introduction;
 
-    private void Unknown(PeerFrame frame, in PeerFrameHeader header)
+    /// <summary>
+    /// Handles a frame that no local member takes: counts it, logs it if that persists, and tells the sender that the stream is unknown
+    /// here. An invalid frame is rejected without an answer.
+    /// </summary>
+    private void OnUnroutable(PeerFrame frame, in PeerFrameHeader header)
     {
-        // Answer only what is really a frame, and never an answer of this kind: two nodes must not play ball.
         if (!PeerFrameHeader.TryRead(frame.Bytes, out _, out _, out string? error))
         {
-            Refuse(error);
+            RejectFrame(error);
             return;
         }
 
         _environment.Traffic.UnknownStream();
-        if (_missing.Lasts(header.Stream, Now) && _unknown.MayWrite(Now, out long suppressed))
+        if (_missingStreams.Lasts(header.Stream, Now) && _unknownStreamLog.MayWrite(Now, out long suppressed))
         {
             LogLines.UnknownStream(_log, $"{Sender.Path.Address} (node {header.Source})", header.Stream, header.Destination, suppressed);
         }
 
-        // Whom a frame without a destination was meant for is not known here; the heartbeats are addressed, and are answered.
+        // Such an answer is never answered, or two nodes would exchange them forever. Nor is a frame without a destination, since the
+        // answer must name that member. The same leader's heartbeats do name it, and are answered.
         if (header.Type != PeerFrameType.UnknownStream && !header.Destination.IsNone)
         {
-            PeerFrameHeader answer = new(PeerFrameType.UnknownStream, header.Destination, header.Source, Term.Zero, LogIndex.Zero, false, header.Stream);
+            PeerFrameHeader answer = new(
+                PeerFrameType.UnknownStream, header.Destination, header.Source, Term.Zero, LogIndex.Zero, false, header.Stream);
             Sender.Tell(PeerFrameHeader.Seal(answer.Allocate(0)));
         }
     }
 
+    /// <summary>
+    /// Handles a request to start a member. If that member runs already, the request fails. If it is there but has failed, it is stopped
+    /// first, and the new one starts when its actor has terminated.
+    /// </summary>
     private void Add(AddStream add)
     {
-        if (Find(add.Link.Id, add.Link.Self) is { } present)
+        if (Find(add.Link.Id, add.Link.Self) is not { } present)
         {
-            if (!(present.Failed || present.Link.Gate.HasFailed) || present.Replacement is not null)
-            {
-                add.Started.TrySetException(new StreamStartException(add.Link.Id, "it is already running"));
-                return;
-            }
-
-            // Starting a failed stream again is how an operator brings it back.
-            present.Replacement = add;
-            present.Link.Gate.Stream.Tell(new StopStream());
+            StartMember(add);
             return;
         }
 
-        if (_keptDispatchers.Add(add.Link.Settings.StateMachineDispatcher))
+        bool hasFailed = present.HasFailed || present.Link.Gate.HasFailed;
+        if (!hasFailed || present.Replacement is not null)
         {
-            Context.ActorOf(DispatcherKeeper.Props(add.Link.Settings.StateMachineDispatcher));
+            add.Started.TrySetException(new StreamStartException(add.Link.Id, "it is already running"));
+            return;
         }
 
-        add.Link.Gate.IsShuttingDown = _streams.IsShuttingDown;
-        Entry entry = new(add.Link, add.Started);
-        string name = _entries.TryGetValue(add.Link.Id, out Entry? first) ? $"stream-{add.Link.Id}-{add.Link.Self}" : $"stream-{add.Link.Id}";
-        IActorRef stream = Context.ActorOf(StreamActor.Props(add.Link, _environment, _operations), name);
+        // Starting a failed stream again is how an operator brings it back.
+        present.Replacement = add;
+        present.Link.Gate.Stream.Tell(new StopStream());
+    }
+
+    /// <summary>
+    /// Starts the <see cref="StreamActor"/> of a member that does not run here yet, and registers the member so that frames and clients
+    /// find it.
+    /// </summary>
+    private void StartMember(AddStream add)
+    {
+        StreamLink link = add.Link;
+        bool isNewDispatcher = _keptDispatchers.Add(link.Settings.StateMachineDispatcher);
+        if (isNewDispatcher)
+        {
+            Context.ActorOf(DispatcherKeeper.Props(link.Settings.StateMachineDispatcher));
+        }
+
+        link.Gate.IsShuttingDown = _streams.IsShuttingDown;
+        HostedMember member = new(link, add.Started);
+        HostedMember? first = _byStream.GetValueOrDefault(link.Id);
+        string name = first is null ? $"stream-{link.Id}" : $"stream-{link.Id}-{link.Self}";
+        IActorRef stream = Context.ActorOf(StreamActor.Props(link, _environment, _operations), name);
         Context.Watch(stream);
-        add.Link.Gate.Stream = stream;
+        link.Gate.Stream = stream;
         if (first is null)
         {
-            _entries.Add(add.Link.Id, entry);
+            _byStream.Add(link.Id, member);
         }
         else
         {
-            (entry.Next, first.Next) = (first.Next, entry);
+            member.Next = first.Next;
+            first.Next = member;
         }
 
-        _byActor.Add(stream, entry);
-        _streams.Liveness.Forget(add.Link);
-        _streams.Registered(add.Link);
+        _byActor.Add(stream, member);
+        _streams.Liveness.Forget(link);
+        _streams.Registered(link);
     }
 
+    /// <summary>
+    /// Handles a request to stop a member: tells its actor to stop gracefully. The request completes when that actor has terminated, and
+    /// fails if no such member runs here.
+    /// </summary>
     private void Remove(RemoveStream remove)
     {
-        if (Find(remove.Id, remove.Member) is not { } entry)
+        if (Find(remove.Id, remove.Member) is not { } member)
         {
             remove.Stopped.TrySetException(new StreamNotFoundException(remove.Id));
             return;
         }
 
         // The stop waits for a state machine that is still loading its snapshot. Whoever waits for the start need not.
-        entry.Report(new StreamStartException(remove.Id, "it was stopped"));
-        entry.WaitForStop(remove.Stopped);
-        entry.Link.Gate.Stream.Tell(new StopStream());
+        member.CompleteStart(new StreamStartException(remove.Id, "it was stopped"));
+        member.AddStopWaiter(remove.Stopped);
+        member.Link.Gate.Stream.Tell(new StopStream());
     }
 
-    private void Removed(IActorRef actor)
+    /// <summary>
+    /// Unregisters a member whose actor has terminated, and completes the starts and stops that wait for it. An end that nobody asked for
+    /// is recorded as a fault of the node. A replacement that was waiting is started.
+    /// </summary>
+    private void OnStreamTerminated(IActorRef actor)
     {
-        if (!_byActor.Remove(actor, out Entry? entry))
+        if (!_byActor.Remove(actor, out HostedMember? member))
         {
             return;
         }
 
-        StreamId id = entry.Link.Id;
-        Forget(id, entry);
-        entry.Link.Gate.End("the stream has stopped", RefusalCode.Stopping);
-        _streams.Unregistered(entry.Link);
-        if (entry.Link.Gate.IsStopping)
+        StreamId id = member.Link.Id;
+        Unlink(id, member);
+        member.Link.Gate.End("the stream has stopped", RefusalCode.Stopping);
+        _streams.Unregistered(member.Link);
+        if (member.Link.Gate.IsStopping)
         {
-            _streams.Liveness.Forget(entry.Link);
+            _streams.Liveness.Forget(member.Link);
         }
         else
         {
-            _streams.Liveness.Fail(entry.Link, "its actor ended unexpectedly");
+            _streams.Liveness.Fail(member.Link, "its actor ended unexpectedly");
         }
 
-        entry.Report(new StreamStartException(id, "it was stopped"));
-        entry.Stopped();
-        if (entry.Replacement is { } replacement)
+        member.CompleteStart(new StreamStartException(id, "it was stopped"));
+        member.CompleteStops();
+        if (member.Replacement is { } replacement)
         {
             Add(replacement);
         }
     }
 
-    /// <summary>A member that runs here; the first of the stream when none is named.</summary>
-    private Entry? Find(StreamId stream, NodeId member)
+    /// <summary>
+    /// Finds the local member of a stream with this id, or the stream's first local member if the id is <c>None</c>. Null if there is none.
+    /// </summary>
+    private HostedMember? Find(StreamId stream, NodeId id)
     {
-        _entries.TryGetValue(stream, out Entry? entry);
-        while (entry is not null && !member.IsNone && entry.Link.Self != member)
+        _byStream.TryGetValue(stream, out HostedMember? member);
+        while (member is not null && !id.IsNone && member.Link.Self != id)
         {
-            entry = entry.Next;
+            member = member.Next;
         }
 
-        return entry;
+        return member;
     }
 
-    private void Forget(StreamId id, Entry gone)
+    /// <summary>
+    /// Removes a member from the linked list of its stream's local members, and the stream itself if that was its last member.
+    /// </summary>
+    private void Unlink(StreamId id, HostedMember gone)
     {
-        Entry first = _entries[id];
+        HostedMember first = _byStream[id];
         if (first != gone)
         {
-            while (first.Next != gone)
+            HostedMember previous = first;
+            while (previous.Next != gone)
             {
-                first = first.Next!;
+                previous = previous.Next!;
             }
 
-            first.Next = gone.Next;
+            previous.Next = gone.Next;
         }
         else if (gone.Next is { } next)
         {
-            _entries[id] = next;
+            _byStream[id] = next;
         }
         else
         {
-            _entries.Remove(id);
+            _byStream.Remove(id);
         }
     }
 
-    private sealed class Entry(StreamLink link, TaskCompletionSource started)
+    /// <summary>The supervisor's record of one member that runs on this node, with the callers that wait for its start or stop.</summary>
+    private sealed class HostedMember(StreamLink link, TaskCompletionSource started)
     {
-        private readonly List<TaskCompletionSource> _stops = [];
+        /// <summary>The callers that have asked to stop this member, and wait until its actor has terminated.</summary>
+        private readonly List<TaskCompletionSource> _stopWaiters = [];
 
+        /// <summary>
+        /// What the member's actors share: the stream's definition and settings, its request gate and its published status.
+        /// </summary>
         public StreamLink Link { get; } = link;
 
-        // Every frame needs these, and with many streams each reference that is followed is a cache miss.
-        public NodeId Member { get; } = link.Self;
+    /// <summary>
+    /// The member's id. It is copied from the link because every frame needs it, and with many streams, each reference that is followed is
+    /// a cache miss.
+    /// </summary>
+    public NodeId Self { get; } = link.Self;
 
+        /// <summary>
+        /// The member's published status, in which each frame records the contact with a peer. Copied from the link to save a cache miss.
+        /// </summary>
         public PublishedStatus Status { get; } = link.Status;
 
+        /// <summary>
+        /// The member's gate, which has the channels that its frames go to. Copied from the link to save a cache miss for each frame.
+        /// </summary>
         public RequestGate Gate { get; } = link.Gate;
 
-        /// <summary>Another member of the same stream here; null, as nearly always, for none.</summary>
-        public Entry? Next { get; set; }
+        /// <summary>The next member of the same stream on this node; null if there is none, as nearly always.</summary>
+        public HostedMember? Next { get; set; }
 
-        public bool Failed { get; set; }
+        /// <summary>True if the member's actor has reported that it could not start. A new request to start it then replaces it.</summary>
+        public bool HasFailed { get; set; }
 
+        /// <summary>The request that starts this failed member again once its actor has terminated; null if there is none.</summary>
         public AddStream? Replacement { get; set; }
 
-        public void Report(RaftActorsException? failure)
+        /// <summary>
+        /// Completes the task of the caller that started this member: successfully if <paramref name="failure"/> is null, and otherwise
+        /// with that exception. Only the first call has an effect.
+        /// </summary>
+        public void CompleteStart(RaftActorsException? failure)
         {
             if (failure is null)
             {
@@ -426,11 +559,13 @@ internal sealed class RaftSupervisor : UntypedActor
             }
         }
 
-        public void WaitForStop(TaskCompletionSource stopped) => _stops.Add(stopped);
+        /// <summary>Registers a caller's task, to be completed when this member's actor has terminated.</summary>
+        public void AddStopWaiter(TaskCompletionSource stopped) => _stopWaiters.Add(stopped);
 
-        public void Stopped()
+        /// <summary>Tells all callers that wait for this member's stop that it has stopped.</summary>
+        public void CompleteStops()
         {
-            foreach (TaskCompletionSource stop in _stops)
+            foreach (TaskCompletionSource stop in _stopWaiters)
             {
                 stop.TrySetResult();
             }

@@ -4,13 +4,16 @@ using RaftActors.Internal.Client.Requests;
 
 namespace RaftActors.Internal.Members;
 
-/// <summary>From a node: its member leads these peers, or follows this one. Replaces what it has said before.</summary>
+/// <summary>
+/// Registers a member with the heartbeat actor, as leading these peers or following this one. It replaces the member's earlier
+/// registration.
+/// </summary>
 /// <param name="Link">The stream.</param>
-/// <param name="Node">The sender.</param>
+/// <param name="Node">The member's node actor, which is told when a peer falls silent.</param>
 /// <param name="Term">The member's term.</param>
-/// <param name="Leads">It is the leader.</param>
-/// <param name="Peers">With their addresses.</param>
-/// <param name="Quiesced">Null while it is active.</param>
+/// <param name="Leads">True if the member is the leader.</param>
+/// <param name="Peers">Its followers, or its leader, with their addresses.</param>
+/// <param name="Quiesced">The core's notice that the stream has quiesced; null while it is active.</param>
 internal sealed record WatchMember(
     StreamLink Link, IActorRef Node, Term Term, bool Leads, IReadOnlyList<(NodeId Id, string Address)> Peers, Effect.Quiesced? Quiesced)
     : IDeadLetterSuppression
@@ -18,12 +21,19 @@ internal sealed record WatchMember(
     /// <summary>The core's options, whose election timeouts may have been tuned.</summary>
     public required RaftOptions Options { get; init; }
 
-    /// <summary>When the core last ran, less the pauses of this process. Thread-safe.</summary>
+    /// <summary>
+    /// Returns when the member's core last ran, less the pauses of this process, which shows whether it is stuck. Thread-safe.
+    /// </summary>
     public required Func<TimeSpan> RanAt { get; init; }
 }
 
-/// <summary>From a node: its member knows no leader, or ends.</summary>
+/// <summary>
+/// Withdraws a member's registration with the heartbeat actor, because it has no peer to exchange heartbeats with, or is ending.
+/// </summary>
 internal sealed record UnwatchMember(StreamLink Link, IActorRef Node) : IDeadLetterSuppression;
 
-/// <summary>From a node, and on to all that lead: quiesced ones would otherwise learn it only from a slow write of their own.</summary>
+/// <summary>
+/// Says that this node's disk has become slow. The member that notices tells the heartbeat actor, which tells all local leaders. Quiesced
+/// ones would otherwise learn it only from a slow write of their own.
+/// </summary>
 internal sealed record DiskBecameSlow : IDeadLetterSuppression;

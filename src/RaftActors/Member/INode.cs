@@ -10,27 +10,36 @@ namespace RaftActors.Internal.Members;
 /// </summary>
 internal interface INode
 {
+    /// <summary>What this member's actors share: the stream's definition and settings, its request gate and its published status.</summary>
     StreamLink Link { get; }
 
-    /// <summary>Null until the journal has been read.</summary>
+    /// <summary>This member's Raft state machine. Null until the journal has been read. Only <see cref="Step"/> may change it.</summary>
     RaftCore Core { get; }
 
+    /// <summary>The current time on the clock that all deadlines and the core use. It is not a date.</summary>
     TimeSpan Now { get; }
 
+    /// <summary>The timers of the node's actor, whose messages arrive in its mailbox.</summary>
     ITimerScheduler Timers { get; }
 
     ILoggingAdapter Log { get; }
 
-    /// <summary>The node has failed, restarts or has been drained. The effects of the current step may still run.</summary>
+    /// <summary>True once the node has failed, is restarting or has been drained. The effects of the current step may still run.</summary>
     bool IsEnding { get; }
 
-    /// <summary>Gives the core an input and carries out the effects. Within an effect, the input waits until the effects before it are done.</summary>
+    /// <summary>
+    /// Gives the core an input, and carries out the effects. If called during an effect, the input waits until the current effects are
+    /// done.
+    /// </summary>
     void Step(RaftInput input);
 
-    /// <summary>Tells everybody in the actor system who subscribes to events of this type.</summary>
+    /// <summary>Publishes an event to the subscribers of the actor system's event stream.</summary>
     void Publish(object streamEvent);
 
-    /// <summary>Ends the node for good: going on could break a promise. <c>NodeFailed</c> explains the arguments.</summary>
+    /// <summary>
+    /// Ends the node after a failure, because continuing could break a guarantee. <paramref name="isOfState"/> is true if the state machine
+    /// or its store could not start, and the journal is not to blame.
+    /// </summary>
     void Fail(string reason, Exception? cause, bool isOfState = false);
 
     /// <summary>Ends the node, so that it starts again at once with a new state machine.</summary>

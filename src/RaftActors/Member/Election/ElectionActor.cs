@@ -6,34 +6,53 @@ using RaftActors.Internal.Scheduling;
 namespace RaftActors.Internal.Members.Election;
 
 /// <summary>
-/// Owns the protocol's timers and the vote round: it tells the node when a timer elapses, and asks each peer for its vote until it answers.
-/// The node keeps no copy. What this actor knows is in an <see cref="ElectionState"/> that outlives a restart.
+/// Runs the protocol's timers and the vote round for one member. It tells the node when a timer elapses, and repeats a vote request to each
+/// peer until that peer answers. Its state is in an <see cref="ElectionState"/>, which survives a restart of this actor; the node keeps no
+/// copy.
 /// </summary>
-internal sealed class ElectionActor(ElectionState state, StreamSettings settings, RaftClock clock, Func<FrozenDictionary<NodeId, IActorRef>> channels)
+internal sealed class ElectionActor(
+    ElectionState state, StreamSettings settings, RaftClock clock, Func<FrozenDictionary<NodeId, IActorRef>> channels)
     : UntypedActor, IWithTimers
 {
+    /// <summary>The key of the timer that repeats vote requests.</summary>
     private static readonly object RetryKey = new();
+
+    /// <summary>The message of the retry timer: the vote request is due again for the peers that have not answered.</summary>
     private static readonly object RetryTick = new();
 
+    /// <summary>The channels to the peers, through which vote requests are sent. Replaced by each <see cref="ChannelsChanged"/>.</summary>
     private FrozenDictionary<NodeId, IActorRef> _channels = channels();
-    private TimeSpan _retryAfter = settings.VoteRetryInterval;
+
+    /// <summary>
+    /// The current pause between repetitions of a vote request. It doubles with each repetition, up to <c>election-timeout-max</c>, and any
+    /// answer resets it.
+    /// </summary>
+    private TimeSpan _retryInterval = settings.VoteRetryInterval;
 
     public ITimerScheduler Timers { get; set; } = null!;
 
     private TimeSpan Now => clock.Now;
 
-    /// <param name="settings">Of the stream.</param>
+    /// <summary>
+    /// The props of an election actor. The state is created outside of the factory, so that a restarted actor gets the same one.
+    /// </summary>
+    /// <param name="settings">The stream's settings.</param>
     /// <param name="clock">The scheduler's clock.</param>
-    /// <param name="channels">The ways to the peers, asked for at each start of the actor. Changes come as <see cref="ChannelsChanged"/>.</param>
+    /// <param name="channels">
+    /// Returns the channels to the peers at each start of the actor. Changes come as <see cref="ChannelsChanged"/>.
+    /// </param>
     public static Props Props(StreamSettings settings, RaftClock clock, Func<FrozenDictionary<NodeId, IActorRef>> channels)
     {
         ElectionState state = new();
         return ActorProps.Of(() => new ElectionActor(state, settings, clock, channels)).WithDispatcher(HoconNames.Consensus);
     }
 
+    /// <summary>
+    /// After a restart, schedules the running timers again for their remaining time, and resumes the vote round. A restart loses only the
+    /// scheduled ticks. At the first start there is nothing to do.
+    /// </summary>
     protected override void PreStart()
     {
-        // At the first start there is nothing. A restart has lost the scheduled ticks only.
         foreach (ProtocolTimer timer in state.Timers)
         {
             if (timer.Deadline is { } deadline)
@@ -44,19 +63,23 @@ internal sealed class ElectionActor(ElectionState state, StreamSettings settings
 
         if (state.Round is not null)
         {
-            AskUntilAnswered();
+            StartRequestingVotes();
         }
     }
 
+    /// <summary>
+    /// Carries out the core's effects on timers and vote rounds, which the node passes on, and handles this actor's own ticks and the
+    /// node's reports of votes and channels.
+    /// </summary>
     protected override void OnReceive(object message)
     {
         switch (message)
         {
             case Effect.StartTimer start:
-                Start(start);
+                StartTimer(start);
                 break;
             case ProtocolTimer tick:
-                Tick(tick);
+                OnTimerElapsed(tick);
                 break;
             case Effect.StopTimer stop:
                 state.Timers[(int)stop.Timer].Deadline = null;
@@ -64,30 +87,24 @@ internal sealed class ElectionActor(ElectionState state, StreamSettings settings
                 break;
             case Effect.BeginVoteRound round:
                 state.Round = round;
-                state.Silent.Clear();
-                state.Silent.UnionWith(round.Peers);
-                AskUntilAnswered();
+                state.Unanswered.Clear();
+                state.Unanswered.UnionWith(round.Peers);
+                StartRequestingVotes();
                 break;
             case VoteAnswered answered:
-                _retryAfter = settings.VoteRetryInterval;
-                if (answered.IsCounted && state.Round is { } current
-                    && answered.RequestTerm == current.Request.Term && answered.PreVote == current.Request.PreVote)
-                {
-                    state.Silent.Remove(answered.From);
-                }
-
+                OnVoteAnswered(answered);
                 break;
             case ChannelsChanged changed:
                 _channels = changed.Channels;
                 break;
             case Effect.EndVoteRound:
                 state.Round = null;
-                state.Silent.Clear();
+                state.Unanswered.Clear();
                 Timers.Cancel(RetryKey);
                 break;
             case var _ when ReferenceEquals(message, RetryTick):
-                Ask();
-                AskAgainAfter(_retryAfter * 2);
+                RequestVotes();
+                ScheduleRetry(_retryInterval * 2);
                 break;
             default:
                 Unhandled(message);
@@ -95,7 +112,29 @@ internal sealed class ElectionActor(ElectionState state, StreamSettings settings
         }
     }
 
-    private void Start(Effect.StartTimer start)
+    /// <summary>
+    /// Stops asking a peer for its vote, if the core has counted its answer and that belongs to the current round. Any answer resets the
+    /// retry interval, because it shows that the peer responds.
+    /// </summary>
+    private void OnVoteAnswered(VoteAnswered answered)
+    {
+        _retryInterval = settings.VoteRetryInterval;
+        if (!answered.IsCounted || state.Round is not { } round)
+        {
+            return;
+        }
+
+        if (answered.RequestTerm == round.Request.Term && answered.PreVote == round.Request.PreVote)
+        {
+            state.Unanswered.Remove(answered.From);
+        }
+    }
+
+    /// <summary>
+    /// Starts or restarts one of the protocol's timers. Its deadline and generation are kept in the state, for the tick and for a restart
+    /// of this actor.
+    /// </summary>
+    private void StartTimer(Effect.StartTimer start)
     {
         ProtocolTimer timer = state.Timers[(int)start.Timer];
         timer.Deadline = Now + start.After;
@@ -103,7 +142,11 @@ internal sealed class ElectionActor(ElectionState state, StreamSettings settings
         Timers.StartSingleTimer(timer.Timer, timer, start.After);
     }
 
-    private void Tick(ProtocolTimer timer)
+    /// <summary>
+    /// Tells the node that a timer has elapsed, unless it was stopped meanwhile. The message names the timer's generation, by which the
+    /// core recognizes an outdated tick.
+    /// </summary>
+    private void OnTimerElapsed(ProtocolTimer timer)
     {
         if (timer.Deadline is { } deadline)
         {
@@ -112,27 +155,35 @@ internal sealed class ElectionActor(ElectionState state, StreamSettings settings
         }
     }
 
-    private void AskUntilAnswered()
+    /// <summary>Sends the round's vote request to the peers that have not answered, and schedules its repetition.</summary>
+    private void StartRequestingVotes()
     {
-        Ask();
-        AskAgainAfter(_retryAfter);
+        RequestVotes();
+        ScheduleRetry(_retryInterval);
     }
 
-    /// <summary>Less and less often until somebody answers, over all rounds: the others may have more to do than they can.</summary>
-    private void AskAgainAfter(TimeSpan wait)
+    /// <summary>
+    /// Schedules the next repetition of the vote request after <paramref name="wait"/>, but at most <c>election-timeout-max</c>, and keeps
+    /// that as the current interval. The backoff carries over from round to round until somebody answers, because the peers may be
+    /// overloaded.
+    /// </summary>
+    private void ScheduleRetry(TimeSpan wait)
     {
-        _retryAfter = wait < settings.ElectionTimeoutMax ? wait : settings.ElectionTimeoutMax;
-        Timers.StartSingleTimer(RetryKey, RetryTick, _retryAfter);
+        _retryInterval = wait < settings.ElectionTimeoutMax ? wait : settings.ElectionTimeoutMax;
+        Timers.StartSingleTimer(RetryKey, RetryTick, _retryInterval);
     }
 
-    private void Ask()
+    /// <summary>
+    /// Sends the current round's vote or pre-vote request to each peer that has not answered it. Does nothing between rounds.
+    /// </summary>
+    private void RequestVotes()
     {
         if (state.Round is not { } round)
         {
             return;
         }
 
-        foreach (NodeId peer in state.Silent)
+        foreach (NodeId peer in state.Unanswered)
         {
             if (_channels.TryGetValue(peer, out IActorRef? channel))
             {

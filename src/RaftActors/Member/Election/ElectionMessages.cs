@@ -3,11 +3,17 @@ using Akka.Actor;
 
 namespace RaftActors.Internal.Members.Election;
 
-/// <summary>From the election actor: a timer has elapsed. The deadline shows how late the tick came.</summary>
+/// <summary>
+/// Tells the node that one of the protocol's timers has elapsed. <c>Elapsed</c> is the input for the core, and <c>Deadline</c> lets the
+/// node measure how late the tick came.
+/// </summary>
 internal sealed record TimerTick(RaftInput.TimerElapsed Elapsed, TimeSpan Deadline);
 
-/// <summary>To the election actor: this peer has answered, and is not asked again if its answer was counted.</summary>
+/// <summary>
+/// Tells the election actor that a peer has answered a vote or pre-vote request of this term. If the core has counted the answer, the peer
+/// is not asked again in this round.
+/// </summary>
 internal sealed record VoteAnswered(NodeId From, Term RequestTerm, bool PreVote, bool IsCounted = true);
 
-/// <summary>To the election actor: the ways to the peers are other ones now.</summary>
+/// <summary>Gives the election actor the current channels to the peers, after one was opened, closed or moved.</summary>
 internal sealed record ChannelsChanged(FrozenDictionary<NodeId, IActorRef> Channels) : Akka.Event.IDeadLetterSuppression;

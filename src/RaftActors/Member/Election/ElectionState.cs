@@ -1,24 +1,35 @@
 namespace RaftActors.Internal.Members.Election;
 
-/// <summary>The timers and the vote round of an <see cref="ElectionActor"/>. A restart of the actor goes on with them.</summary>
+/// <summary>
+/// The timers and the vote round of an <see cref="ElectionActor"/>. They are kept outside of the actor, so that it continues with them
+/// after a restart.
+/// </summary>
 internal sealed class ElectionState
 {
+    /// <summary>One timer for each <see cref="RaftTimer"/>, indexed by that enum's value.</summary>
     public IReadOnlyList<ProtocolTimer> Timers { get; } = [.. Enum.GetValues<RaftTimer>().Select(t => new ProtocolTimer(t))];
 
-    /// <summary>The round under way; null when there is none.</summary>
+    /// <summary>The vote round under way, with its request and the peers to ask; null between rounds.</summary>
     public Effect.BeginVoteRound? Round { get; set; }
 
-    /// <summary>Who has not answered in this round.</summary>
-    public HashSet<NodeId> Silent { get; } = [];
+    /// <summary>The peers whose answer has not been counted in the current round, and which are therefore asked again.</summary>
+    public HashSet<NodeId> Unanswered { get; } = [];
 }
 
-/// <summary>One of the protocol's timers; also the message that says that its scheduled tick has come.</summary>
+/// <summary>
+/// The state of one of the protocol's timers. The object is also the message of its tick, so starting a timer needs no new message.
+/// </summary>
 internal sealed class ProtocolTimer(RaftTimer timer)
 {
+    /// <summary>Which of the protocol's timers this is. It is also the key of the actor's timer.</summary>
     public RaftTimer Timer { get; } = timer;
 
+    /// <summary>
+    /// The number that the core gave this timer when it last started it. The tick repeats it, so that the core can ignore the tick of an
+    /// earlier start.
+    /// </summary>
     public long Generation { get; set; }
 
-    /// <summary>When it elapses; null while it is stopped.</summary>
+    /// <summary>When the timer elapses; null while it is stopped.</summary>
     public TimeSpan? Deadline { get; set; }
 }

@@ -15,7 +15,10 @@ using RaftActors.Internal.Members.Snapshots;
 
 namespace RaftActors.Internal.Members.Node;
 
-/// <summary>Gives committed entries to the state machine's actor, and acts on what it reports: progress, snapshots and failures.</summary>
+/// <summary>
+/// Sends committed entries to the state machine, and acts on what the state machine reports: progress, snapshots and failures. Runs in the
+/// node's actor.
+/// </summary>
 internal sealed class ApplyLoop(
     INode node,
     IActorRef stream,
@@ -29,30 +32,48 @@ internal sealed class ApplyLoop(
     FeatureHost features,
     ApplyLagWatch lag)
 {
+    /// <summary>
+    /// The features' check of each run of committed entries: it marks skipped entries, or returns null while the run has to wait. The
+    /// delegate is cached, so that a commit does not allocate one.
+    /// </summary>
     private readonly Func<ApplyRun, ApplyRun?> _admit = features.Admit;
+
+    /// <summary>
+    /// True if the state machine has stopped because the log or snapshot is of a state in memory, and this build has only the class that
+    /// keeps its state on disk. Cleared when <see cref="RequestRebuildIfMoved"/> has asked for a rebuild.
+    /// </summary>
     private bool _lacksClassInMemory;
 
+    /// <summary>Tells followers the commit index when no further append carries it.</summary>
     public CommitNotice Notice { get; } = new(node);
 
-    /// <inheritdoc cref="Applying.HasEnded"/>
+    /// <summary>True if the state machine's actor has ended, so that nothing sent to it would be answered.</summary>
     public bool HasEnded => applying.HasEnded;
 
+    /// <summary>
+    /// Handles newly committed entries: queues them for the state machine, sends it as many as the apply window allows, and informs the
+    /// parts that wait for a commit.
+    /// </summary>
     public void OnCommit(Effect.Commit commit)
     {
         proposals.OnCommit();
         applying.Add(commit);
-        Apply();
+        SendCommitted();
         lag.Watch();
         operators.OnCommit();
-        FetchMovedState();
+        RequestRebuildIfMoved();
     }
 
+    /// <summary>
+    /// Handles the state machine's report that it has applied everything up to an index. Publishes the index, tells the core, refills the
+    /// apply window, and informs the parts that wait for applied entries.
+    /// </summary>
     public void OnApplied(RaftInput.Applied applied)
     {
         applying.OnApplied(applied.Index);
         node.Link.Status.AppliedIndex = applied.Index;
         node.Step(applied);
-        Apply();
+        SendCommitted();
         health.OnApplied();
         snapshots.TakeWhenDue();
         Notice.OnApplied();
@@ -60,12 +81,13 @@ internal sealed class ApplyLoop(
         OnFeatureInputs(EntriesApplied.Instance);
     }
 
-    /// <summary>Handles a message if it is about the state, its snapshots or the features.</summary>
-    public bool Receive(object message)
+    /// <summary>Handles a message if it is about the state machine, its snapshots, the features or the commit notice.</summary>
+    /// <returns>False if the message is of another kind.</returns>
+    public bool TryHandle(object message)
     {
         switch (message)
         {
-            case CommitsTellable:
+            case CommitNoticeDue:
                 Notice.Send();
                 return true;
             case StateRestored restored:
@@ -98,6 +120,10 @@ internal sealed class ApplyLoop(
         }
     }
 
+    /// <summary>
+    /// Handles the unexpected end of the state machine's actor. During recovery the node fails. Later this counts as a failure of the state
+    /// machine: the member applies nothing more, but still votes and stores the log.
+    /// </summary>
     public void OnActorEnded(IEnumerable<NodeId> peers)
     {
         applying.HasEnded = true;
@@ -108,7 +134,7 @@ internal sealed class ApplyLoop(
             return;
         }
 
-        // The messages in its mailbox are lost. So their requests are answered here, and the peers' message budgets are reset.
+        // The messages in that actor's mailbox are lost. So their requests are answered here, and the peers' message budgets are reset.
         foreach (NodeId peer in peers)
         {
             node.Link.Status.Peer(peer).RenewIncoming();
@@ -118,8 +144,10 @@ internal sealed class ApplyLoop(
         OnApplyFailed(new ApplyFailed(cause.Message, cause, node.Core.AppliedIndex));
     }
 
-    /// <summary>Gives the state machine as much of what is committed as it may have now.</summary>
-    private void Apply()
+    /// <summary>
+    /// Sends the state machine the next committed entries, as many as the apply window and the features allow. An ending node sends none.
+    /// </summary>
+    private void SendCommitted()
     {
         if (!node.IsEnding && applying.TakeNext(_admit) is { } runs)
         {
@@ -127,7 +155,10 @@ internal sealed class ApplyLoop(
         }
     }
 
-    /// <summary>Any input of the features may release committed entries or proposals that they have held back.</summary>
+    /// <summary>
+    /// Gives inputs to the features' core. Any input may release committed entries, proposals or reads that a feature has held back, so
+    /// those are tried again afterwards.
+    /// </summary>
     private void OnFeatureInputs(params ReadOnlySpan<IFeatureInput> inputs)
     {
         foreach (IFeatureInput input in inputs)
@@ -135,10 +166,14 @@ internal sealed class ApplyLoop(
             features.Step(input);
         }
 
-        Apply();
+        SendCommitted();
         requests.RetryHeld();
     }
 
+    /// <summary>
+    /// Handles the first report that the state machine has stopped applying: answers the waiting callers, tells both cores, and reports the
+    /// failure. The member still votes and stores the log. Later reports are ignored.
+    /// </summary>
     private void OnApplyFailed(ApplyFailed failed)
     {
         if (applying.HasStopped)
@@ -146,41 +181,49 @@ internal sealed class ApplyLoop(
             return;
         }
 
-        // A state that had diverged before may be the correct one, so an operator has to decide about it.
-        if (failed.StopCause is StopCause.SkippedCommandKept && applying.Failure is null)
-        {
-            stream.Tell(new StateLost(MayRecur: true));
-        }
-        else if (failed.StopCause is StopCause.SqlDiverged)
-        {
-            stream.Tell(new StateLost(MayRecur: true));
-        }
-        else if (failed.StopCause is StopCause.SqlNotApplied)
-        {
-            // This may recur too. But such members may be the majority, so they do not pause between two copies.
-            stream.Tell(new StateLost());
-        }
-
+        RequestRebuildIfSafe(failed.StopCause);
         applying.OnFailed(failed);
-        bool hasKilled = failed.Cause is CallHeldException || children.StateMachine.Crashes is { HasDiedInTrial: true };
+        bool hasKilledProcess = failed.Cause is CallHeldException || children.StateMachine.Crashes is { HasDiedInTrial: true };
         features.Step(new ApplyStopped(failed.Reason, failed.Suspects?.ToEntryRun())
         {
-            HasKilled = hasKilled,
+            HasKilled = hasKilledProcess,
             AwaitsRebuild = failed.Health is StreamHealth.Diverged or StreamHealth.CatchingUp,
         });
         requests.RetryHeld();
         snapshots.OnStateMachineFailed();
         node.Step(new RaftInput.StateMachineFailed());
-        Report(failed);
+        ReportFailure(failed);
         _lacksClassInMemory = failed.Cause is WrongKindOfStateException && node.Link.Status.IsOnDisk;
-        FetchMovedState();
+        RequestRebuildIfMoved();
     }
 
     /// <summary>
-    /// A build may drop the class in memory after the move, but a new member can still get the log from before it. The leader's state
-    /// replaces that log as soon as it shows the move.
+    /// Asks the stream's actor to replace the stopped state with another member's, if the cause of the stop shows that this is safe without
+    /// an operator's decision.
     /// </summary>
-    private void FetchMovedState()
+    private void RequestRebuildIfSafe(StopCause? cause)
+    {
+        // A state that had diverged before may be the correct one, so an operator has to decide about it.
+        if (cause is StopCause.SkippedCommandKept && applying.Failure is null)
+        {
+            stream.Tell(new StateLost(MayRecur: true));
+        }
+        else if (cause is StopCause.SqlDiverged)
+        {
+            stream.Tell(new StateLost(MayRecur: true));
+        }
+        else if (cause is StopCause.SqlNotApplied)
+        {
+            // This may recur too. But such members may be the majority, so they do not pause between two copies.
+            stream.Tell(new StateLost());
+        }
+    }
+
+    /// <summary>
+    /// Asks for a rebuild from the leader's state if this build cannot apply the log from before the state's move to disk, as soon as the
+    /// log shows that move. A build may drop the in-memory class after the move, but a new member can still be sent the older log.
+    /// </summary>
+    private void RequestRebuildIfMoved()
     {
         if (_lacksClassInMemory && features.HasMovedToDisk)
         {
@@ -190,10 +233,11 @@ internal sealed class ApplyLoop(
     }
 
     /// <summary>
-    /// Only a failure is published as <see cref="StreamFailed"/>. Programs exit on that event, and a member that waits for an upgrade or a
+    /// Logs why the state machine has stopped, and restarts the node if its store is damaged. Only a real failure goes to the stream's
+    /// actor, to be published as <see cref="StreamFailed"/>: programs exit on that event, and a member that waits for an upgrade or a
     /// rebuild has to keep voting.
     /// </summary>
-    private void Report(ApplyFailed failed)
+    private void ReportFailure(ApplyFailed failed)
     {
         switch (failed.Health)
         {

@@ -4,7 +4,7 @@ using RaftActors.Internal.Members.FsmCaller;
 
 namespace RaftActors.Internal.Members.Node;
 
-/// <summary>Looks after a state machine whose call does not return.</summary>
+/// <summary>Logs a call of the state machine that does not return. Owned by the node's actor.</summary>
 internal sealed class HungCalls(INode node, MachineMailbox machine)
 {
     private static readonly TimeSpan LogInterval = TimeSpan.FromMinutes(1);
@@ -12,7 +12,11 @@ internal sealed class HungCalls(INode node, MachineMailbox machine)
     private TimeSpan _logAt;
     private LogIndex _logged;
 
-    public void Look()
+    /// <summary>
+    /// Checks whether the current call hangs. If so, drops the answered reads that pile up behind it, and logs the call, at most once a
+    /// minute for one entry. Called periodically.
+    /// </summary>
+    public void Check()
     {
         if (machine.Calls.Call is not { IsHung: true } call)
         {

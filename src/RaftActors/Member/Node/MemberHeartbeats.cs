@@ -6,37 +6,67 @@ using RaftActors.Internal.Members.Replicator;
 namespace RaftActors.Internal.Members.Node;
 
 /// <summary>
-/// A node actor's side of the node heartbeats. It tells the <see cref="HeartbeatActor"/> whom to speak to, and reads what that actor has
-/// heard only when the core runs anyway, so a heartbeat costs a stream no message.
+/// One member's side of the heartbeats that nodes exchange for all their streams at once. It registers the member and its peers with the
+/// <see cref="HeartbeatActor"/>. It reads what that actor has received only when the core runs anyway, so a heartbeat costs a stream no
+/// message. Runs in the node's actor.
 /// </summary>
 internal sealed class MemberHeartbeats(INode node, IActorRef self, MemberChannels channels, NodeEnvironment environment)
 {
+    /// <summary>
+    /// The peers that this member is registered for, each with the shared memory in which the heartbeat actor records its heartbeats. Empty
+    /// while the member is not registered.
+    /// </summary>
     private (NodeId Id, PeerMemory Memory)[] _peers = [];
+
+    /// <summary>The core's notice that the stream has quiesced; null while it is active.</summary>
     private Effect.Quiesced? _quiesced;
-    private RaftOptions? _options;
-    private TimeSpan _readAt;
-    private long _ranAt;
+
+    /// <summary>
+    /// The core's options at the last <see cref="Publish"/>. Another instance means that they were tuned, and must be published again.
+    /// </summary>
+    private RaftOptions? _publishedOptions;
+
+    /// <summary>The earliest time at which <see cref="EnqueueReceived"/> looks at the peers' heartbeats again.</summary>
+    private TimeSpan _nextReadAt;
+
+    /// <summary>
+    /// About when the core last ran, in ticks, less the pauses of this process. The heartbeat actor reads it from its own thread, and stops
+    /// speaking for a member that is stuck.
+    /// </summary>
+    private long _coreRanAtTicks;
+
+    /// <summary>True if the role, leader, peers or quiescence have changed since the last <see cref="Publish"/>.</summary>
     private bool _isChanged;
 
-    /// <summary>The role, the leader or the peers have changed.</summary>
+    /// <summary>
+    /// Notes that the role, the leader or the peers have changed, so that the next <see cref="Publish"/> updates the registration.
+    /// </summary>
     public void OnChanged() => _isChanged = true;
 
-    /// <param name="quiesced">Null when the member is active again.</param>
-    public void OnQuiescence(Effect.Quiesced? quiesced) => (_quiesced, _isChanged) = (quiesced, true);
+    /// <summary>Notes that the stream has quiesced, or with null that it is active again, for the next <see cref="Publish"/>.</summary>
+    public void OnQuiescence(Effect.Quiesced? quiesced)
+    {
+        _quiesced = quiesced;
+        _isChanged = true;
+    }
 
-    /// <summary>After each message: passes a change on.</summary>
+    /// <summary>
+    /// Updates this member's registration with the heartbeat actor if anything has changed, or withdraws it if there is no peer to exchange
+    /// heartbeats with. Called after each message of the node.
+    /// </summary>
     public void Publish()
     {
         RaftCore core = node.Core;
-        if (!_isChanged && ReferenceEquals(core.Options, _options))
+        if (!_isChanged && ReferenceEquals(core.Options, _publishedOptions))
         {
             return;
         }
 
-        (_isChanged, _options) = (false, core.Options);
+        _isChanged = false;
+        _publishedOptions = core.Options;
         bool leads = core.Role == Role.Leader;
-        IEnumerable<NodeId> ids = _quiesced?.Watched ?? (leads ? [.. channels.All.Where(c => c.Value.IsMember).Select(c => c.Key)] : [core.Leader]);
-        (NodeId Id, string Address)[] peers = [.. from id in ids let at = channels.AddressOf(id) where at is not null select (id, at)];
+        (NodeId Id, string Address)[] peers =
+            [.. from id in PeersToWatch(leads) let address = channels.AddressOf(id) where address is not null select (id, address)];
         if (peers.Length == 0)
         {
             Stop();
@@ -47,11 +77,12 @@ internal sealed class MemberHeartbeats(INode node, IActorRef self, MemberChannel
         WatchMember member = new(node.Link, self, core.Term, leads, peers, _quiesced)
         {
             Options = core.Options,
-            RanAt = () => TimeSpan.FromTicks(Volatile.Read(ref _ranAt)),
+            RanAt = () => TimeSpan.FromTicks(Volatile.Read(ref _coreRanAtTicks)),
         };
         environment.Heartbeats.Tell(member, self);
     }
 
+    /// <summary>Withdraws this member's registration, if it has one, so that the heartbeat actor no longer speaks for it.</summary>
     public void Stop()
     {
         if (_peers.Length > 0)
@@ -61,23 +92,47 @@ internal sealed class MemberHeartbeats(INode node, IActorRef self, MemberChannel
         }
     }
 
-    /// <summary>Before an input of the core: adds what was heard meanwhile.</summary>
-    public void Read(TimeSpan now, Queue<RaftInput> inputs)
+    /// <summary>
+    /// Adds a <c>PeerAlive</c> to the core's inputs for each peer whose node heartbeat arrived within <c>election-timeout-max</c>, and
+    /// records that the core runs. Called before each step, but acts at most twice in a heartbeat interval.
+    /// </summary>
+    public void EnqueueReceived(TimeSpan now, Queue<RaftInput> inputs)
     {
-        if (now < _readAt)
+        if (now < _nextReadAt)
         {
             return;
         }
 
-        _readAt = now + (node.Link.Settings.HeartbeatInterval / 2);
+        _nextReadAt = now + (node.Link.Settings.HeartbeatInterval / 2);
         TimeSpan pauses = environment.Pauses.Until(now);
-        Volatile.Write(ref _ranAt, (now - pauses).Ticks);
+        Volatile.Write(ref _coreRanAtTicks, (now - pauses).Ticks);
         foreach ((NodeId id, PeerMemory memory) in _peers)
         {
-            if (memory.Alive is { } alive && alive.At + pauses is var at && now - at < node.Core.Options.ElectionTimeoutMax)
+            if (memory.Alive is not { } heartbeat)
             {
-                inputs.Enqueue(new RaftInput.PeerAlive(id, alive.Term, at));
+                continue;
+            }
+
+            // The heartbeat's time excludes this process's pauses. Adding all of them back keeps a later pause from counting as silence.
+            TimeSpan receivedAt = heartbeat.At + pauses;
+            if (now - receivedAt < node.Core.Options.ElectionTimeoutMax)
+            {
+                inputs.Enqueue(new RaftInput.PeerAlive(id, heartbeat.Term, receivedAt));
             }
         }
+    }
+
+    /// <summary>
+    /// The peers to exchange heartbeats with: a leader's fellow members, or a follower's leader. For a quiesced stream, the core has named
+    /// them.
+    /// </summary>
+    private IReadOnlyList<NodeId> PeersToWatch(bool leads)
+    {
+        if (_quiesced is not null)
+        {
+            return _quiesced.Watched;
+        }
+
+        return leads ? [.. channels.All.Where(c => c.Value.IsMember).Select(c => c.Key)] : [node.Core.Leader];
     }
 }

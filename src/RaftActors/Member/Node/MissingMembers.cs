@@ -20,7 +20,8 @@ internal sealed class MissingMembers(INode node, MemberChannels channels, NodeEn
 
     public void Stop() => node.Timers.Cancel(LookKey);
 
-    public void Look()
+    /// <summary>Tries the next known address of each member that has been silent for too long. Called periodically.</summary>
+    public void Check()
     {
         if (node.Core.Role != Role.Leader && !node.Core.Leader.IsNone)
         {
@@ -33,7 +34,7 @@ internal sealed class MissingMembers(INode node, MemberChannels channels, NodeEn
         {
             if (channel.IsMember && node.Core.Membership.Find(id) is { } member)
             {
-                hasMoved |= Look(member, channel);
+                hasMoved |= TryNextAddressIfMissing(member, channel);
             }
         }
 
@@ -64,14 +65,14 @@ internal sealed class MissingMembers(INode node, MemberChannels channels, NodeEn
         }
 
         LogLines.MemberMoved(node.Log, Link.Id, Link.Self, id, channel.Address, elsewhere.Address);
-        channels.Places.MovedTo(id, elsewhere.Address);
+        channels.Addresses.MovedTo(id, elsewhere.Address);
         channels.Open(new Member(id, MemberKind.Voter, elsewhere.Address), channel.IsMember);
         channels.Publish();
         node.Step(new RaftInput.PeerUnreachable(id));
     }
 
     /// <summary>True when the channel leads to another address now.</summary>
-    private bool Look(Member member, MemberChannels.Channel channel)
+    private bool TryNextAddressIfMissing(Member member, MemberChannels.Channel channel)
     {
         TimeSpan heardAt = Link.Status.Peer(member.Id).HeardAt;
         if (node.Now - (heardAt > channel.Since ? heardAt : channel.Since) < MissingAfter)
@@ -84,7 +85,7 @@ internal sealed class MissingMembers(INode node, MemberChannels channels, NodeEn
             return false;
         }
 
-        string? next = channels.Places.NextOf(member.Id);
+        string? next = channels.Addresses.NextOf(member.Id);
         if (_missing.Add(member.Id) && environment.Missing.MayLog(channel.Address, node.Now))
         {
             LogLines.MemberMissing(node.Log, Link.Id, Link.Self, member.Id, channel.Address, next);

@@ -21,40 +21,82 @@ using RaftActors.Internal.Scheduling;
 namespace RaftActors.Internal.Members.Node;
 
 /// <summary>
-/// Owns the protocol core of this member. Everything that happens becomes an input of the core, and the core's effects become messages to
-/// the actors below. Never blocks, never asks, never awaits.
+/// The actor that owns one member's Raft core. It turns each message into an input of the core, and each effect of the core into a message
+/// to a child actor or a peer. It never blocks, asks or awaits.
 /// </summary>
 /// <remarks>
-/// What is kept beside the core is in plain classes, one for each concern; this actor gives them their messages and effects. A crash ends
-/// it: what it knew is rebuilt from the journal by a new one, and clients learn that the outcome is unknown.
+/// State beside the core is kept in plain classes, one for each concern, which run only inside this actor. If the actor crashes, the
+/// stream's actor starts a new one, which rebuilds the core from the journal. Waiting clients are told that the outcome is unknown.
 /// </remarks>
 [LogCategory("RaftActors.Node")]
 internal sealed class NodeActor : UntypedActor, IWithTimers, INode
 {
-    // With stop-timeout it must fit into the 5 seconds that Akka's coordinated shutdown gives to a phase.
-    private static readonly TimeSpan LastCalls = TimeSpan.FromSeconds(1);
+    /// <summary>
+    /// How long an ending node waits for the state machine to finish its last calls. Together with <c>stop-timeout</c>, this must fit into
+    /// the 5 seconds that Akka's coordinated shutdown gives to a phase.
+    /// </summary>
+    private static readonly TimeSpan LastCallsTimeout = TimeSpan.FromSeconds(1);
 
+    /// <summary>What all streams of this actor system share, such as the settings, the transport and the clock.</summary>
     private readonly NodeEnvironment _environment;
+
+    /// <summary>A simulation's observer of every input and effect of the core; null in production.</summary>
     private readonly ICoreWatcher? _watcher;
+
+    /// <summary>The inputs that the running <see cref="Step"/> has yet to give to the core. Empty between steps.</summary>
     private readonly Queue<RaftInput> _inputs = new();
+
+    /// <summary>Measures how late the protocol's timers elapse, for the member's status.</summary>
     private readonly TimerLag _timerLag = new();
+
+    /// <summary>The child actors: journal, state machine, snapshots and election.</summary>
     private readonly NodeChildren _children;
+
+    /// <summary>Sends the core's messages to the other members, and keeps the channels and heartbeats for them.</summary>
     private readonly NodePeers _peers;
+
+    /// <summary>Carries out the core's writes and reads of the journal and the snapshot store.</summary>
     private readonly NodeStorage _storage;
+
+    /// <summary>Batches, routes and retries the requests of clients and operators.</summary>
     private readonly NodeRequests _requests;
+
+    /// <summary>Passes committed entries to the state machine, and handles its reports.</summary>
     private readonly ApplyLoop _apply;
+
+    /// <summary>Announces changes of role, leader and membership to the other parts and to subscribers.</summary>
     private readonly RoleChanges _roles;
+
+    /// <summary>Runs a graceful stop: it waits for open requests, and transfers leadership.</summary>
     private readonly NodeDrain _drain;
-    private readonly HungCalls _hangs;
+
+    /// <summary>Logs calls of the state machine that do not return.</summary>
+    private readonly HungCalls _hungCalls;
+
+    /// <summary>Runs the second core, which has the replicated features: versions, timers, skipped commands and others.</summary>
     private readonly FeatureHost _features;
+
+    /// <summary>Decides the health value that this member publishes.</summary>
     private readonly MemberHealth _health;
+
+    /// <summary>Writes the leader's time into the log, so that all members expire client sessions at the same entry.</summary>
     private readonly SessionTime _sessionTime;
+
+    /// <summary>This node's side of the continuous backup. It is called before and after each message.</summary>
     private readonly BackupFeed _backups;
 
-    /// <summary>Null when the node has started.</summary>
+    /// <summary>
+    /// The recovery from the journal and the snapshot store while that runs. Null once the node has started and <see cref="Core"/> exists.
+    /// </summary>
     private NodeStart? _start;
+
+    /// <summary>True while <see cref="Step"/> runs. A nested call then only queues its input.</summary>
     private bool _isStepping;
 
+    /// <summary>
+    /// Creates the node's parts, wires them together, and starts the child actors. The core does not exist yet: <see cref="StartCore"/>
+    /// receives it when recovery has finished.
+    /// </summary>
     public NodeActor(StreamLink link, NodeEnvironment environment, MachineMailbox stateMachine)
     {
         Link = link;
@@ -69,11 +111,12 @@ internal sealed class NodeActor : UntypedActor, IWithTimers, INode
         RaftClock clock = environment.Clock;
         Lazy<SnapshotStorage> storage = SnapshotStorage.Of(link, environment, Context.System);
         _children = new NodeChildren(Context, link, environment, stateMachine, storage);
-        _hangs = new HungCalls(this, stateMachine);
+        _hungCalls = new HungCalls(this, stateMachine);
         _start = new NodeStart(this, environment, Self, stateMachine, _children.Snapshots, storage);
         _peers = new NodePeers(this, Self, environment, _children);
         MemberChannels channels = _peers.Channels;
 
+        // What the later parts share: the open proposals, the queue for the state machine, and the journal's open writes and reads.
         OpenProposals open = new();
         ForwardedProposals forwarded = new(this, open, channels, environment.Randomness.Next());
         Applying applying = new(link.Settings.ApplyWindowEntries, open);
@@ -81,6 +124,7 @@ internal sealed class NodeActor : UntypedActor, IWithTimers, INode
         JournalReads journalReads = new(this, _children.Journal);
         DiskWatch disk = new(this, writes);
 
+        // Snapshots, health, features and storage.
         MachineView machine = new();
         HeldLog held = new(this, applying, machine, stateMachine, storage, clock);
         SnapshotSchedule snapshots = new(this, applying, machine, stateMachine, _children.Snapshots, storage, environment.Randomness, held);
@@ -92,6 +136,7 @@ internal sealed class NodeActor : UntypedActor, IWithTimers, INode
         ReplaySource replay = new(this, stateMachine, journalReads, snapshots, storage);
         _storage = new NodeStorage(this, _children, writes, journalReads, snapshots, _features, replay, environment);
 
+        // The parts that serve requests.
         _sessionTime = new SessionTime(this, () => _features.Admission.AwaitsMigration);
         CommandGate gate = new(this, _features, machine);
         bool isWatched = _watcher is not null;
@@ -107,6 +152,7 @@ internal sealed class NodeActor : UntypedActor, IWithTimers, INode
             Self, deadlines, open, proposals, reads, pages, statuses, operators, journalReads, snapshots, _features,
             blocked, blockedPeers, new InDoubtProposals(this, open, proposals, applying, _features, Self));
 
+        // The parts that react to commits, role changes and a graceful stop.
         FormerFollowers former = new(this, channels);
         EventStream events = Context.System.EventStream;
         ApplyLagWatch lag = new(this, Self, Context.System.Scheduler.Advanced, machine, applying);
@@ -120,23 +166,35 @@ internal sealed class NodeActor : UntypedActor, IWithTimers, INode
 
     public ITimerScheduler Timers { get; set; } = null!;
 
+    /// <summary>The current time on the monotonic clock that all deadlines and the core use. It is not a date.</summary>
     public TimeSpan Now => _environment.Clock.Now;
 
+    /// <summary>What this member's actors share: the stream's definition and settings, its request gate and its published status.</summary>
     public StreamLink Link { get; }
 
+    /// <summary>This member's Raft state machine. Null until recovery has finished. Only <see cref="Step"/> may change it.</summary>
     public RaftCore Core { get; private set; } = null!;
 
     public ILoggingAdapter Log { get; }
 
+    /// <summary>
+    /// True once the node has failed, is restarting or has been drained. From then on it refuses requests, and only waits for the state
+    /// machine's last calls.
+    /// </summary>
     public bool IsEnding { get; private set; }
 
+    /// <summary>
+    /// The props of a node actor. It runs on the consensus dispatcher, with a mailbox in which the protocol's messages overtake clients'
+    /// requests.
+    /// </summary>
     public static Props Props(StreamLink link, NodeEnvironment environment, MachineMailbox stateMachine) =>
         ActorProps.Of(() => new NodeActor(link, environment, stateMachine))
             .WithDispatcher(HoconNames.Consensus)
             .WithMailbox(HoconNames.TwoLanes);
 
     /// <summary>
-    /// The only way to change the core. Effects may lead to further inputs; those wait until the effects of this one are done.
+    /// Gives the core an input, and carries out the resulting effects in order. This is the only way to change the core. If an effect
+    /// causes another input, that input waits until all effects of the current one are done.
     /// </summary>
     public void Step(RaftInput input)
     {
@@ -148,7 +206,9 @@ internal sealed class NodeActor : UntypedActor, IWithTimers, INode
 
         _isStepping = true;
         TimeSpan now = Now;
-        _peers.Heartbeats.Read(now, _inputs);
+
+        // Node heartbeats go first, so that the core knows which peers are alive when it handles the input.
+        _peers.Heartbeats.EnqueueReceived(now, _inputs);
         _inputs.Enqueue(input);
         while (_inputs.TryDequeue(out RaftInput? next))
         {
@@ -166,9 +226,16 @@ internal sealed class NodeActor : UntypedActor, IWithTimers, INode
         _isStepping = false;
     }
 
+    /// <summary>Publishes an event, such as a change of leader, to the subscribers of the actor system's event stream.</summary>
     public void Publish(object streamEvent) => Context.System.EventStream.Publish(streamEvent);
 
-    /// <summary>Nothing more is acknowledged, sent or written from here on.</summary>
+    /// <summary>
+    /// Ends the node after a failure, because continuing could break a guarantee. The stream's actor is told, and decides on the remedy.
+    /// Nothing more is acknowledged, sent or written.
+    /// </summary>
+    /// <param name="reason">The explanation for operators and for refused clients.</param>
+    /// <param name="cause">The exception, if there is one. It decides the remedy.</param>
+    /// <param name="isOfState">True if the state machine or its store could not start, and the journal is not to blame.</param>
     public void Fail(string reason, Exception? cause, bool isOfState = false)
     {
         Link.Gate.OnFailure(cause);
@@ -176,6 +243,7 @@ internal sealed class NodeActor : UntypedActor, IWithTimers, INode
         End($"the stream has failed here: {reason}", RefusalCode.StreamFailed, cause ?? new RaftActorsException(reason));
     }
 
+    /// <summary>Ends the node, and asks the stream's actor to start a new one at once, with a new state machine.</summary>
     public void Restart(string reason)
     {
         ReplicaLogLines.Restarting(Log, Link.Id, Link.Self, reason);
@@ -183,11 +251,21 @@ internal sealed class NodeActor : UntypedActor, IWithTimers, INode
         End($"the state machine restarts: {reason}", RefusalCode.Stopping, null);
     }
 
+    /// <summary>
+    /// Restarts children that throw, except those of the journal and the state machine, whose state cannot be rebuilt in place.
+    /// </summary>
     protected override SupervisorStrategy SupervisorStrategy() => new NodeSupervision();
 
-    // Its timer also reports a state machine that hangs during the start.
+    /// <summary>
+    /// Starts the periodic <see cref="LookForMembers"/> timer. It runs during recovery already, because its ticks also report a state
+    /// machine that hangs during the start.
+    /// </summary>
     protected override void PreStart() => _peers.Missing.Start();
 
+    /// <summary>
+    /// Closes the request gate, withdraws the published leadership and the heartbeats, and answers all open requests. After a crash,
+    /// <see cref="End"/> has not done that.
+    /// </summary>
     protected override void PostStop()
     {
         (string reason, RefusalCode code) = RequestGate.Closed;
@@ -197,6 +275,10 @@ internal sealed class NodeActor : UntypedActor, IWithTimers, INode
         _requests.AbandonAll(reason, code);
     }
 
+    /// <summary>
+    /// Passes a message to the handler for the node's phase: starting, running or ending. While the node runs, its parts then act on
+    /// whatever the message has changed.
+    /// </summary>
     protected override void OnReceive(object message)
     {
         _backups.BeforeMessage();
@@ -211,23 +293,37 @@ internal sealed class NodeActor : UntypedActor, IWithTimers, INode
         }
         else
         {
-            _storage.NoteDisk();
+            _storage.ReportDiskChanges();
             OnRunning(message);
         }
 
-        if (_start is null && !IsEnding)
+        bool isRunning = _start is null && !IsEnding;
+        if (isRunning)
         {
-            _requests.AfterMessage();
-            _peers.Heartbeats.Publish();
-            _features.AfterMessage();
-            _backups.AfterMessage();
-            if (_features.RestartReason is { } reason && !IsEnding)
-            {
-                Restart(reason);
-            }
+            AfterMessage();
         }
     }
 
+    /// <summary>
+    /// Lets the node's parts act on the changes that a message has caused, and restarts the node if a feature needs a new state machine.
+    /// Called after each message while the node runs.
+    /// </summary>
+    private void AfterMessage()
+    {
+        _requests.AfterMessage();
+        _peers.Heartbeats.Publish();
+        _features.AfterMessage();
+        _backups.AfterMessage();
+        if (_features.RestartReason is { } reason && !IsEnding)
+        {
+            Restart(reason);
+        }
+    }
+
+    /// <summary>
+    /// Handles a message during recovery, when there is no core yet. Reports of the recovery go to <paramref name="start"/>, which returns
+    /// the core once it has all it needs. Requests are refused, and peers' messages are dropped.
+    /// </summary>
     private void OnStarting(NodeStart start, object message)
     {
         switch (message)
@@ -236,26 +332,30 @@ internal sealed class NodeActor : UntypedActor, IWithTimers, INode
                 request.Abandon("the stream's node is starting", RefusalCode.Stopping);
                 break;
             case LookForMembers:
-                _hangs.Look();
+                _hungCalls.Check();
                 break;
             case RecoveredEvents or RecoveryFinished or StateMachineReady or ISnapshotReport or ApplyFailed or VetoWatch.Checked:
                 if (start.Take(message) is { } core)
                 {
-                    Begin(core, start);
+                    StartCore(core, start);
                 }
 
                 break;
             case RaftInput or StrangerFrame or SpeaksFromElsewhere or ForwardedAnswers or TracedEntries or IFeatureInput or MachineReports
                 or MemberBlocked:
-                // Peers do not know that this member is not there yet.
+                // Dropped: there is no core to handle these yet, and the protocol tolerates lost messages.
                 break;
             default:
-                OnAlways(message);
+                OnStartingOrRunning(message);
                 break;
         }
     }
 
-    private void Begin(RaftCore core, NodeStart start)
+    /// <summary>
+    /// Ends the starting phase: adopts the recovered core, takes its first step, opens the gate for clients and peers, and tells the
+    /// stream's actor that the member has started.
+    /// </summary>
+    private void StartCore(RaftCore core, NodeStart start)
     {
         Core = core;
         _start = null;
@@ -266,14 +366,14 @@ internal sealed class NodeActor : UntypedActor, IWithTimers, INode
         Step(new RaftInput.Start());
         if (IsEnding && Link.Definition.Import is not null)
         {
-            // The only founder imports at once, so its start can wait for that, and fail with it.
+            // A sole founder imports its data in that first step. The import has ended the node, so the start must not report success.
             return;
         }
 
         _features.Step(start.Verdict);
         if (start.Paused is { } paused)
         {
-            _apply.Receive(paused);
+            _apply.TryHandle(paused);
         }
 
         _drain.ShutDownIfAsked();
@@ -283,6 +383,7 @@ internal sealed class NodeActor : UntypedActor, IWithTimers, INode
         Context.Parent.Tell(new NodeStarted());
     }
 
+    /// <summary>Handles a message while the node runs, by passing it to the core or to the part that is responsible for it.</summary>
     private void OnRunning(object message)
     {
         switch (message)
@@ -322,12 +423,7 @@ internal sealed class NodeActor : UntypedActor, IWithTimers, INode
                 _drain.OnDrained(drained.Peer);
                 break;
             case LookForMembers:
-                _hangs.Look();
-                _peers.Missing.Look();
-                _peers.Vetoes.Look();
-                _health.Review();
-                _health.LogChange();
-                _requests.ReviewPages();
+                RunPeriodicChecks();
                 break;
             case MemberProgress.ReviewDue:
                 _health.Review();
@@ -338,21 +434,48 @@ internal sealed class NodeActor : UntypedActor, IWithTimers, INode
                 _drain.Continue();
                 break;
             default:
-                if (!_apply.Receive(message) && !_storage.Receive(message) && !_peers.Receive(message, Sender))
-                {
-                    OnAlways(message);
-                }
-                else if (message is Features.Comparison.VerdictWritten)
-                {
-                    _drain.Continue();
-                }
-
+                OfferToParts(message);
                 break;
         }
     }
 
-    /// <summary>What matters while the node starts, too.</summary>
-    private void OnAlways(object message)
+    /// <summary>
+    /// Runs the checks that are due once in each <c>election-timeout-max</c>: for a hung state machine, missing members, a veto against
+    /// founding the stream, the member's health, and subscribers that wait for a page of commands.
+    /// </summary>
+    private void RunPeriodicChecks()
+    {
+        _hungCalls.Check();
+        _peers.Missing.Check();
+        _peers.Vetoes.Review();
+        _health.Review();
+        _health.LogChange();
+        _requests.ReviewPages();
+    }
+
+    /// <summary>
+    /// Offers a message to the apply loop, the storage and the peers, in that order. If none handles it, it goes to
+    /// <see cref="OnStartingOrRunning"/>.
+    /// </summary>
+    private void OfferToParts(object message)
+    {
+        bool isHandled = _apply.TryHandle(message) || _storage.TryHandle(message) || _peers.TryHandle(message, Sender);
+        if (!isHandled)
+        {
+            OnStartingOrRunning(message);
+        }
+        else if (message is Features.Comparison.VerdictWritten)
+        {
+            // A graceful stop may have waited until the result of a state comparison was stored.
+            _drain.Continue();
+        }
+    }
+
+    /// <summary>
+    /// Handles the messages that matter both during recovery and afterwards, such as failures of children and requests to stop. A message
+    /// of a peer's application is dropped while no state machine can take it.
+    /// </summary>
+    private void OnStartingOrRunning(object message)
     {
         switch (message)
         {
@@ -379,7 +502,7 @@ internal sealed class NodeActor : UntypedActor, IWithTimers, INode
                 _drain.Begin();
                 break;
             case Terminated terminated:
-                OnChildEnded(terminated.ActorRef);
+                OnChildTerminated(terminated.ActorRef);
                 break;
             default:
                 Unhandled(message);
@@ -387,6 +510,10 @@ internal sealed class NodeActor : UntypedActor, IWithTimers, INode
         }
     }
 
+    /// <summary>
+    /// Handles a message after <see cref="End"/>. Requests are refused and most messages ignored. The actor stops when the state machine's
+    /// actor has stopped, or has taken too long.
+    /// </summary>
     private void OnEnding(object message)
     {
         switch (message)
@@ -403,6 +530,7 @@ internal sealed class NodeActor : UntypedActor, IWithTimers, INode
         }
     }
 
+    /// <summary>Carries out one effect of the core, by passing it to the part or child actor that is responsible for it.</summary>
     private void Run(Effect effect)
     {
         switch (effect)
@@ -428,12 +556,13 @@ internal sealed class NodeActor : UntypedActor, IWithTimers, INode
                 _roles.OnMembershipChanged(change);
                 break;
             case Effect.RecoveryDone:
-                // It changes this member's identity, and answers the operator.
-                _peers.Run(effect);
-                _requests.Run(effect);
+                // A forced recovery concerns two parts: it changes this member's identity, and the operator waits for its answer.
+                _peers.TryRun(effect);
+                _requests.TryRun(effect);
                 break;
             default:
-                if (!_requests.Run(effect) && !_storage.Run(effect) && !_peers.Run(effect))
+                bool isDone = _requests.TryRun(effect) || _storage.TryRun(effect) || _peers.TryRun(effect);
+                if (!isDone)
                 {
                     throw new RaftActorsException($"The effect {effect.GetType().Name} is not supported.");
                 }
@@ -442,13 +571,19 @@ internal sealed class NodeActor : UntypedActor, IWithTimers, INode
         }
     }
 
+    /// <summary>
+    /// Gives a peer's protocol message to the core, and then informs the parts that watch such messages: the election actor of a vote, the
+    /// health of everything, and the commit notice of a follower's read.
+    /// </summary>
     private void OnReceived(RaftInput.Received received)
     {
         Step(received);
         if (received.Message is RequestVoteReply reply)
         {
-            // The core holds back the vote of a member that it has not met. If the introduction is lost, only another answer repeats it.
-            _children.Election.Tell(new VoteAnswered(received.From, reply.RequestTerm, reply.PreVote, !Core.AwaitsVoteOf(received.From)));
+            // The core does not count the vote of a member that has not introduced itself. Such a member has to be asked again, because
+            // only another reply repeats an introduction that was lost.
+            bool isCounted = !Core.AwaitsVoteOf(received.From);
+            _children.Election.Tell(new VoteAnswered(received.From, reply.RequestTerm, reply.PreVote, isCounted));
         }
 
         _health.OnReceived(received);
@@ -458,16 +593,25 @@ internal sealed class NodeActor : UntypedActor, IWithTimers, INode
         }
     }
 
+    /// <summary>
+    /// Records a replicator's report that its connection has opened or broken. If it has broken while the node runs, the core and the
+    /// requests that depend on that peer are told. Reports of closed channels are ignored.
+    /// </summary>
     private void OnReachability(PeerReachability reachability)
     {
-        if (_peers.Channels.OnReachability(reachability, Sender) && _start is null && !reachability.Reachable)
+        bool isCurrent = _peers.Channels.OnReachability(reachability, Sender);
+        if (isCurrent && _start is null && !reachability.Reachable)
         {
             _requests.OnUnreachable(reachability.Peer);
             Step(new RaftInput.PeerUnreachable(reachability.Peer) { IsDown = reachability.IsDown });
         }
     }
 
-    private void OnChildEnded(IActorRef child)
+    /// <summary>
+    /// Reacts to the unexpected end of a child. Without the journal the node fails. Without the state machine it applies nothing more, but
+    /// still votes and stores the log. Any other child's end crashes the node.
+    /// </summary>
+    private void OnChildTerminated(IActorRef child)
     {
         if (child.Equals(_children.Journal))
         {
@@ -480,17 +624,24 @@ internal sealed class NodeActor : UntypedActor, IWithTimers, INode
         }
         else
         {
-            // It was restarted too often: restart the stream, with backoff.
+            // The child has used up its restarts. Throwing makes the stream's actor restart the node, with backoff.
             throw new RaftActorsException($"{child.Path.Name} of stream {Link.Id} was restarted too often.");
         }
     }
 
+    /// <summary>
+    /// Ends the node when a graceful stop has finished draining it, and tells the stream's actor that this end is intended.
+    /// </summary>
     private void EndDrained()
     {
         Context.Parent.Tell(new NodeDrained());
         End("the stream has been stopped", RefusalCode.Stopping, null);
     }
 
+    /// <summary>
+    /// Enters the ending phase: refuses all open and later requests with this reason and code, and stops timers, replicators and the
+    /// journal. The actor itself stops when the state machine has had its last calls, or after <see cref="LastCallsTimeout"/>.
+    /// </summary>
     private void End(string reason, RefusalCode code, Exception? cause)
     {
         IsEnding = true;
@@ -514,6 +665,6 @@ internal sealed class NodeActor : UntypedActor, IWithTimers, INode
 
         // The state machine gets its last calls in order, before it is stopped with everything else.
         _children.StateMachine.Tell(new ShutdownStateMachine(reason, cause));
-        Timers.StartSingleTimer(nameof(EndTimedOut), new EndTimedOut(), LastCalls);
+        Timers.StartSingleTimer(nameof(EndTimedOut), new EndTimedOut(), LastCallsTimeout);
     }
 }

@@ -2,20 +2,30 @@ using RaftActors.Internal.Scheduling;
 
 namespace RaftActors.Internal.Members.Node;
 
-/// <summary>To the supervisor, each stream and its node: a stop will follow, so move leadership away while requests are served.</summary>
+/// <summary>
+/// Announces that a stop will follow, so that leaders transfer their leadership while requests are still served. Sent to the supervisor,
+/// which passes it on to each stream and its node.
+/// </summary>
 internal sealed record BeginShutdown
 {
     public static BeginShutdown Instance { get; } = new();
 }
 
-/// <summary>To a node, behind the requests that came before: answer what is open, step down, end.</summary>
+/// <summary>
+/// Tells a node to stop gracefully: to answer its open requests, step down and end. It queues behind the clients' requests that arrived
+/// earlier.
+/// </summary>
 internal sealed record StopNode : IBehindClients;
 
-/// <summary>To a node itself: look for requests whose time is up.</summary>
+/// <summary>
+/// The tick of a node's request timer. The node then times out the requests that are overdue, and retries those that wait.
+/// </summary>
 internal sealed record SweepRequests
 {
     public static SweepRequests Instance { get; } = new();
 }
 
-/// <summary>To a node itself: ending has taken too long.</summary>
+/// <summary>
+/// The tick of an ending node's timer: the state machine has not finished its last calls in time, so the node stops without waiting.
+/// </summary>
 internal sealed record EndTimedOut;

@@ -10,7 +10,10 @@ using RaftActors.Internal.Scheduling;
 
 namespace RaftActors.Internal.Members.Node;
 
-/// <summary>Gives each request to the part that serves it, gathers proposals and reads into batches, and retries them.</summary>
+/// <summary>
+/// The node's entry point for the requests of clients and operators. It passes each to the part that serves it, gathers proposals and reads
+/// into batches, and has them retried when the leader changes. Runs in the node's actor.
+/// </summary>
 internal sealed class NodeRequests(
     IActorRef self,
     RequestDeadlines deadlines,
@@ -27,13 +30,21 @@ internal sealed class NodeRequests(
     BlockedPeers blockedPeers,
     InDoubtProposals inDoubt)
 {
+    /// <summary>
+    /// True from <see cref="QueueFlush"/> until the next <see cref="Flush"/>, so that a batch sends only one flush marker.
+    /// </summary>
     private bool _isFlushQueued;
 
+    /// <summary>True once a graceful stop has begun. New requests are then refused, except those for the status.</summary>
     public bool IsStopping => proposals.IsStopping;
 
+    /// <summary>
+    /// Accepts a request that has arrived in the node's mailbox. A proposal joins the next batch. Any other request gets its deadline
+    /// watched, and goes to the part that serves it. A stopping node serves only status requests.
+    /// </summary>
     public void Take(ClientRequest request)
     {
-        // A status that came too late still shows that this actor runs.
+        // A status request is served even if it has timed out, because that still shows that this actor runs.
         if (request.IsAnswered && request is not PendingStatus)
         {
             return;
@@ -45,29 +56,30 @@ internal sealed class NodeRequests(
             return;
         }
 
-        if ((request is PendingRead read && blocked.TrySendAway(read)) || pages.TryTake(request))
+        if (request is PendingRead read && blocked.TrySendAway(read))
+        {
+            // A slow query blocks this member, and the client has been told to ask another.
+            return;
+        }
+
+        if (pages.TryTake(request))
         {
             return;
         }
 
-        if (request is not PendingProposal proposal)
+        if (request is PendingProposal proposal)
         {
-            deadlines.Add(request);
-            Serve(request);
+            TakeProposal(proposal);
             return;
         }
 
-        deadlines.EnsureSweep(proposal);
-        if (proposals.Take(proposal))
-        {
-            proposals.Flush();
-        }
-        else
-        {
-            QueueFlush();
-        }
+        deadlines.Add(request);
+        Serve(request);
     }
 
+    /// <summary>
+    /// Ends the current batch: the proposals that have gathered are appended or forwarded, and the reads ask for one read index together.
+    /// </summary>
     public void Flush()
     {
         _isFlushQueued = false;
@@ -75,7 +87,10 @@ internal sealed class NodeRequests(
         reads.Flush();
     }
 
-    /// <summary>The features may have released the proposals and reads that they held back.</summary>
+    /// <summary>
+    /// Retries the reads that waited for a migration, and the proposals that the command gate holds back. Called after inputs of the
+    /// features, any of which may have ended such a wait.
+    /// </summary>
     public void RetryHeld()
     {
         reads.RetryAfterMigration();
@@ -85,10 +100,14 @@ internal sealed class NodeRequests(
         }
     }
 
-    /// <summary>Proposals that wait for a leader or for the features are retried by the sweep.</summary>
+    /// <summary>
+    /// Settles the proposals whose outcome is in doubt, and retries those that waited behind them. If proposals still wait for a leader or
+    /// for the features, it schedules the sweep that retries them. Called after each message of the node.
+    /// </summary>
     public void AfterMessage()
     {
-        if (inDoubt.Review())
+        bool mayRetryWaiting = inDoubt.Review();
+        if (mayRetryWaiting)
         {
             RetryLeaderless();
         }
@@ -100,7 +119,8 @@ internal sealed class NodeRequests(
     }
 
     /// <summary>
-    /// Answers requests whose time is up, forgets those that are answered, and gives the others another try where that is safe.
+    /// Handles the tick of the request timer: times out overdue requests, drops answered ones, and retries the others where that is safe.
+    /// The timer is set again while a request is open or a query runs.
     /// </summary>
     public void Sweep()
     {
@@ -117,8 +137,9 @@ internal sealed class NodeRequests(
         }
     }
 
-    /// <summary>Carries out an effect if it is the core's answer to a request.</summary>
-    public bool Run(Effect effect)
+    /// <summary>Carries out an effect if it is the core's answer to a proposal, a read or an operator's request.</summary>
+    /// <returns>False if the effect is of another kind.</returns>
+    public bool TryRun(Effect effect)
     {
         switch (effect)
         {
@@ -139,36 +160,55 @@ internal sealed class NodeRequests(
         }
     }
 
+    /// <summary>Checks whether the subscribers' open requests for pages of committed commands can be answered now.</summary>
     public void ReviewPages() => pages.Review();
 
+    /// <summary>
+    /// Handles a leader's answers to proposals that this member forwarded. An answer may put a proposal in doubt, so those are reviewed
+    /// again.
+    /// </summary>
     public void OnForwardedAnswers(ForwardedAnswers answers)
     {
         proposals.OnForwardedAnswers(answers);
         inDoubt.Invalidate();
     }
 
+    /// <summary>
+    /// Records that a slow query blocks a peer, or no longer does, and retries the reads that were held back because they repeat such a
+    /// query.
+    /// </summary>
     public void OnPeerBlocked(MemberBlocked notice)
     {
         blockedPeers.Take(notice);
         reads.RetryHeld();
     }
 
+    /// <summary>
+    /// Informs the open requests that this member no longer leads. The outcome of its uncommitted proposals is unknown from now on.
+    /// </summary>
     public void OnLeadershipLost(string reason)
     {
         operators.OnLeadershipLost();
         proposals.Forwarded.OnLeadershipLost(reason);
-        SweepForwarded();
+        EnsureSweepOfForwarded();
     }
 
+    /// <summary>
+    /// Informs the requests that depend on a particular leader that the leader has changed. <paramref name="leader"/> is <c>None</c> if no
+    /// leader is known any more.
+    /// </summary>
     public void OnNewLeader(NodeId leader, Term term)
     {
         proposals.Forwarded.OnNewLeader(leader);
         pages.OnNewLeader(leader);
-        SweepForwarded();
+        EnsureSweepOfForwarded();
         operators.OnNewLeader(leader, term);
     }
 
-    /// <summary>Flushes with a message, because the effects of the current step must be done first.</summary>
+    /// <summary>
+    /// Requeues the proposals that waited for a leader and the reads that have failed. They are flushed by a message and not at once,
+    /// because the effects of the core's current step must be done first.
+    /// </summary>
     public void RetryLeaderless()
     {
         open.RetryLeaderless();
@@ -176,32 +216,63 @@ internal sealed class NodeRequests(
         self.Tell(FlushRequests.Instance);
     }
 
+    /// <summary>
+    /// Handles a broken connection to a peer: forgets that a query blocks it, and limits the wait of proposals that were forwarded to it.
+    /// </summary>
     public void OnUnreachable(NodeId peer)
     {
         blockedPeers.Forget(peer);
         proposals.Forwarded.OnUnreachable(peer);
-        SweepForwarded();
+        EnsureSweepOfForwarded();
     }
 
-    /// <summary>What has arrived is still served. Later requests are refused, except those for the status.</summary>
+    /// <summary>
+    /// Begins a graceful stop. The proposals and reads that have arrived are still served if they need not wait. Later requests are
+    /// refused, except those for the status.
+    /// </summary>
     public void Stop()
     {
         proposals.Stop();
         reads.Flush();
     }
 
+    /// <summary>
+    /// Fails the open requests that only the state machine could answer, including a snapshot that is being taken. Called when the state
+    /// machine's actor has ended.
+    /// </summary>
     public void AbandonWhatNeedsState(string reason)
     {
         deadlines.AbandonWhatNeedsState(reason);
         snapshots.End(new SnapshotFailed(reason));
     }
 
+    /// <summary>Fails every open request with this reason, because the node is ending.</summary>
     public void AbandonAll(string reason, RefusalCode code)
     {
         deadlines.AbandonAll(reason, code);
         pages.Abandon();
     }
 
+    /// <summary>
+    /// Adds a proposal to the current batch. A full batch is flushed at once, and any other when its flush marker arrives.
+    /// </summary>
+    private void TakeProposal(PendingProposal proposal)
+    {
+        deadlines.EnsureSweep(proposal);
+        bool isBatchFull = proposals.Take(proposal);
+        if (isBatchFull)
+        {
+            proposals.Flush();
+        }
+        else
+        {
+            QueueFlush();
+        }
+    }
+
+    /// <summary>
+    /// Passes a request other than a proposal to the part that serves its type. All remaining types are operators' requests.
+    /// </summary>
     private void Serve(ClientRequest request)
     {
         switch (request)
@@ -236,8 +307,8 @@ internal sealed class NodeRequests(
     }
 
     /// <summary>
-    /// A marker behind the requests that are in the mailbox already: what has gathered when it arrives becomes one batch. No timer, no
-    /// added delay.
+    /// Sends the node a flush marker, unless one is on its way. The marker queues behind the requests that are in the mailbox already, and
+    /// all of those become one batch. So batching needs no timer, and adds no delay.
     /// </summary>
     private void QueueFlush()
     {
@@ -248,8 +319,11 @@ internal sealed class NodeRequests(
         }
     }
 
-    /// <summary>Their deadlines may be earlier now.</summary>
-    private void SweepForwarded()
+    /// <summary>
+    /// Schedules a sweep if any forwarded proposal is open, because a change of leader or a broken connection may just have shortened its
+    /// deadline.
+    /// </summary>
+    private void EnsureSweepOfForwarded()
     {
         if (open.Forwarded.Count > 0)
         {

@@ -12,7 +12,9 @@ using RaftActors.Internal.Network.Compression;
 
 namespace RaftActors.Internal.Members.Node;
 
-/// <summary>Carries out what the core wants from the journal and the snapshot store, and gives it their answers.</summary>
+/// <summary>
+/// Carries out the core's effects on the journal and the snapshot store, and gives the results back to the core. Runs in the node's actor.
+/// </summary>
 internal sealed class NodeStorage(
     INode node,
     NodeChildren children,
@@ -23,38 +25,62 @@ internal sealed class NodeStorage(
     ReplaySource replay,
     NodeEnvironment environment)
 {
+    /// <summary>Handles a snapshot that cannot be read, or that a peer needs and this member lacks.</summary>
     private readonly UnreadableStorage _unreadable = new(node, snapshots);
-    private JournalTail? _tail;
-    private DiskSpace _space;
-    private bool _isSlow;
 
+    /// <summary>
+    /// The queue from which the write-ahead log takes this member's events. Null with any other journal, whose events go to the log actor
+    /// as messages.
+    /// </summary>
+    private JournalTail? _tail;
+
+    /// <summary>The level of free disk space that the core was last told.</summary>
+    private DiskSpace _reportedSpace;
+
+    /// <summary>True if the core was last told that the disk is slow.</summary>
+    private bool _isReportedSlow;
+
+    /// <summary>
+    /// Takes over what recovery has found: the queue of the write-ahead log, and the snapshot that the member starts from.
+    /// </summary>
     public void Start(NodeStart start)
     {
         _tail = start.Tail;
         snapshots.Start(start.Snapshot, start.SnapshotBytes, start.Fallback, start.MayHaveUnfinishedSnapshots);
     }
 
-    /// <summary>Before each message, so that a member needs no timer to learn of a full or slow disk.</summary>
-    public void NoteDisk()
+    /// <summary>
+    /// Tells the core if the disk's speed or free space has changed since it was last told. Called before each message, so that a member
+    /// needs no timer to learn of a full or slow disk.
+    /// </summary>
+    public void ReportDiskChanges()
     {
         DiskSpeed speed = node.Link.Resources.Speed;
-        if ((speed.MayBeSlow && speed.IsSlow(node.Now)) != _isSlow)
+        bool isSlow = speed.MayBeSlow && speed.IsSlow(node.Now);
+        if (isSlow != _isReportedSlow)
         {
-            node.Step(new RaftInput.DiskSpeedChanged(_isSlow = !_isSlow));
+            _isReportedSlow = isSlow;
+            node.Step(new RaftInput.DiskSpeedChanged(isSlow));
         }
 
-        if (node.Link.DiskSpace is var space && space != _space)
+        DiskSpace space = node.Link.DiskSpace;
+        if (space != _reportedSpace)
         {
-            node.Step(new RaftInput.DiskSpaceChanged(_space = space));
+            _reportedSpace = space;
+            node.Step(new RaftInput.DiskSpaceChanged(space));
             snapshots.TakeWhenDue();
         }
     }
 
+    /// <summary>
+    /// Starts writing one of the core's events to the journal, which confirms it later with a <c>Durable</c>. New entries are first
+    /// compressed, if the settings ask for that, and shown to the features.
+    /// </summary>
     public void Persist(Effect.Persist persist)
     {
         if (persist.Event is EntriesAppended entries)
         {
-            // Before anybody gets the batch: the journal and the peers see the same.
+            // Compress before anybody gets the batch, so that the journal and the peers get the same bytes.
             BatchPacking.Pack(entries.Batch, node.Link.Settings);
             features.Step(new EntriesLogged(entries.Batch));
         }
@@ -70,6 +96,10 @@ internal sealed class NodeStorage(
         }
     }
 
+    /// <summary>
+    /// Handles the journal's confirmation that all events up to a mark are on disk. The core can then send the replies that waited for it,
+    /// and a snapshot that was ahead of the durable log can be completed.
+    /// </summary>
     public void OnDurable(RaftInput.Durable durable)
     {
         writes.OnDurable(durable.Mark);
@@ -77,8 +107,12 @@ internal sealed class NodeStorage(
         snapshots.OnDurable();
     }
 
-    /// <summary>Handles a message if it asks for a read, or is the outcome of one.</summary>
-    public bool Receive(object message)
+    /// <summary>
+    /// Handles a message if it is about storage: the result of a journal read, a replay for the state machine, a slow disk or an unreadable
+    /// snapshot.
+    /// </summary>
+    /// <returns>False if the message is of another kind.</returns>
+    public bool TryHandle(object message)
     {
         switch (message)
         {
@@ -89,7 +123,7 @@ internal sealed class NodeStorage(
                 reads.OnFailed(failed);
                 return true;
             case DiskBecameSlow:
-                // NoteDisk has told the core.
+                // The message only wakes the node: ReportDiskChanges, which runs before each message, has told the core.
                 return true;
             case ReplayWanted wanted:
                 replay.Take(wanted);
@@ -105,8 +139,9 @@ internal sealed class NodeStorage(
         }
     }
 
-    /// <summary>Carries out an effect if it is about stored entries or snapshots.</summary>
-    public bool Run(Effect effect)
+    /// <summary>Carries out an effect if it is about reading stored entries, about snapshots, or reports a slow write.</summary>
+    /// <returns>False if the effect is of another kind.</returns>
+    public bool TryRun(Effect effect)
     {
         switch (effect)
         {
@@ -133,6 +168,10 @@ internal sealed class NodeStorage(
         }
     }
 
+    /// <summary>
+    /// Handles the core's report of a slow journal write: logs a stalled one, and adds the sample to the disk's speed, which all streams of
+    /// this node share. If the disk counts as slow from now on, the heartbeat actor tells all local leaders.
+    /// </summary>
     private void OnSlowWrite(Effect.SlowWrite write)
     {
         if (write.IsStalled)
@@ -140,7 +179,8 @@ internal sealed class NodeStorage(
             LogLines.JournalStalled(node.Log, node.Link.Id, node.Link.Self, write.Took);
         }
 
-        if (node.Link.Resources.Speed.OnSlowWrite(node.Now, write, node.Core.Options.ElectionTimeoutMax))
+        bool hasBecomeSlow = node.Link.Resources.Speed.OnSlowWrite(node.Now, write, node.Core.Options.ElectionTimeoutMax);
+        if (hasBecomeSlow)
         {
             environment.Heartbeats.Tell(new DiskBecameSlow());
         }

@@ -8,30 +8,52 @@ using RaftActors.Internal.Members.Replicator;
 namespace RaftActors.Internal.Members.Node;
 
 /// <summary>
-/// Clients' reads. Those that wait together share one confirmation by the quorum. A read changes nothing, so it is tried again until its
-/// time is up.
+/// Serves clients' reads. A linearizable read first gets a read index from the core, which all reads of a batch share, and then goes to the
+/// state machine. A read changes nothing, so it is retried until its deadline. Runs in the node's actor.
 /// </summary>
 internal sealed class Reads(
     INode node, MemberHealth health, Applying applying, MachineMailbox stateMachine, BlockedMember blocked, BlockedPeers peers)
 {
+    /// <summary>The reads that need a read index, and will share the request for one at the next <see cref="Flush"/>.</summary>
     private readonly List<PendingRead> _arrived = [];
-    private readonly List<PendingRead> _failed = [];
-    private readonly Dictionary<long, Confirmation> _confirmed = [];
 
-    // Confirmed, but held back by a slow query or a migration. In the mailbox of a state machine that hangs, they would pile up.
+    /// <summary>The reads whose request for a read index was refused or lost. They wait here for the next <see cref="Retry"/>.</summary>
+    private readonly List<PendingRead> _failed = [];
+
+    /// <summary>
+    /// The batches for which the core has been asked for a read index and has not answered, by the ticket of that request.
+    /// </summary>
+    private readonly Dictionary<long, ReadBatch> _awaitingIndex = [];
+
+    /// <summary>
+    /// The reads that have their read index, but are held back by a slow query or a migration. They wait here because they would pile up in
+    /// the mailbox of a state machine that hangs.
+    /// </summary>
     private readonly List<(LogIndex Index, PendingRead Read)> _held = [];
-    private long _ticket;
+
+    /// <summary>
+    /// The ticket of the latest request for a read index. The core's answer repeats the ticket, which identifies the batch.
+    /// </summary>
+    private long _lastTicket;
+
+    /// <summary>True if reads were held back for a migration, and have to be retried when it ends.</summary>
     private bool _awaitsMigration;
 
-    public int Count => _arrived.Count + _failed.Count + _held.Count + _confirmed.Values.Sum(static c => c.Reads.Length);
+    /// <summary>How many reads this class holds, at any stage before the state machine gets them. For the member's status.</summary>
+    public int Count => _arrived.Count + _failed.Count + _held.Count + _awaitingIndex.Values.Sum(static c => c.Reads.Length);
 
+    /// <summary>True if reads are waiting for the next <see cref="Flush"/> to request their read index.</summary>
     public bool HasArrived => _arrived.Count > 0;
 
+    /// <summary>
+    /// Accepts a new read. It is refused if this member cannot serve it. A stale read goes straight to the state machine, a lease read on
+    /// the leader requests its read index at once, and any other waits for the next <see cref="Flush"/>.
+    /// </summary>
     public void Take(PendingRead read)
     {
         if (applying is { Failure: { } rebuild, FailureHealth: StreamHealth.CatchingUp })
         {
-            // A client gives up on a query that two members refuse for good, and a rebuild ends by itself.
+            // The state is being rebuilt. That ends by itself, so the refusal is not final: after two final ones, a client gives up.
             read.Answer(new ReadFailed(rebuild, node.Core.Leader, CanRetry: true));
         }
         else if (applying.Failure is { } failure)
@@ -44,7 +66,7 @@ internal sealed class Reads(
         }
         else if (read.Consistency == ReadConsistency.Stale)
         {
-            Run(LogIndex.Zero, [read]);
+            SendToStateMachine(LogIndex.Zero, [read]);
         }
         else if ((health.WhyItLacksEntries ?? health.WhyNotDeployed) is { } why)
         {
@@ -52,8 +74,8 @@ internal sealed class Reads(
         }
         else if (read.Consistency == ReadConsistency.Lease && node.Core.Role == Role.Leader && node.Link.Settings.LeaseReads)
         {
-            // Answered in this step while the lease holds; otherwise it waits for the round that the others wait for.
-            Ask([read], isLease: true);
+            // While the lease holds, the core answers within this step. Otherwise the read waits for a quorum like any other.
+            RequestReadIndex([read], isLease: true);
         }
         else
         {
@@ -61,7 +83,9 @@ internal sealed class Reads(
         }
     }
 
-    /// <summary>One question to the quorum for all that have arrived.</summary>
+    /// <summary>
+    /// Requests one read index for all unanswered reads that have arrived, so that they share one confirmation by the quorum.
+    /// </summary>
     public void Flush()
     {
         if (_arrived.Count == 0)
@@ -73,54 +97,62 @@ internal sealed class Reads(
         _arrived.Clear();
         if (reads.Length > 0)
         {
-            Ask(reads, isLease: false);
-        }
-    }
-
-    public void OnReady(Effect.ReadReady ready)
-    {
-        if (!_confirmed.Remove(ready.Ticket, out Confirmation? confirmation))
-        {
-            return;
-        }
-
-        foreach (PendingRead read in confirmation.Reads)
-        {
-            read.RestoreDeadline();
-        }
-
-        Run(ready.Index, confirmation.Reads);
-    }
-
-    public void OnRefused(Effect.ReadRefused refused)
-    {
-        if (!_confirmed.Remove(refused.Ticket, out Confirmation? confirmation))
-        {
-            return;
-        }
-
-        foreach (PendingRead read in confirmation.Reads)
-        {
-            read.LastLeader = refused.Leader;
-            read.LastReason = MembershipText.WhyNotFounded(node.Core, node.Link) ?? refused.Reason;
-            PutAside(read, confirmation.Asked);
+            RequestReadIndex(reads, isLease: false);
         }
     }
 
     /// <summary>
-    /// Those that failed are as if they had just arrived. A question that is not answered for long may have been lost, and counts as
-    /// failed.
+    /// Sends a batch of reads to the state machine, now that the core has confirmed their read index. Deadlines that an earlier failure has
+    /// shortened are restored. A batch that was given up meanwhile is ignored.
+    /// </summary>
+    public void OnReady(Effect.ReadReady ready)
+    {
+        if (!_awaitingIndex.Remove(ready.Ticket, out ReadBatch? batch))
+        {
+            return;
+        }
+
+        foreach (PendingRead read in batch.Reads)
+        {
+            read.RestoreDeadline();
+        }
+
+        SendToStateMachine(ready.Index, batch.Reads);
+    }
+
+    /// <summary>
+    /// Queues a batch of reads for a retry, because the core could not get their read index. Each read remembers the reason and the leader,
+    /// for its answer in case it times out.
+    /// </summary>
+    public void OnRefused(Effect.ReadRefused refused)
+    {
+        if (!_awaitingIndex.Remove(refused.Ticket, out ReadBatch? batch))
+        {
+            return;
+        }
+
+        foreach (PendingRead read in batch.Reads)
+        {
+            read.LastLeader = refused.Leader;
+            read.LastReason = MembershipText.WhyNotFounded(node.Core, node.Link) ?? refused.Reason;
+            QueueForRetry(read, batch.RequestedAt);
+        }
+    }
+
+    /// <summary>
+    /// Puts the failed reads back among those that have arrived, and retries the held ones. A request for a read index that is unanswered
+    /// after <c>election-timeout-max</c> may have been lost, so its reads count as failed.
     /// </summary>
     public void Retry()
     {
-        foreach ((long ticket, Confirmation confirmation) in _confirmed)
+        foreach ((long ticket, ReadBatch batch) in _awaitingIndex)
         {
-            if (node.Now - confirmation.Asked > node.Link.Settings.ElectionTimeoutMax)
+            if (node.Now - batch.RequestedAt > node.Link.Settings.ElectionTimeoutMax)
             {
-                _confirmed.Remove(ticket);
-                foreach (PendingRead read in confirmation.Reads)
+                _awaitingIndex.Remove(ticket);
+                foreach (PendingRead read in batch.Reads)
                 {
-                    PutAside(read, confirmation.Asked);
+                    QueueForRetry(read, batch.RequestedAt);
                 }
             }
         }
@@ -130,16 +162,21 @@ internal sealed class Reads(
         RetryHeld();
     }
 
+    /// <summary>
+    /// Tries again to send each held read to the state machine, with the read index that it already has. Those that still have to wait are
+    /// held again.
+    /// </summary>
     public void RetryHeld()
     {
         (LogIndex Index, PendingRead Read)[] held = [.. _held];
         _held.Clear();
         foreach ((LogIndex index, PendingRead read) in held)
         {
-            Run(index, [read]);
+            SendToStateMachine(index, [read]);
         }
     }
 
+    /// <summary>Retries the held reads if they were waiting for a migration, and that has ended.</summary>
     public void RetryAfterMigration()
     {
         if (_awaitsMigration && applying.Migration is { Attempt: null })
@@ -149,30 +186,42 @@ internal sealed class Reads(
         }
     }
 
-    private void Ask(PendingRead[] reads, bool isLease)
+    /// <summary>
+    /// Asks the core for the log index that must be applied before these reads may run. The core answers with <see cref="OnReady"/> or
+    /// <see cref="OnRefused"/>. With <paramref name="isLease"/>, a leader's lease may replace the round trip to a quorum.
+    /// </summary>
+    private void RequestReadIndex(PendingRead[] reads, bool isLease)
     {
-        long ticket = ++_ticket;
-        _confirmed.Add(ticket, new Confirmation(reads, node.Now));
-        node.Step(new RaftInput.ReadIndex(ticket) { Lease = isLease });
+        _lastTicket++;
+        _awaitingIndex.Add(_lastTicket, new ReadBatch(reads, node.Now));
+        node.Step(new RaftInput.ReadIndex(_lastTicket) { Lease = isLease });
     }
 
     /// <summary>
-    /// It has two election timeouts from the question, but at least one from now on, since an election may have begun only now.
+    /// Keeps a failed read for the next <see cref="Retry"/>. Its first failure limits its deadline to two election timeouts after the
+    /// request for its read index, but leaves it at least one from now, since an election may only just have begun.
     /// </summary>
-    private void PutAside(PendingRead read, TimeSpan asked)
+    private void QueueForRetry(PendingRead read, TimeSpan requestedAt)
     {
         if (!read.IsStalled)
         {
             read.IsStalled = true;
-            TimeSpan soon = node.Now + node.Link.Settings.ElectionTimeoutMax;
-            TimeSpan late = asked + node.Link.Settings.LongestSilence;
-            read.ShortenDeadline(late > soon ? late : soon);
+            TimeSpan afterOneElection = node.Now + node.Link.Settings.ElectionTimeoutMax;
+            TimeSpan afterTwoElections = requestedAt + node.Link.Settings.LongestSilence;
+            read.ShortenDeadline(afterTwoElections > afterOneElection ? afterTwoElections : afterOneElection);
         }
 
         _failed.Add(read);
     }
 
-    /// <summary>Returns those that may start.</summary>
+    /// <summary>
+    /// Holds back the reads that must not start because of a slow query: all of them if this member is blocked, and otherwise those that
+    /// repeat a query which blocks peers.
+    /// </summary>
+    /// <param name="index">The read index of the reads.</param>
+    /// <param name="reads">The reads. Answered ones are dropped.</param>
+    /// <param name="whyBlocked">Why this member is blocked; null if it is not.</param>
+    /// <returns>The reads that may start.</returns>
     private PendingRead[] HoldBack(LogIndex index, PendingRead[] reads, string? whyBlocked)
     {
         List<PendingRead> free = [];
@@ -180,7 +229,8 @@ internal sealed class Reads(
         {
             if ((whyBlocked ?? peers.WhyNot(read)) is { } why)
             {
-                (read.LastReason, read.IsRepetition) = (why, whyBlocked is null);
+                read.LastReason = why;
+                read.IsRepetition = whyBlocked is null;
                 _held.Add((index, read));
             }
             else
@@ -192,7 +242,11 @@ internal sealed class Reads(
         return [.. free];
     }
 
-    private void RunBesideMigration(OwnMigration migration, LogIndex index, PendingRead[] reads)
+    /// <summary>
+    /// Serves reads while a migration occupies the state machine. If the state from before the migration is recent enough for their read
+    /// index, and the migration has lasted a while, a stand-in answers from that state. Otherwise the reads are held back.
+    /// </summary>
+    private void ServeDuringMigration(OwnMigration migration, LogIndex index, PendingRead[] reads)
     {
         // Most migrations are over before a second connection or instance would be worth it.
         if (applying.StandIn is { } standIn && migration.IsReadableAt(index)
@@ -206,12 +260,16 @@ internal sealed class Reads(
         _held.AddRange(reads.Where(static read => !read.IsAnswered).Select(read => (index, read)));
     }
 
-    private void Run(LogIndex index, PendingRead[] reads)
+    /// <summary>
+    /// Sends reads to the state machine, which runs them once it has applied up to <paramref name="index"/>. A migration or a slow query
+    /// may hold them back instead. If the state machine's actor has ended, they fail.
+    /// </summary>
+    private void SendToStateMachine(LogIndex index, PendingRead[] reads)
     {
         if (applying.Migration is { Attempt: not null } migration)
         {
             Array.ForEach(reads, static read => read.LastReason = "the query timed out while it was waiting for a migration");
-            RunBesideMigration(migration, index, reads);
+            ServeDuringMigration(migration, index, reads);
             return;
         }
 
@@ -221,9 +279,13 @@ internal sealed class Reads(
         }
 
         string? whyBlocked = blocked.Why;
-        if ((whyBlocked is not null || !peers.IsEmpty) && (reads = HoldBack(index, reads, whyBlocked)).Length == 0)
+        if (whyBlocked is not null || !peers.IsEmpty)
         {
-            return;
+            reads = HoldBack(index, reads, whyBlocked);
+            if (reads.Length == 0)
+            {
+                return;
+            }
         }
 
         if (!applying.HasEnded)
@@ -238,5 +300,6 @@ internal sealed class Reads(
         }
     }
 
-    private sealed record Confirmation(PendingRead[] Reads, TimeSpan Asked);
+    /// <summary>The reads that share one request for a read index, and the time of that request.</summary>
+    private sealed record ReadBatch(PendingRead[] Reads, TimeSpan RequestedAt);
 }

@@ -6,49 +6,65 @@ using RaftActors.Internal.Members.Node.Writes;
 namespace RaftActors.Internal.Members.Node;
 
 /// <summary>
-/// Looks after a node's requests until they are answered: at the latest two longest election timeouts after what they wait for is gone.
-/// One timer serves all of them.
+/// Makes sure that each of a node's requests is answered: by its deadline, and at the latest twice <c>election-timeout-max</c> after the
+/// leader or disk that it waits for is gone. One timer, the sweep, serves all requests. Runs in the node's actor.
 /// </summary>
 internal sealed class RequestDeadlines(INode node, OpenProposals proposals, DiskWatch disk, MemberHealth health)
 {
+    /// <summary>The key of the sweep timer. Starting the timer again with this key replaces the pending tick.</summary>
     private static readonly object SweepKey = new();
 
-    private readonly TimeSpan _sweepEvery =
+    /// <summary>The time between sweeps while requests are open: a fiftieth of <c>client-timeout</c>, but between 10 and 100 ms.</summary>
+    private readonly TimeSpan _sweepInterval =
         TimeSpan.FromMilliseconds(Math.Clamp(node.Link.Settings.ClientTimeout.TotalMilliseconds / 50, 10, 100));
 
-    // All but proposals. Those that are answered stay until the next sweep.
+    /// <summary>
+    /// The open requests other than proposals, which <see cref="OpenProposals"/> holds. Answered ones stay until the next sweep.
+    /// </summary>
     private readonly List<ClientRequest> _requests = [];
-    private TimeSpan _sweepAt = TimeSpan.MaxValue;
 
+    /// <summary>When the sweep timer elapses; <c>MaxValue</c> while it is not set.</summary>
+    private TimeSpan _nextSweepAt = TimeSpan.MaxValue;
+
+    /// <summary>True if the node holds no request or proposal. Answered ones count until a sweep has dropped them.</summary>
     public bool IsEmpty => _requests.Count == 0 && proposals.IsEmpty;
 
+    /// <summary>True if a query is running whose caller still waits for the result.</summary>
     public bool AwaitsQuery => _requests.Exists(static request => request is PendingRead { IsRunning: true });
 
+    /// <summary>Starts watching the deadline of a request other than a proposal.</summary>
     public void Add(ClientRequest request)
     {
         EnsureSweep();
         _requests.Add(request);
     }
 
-    public void EnsureSweep() => SweepWithin(_sweepEvery);
+    /// <summary>Makes sure that a sweep runs within one sweep interval.</summary>
+    public void EnsureSweep() => SweepWithin(_sweepInterval);
 
     /// <summary>
-    /// Nothing is due for a proposal on its way to a leader's log before its deadline, or the first inquiry. With many streams, a timer
-    /// for each would cost as much as the proposal.
+    /// Makes sure that a sweep runs in time for a new proposal: at its deadline, or after half of <c>election-timeout-max</c>, when a
+    /// leader is first asked about it. Nothing is due earlier, and with many streams, a tick for each proposal would cost as much as the
+    /// proposal itself.
     /// </summary>
     public void EnsureSweep(PendingProposal proposal)
     {
-        if (proposal.Deadline <= _sweepAt)
+        if (proposal.Deadline <= _nextSweepAt)
         {
-            long ticks = Math.Min((proposal.Deadline - node.Now).Ticks, node.Link.Settings.ElectionTimeoutMax.Ticks / 2);
-            SweepWithin(TimeSpan.FromTicks(Math.Max(ticks, _sweepEvery.Ticks)));
+            long ticksToDeadline = (proposal.Deadline - node.Now).Ticks;
+            long ticksToInquiry = node.Link.Settings.ElectionTimeoutMax.Ticks / 2;
+            long ticks = Math.Min(ticksToDeadline, ticksToInquiry);
+            SweepWithin(TimeSpan.FromTicks(Math.Max(ticks, _sweepInterval.Ticks)));
         }
     }
 
-    /// <summary>The timer has elapsed: answers the requests whose time is up, or that wait for a stalled journal.</summary>
+    /// <summary>
+    /// Handles the timer's tick: times out overdue requests, drops answered ones, and fails those that wait for a stalled journal. A
+    /// deadline is extended first if the member was busy undoing another client's command.
+    /// </summary>
     public void Sweep()
     {
-        _sweepAt = TimeSpan.MaxValue;
+        _nextSweepAt = TimeSpan.MaxValue;
         TimeSpan now = node.Now;
         foreach (ClientRequest request in _requests)
         {
@@ -63,13 +79,19 @@ internal sealed class RequestDeadlines(INode node, OpenProposals proposals, Disk
         AnswerWithStalledJournal();
     }
 
+    /// <summary>
+    /// Drops the answered requests and proposals without timing any out, so that <see cref="IsEmpty"/> is up to date for a graceful stop.
+    /// </summary>
     public void ForgetAnswered()
     {
         _requests.RemoveAll(TryRelease);
         proposals.Sweep(static _ => { });
     }
 
-    /// <summary>What lies in the mailbox of the state machine's actor when that ends is answered by nobody else.</summary>
+    /// <summary>
+    /// Answers the reads, purges and status requests, because the state machine's actor has ended. They may have been in its mailbox, and
+    /// nobody else would answer them.
+    /// </summary>
     public void AbandonWhatNeedsState(string reason)
     {
         foreach (ClientRequest request in _requests)
@@ -86,6 +108,7 @@ internal sealed class RequestDeadlines(INode node, OpenProposals proposals, Disk
         }
     }
 
+    /// <summary>Fails all open requests and proposals with this reason, and cancels the timer. Called when the node ends.</summary>
     public void AbandonAll(string reason, RefusalCode code)
     {
         proposals.Clear(request => request.Abandon(reason, code));
@@ -96,6 +119,9 @@ internal sealed class RequestDeadlines(INode node, OpenProposals proposals, Disk
         node.Timers.Cancel(SweepKey);
     }
 
+    /// <summary>
+    /// Returns true if a request is answered, and can be dropped. An answer whose delivery was deferred is delivered first.
+    /// </summary>
     private static bool TryRelease(ClientRequest request)
     {
         bool isAnswered = request.IsAnswered;
@@ -107,19 +133,20 @@ internal sealed class RequestDeadlines(INode node, OpenProposals proposals, Disk
         return isAnswered;
     }
 
+    /// <summary>Sets the timer to elapse after this delay, unless it is set to elapse by then already.</summary>
     private void SweepWithin(TimeSpan delay)
     {
         TimeSpan at = node.Now + delay;
-        if (at < _sweepAt)
+        if (at < _nextSweepAt)
         {
-            _sweepAt = at;
+            _nextSweepAt = at;
             node.Timers.StartSingleTimer(SweepKey, SweepRequests.Instance, delay);
         }
     }
 
     /// <summary>
-    /// A member whose disk does not answer can apply nothing, so its clients would wait for nothing. The core transfers leadership if the
-    /// others can elect a successor without this member.
+    /// Fails the requests that cannot finish while the journal confirms no writes, because such a member can apply nothing. Proposals in
+    /// the log are given up only on a leader that the others cannot replace; otherwise the core transfers leadership.
     /// </summary>
     private void AnswerWithStalledJournal()
     {

@@ -14,7 +14,10 @@ using RaftActors.Internal.Scheduling;
 
 namespace RaftActors.Internal.Members.Node;
 
-/// <summary>Tells the parts of a node, its state machine and the actor system who leads and who belongs to the stream.</summary>
+/// <summary>
+/// Announces changes of the role, the leader and the membership to the node's parts, the state machine and the event stream. Runs in the
+/// node's actor.
+/// </summary>
 internal sealed class RoleChanges(
     INode node,
     RaftClock clock,
@@ -29,41 +32,36 @@ internal sealed class RoleChanges(
     MemberHealth health,
     FeatureHost features)
 {
-    // Only to tell what has changed. The core knows who leads, and the link publishes it for other threads.
+    /// <summary>
+    /// The previous role change, kept only to find out what the next one changes; null before the first. The core is the authority on who
+    /// leads, and the link publishes that for other threads.
+    /// </summary>
     private Effect.RoleChanged? _lastRole;
 
+    /// <summary>
+    /// Announces that this member's role, term or known leader has changed: to the node's parts, other threads, the state machine and
+    /// subscribers. Open requests learn of a lost leadership or a new leader, and are retried if a leader is known.
+    /// </summary>
     public void OnRoleChanged(Effect.RoleChanged change)
     {
-        bool lostTerm = _lastRole is { Role: Role.Leader } last && (change.Role != Role.Leader || change.Term != last.Term);
+        bool hasLostLeadership = _lastRole is { Role: Role.Leader } last && (change.Role != Role.Leader || change.Term != last.Term);
         bool isNewLeader = change.Leader != (_lastRole?.Leader ?? NodeId.None);
-        if ((change.Role, change.Term, change.Leader) != (_lastRole?.Role, _lastRole?.Term, _lastRole?.Leader))
+        bool isRepetition = change.Role == _lastRole?.Role && change.Term == _lastRole.Term && change.Leader == _lastRole.Leader;
+        if (!isRepetition)
         {
             peers.Heartbeats.OnChanged();
             features.Step(new RoleChanged());
         }
 
-        if (lostTerm)
+        if (hasLostLeadership)
         {
             formerFollowers.OnLeadershipLost(_lastRole!.Term);
         }
 
         _lastRole = change;
-        node.Link.Status.FirstLedTerm ??= change.Role == Role.Leader ? change.Term : null;
-        node.Link.Status.Leading.SetElected(change.Role == Role.Leader ? change.Term : Term.Zero, events);
-        if (!change.Leader.IsNone && (change.Leader, change.Term) != (node.Link.Status.Leader?.Leader, node.Link.Status.Leader?.Term))
-        {
-            node.Link.Status.Leader =
-                new KnownLeader(change.Leader, node.Now, node.Core.Membership) { Term = change.Term, Date = clock.Date };
-        }
-
-        health.NoteLeadership();
-        operators.OnRoleChanged();
-        sessionTime.OnRoleChanged(change.Role);
-        LogLines.RoleChanged(node.Log, node.Link.Id, node.Link.Self, change);
-        bool takesCare = change.Role == Role.Leader && (node.Core.IsCaretaker || applying.Failure is not null);
-        children.StateMachine.Tell(new RoleNotice(change.Role, change.Term, change.Leader, change.Reason, takesCare));
-        node.Publish(new StreamRoleChanged(node.Link.Id, node.Link.Self, change.Role, change.Term, change.Leader, change.Reason));
-        if (lostTerm)
+        UpdatePublishedStatus(change);
+        AnnounceRole(change);
+        if (hasLostLeadership)
         {
             children.Snapshots.Tell(StopTransfers.Instance);
             requests.OnLeadershipLost(change.Reason);
@@ -71,24 +69,18 @@ internal sealed class RoleChanges(
 
         if (isNewLeader)
         {
-            health.OnNewLeader();
-            node.Publish(new StreamLeaderChanged(node.Link.Id, node.Link.Self, change.Leader, change.Term));
-            requests.OnNewLeader(change.Leader, change.Term);
+            AnnounceLeader(change);
         }
 
         if (!change.Leader.IsNone)
         {
-            if (isNewLeader)
-            {
-                RaftMeter.LeaderChanged(node.Link);
-            }
-
             requests.RetryLeaderless();
         }
 
         health.LogChange();
     }
 
+    /// <summary>Announces a new membership to the features, the log and subscribers, and opens or retires channels to match it.</summary>
     public void OnMembershipChanged(Effect.MembershipChanged change)
     {
         features.Step(new MembershipChanged());
@@ -99,10 +91,62 @@ internal sealed class RoleChanges(
         health.LogChange();
     }
 
-    /// <summary>Every member reports a healing, so that the alert survives a restart of the leader.</summary>
+    /// <summary>
+    /// Updates what other threads can read about leadership: the first term that this member has led, the term that it leads now, and the
+    /// last known leader. That leader stays published while none is known.
+    /// </summary>
+    private void UpdatePublishedStatus(Effect.RoleChanged change)
+    {
+        PublishedStatus status = node.Link.Status;
+        bool leads = change.Role == Role.Leader;
+        status.FirstLedTerm ??= leads ? change.Term : null;
+        status.Leading.SetElected(leads ? change.Term : Term.Zero, events);
+
+        bool isPublished = status.Leader is { } known && known.Leader == change.Leader && known.Term == change.Term;
+        if (!change.Leader.IsNone && !isPublished)
+        {
+            status.Leader = new KnownLeader(change.Leader, node.Now, node.Core.Membership) { Term = change.Term, Date = clock.Date };
+        }
+    }
+
+    /// <summary>
+    /// Tells this member's role to the health, the operators' requests, the session clock, the log, the state machine and subscribers.
+    /// </summary>
+    private void AnnounceRole(Effect.RoleChanged change)
+    {
+        health.NoteLeadership();
+        operators.OnRoleChanged();
+        sessionTime.OnRoleChanged(change.Role);
+        LogLines.RoleChanged(node.Log, node.Link.Id, node.Link.Self, change);
+
+        // A log-only member, or one whose state is unusable, leads only until it can transfer leadership.
+        bool isCaretaker = change.Role == Role.Leader && (node.Core.IsCaretaker || applying.Failure is not null);
+        children.StateMachine.Tell(new RoleNotice(change.Role, change.Term, change.Leader, change.Reason, isCaretaker));
+        node.Publish(new StreamRoleChanged(node.Link.Id, node.Link.Self, change.Role, change.Term, change.Leader, change.Reason));
+    }
+
+    /// <summary>
+    /// Tells the health, subscribers and open requests that another member leads, or none. The metric counts only changes to a known
+    /// leader.
+    /// </summary>
+    private void AnnounceLeader(Effect.RoleChanged change)
+    {
+        health.OnNewLeader();
+        node.Publish(new StreamLeaderChanged(node.Link.Id, node.Link.Self, change.Leader, change.Term));
+        requests.OnNewLeader(change.Leader, change.Term);
+        if (!change.Leader.IsNone)
+        {
+            RaftMeter.LeaderChanged(node.Link);
+        }
+    }
+
+    /// <summary>
+    /// Logs that a membership change begins or ends a healing, in which the leader readmits a member that has lost its disk. Every member
+    /// reports it, so that the alert survives a restart of the leader.
+    /// </summary>
     private void ReportHealing(Effect.MembershipChanged change)
     {
-        // A member that catches up also receives healings from before its time.
+        // A member that catches up also receives healings from before it joined. Those are not reported.
         if (node.Core.IsJoining || change.Index <= node.Core.Membership.JoinedAt(node.Link.Self).Index)
         {
             return;

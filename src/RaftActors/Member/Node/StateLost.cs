@@ -1,5 +1,7 @@
 namespace RaftActors.Internal.Members.Node;
 
-/// <summary>From the node: its state machine has stopped, and only the state of another member helps.</summary>
-/// <param name="MayRecur">Any client's command can cause it again.</param>
+/// <summary>Tells the stream's actor that the state machine has stopped, and has to be rebuilt from another member's state.</summary>
+/// <param name="MayRecur">
+/// True if any client's command can cause this again. The rebuild then waits for a pause after the previous one.
+/// </param>
 internal sealed record StateLost(bool MayRecur = false);

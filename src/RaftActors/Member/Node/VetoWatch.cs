@@ -42,7 +42,7 @@ internal sealed class VetoWatch(INode node, IActorRef self)
     }
 
     /// <summary>Called periodically.</summary>
-    public void Look()
+    public void Review()
     {
         if ((Veto?.Reason ?? MembershipText.WhyItMayNeedRestore(node.Core, node.Link)) is not { } reason)
         {

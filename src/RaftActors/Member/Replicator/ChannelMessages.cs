@@ -2,8 +2,14 @@ using RaftActors.Remoting;
 
 namespace RaftActors.Internal.Members.Replicator;
 
-/// <summary>To a node: a frame from a sender without a channel. A lagging member may not know the leader or a candidate yet.</summary>
+/// <summary>
+/// Gives the node a frame from a sender that it has no channel to. That may be a leader or candidate which has joined the stream while this
+/// member was behind.
+/// </summary>
 internal sealed record StrangerFrame(NodeId From, string Address, PeerFrame Frame);
 
-/// <summary>To a node itself: anyone who is behind this channel had time enough to learn that it is not a member any more.</summary>
+/// <summary>
+/// The tick of the node's timer for a channel to a non-member: that node has had enough time to learn that it does not belong to the
+/// stream, so the channel can be closed.
+/// </summary>
 internal sealed record RetireChannel(NodeId Peer);

@@ -7,25 +7,41 @@ using RaftActors.Internal.Network.Frames;
 namespace RaftActors.Internal.Members.Replicator;
 
 /// <summary>
-/// Which entries belong to a trace: a leader tells the others before it sends the entries, and each member adds its write to the trace.
-/// Holds nothing while no proposal is traced.
+/// Tracks which log entries belong to a distributed trace, so that each member can add its journal write to that trace. A leader tells its
+/// followers before it sends the entries. Holds nothing while no proposal is traced. Runs in the node's actor.
 /// </summary>
 internal sealed class EntryTraces(MemberChannels channels)
 {
-    // What a leader has told of and never sent; far more than is ever under way.
+    /// <summary>
+    /// The limit of announced traces whose entries have not arrived. It is far more than is ever in flight, and only bounds the memory for
+    /// entries that a leader announces and never sends.
+    /// </summary>
     private const int MaxExpected = 4096;
 
+    /// <summary>
+    /// On a follower: the traces that the leader has announced, by the index of their entry. Each is removed when its entry is written.
+    /// </summary>
     private readonly Dictionary<LogIndex, ActivityContext> _expected = [];
+
+    /// <summary>The term of the leader that announced the expected traces. They apply only to entries of this term.</summary>
     private Term _term;
+
+    /// <summary>On the leader: the batch that the core is being given, if any of its proposals is traced; otherwise null.</summary>
     private PendingProposal[]? _proposing;
 
-    /// <summary>The core gets these now; if it takes them, they are the next that is persisted.</summary>
-    public void Propose(PendingProposal[] batch) => _proposing = Array.Exists(batch, static p => p.Trace != default) ? batch : null;
+    /// <summary>
+    /// Remembers the batch that the leader's core is about to get, if any of its proposals is traced. If the core accepts the batch, it is
+    /// the next that goes to the journal, where <see cref="Take"/> matches it.
+    /// </summary>
+    public void BeginPropose(PendingProposal[] batch) => _proposing = Array.Exists(batch, static p => p.Trace != default) ? batch : null;
 
-    /// <summary>The core has taken them, or refused.</summary>
-    public void Proposed() => _proposing = null;
+    /// <summary>Forgets the batch of <see cref="BeginPropose"/>, after the core has accepted or refused it.</summary>
+    public void EndPropose() => _proposing = null;
 
-    /// <summary>A leader says which entries come.</summary>
+    /// <summary>
+    /// On a follower: remembers which coming entries the leader has announced as traced. An announcement of an older term is ignored, and
+    /// one of a newer term discards the earlier ones.
+    /// </summary>
     public void Expect(TracedEntries traced)
     {
         if (!RaftTrace.IsOn || traced.Term < _term)
@@ -45,14 +61,17 @@ internal sealed class EntryTraces(MemberChannels channels)
         }
     }
 
-    /// <summary>A batch goes to the journal, and to the others right after this.</summary>
-    /// <returns>The proposals of it that are traced; null, as nearly always, for none.</returns>
+    /// <summary>
+    /// Finds the traces of a batch that is going to the journal. A leader also announces them to its followers, which get the batch right
+    /// after this.
+    /// </summary>
+    /// <returns>The trace contexts of its traced entries; null or empty if there are none, as nearly always.</returns>
     public List<ActivityContext>? Take(EntryBatch batch)
     {
         if (_proposing is { } proposals && proposals.Length == batch.Count)
         {
             _proposing = null;
-            return Tell(batch, proposals);
+            return AnnounceToFollowers(batch, proposals);
         }
 
         if (_expected.Count == 0 || batch.Term != _term)
@@ -72,21 +91,26 @@ internal sealed class EntryTraces(MemberChannels channels)
         return traces;
     }
 
-    private List<ActivityContext> Tell(EntryBatch batch, PendingProposal[] proposals)
+    /// <summary>
+    /// On the leader: tells every peer which entries of a batch are traced, and returns their trace contexts. There is one proposal for
+    /// each entry.
+    /// </summary>
+    private List<ActivityContext> AnnounceToFollowers(EntryBatch batch, PendingProposal[] proposals)
     {
         List<TracedWrite> traced = [];
         for (int i = 0; i < proposals.Length; i++)
         {
-            if (proposals[i].Trace is var trace && trace != default)
+            ActivityContext trace = proposals[i].Trace;
+            if (trace != default)
             {
                 traced.Add(new TracedWrite((ulong)(batch.FirstIndex + i).Value, trace));
             }
         }
 
-        TracedEntries told = new(batch.Term, traced);
+        TracedEntries announcement = new(batch.Term, traced);
         foreach (IActorRef channel in channels.Actors.Values)
         {
-            channel.Tell(told);
+            channel.Tell(announcement);
         }
 
         return [.. traced.Select(t => t.Context)];

@@ -4,10 +4,13 @@ using RaftActors.Internal.Diagnostics.Advice;
 
 namespace RaftActors.Internal.Members.Replicator;
 
-/// <summary>What operators read about a member's place in its stream.</summary>
+/// <summary>Builds the texts that tell operators and clients why a member has no leader or takes no part in its stream.</summary>
 internal static class MembershipText
 {
-    /// <summary>Everything that configuration and storage can disagree about, sorted so that texts can be compared.</summary>
+    /// <summary>
+    /// Describes a membership with everything in which the configuration and the stored one can differ. The members are sorted, so that two
+    /// such texts can be compared.
+    /// </summary>
     public static string Describe(StreamMembership membership)
     {
         StreamMembership sorted = new([.. membership.Members.OrderBy(m => m.Id)], default, membership.Quorum);
@@ -16,19 +19,31 @@ internal static class MembershipText
         return sorted + string.Concat(details);
     }
 
-    /// <summary>Null while a member takes part, or will by itself.</summary>
-    public static string? WhyItTakesNoPart(RaftCore core) =>
-        core is { HasLostJournal: true, Options.HealsEmptyDisks: true }
-            ? "this member lost its journal, so the others ignore it. " + (core.LastEntry == EntryId.Zero
+    /// <summary>
+    /// Explains why the other members ignore this one: it has lost its journal, or was removed. Null if it takes part, or is about to.
+    /// </summary>
+    public static string? WhyItTakesNoPart(RaftCore core)
+    {
+        if (core.HasLostJournal && core.Options.HealsEmptyDisks)
+        {
+            string remedy = core.LastEntry == EntryId.Zero
                 ? "A leader heals it once the other voters are healthy, unless it was removed. The leader's health says more"
-                : $"This disk has been replaced. {MemberFaults.SeeStatus}")
-        : core.HasLostJournal ? $"this member lost its journal after it joined, so the others ignore it. {MemberFaults.SeeStatus}"
-        : core.IsRemoved ? "this member was removed from the stream. Stop the stream on this node, or add the member again"
-        : null;
+                : $"This disk has been replaced. {MemberFaults.SeeStatus}";
+            return "this member lost its journal, so the others ignore it. " + remedy;
+        }
+
+        if (core.HasLostJournal)
+        {
+            return $"this member lost its journal after it joined, so the others ignore it. {MemberFaults.SeeStatus}";
+        }
+
+        return core.IsRemoved ? "this member was removed from the stream. Stop the stream on this node, or add the member again" : null;
+    }
 
     /// <summary>
-    /// Null unless the node has backups, and the member knows of an existing stream, but has neither its entries nor a leader. All members
-    /// end up like this if their disks are lost one after another. None has a <see cref="FoundingVeto"/> then, because none would found.
+    /// Suggests a restore if the node has a backup folder, and the member knows of an existing stream but has neither entries nor a leader;
+    /// otherwise null. All members end up like this if their disks are lost one after another. None has a <see cref="FoundingVeto"/> then,
+    /// because none would found the stream.
     /// </summary>
     public static string? WhyItMayNeedRestore(RaftCore core, StreamLink link) =>
         link is { Definition.IsDeclared: true, BackupFolder: { } folder }
@@ -36,12 +51,15 @@ internal static class MembershipText
             ? $"no leader is known, and this node has no data; see whether {folder} holds backups. {FoundingVeto.Remedies(folder)}"
             : null;
 
-    /// <summary>Why a member knows no leader.</summary>
+    /// <summary>Explains why a member knows no leader, with the most specific reason that applies.</summary>
     public static string WhyNoLeader(RaftCore core, StreamLink link) =>
         WhyNotDeployed(core, link) ?? WhyNotFounded(core, link) ?? WhyNotAdded(core, link) ?? WhyItMayNeedRestore(core, link)
         ?? (core.IsJoining ? "this member waits to be added to the stream" : "no leader is known");
 
-    /// <summary>Null unless the member is empty, and waits for the listed nodes.</summary>
+    /// <summary>
+    /// Explains what an empty member waits for before the stream is founded: the end of a veto, a node with the data to import, or the
+    /// other founders. Null if it does not wait for that.
+    /// </summary>
     public static string? WhyNotFounded(RaftCore core, StreamLink link) => link switch
     {
         _ when core.WhyNotFounded is null => null,
@@ -50,14 +68,27 @@ internal static class MembershipText
         _ => core.WhyNotFounded,
     };
 
-    /// <summary>Null unless the stream waits for a deployment, which takes longer than any caller should wait.</summary>
-    public static string? WhyNotDeployed(RaftCore core, StreamLink link) =>
-        !link.Status.AwaitsRollout || !core.Leader.IsNone ? null
-        : (link.Status.Veto?.Reason ?? core.WhyNotFounded) is { } founding
-            ? $"stream {link.Definition.Label} does not exist yet, because the deployment has not reached all its nodes ({founding})"
-            : $"stream {link.Definition.Label} has no leader, because too few nodes run a build that declares it";
+    /// <summary>
+    /// Explains that the stream has no leader because a deployment has not reached enough nodes; null if that is not the case. A deployment
+    /// takes longer than any caller should wait, so requests are refused at once.
+    /// </summary>
+    public static string? WhyNotDeployed(RaftCore core, StreamLink link)
+    {
+        if (!link.Status.AwaitsRollout || !core.Leader.IsNone)
+        {
+            return null;
+        }
 
-    /// <summary>How a node gets into the stream that it waits for; null when it does not wait, or a catalog adds it.</summary>
+        string? whyNotFounded = link.Status.Veto?.Reason ?? core.WhyNotFounded;
+        return whyNotFounded is null
+            ? $"stream {link.Definition.Label} has no leader, because too few nodes run a build that declares it"
+            : $"stream {link.Definition.Label} does not exist yet, because the deployment has not reached all its nodes ({whyNotFounded})";
+    }
+
+    /// <summary>
+    /// Explains that this member waits to be added to the stream, with the command that adds it. Null if it knows a membership or a leader,
+    /// or a catalog will add it.
+    /// </summary>
     public static string? WhyNotAdded(RaftCore core, StreamLink link)
     {
         if (!core.Membership.Members.IsEmpty || !core.Leader.IsNone || link.Definition.Catalog is not null)

@@ -5,25 +5,43 @@ using RaftActors.Internal.Network.Frames;
 
 namespace RaftActors.Internal.Members.Replicator;
 
-/// <summary>Proposals that a peer has forwarded to this member: which of them are in hand here, and the answers that wait for their frame.</summary>
-/// <param name="seen">What the peer has forwarded before, also to an earlier life of this.</param>
-/// <param name="maxFrameBytes">How many bytes of answers share a frame.</param>
-/// <param name="largeBytes">A result above this has a frame of its own, which others may overtake.</param>
+/// <summary>
+/// On a leader: the proposals that one peer has forwarded to this member. It detects duplicates and gaps in their order, knows which are
+/// still open, and gathers their answers into frames. Runs in that peer's replicator.
+/// </summary>
+/// <param name="seen">The tokens that the peer has sent before. They outlive a restart of the replicator.</param>
+/// <param name="maxFrameBytes">How many bytes of answers may share a frame.</param>
+/// <param name="largeBytes">A result above this size gets a frame of its own, which others may overtake.</param>
 internal sealed class PeersProposals(TokenWindow seen, int maxFrameBytes, int largeBytes)
 {
-    private readonly HashSet<ulong> _inHand = [];
+    /// <summary>
+    /// The tokens of the peer's proposals that have no answer yet, or whose large answer is still being sent. An inquiry reports any other
+    /// token as lost.
+    /// </summary>
+    private readonly HashSet<ulong> _open = [];
+
+    /// <summary>The trace contexts that the peer has announced for its next proposals, by token.</summary>
     private readonly Dictionary<ulong, ActivityContext> _traces = [];
+
+    /// <summary>The answers that wait for their frame, in the order in which they were given.</summary>
     private readonly List<(ulong Token, ProposalAnswer Answer)> _answers = [];
+
+    /// <summary>The chain that the peer's ordered proposals currently belong to. It is broken until a frame starts one.</summary>
     private ProposalChain _chain = ProposalChain.Broken;
+
+    /// <summary>The last token of the current chain, which the next frame must name as its predecessor.</summary>
     private ulong _chainEnd;
 
-    /// <summary>Answers that no frame has taken yet.</summary>
+    /// <summary>The answers that have not been sent to the peer yet, with the tokens of their proposals.</summary>
     public IReadOnlyList<(ulong Token, ProposalAnswer Answer)> Answers => _answers;
 
-    /// <summary>Every proposal so far is answered, and every answer is sent.</summary>
-    public bool IsIdle => _inHand.Count == 0 && _answers.Count == 0;
+    /// <summary>True if every proposal of the peer is answered, and every answer is sent.</summary>
+    public bool IsIdle => _open.Count == 0 && _answers.Count == 0;
 
-    /// <summary>The proposals that come next belong to these traces; those before them that are still here were lost on the way.</summary>
+    /// <summary>
+    /// Remembers the trace contexts of the peer's next proposals. Any that are left from earlier proposals are dropped, because those were
+    /// lost on the way.
+    /// </summary>
     public void Expect(IEnumerable<TracedWrite> traces)
     {
         _traces.Clear();
@@ -33,7 +51,8 @@ internal sealed class PeersProposals(TokenWindow seen, int maxFrameBytes, int la
         }
     }
 
-    /// <summary>Takes one in. False when it has come before: a transport may repeat a frame, and nothing must be appended twice for that.</summary>
+    /// <summary>Registers a proposal of the peer as open, and returns its trace context if one was announced.</summary>
+    /// <returns>False if the token was seen before. A transport may repeat a frame, and that must not append anything twice.</returns>
     public bool TryTake(ulong token, out ActivityContext trace)
     {
         trace = default;
@@ -42,16 +61,19 @@ internal sealed class PeersProposals(TokenWindow seen, int maxFrameBytes, int la
             return false;
         }
 
-        _inHand.Add(token);
+        _open.Add(token);
         _traces.Remove(token, out trace);
         return true;
     }
 
-    /// <summary>The chain of a new frame whose proposals must keep their order.</summary>
-    /// <param name="first">Its first token.</param>
-    /// <param name="last">Its last token.</param>
-    /// <param name="link">How far the token of their predecessor is below the first; 0 begins a chain.</param>
-    /// <returns>Null if the frame is a repetition, or has been overtaken by a later one or by an inquiry. It must be dropped.</returns>
+    /// <summary>Finds the chain for a new frame whose proposals must keep their order, and makes the frame that chain's end.</summary>
+    /// <param name="first">The frame's first token.</param>
+    /// <param name="last">The frame's last token.</param>
+    /// <param name="link">How far the token of its predecessor is below <paramref name="first"/>; 0 starts a new chain.</param>
+    /// <returns>
+    /// A broken chain if the predecessor has not arrived. Null if the frame must be dropped, because it is a duplicate, or a later frame or
+    /// an inquiry has overtaken it.
+    /// </returns>
     public ProposalChain? Link(ulong first, ulong last, long link)
     {
         if (seen.IsPassed(first))
@@ -59,32 +81,48 @@ internal sealed class PeersProposals(TokenWindow seen, int maxFrameBytes, int la
             return null;
         }
 
-        if (link != 0 && first - (ulong)link != _chainEnd)
+        bool startsChain = link == 0;
+        if (!startsChain && first - (ulong)link != _chainEnd)
         {
             return ProposalChain.Broken;
         }
 
-        seen.Pass(_chainEnd = last);
-        return link == 0 ? _chain = new ProposalChain() : _chain;
+        _chainEnd = last;
+        seen.Pass(last);
+        if (startsChain)
+        {
+            _chain = new ProposalChain();
+        }
+
+        return _chain;
     }
 
-    /// <summary>One is answered. A large one stays in hand until it is <see cref="Released"/>, or an inquiry would call it lost.</summary>
+    /// <summary>
+    /// Queues the answer to one of the peer's proposals. With a large answer, the proposal stays open until <see cref="Released"/>, because
+    /// an inquiry could overtake that answer and would report the proposal as lost.
+    /// </summary>
     public void Answer(ulong token, ProposalAnswer answer)
     {
         if (!IsLarge(answer))
         {
-            _inHand.Remove(token);
+            _open.Remove(token);
         }
 
         _answers.Add((token, answer));
     }
 
+    /// <summary>True if an answer's result is so large that it gets a frame of its own, which other answers may overtake.</summary>
     public bool IsLarge(ProposalAnswer answer) => answer is ProposalCommitted committed && committed.Result.Length > largeBytes;
 
-    /// <summary>The transport has the last fragment of a large answer, or that is given up.</summary>
-    public void Released(ulong token) => _inHand.Remove(token);
+    /// <summary>
+    /// Closes a proposal with a large answer, because the transport has that answer's last fragment, or sending it was given up.
+    /// </summary>
+    public void Released(ulong token) => _open.Remove(token);
 
-    /// <summary>The answers that share the next frame; null when there are none. <see cref="Sent"/> lets go of them.</summary>
+    /// <summary>
+    /// Returns the oldest answers that fit into one frame; null if none waits. A large answer is always alone. The answers stay queued
+    /// until <see cref="Sent"/> removes them.
+    /// </summary>
     public List<(ulong Token, ProposalAnswer Answer)>? NextFrame()
     {
         long bytes = 0;
@@ -92,7 +130,8 @@ internal sealed class PeersProposals(TokenWindow seen, int maxFrameBytes, int la
         for (; count < _answers.Count; count++)
         {
             int size = SizeOf(count);
-            if (count > 0 && (bytes + size > maxFrameBytes || IsLarge(_answers[0].Answer) || IsLarge(_answers[count].Answer)))
+            bool mayShareFrame = !IsLarge(_answers[0].Answer) && !IsLarge(_answers[count].Answer);
+            if (count > 0 && (!mayShareFrame || bytes + size > maxFrameBytes))
             {
                 break;
             }
@@ -103,17 +142,24 @@ internal sealed class PeersProposals(TokenWindow seen, int maxFrameBytes, int la
         return count == 0 ? null : _answers[..count];
     }
 
+    /// <summary>Removes this many of the oldest answers from the queue, because their frame has been sent.</summary>
     public void Sent(int answers) => _answers.RemoveRange(0, answers);
 
-    /// <summary>Those of the tokens that nobody here is at: they came never, were answered before, or an earlier life of this had them.</summary>
-    /// <remarks>The peer may propose them again, so none joins a chain if it still arrives.</remarks>
+    /// <summary>
+    /// Answers an inquiry: returns <c>OutcomeUnknown</c> for each of these tokens that is not open here. Such a proposal never arrived, was
+    /// answered already, or was lost in a restart.
+    /// </summary>
+    /// <remarks>
+    /// The peer may propose them again, so the tokens are fenced: an ordered frame with one of them that still arrives is dropped.
+    /// </remarks>
     public (ulong Token, ProposalAnswer Answer)[] Lost(ulong[] tokens)
     {
         ProposalAnswer lost = new OutcomeUnknown("the proposal, or its answer, was lost on the way between members");
-        ulong[] unknown = Array.FindAll(tokens, token => !_inHand.Contains(token));
+        ulong[] unknown = Array.FindAll(tokens, token => !_open.Contains(token));
         Array.ForEach(unknown, seen.Pass);
         return Array.ConvertAll(unknown, token => (token, lost));
     }
 
+    /// <summary>The bytes that the queued answer at this position takes in a frame, including its token.</summary>
     private int SizeOf(int answer) => AnswerCodec.Size(_answers[answer].Answer) + sizeof(ulong);
 }

@@ -5,12 +5,20 @@ using RaftActors.Remoting;
 
 namespace RaftActors.Internal.Members.Replicator;
 
-/// <summary>Peers that lack the same entries get the same append, one after the other: it is encoded once.</summary>
+/// <summary>
+/// Encodes an append once for all followers. Followers that lack the same entries get the same message object from the core, one after the
+/// other, so remembering the latest is enough. Runs in the node's actor.
+/// </summary>
 internal sealed class SharedAppends(StreamLink link)
 {
+    /// <summary>The latest append of one batch, with its shared frame; null if there was none, or it could not be shared.</summary>
     private AppendToAll? _latest;
 
-    /// <summary>What the channel to a peer gets for this message: the message, or one frame for all.</summary>
+    /// <summary>
+    /// Returns what to give a peer's channel for a message of the core. An append's batches are compressed first, if the settings ask for
+    /// that. An append of one batch then becomes an <see cref="AppendToAll"/> with a shared frame, if possible. Any other message is
+    /// returned itself.
+    /// </summary>
     public object Share(PeerMessage message)
     {
         if (message is not AppendEntries append)
@@ -32,6 +40,10 @@ internal sealed class SharedAppends(StreamLink link)
         return ReferenceEquals(append, _latest?.Append) ? _latest! : append;
     }
 
+    /// <summary>
+    /// Encodes an append of one batch as a frame without a destination, which any follower can be sent. An uncompressed batch is framed in
+    /// its own array, without a copy. Null if that array has no room or was framed before, so that each channel has to encode the append.
+    /// </summary>
     private AppendToAll? Encode(AppendEntries append)
     {
         bool isCompressed = BatchPacking.IsPacked(append.Batches[0]);

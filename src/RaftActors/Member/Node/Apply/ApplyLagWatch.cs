@@ -4,20 +4,32 @@ using RaftActors.Features.Answers;
 namespace RaftActors.Internal.Members.Node.Apply;
 
 /// <summary>
-/// Sends a leader <see cref="ApplyLags"/>. The check runs on the scheduler, so a stream that keeps up gets no message: with many streams,
-/// an actor's timer would cost as much as the write.
+/// Sends a leader's node <see cref="ApplyLags"/> when a committed entry has waited too long for the state machine. The check runs on the
+/// scheduler, so a stream that keeps up gets no message: with many streams, an actor's timer would cost as much as the write.
 /// </summary>
 internal sealed class ApplyLagWatch(INode node, IActorRef self, IActionScheduler scheduler, MachineView machine, Applying applying)
 {
+    /// <summary>How long a committed entry may wait for the state machine before that counts as a lag.</summary>
     private readonly TimeSpan _interval = ApplyLags.After(node.Link.Settings.ToFeatureOptions());
+
+    /// <summary>Guards the two indexes, which the node's actor and the scheduler's thread both use.</summary>
     private readonly Lock _lock = new();
+
+    /// <summary>The delegate of <see cref="Check"/>, cached so that scheduling it does not allocate one each time.</summary>
     private Action? _check;
+
+    /// <summary>
+    /// The commit index at the last <see cref="Watch"/>. It is a copy, because the scheduler's thread must not read the core.
+    /// </summary>
     private LogIndex _committed;
 
-    // What has to be applied at the next check; null while none is scheduled.
+    /// <summary>The index that has to be applied by the next check; null while no check is scheduled.</summary>
     private LogIndex? _due;
 
-    /// <summary>To be called after each commit, and after each report of a lag.</summary>
+    /// <summary>
+    /// Notes the commit index, and schedules a check unless one is pending. Called after each commit and each report of a lag. Only a
+    /// leader with a running typed state machine that may skip commands is watched.
+    /// </summary>
     public void Watch()
     {
         if (node.Core.Role != Role.Leader || machine.Typed is null || node.Link.Settings.StopOnException || applying.HasStopped)
@@ -35,17 +47,26 @@ internal sealed class ApplyLagWatch(INode node, IActorRef self, IActionScheduler
         }
     }
 
+    /// <summary>
+    /// Schedules a check that everything committed so far has been applied one interval from now. The caller holds the lock.
+    /// </summary>
     private void Schedule()
     {
         _due = _committed;
         scheduler.ScheduleOnce(_interval, _check ??= Check);
     }
 
+    /// <summary>
+    /// Reports a lag to the node if the index that was due is not applied. Otherwise it schedules the next check, if later commits are
+    /// still unapplied. Runs on the scheduler's thread.
+    /// </summary>
     private void Check()
     {
         lock (_lock)
         {
-            (LogIndex applied, LogIndex? due, _due) = (node.Link.Status.AppliedIndex, _due, null);
+            LogIndex applied = node.Link.Status.AppliedIndex;
+            LogIndex? due = _due;
+            _due = null;
             if (applied < due)
             {
                 self.Tell(new ApplyLags(), ActorRefs.NoSender);

@@ -4,66 +4,106 @@ using RaftActors.Internal.Members.FsmCaller;
 namespace RaftActors.Internal.Members.Node.Apply;
 
 /// <summary>
-/// Committed entries on their way to the state machine, and how far it has come. The state machine's actor gets as much as a window allows,
-/// and asks for more by reporting what it has applied.
+/// The queue of committed entries for the state machine, and what the node knows about the condition of the state. The state machine gets
+/// at most a window of entries at a time, and makes room by reporting what it has applied. Runs in the node's actor.
 /// </summary>
 internal sealed class Applying(int window, IWaitingCallers proposals)
 {
+    /// <summary>The runs of committed entries that have not been sent to the state machine yet, in log order.</summary>
     private readonly Queue<ApplyRun> _waiting = new();
-    private readonly Queue<ApplyRun> _given = new();
-    private int _givenEntries;
 
-    // The report of the state machine's actor that its mode is Failed; null until then.
+    /// <summary>The runs that were sent to the state machine and are not reported as applied yet, in log order.</summary>
+    private readonly Queue<ApplyRun> _inFlight = new();
+
+    /// <summary>
+    /// How many entries the state machine has been sent and has not reported as applied. The apply window limits this number.
+    /// </summary>
+    private int _inFlightEntries;
+
+    /// <summary>The state machine's report that it has stopped applying; null while it runs.</summary>
     private ApplyFailed? _stopped;
 
-    /// <summary>The size of all entries that were applied since the node started.</summary>
+    /// <summary>The encoded size of the batches that were applied since the node started.</summary>
     public long AppliedBytes { get; private set; }
 
-    /// <summary>Why the state must not be served or saved; null while it may.</summary>
-    public string? Failure => _stopped?.Reason ?? Doubt;
+    /// <summary>
+    /// Why the state must not be served or saved: the state machine has stopped, or had diverged before the start. Null while the state is
+    /// usable.
+    /// </summary>
+    public string? Failure => _stopped?.Reason ?? WhyDivergedAtStart;
 
-    /// <summary>The health that goes with <see cref="Failure"/>.</summary>
+    /// <summary>The health value to report while <see cref="Failure"/> is set. Meaningless otherwise.</summary>
     public StreamHealth FailureHealth => _stopped?.Health ?? StreamHealth.Diverged;
 
-    /// <summary>Nothing is applied any more. A state that is only in doubt is still kept up to date, so that it can be compared.</summary>
+    /// <summary>
+    /// True once the state machine has stopped applying entries. A state that only has <see cref="WhyDivergedAtStart"/> is still kept up to
+    /// date, so that it can be compared.
+    /// </summary>
     public bool HasStopped => _stopped is not null;
 
-    /// <summary>Set if the member has started with a state that was found diverged. It says why.</summary>
-    public string? Doubt { get; set; }
+    /// <summary>
+    /// Set if the member has started with a state that an earlier comparison found to differ from the others'. The text explains that
+    /// finding.
+    /// </summary>
+    public string? WhyDivergedAtStart { get; set; }
 
-    /// <summary>The members' states differ, and no majority agrees.</summary>
+    /// <summary>Describes how the members' states differ if no majority agrees on one; null otherwise.</summary>
     public string? Dispute { get; set; }
 
-    /// <summary>The state has been replayed after a restart, and is neither ready nor saved until that has been checked.</summary>
+    /// <summary>
+    /// Set while a state that was replayed after a restart has not been checked yet; the text says so. Until then the member is not ready,
+    /// and takes no snapshot.
+    /// </summary>
     public string? WhyUnchecked { get; set; }
 
-    /// <summary>The state has not been compared with the other members' for long.</summary>
+    /// <summary>
+    /// Set if the state has not been compared with the other members' for a long time. The member's health reports the text.
+    /// </summary>
     public string? WhyUncompared { get; set; }
 
-    /// <summary>Why the last snapshot did not read back as it was saved.</summary>
+    /// <summary>
+    /// Set if the last snapshot did not read back as it was saved, with the explanation. Null again once a snapshot succeeds.
+    /// </summary>
     public string? SnapshotMismatch { get; set; }
 
-    /// <summary>This member's part in a migration. Null until the node has started.</summary>
+    /// <summary>
+    /// This member's part in migrating the state to a new version, which has an <c>Attempt</c> while a migration runs. Null until the node
+    /// has started.
+    /// </summary>
     public OwnMigration? Migration { get; set; }
 
-    /// <summary>Answers reads during a migration. Null unless one is open, and the state before it can be read.</summary>
+    /// <summary>
+    /// Answers reads from the state before a migration, while the migration occupies the state machine. Null unless a migration runs and
+    /// that state can be read.
+    /// </summary>
     public StandIn? StandIn { get; set; }
 
-    /// <summary>Nothing is applied because of a migration, but that does not keep the member from answering reads.</summary>
+    /// <summary>True if a migration keeps the member from applying commands, but the stand-in still answers reads.</summary>
     public bool ServesBesideMigration => StandIn is { CanAnswer: true } && Migration is { HoldsCommands: true };
 
-    /// <summary>The state machine's actor is gone: it answers nobody.</summary>
+    /// <summary>True if the state machine's actor has ended, so that nothing sent to it would be answered.</summary>
     public bool HasEnded { get; set; }
 
-    /// <summary>The state machine's actor has entries that it has not reported yet. Their callers may already have the results.</summary>
-    public bool IsApplying => _given.Count > 0;
+    /// <summary>
+    /// True if the state machine has entries that it has not reported as applied yet. Their callers may already have the results.
+    /// </summary>
+    public bool IsApplying => _inFlight.Count > 0;
 
-    private LogIndex? AppliedExactly => _stopped is { IsExact: true } ? _stopped.Applied : null;
+    /// <summary>
+    /// The last index that the stopped state machine has applied; null if it still runs, or that index is not known exactly.
+    /// </summary>
+    private LogIndex? ExactAppliedIndex => _stopped is { IsExact: true } ? _stopped.Applied : null;
 
-    // An open migration reports no entry until it has one that keeps or undoes it, so the window must not hold that one back.
-    private bool HasRoom => _givenEntries < window || (Migration?.Attempt is { } attempt && IsUndecided(attempt));
+    /// <summary>
+    /// True if the state machine may be sent more entries. A running migration may exceed the window: it reports no progress until it gets
+    /// an entry that keeps or undoes it, so the window must not hold that entry back.
+    /// </summary>
+    private bool HasRoom => _inFlightEntries < window || (Migration?.Attempt is { } attempt && IsUndecided(attempt));
 
-    /// <summary>Queues committed entries. After a failure, it answers their callers instead.</summary>
+    /// <summary>
+    /// Queues newly committed entries as one run for each batch, together with the callers that wait for their results. If the state
+    /// machine has stopped, those callers are answered at once instead.
+    /// </summary>
     public void Add(Effect.Commit commit)
     {
         for (int i = 0; i < commit.Batches.Count; i++)
@@ -78,13 +118,14 @@ internal sealed class Applying(int window, IWaitingCallers proposals)
             }
             else
             {
-                run.Abandon("the entry is committed, but the state machine has failed and its result is unknown", AppliedExactly);
+                run.Abandon("the entry is committed, but the state machine has failed and its result is unknown", ExactAppliedIndex);
             }
         }
     }
 
-    /// <summary>The next entries for the state machine's actor; null if none wait, or the window is full.</summary>
+    /// <summary>Takes as many waiting runs as the window allows, and counts them as sent to the state machine.</summary>
     /// <param name="admit">Marks the skipped entries of a run, or returns null while the run has to wait.</param>
+    /// <returns>The message for the state machine; null if no run may be sent now.</returns>
     public ApplyRuns? TakeNext(Func<ApplyRun, ApplyRun?>? admit = null)
     {
         if (_waiting.Count == 0 || !HasRoom)
@@ -93,25 +134,34 @@ internal sealed class Applying(int window, IWaitingCallers proposals)
         }
 
         List<ApplyRun> runs = [];
-        while (HasRoom && _waiting.TryPeek(out ApplyRun? next) && (admit is null ? next : admit(next)) is { } run)
+        while (HasRoom && _waiting.TryPeek(out ApplyRun? next))
         {
+            ApplyRun? run = admit is null ? next : admit(next);
+            if (run is null)
+            {
+                break;
+            }
+
             _waiting.Dequeue();
-            _givenEntries += run.Entries;
-            _given.Enqueue(run);
+            _inFlightEntries += run.Entries;
+            _inFlight.Enqueue(run);
             runs.Add(run);
         }
 
         return runs.Count == 0 ? null : new ApplyRuns(runs);
     }
 
-    /// <summary>The state machine has applied everything up to here.</summary>
+    /// <summary>
+    /// Removes the runs that the state machine has applied up to this index, which makes room in the window. When a run ends its batch, the
+    /// proposals of that batch are released.
+    /// </summary>
     public void OnApplied(LogIndex index)
     {
-        while (_given.TryPeek(out ApplyRun? run) && run.To <= index)
+        while (_inFlight.TryPeek(out ApplyRun? run) && run.To <= index)
         {
-            _givenEntries -= run.Entries;
+            _inFlightEntries -= run.Entries;
             AppliedBytes += run.Batch.Encoded.Length;
-            _given.Dequeue();
+            _inFlight.Dequeue();
             if (run.Waiters is { } waiters && run.To == run.Batch.FirstIndex + (waiters.Length - 1))
             {
                 proposals.Applied(waiters);
@@ -119,7 +169,9 @@ internal sealed class Applying(int window, IWaitingCallers proposals)
         }
     }
 
-    /// <summary>Drops the waiting entries, because the leader's snapshot replaces them.</summary>
+    /// <summary>
+    /// Drops the waiting entries, because the leader's snapshot replaces them. Their callers are told that the result is unknown.
+    /// </summary>
     public void SkipToSnapshot()
     {
         foreach (ApplyRun run in _waiting)
@@ -130,19 +182,24 @@ internal sealed class Applying(int window, IWaitingCallers proposals)
         _waiting.Clear();
     }
 
-    /// <summary>Nothing is applied any more. Clients that wait for a result are told so.</summary>
+    /// <summary>
+    /// Records that the state machine has stopped, drops all queued entries, and answers the callers that wait for their results.
+    /// </summary>
     public void OnFailed(ApplyFailed failed)
     {
         _stopped = failed;
-        foreach (ApplyRun run in _given.Concat(_waiting))
+        foreach (ApplyRun run in _inFlight.Concat(_waiting))
         {
-            run.Abandon("the entry is committed, but the state machine failed and its result is unknown", AppliedExactly);
+            run.Abandon("the entry is committed, but the state machine failed and its result is unknown", ExactAppliedIndex);
         }
 
-        _given.Clear();
+        _inFlight.Clear();
         _waiting.Clear();
-        _givenEntries = 0;
+        _inFlightEntries = 0;
     }
 
-    private bool IsUndecided(MigrationAttempt attempt) => _given.All(run => attempt.IsKeptBy(run.Batch) is null);
+    /// <summary>
+    /// True if none of the entries that the state machine has been sent either keeps or undoes this attempt at a migration.
+    /// </summary>
+    private bool IsUndecided(MigrationAttempt attempt) => _inFlight.All(run => attempt.IsKeptBy(run.Batch) is null);
 }

@@ -2,17 +2,19 @@ using RaftActors.Internal.Client.Requests;
 
 namespace RaftActors.Internal.Members.Node.Apply;
 
-/// <summary>The proposals whose callers wait for the results of committed entries.</summary>
+/// <summary>The proposals whose callers wait for the results of committed entries, as <see cref="Applying"/> sees them.</summary>
 internal interface IWaitingCallers
 {
-    /// <summary>A batch of the log is committed up to this index.</summary>
-    /// <returns>Who waits for its entries, one each from its first index on; null when nobody does.</returns>
+    /// <summary>
+    /// Notes that a batch is committed up to the index <paramref name="to"/>, and finds the proposals from which this leader made it.
+    /// </summary>
+    /// <returns>One proposal for each entry, from the batch's first index on; null if nobody here waits for the batch.</returns>
     PendingProposal[]? Commit(EntryBatch batch, LogIndex to);
 
-    /// <summary>Searches committed entries for the tracked proposals that no leader has answered yet.</summary>
-    /// <returns>Those that were found, by their position in the batch; null for none.</returns>
+    /// <summary>Searches a committed range of a batch for the tracked proposals that no leader has answered yet.</summary>
+    /// <returns>The recipients of their results, by position in the batch; null if none was found.</returns>
     IProposalResult?[]? Search(EntryBatch batch, LogIndex from, LogIndex to);
 
-    /// <summary>The batch of these proposals has been applied to its end.</summary>
+    /// <summary>Releases the proposals of a batch that the state machine has applied to its end.</summary>
     void Applied(PendingProposal[] batch);
 }

@@ -258,7 +258,7 @@ internal sealed class FeatureHost(INode node, NodeEnvironment environment, Machi
                     .PipeTo(self, self, () => new VerdictWritten(null), e => new VerdictWritten(e.GetBaseException().Message));
                 break;
             case DoubtState doubt:
-                ports.Applying.Doubt = doubt.Reason;
+                ports.Applying.WhyDivergedAtStart = doubt.Reason;
                 ReplicaLogLines.Diverged(node.Log, node.Link.Id, node.Link.Self, doubt.Reason);
                 break;
             case ShowDispute dispute:

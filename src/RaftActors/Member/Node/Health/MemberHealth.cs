@@ -44,7 +44,7 @@ internal sealed class MemberHealth(INode node, Applying applying, DiskWatch disk
     private bool _hasCaughtUp;
 
     /// <summary>Why nobody should read here; null when there is no reason, or it will pass by itself.</summary>
-    public string? WhyItLacksEntries => MembershipText.WhyItTakesNoPart(node.Core) ?? disk.WhyNotFed;
+    public string? WhyItLacksEntries => MembershipText.WhyItTakesNoPart(node.Core) ?? disk.WhyItGetsNoEntries;
 
     public string? WhyNotDeployed => MembershipText.WhyNotDeployed(node.Core, node.Link);
 

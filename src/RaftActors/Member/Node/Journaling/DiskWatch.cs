@@ -3,61 +3,106 @@ using RaftActors.Internal.Diagnostics.Advice;
 namespace RaftActors.Internal.Members.Node.Journaling;
 
 /// <summary>
-/// What a member can tell about its disk while it runs: that it is slow, does not answer, or has forgotten what it had confirmed.
+/// Diagnoses a running member's disk, for its health and its requests: whether the disk is slow, does not answer, or has lost entries that
+/// the member had acknowledged. Runs in the node's actor.
 /// </summary>
 internal sealed class DiskWatch(INode node, JournalWrites writes)
 {
-    private TimeSpan? _lacksSince;
-    private LogIndex _expected;
+    /// <summary>
+    /// Since when each append from the leader has assumed entries beyond the end of this member's log; null if the latest did not.
+    /// </summary>
+    private TimeSpan? _behindLeaderSince;
+
+    /// <summary>
+    /// The index up to which the leader last assumed this member's log to reach. Meaningful only while <see cref="_behindLeaderSince"/> is
+    /// set.
+    /// </summary>
+    private LogIndex _expectedByLeader;
+
+    /// <summary>True if the commit index in the leader's latest append was beyond the end of this member's log.</summary>
     private bool _lacksCommitted;
 
-    /// <summary>Clients should not wait for the disk: it has stopped confirming writes, or takes longer for one than they wait.</summary>
+    /// <summary>
+    /// True if clients should not wait for the disk: it has confirmed no write for <see cref="Timeout"/>, or its oldest write has waited
+    /// longer than both that and <c>client-timeout</c>.
+    /// </summary>
     public bool IsSilent => writes.Silence >= Timeout || (writes.LongestWait >= Timeout && writes.LongestWait >= ClientTimeout);
 
-    /// <summary>Why the disk is to blame when this member is slow; null when it is not.</summary>
-    public string? WhySlow =>
-        IsSilent
-            ? $"the journal has not confirmed a write for {(long)writes.LongestWait.TotalMilliseconds} ms: the disk does not answer, "
-                + "and this member serves no clients until it does"
-        : writes.AverageTime >= node.Link.Settings.ElectionTimeoutMin
-            ? $"the journal takes {(long)writes.AverageTime.TotalMilliseconds} ms for a write: the disk is slow"
+    /// <summary>Explains that the disk does not answer or is slow, for the member's health; null if the disk is fine.</summary>
+    public string? WhySlow
+    {
+        get
+        {
+            if (IsSilent)
+            {
+                return $"the journal has not confirmed a write for {(long)writes.LongestWait.TotalMilliseconds} ms: "
+                    + "the disk does not answer, and this member serves no clients until it does";
+            }
 
-        // A catalog speaks for its tenants, which would all say the same.
-        : node.Link.Definition.IsDeclared && node.Link.Resources.Speed.SlowWriteTime(node.Now) is { } time
-            ? $"the journal takes {(long)time.TotalMilliseconds} ms for a write, far longer than on other nodes: the disk is slow"
-        : null;
+            if (writes.AverageTime >= node.Link.Settings.ElectionTimeoutMin)
+            {
+                return $"the journal takes {(long)writes.AverageTime.TotalMilliseconds} ms for a write: the disk is slow";
+            }
 
-    /// <summary>Why this member gets no entries any more; null when it does.</summary>
-    public string? WhyNotFed =>
-        _lacksSince is { } since && node.Now - since >= Timeout
-            ? $"the leader reports that this member had acknowledged entries up to {_expected}, but its log now ends at "
-                + $"{node.Core.LastEntry.Index}: it was restored from an old copy of its disk, or lost part of its data. "
-                + MemberFaults.SeeStatus
-        : _lacksCommitted && node.Link.DiskSpace == DiskSpace.Exhausted
-            ? $"this member takes no entries, and the others go on without it: {node.Link.Resources.WhyDiskFull}"
-            : null;
+            // A catalog reports this once for its tenants, which would all say the same.
+            if (node.Link.Definition.IsDeclared && node.Link.Resources.Speed.SlowWriteTime(node.Now) is { } time)
+            {
+                return $"the journal takes {(long)time.TotalMilliseconds} ms for a write, far longer than on other nodes: the disk is slow";
+            }
 
+            return null;
+        }
+    }
+
+    /// <summary>
+    /// Explains why this member's log no longer grows: it has lost entries that it had acknowledged, or its disk is full. Null if neither
+    /// is the case.
+    /// </summary>
+    public string? WhyItGetsNoEntries
+    {
+        get
+        {
+            if (_behindLeaderSince is { } since && node.Now - since >= Timeout)
+            {
+                return $"the leader reports that this member had acknowledged entries up to {_expectedByLeader}, but its log now ends at "
+                    + $"{node.Core.LastEntry.Index}: it was restored from an old copy of its disk, or lost part of its data. "
+                    + MemberFaults.SeeStatus;
+            }
+
+            if (_lacksCommitted && node.Link.DiskSpace == DiskSpace.Exhausted)
+            {
+                return $"this member takes no entries, and the others go on without it: {node.Link.Resources.WhyDiskFull}";
+            }
+
+            return null;
+        }
+    }
+
+    /// <summary>How long a symptom, such as an unconfirmed write, must last before the disk is blamed.</summary>
     public TimeSpan Timeout => node.Link.Settings.ElectionTimeoutMax * 1.5;
 
+    /// <summary>How long a client waits for an answer by default.</summary>
     private TimeSpan ClientTimeout => node.Link.Settings.ClientTimeout;
 
     /// <summary>
-    /// The leader says what this member's log holds as far as it knows. While it looks for the place where both logs part, that can be too
-    /// much for a moment; when it stays so, it was acknowledged once.
+    /// Compares a leader's append with the end of this member's log. While a leader probes for the point where the logs match, it may
+    /// briefly assume too long a log. If it keeps doing so, this member has lost entries that it had acknowledged.
     /// </summary>
     public void OnAppend(AppendEntries append)
     {
         _lacksCommitted = append.Commit > node.Core.LastEntry.Index;
         if (append.Previous.Index <= node.Core.LastEntry.Index)
         {
-            _lacksSince = null;
+            _behindLeaderSince = null;
             return;
         }
 
-        _lacksSince ??= node.Now;
-        _expected = append.Previous.Index;
+        _behindLeaderSince ??= node.Now;
+        _expectedByLeader = append.Previous.Index;
     }
 
-    /// <summary>Another member leads: it starts over, and may send what is missing here.</summary>
-    public void OnNewLeader() => _lacksSince = null;
+    /// <summary>
+    /// Drops the suspicion of lost entries, because a new leader probes this member's log afresh, and may send what is missing.
+    /// </summary>
+    public void OnNewLeader() => _behindLeaderSince = null;
 }

@@ -7,31 +7,65 @@ using RaftActors.Internal.Members.Log;
 namespace RaftActors.Internal.Members.Node.Journaling;
 
 /// <summary>
-/// Committed entries that are no longer in memory, read back from the journal: for slow peers and the state machine, as the core asks, and
-/// for clients.
+/// Reads entries back from the journal when they are no longer in memory: for the core, which needs them for a slow peer or the state
+/// machine, and for clients. Runs in the node's actor.
 /// </summary>
 internal sealed class JournalReads(INode node, IActorRef journal)
 {
-    /// <summary>After so many failed reads in a row for the state machine, a restart has to find out what is wrong.</summary>
+    /// <summary>
+    /// After this many failed reads in a row for the state machine, the node fails, so that a restart can find out what is wrong with the
+    /// journal.
+    /// </summary>
     private const int MaxFailedReads = 5;
 
+    /// <summary>
+    /// How many clients' requests for a single entry may wait for the journal at once. Further ones are refused as overloaded.
+    /// </summary>
     private const int MaxOpenEntryReads = 64;
+
+    /// <summary>The most batches that one call of <see cref="FromMemory"/> returns, which bounds its time in the node's actor.</summary>
     private const int MaxBatchesFromMemory = 256;
 
-    private static readonly TimeSpan RetryAfter = TimeSpan.FromMilliseconds(200);
+    /// <summary>
+    /// How long the report of a failed read is held back. Its recipient asks again at once, so this is the pause between attempts.
+    /// </summary>
+    private static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(200);
 
-    // The core's tickets are above 0, those of clients below.
+    /// <summary>
+    /// The callbacks of clients' open journal reads, by ticket. These tickets are negative, so they never collide with the core's, which
+    /// are positive.
+    /// </summary>
     private readonly Dictionary<long, (Action<IReadOnlyList<EntryBatch>> OnRead, Action<JournalReadFailed> OnFailed)> _clientReads = [];
-    private readonly Dictionary<NodeId, LogIndex> _reported = [];
-    private long _clientTicket;
-    private long _mismatches;
-    private int _entryReads;
-    private int _failedReads;
 
-    /// <summary>The core needs entries.</summary>
+    /// <summary>
+    /// For each peer, the first index of the last failed read that was logged, so that repetitions of that read are not logged again.
+    /// </summary>
+    private readonly Dictionary<NodeId, LogIndex> _loggedFailures = [];
+
+    /// <summary>The ticket of the latest read for a client. It counts down from 0.</summary>
+    private long _lastClientTicket;
+
+    /// <summary>
+    /// The core's count of failed entry reads when it was last looked at. If the count rises when the core gets a read's result, the core
+    /// has rejected those entries.
+    /// </summary>
+    private long _knownFailedReads;
+
+    /// <summary>How many clients' requests for a single entry are waiting for the journal.</summary>
+    private int _openEntryReads;
+
+    /// <summary>How many reads have failed since the last one whose entries the core accepted. See <see cref="MaxFailedReads"/>.</summary>
+    private int _failedReadsInARow;
+
+    /// <summary>
+    /// Asks the journal for entries that the core needs. The result arrives in <see cref="OnRead"/> or <see cref="OnFailed"/>.
+    /// </summary>
     public void Read(Effect.ReadEntries read) => journal.Tell(new ReadJournal(read.Ticket, read.For, read.First, read.Last, read.MaxBytes));
 
-    /// <summary>A client asks for one committed entry.</summary>
+    /// <summary>
+    /// Answers a client's request for one committed entry, from memory if possible and otherwise from the journal. If the entry is not
+    /// committed yet, is compacted or lies in a gap of the log, the answer says so.
+    /// </summary>
     public void Take(PendingEntryRead request)
     {
         RaftCore core = node.Core;
@@ -53,28 +87,31 @@ internal sealed class JournalReads(INode node, IActorRef journal)
         {
             request.Answer(Found(request.Index, batch));
         }
-        else if (_entryReads >= MaxOpenEntryReads)
+        else if (_openEntryReads >= MaxOpenEntryReads)
         {
             request.Overload($"{MaxOpenEntryReads} entries are being read from the journal already");
         }
         else
         {
-            _entryReads++;
-            Read(request.Index, request.Index, maxBytes: 1, batches => End(Found(request.Index, batches[0])), failed =>
+            _openEntryReads++;
+            Read(request.Index, request.Index, maxBytes: 1, batches => AnswerFromJournal(Found(request.Index, batches[0])), failed =>
             {
-                Report(failed);
-                End(new CommittedEntryUnavailable(failed.Reason));
+                LogFailure(failed);
+                AnswerFromJournal(new CommittedEntryUnavailable(failed.Reason));
             });
         }
 
-        void End(CommittedEntryAnswer answer)
+        void AnswerFromJournal(CommittedEntryAnswer answer)
         {
-            _entryReads--;
+            _openEntryReads--;
             request.Answer(answer);
         }
     }
 
-    /// <summary>The backup folder lacks entries that its <see cref="BackupTail"/> does not have.</summary>
+    /// <summary>
+    /// Answers the continuous backup's request for committed batches that its <see cref="BackupTail"/> no longer has, from memory or from
+    /// the journal. The answer is empty if they are compacted, not committed or unreadable.
+    /// </summary>
     public void Take(PendingLogPage request)
     {
         RaftCore core = node.Core;
@@ -93,27 +130,39 @@ internal sealed class JournalReads(INode node, IActorRef journal)
         }
     }
 
-    /// <summary>Reads entries that are on disk. One of the two is called later, in the node's actor, unless the node ends first.</summary>
+    /// <summary>
+    /// Reads a range of durable entries from the journal for a client, up to about <paramref name="maxBytes"/>. One of the two callbacks is
+    /// called later, in the node's actor, unless the node ends first.
+    /// </summary>
     public void Read(
         LogIndex first, LogIndex last, long maxBytes, Action<IReadOnlyList<EntryBatch>> onRead, Action<JournalReadFailed> onFailed)
     {
-        _clientReads.Add(--_clientTicket, (onRead, onFailed));
-        journal.Tell(new ReadJournal(_clientTicket, NodeId.None, first, last, maxBytes));
+        _lastClientTicket--;
+        _clientReads.Add(_lastClientTicket, (onRead, onFailed));
+        journal.Tell(new ReadJournal(_lastClientTicket, NodeId.None, first, last, maxBytes));
     }
 
-    /// <summary>The batches of a range, up to about this size; none if its first entry is only in the journal.</summary>
+    /// <summary>
+    /// Returns the batches of a range that the core has in memory, up to about <paramref name="maxBytes"/>. The list is empty if the first
+    /// entry is only in the journal.
+    /// </summary>
     public List<EntryBatch> FromMemory(LogIndex first, LogIndex last, long maxBytes)
     {
         List<EntryBatch> batches = [];
         while (first <= last && maxBytes > 0 && batches.Count < MaxBatchesFromMemory && node.Core.BatchAt(first) is { } batch)
         {
             batches.Add(batch);
-            (first, maxBytes) = (batch.LastIndex.Next, maxBytes - batch.Encoded.Length);
+            first = batch.LastIndex.Next;
+            maxBytes -= batch.Encoded.Length;
         }
 
         return batches;
     }
 
+    /// <summary>
+    /// Passes entries from the journal to the client or the core that asked for them. If the core rejects them because they differ from
+    /// what it wrote, the read counts as failed.
+    /// </summary>
     public void OnRead(JournalRead read)
     {
         if (_clientReads.Remove(read.Ticket, out var client))
@@ -123,23 +172,27 @@ internal sealed class JournalReads(INode node, IActorRef journal)
         }
 
         node.Step(new RaftInput.EntriesRead(read.Ticket, read.Batches));
-        if (node.Core.FailedEntryReads == _mismatches)
+        if (node.Core.FailedEntryReads == _knownFailedReads)
         {
-            _failedReads = 0;
+            _failedReadsInARow = 0;
         }
         else
         {
-            _mismatches = node.Core.FailedEntryReads;
+            _knownFailedReads = node.Core.FailedEntryReads;
             CountFailure($"the journal holds other entries than were written ({read.Batches[0]})", null);
         }
     }
 
+    /// <summary>
+    /// Handles a failed journal read. The report first comes back after <see cref="RetryDelay"/>, and then goes to the client or the core
+    /// that asked. A read for the state machine counts towards <see cref="MaxFailedReads"/>.
+    /// </summary>
     public void OnFailed(JournalReadFailed failed)
     {
         if (!failed.IsDue)
         {
-            // Whoever hears of it asks again at once.
-            node.Timers.StartSingleTimer(failed, failed with { IsDue = true }, RetryAfter);
+            // The recipient asks again at once, so without a delay the attempts would spin.
+            node.Timers.StartSingleTimer(failed, failed with { IsDue = true }, RetryDelay);
             return;
         }
 
@@ -149,33 +202,39 @@ internal sealed class JournalReads(INode node, IActorRef journal)
             return;
         }
 
-        Report(failed);
+        LogFailure(failed);
         node.Step(new RaftInput.EntriesUnreadable(failed.Ticket));
-        _mismatches = node.Core.FailedEntryReads;
+        _knownFailedReads = node.Core.FailedEntryReads;
         if (failed.For.IsNone)
         {
             CountFailure(failed.Reason, failed.Cause);
         }
     }
 
-    private void Report(JournalReadFailed failed)
+    /// <summary>
+    /// Logs a failed read. A read for a peer is logged only once for each first index, because the core repeats it for as long as the peer
+    /// needs the entries.
+    /// </summary>
+    private void LogFailure(JournalReadFailed failed)
     {
-        // The core asks again for as long as a peer needs the entries.
-        if (failed.For.IsNone || _reported.GetValueOrDefault(failed.For) != failed.First)
+        if (failed.For.IsNone || _loggedFailures.GetValueOrDefault(failed.For) != failed.First)
         {
-            _reported[failed.For] = failed.First;
+            _loggedFailures[failed.For] = failed.First;
             LogLines.EntriesNotRead(node.Log, failed.Cause, node.Link.Id, node.Link.Self, failed.First, failed.For, failed.Reason);
         }
     }
 
+    /// <summary>Counts a failed read, and fails the node after <see cref="MaxFailedReads"/> in a row.</summary>
     private void CountFailure(string reason, Exception? cause)
     {
-        if (++_failedReads >= MaxFailedReads)
+        _failedReadsInARow++;
+        if (_failedReadsInARow >= MaxFailedReads)
         {
             node.Fail($"entries for the state machine could not be read back: {reason}", cause);
         }
     }
 
+    /// <summary>Builds a client's answer from the entry at this index of the batch.</summary>
     private static CommittedEntryFound Found(LogIndex index, EntryBatch batch)
     {
         LogEntry entry = batch[index];

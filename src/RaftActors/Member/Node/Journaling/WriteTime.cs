@@ -1,21 +1,24 @@
 namespace RaftActors.Internal.Members.Node.Journaling;
 
-/// <summary>How long writes take, as a moving average: each new one counts for an eighth.</summary>
+/// <summary>The moving average of the durations of journal writes. Each new write has a weight of one eighth.</summary>
 internal sealed class WriteTime
 {
-    private static readonly TimeSpan Memory = TimeSpan.FromSeconds(5);
+    /// <summary>After this long without a confirmed write, the average is out of date, and is reported as zero.</summary>
+    private static readonly TimeSpan IdleExpiry = TimeSpan.FromSeconds(5);
 
+    /// <summary>The exponential moving average of the durations of all writes so far.</summary>
     private TimeSpan _average;
 
     /// <summary>When the latest write was confirmed.</summary>
     public TimeSpan Last { get; private set; }
 
+    /// <summary>Adds a write that began at <paramref name="since"/> and was confirmed <paramref name="now"/> to the average.</summary>
     public void Note(TimeSpan now, TimeSpan since)
     {
         _average += (now - since - _average) / 8;
         Last = now;
     }
 
-    /// <summary>What it was is forgotten when nothing is written.</summary>
-    public TimeSpan At(TimeSpan now) => now - Last > Memory ? TimeSpan.Zero : _average;
+    /// <summary>The average duration of a write as of this time; zero if no write was confirmed within <see cref="IdleExpiry"/>.</summary>
+    public TimeSpan At(TimeSpan now) => now - Last > IdleExpiry ? TimeSpan.Zero : _average;
 }

@@ -9,26 +9,39 @@ using RaftActors.Internal.Members.Node.FeatureHosting;
 namespace RaftActors.Internal.Members.Node.Writes;
 
 /// <summary>
-/// Takes proposals past the <see cref="CommandAdmission"/>, and does what that cannot do without the application's types: it has
-/// commands rewritten for an earlier build, and checks that they have a handler.
+/// Checks and prepares commands before they enter the log or are forwarded. The rules are in <see cref="CommandAdmission"/>. This class
+/// adds what needs the application's types: it rewrites commands for an earlier build, and checks that they have a handler. Runs in the
+/// node's actor.
 /// </summary>
 internal sealed class CommandGate(INode node, FeatureHost features, MachineView machine)
 {
+    /// <summary>Returns when a peer was last heard from. The delegate is cached, so that a flush does not allocate one.</summary>
     private readonly Func<NodeId, TimeSpan> _heardAt = peer => node.Link.Status.Peer(peer).HeardAt;
 
-    /// <summary>Proposals are waiting for a decision.</summary>
+    /// <summary>
+    /// True if the last <see cref="Admit"/> or <see cref="Holds"/> has kept proposals queued. The node then has to flush again later.
+    /// </summary>
     public bool IsHolding { get; private set; }
 
-    /// <inheritdoc cref="CommandAdmission.AwaitsMigration"/>
+    /// <summary>True while the state is being migrated. All proposals wait meanwhile, on every member.</summary>
     public bool AwaitsMigration => features.Admission.AwaitsMigration;
 
+    /// <summary>True if the state machine takes typed commands, and not plain bytes.</summary>
     public bool IsTyped => machine.Typed is not null;
 
+    /// <summary>The delegate of <see cref="Convert"/>, cached so that a flush does not allocate one.</summary>
     private Action<PendingProposal> Converter => field ??= Convert;
 
+    /// <summary>
+    /// Rewrites typed commands into the form that every member can read. Created on first use, because it needs the codec of a typed state
+    /// machine that has started.
+    /// </summary>
     private CommandForms Forms => field ??= new(node, machine.Codec!, () => features.Admission.TrustsPeers(_heardAt));
 
-    /// <summary>Prepares the proposals that have arrived. False when they have to stay queued, in order, for a moment.</summary>
+    /// <summary>
+    /// Begins a flush: decides whether the arrived proposals may proceed, and rewrites their commands if an earlier build has to read them.
+    /// </summary>
+    /// <returns>False if they must all stay queued, in order, until the stream's rules are known or a migration has ended.</returns>
     public bool Admit(OpenProposals open)
     {
         IsHolding = false;
@@ -38,8 +51,13 @@ internal sealed class CommandGate(INode node, FeatureHost features, MachineView 
         }
 
         Intake intake = features.Admission.Begin(features.Conditions, _heardAt);
-        IsHolding = intake == Intake.Wait;
-        if (!IsHolding && machine.Typed is not null)
+        if (intake == Intake.Wait)
+        {
+            IsHolding = true;
+            return false;
+        }
+
+        if (IsTyped)
         {
             Forms.Begin(features.Admission.RulesForConversion);
             if (intake == Intake.Convert)
@@ -48,22 +66,31 @@ internal sealed class CommandGate(INode node, FeatureHost features, MachineView 
             }
         }
 
-        return !IsHolding;
+        return true;
     }
 
-    /// <summary>On the leader: true if the proposal has to stay queued for a moment.</summary>
-    public bool Holds(PendingProposal proposal) =>
+    /// <summary>
+    /// On the leader: true if a proposal has to stay queued, because it needs the replicated time and that is not known yet, or because it
+    /// awaits the outcome of an earlier command that fails. Sets <see cref="IsHolding"/> to the result.
+    /// </summary>
+    public bool Holds(PendingProposal proposal)
+    {
         IsHolding = features.Admission.AwaitsTime(proposal.Kind, proposal.Data.Span) || features.Admission.AwaitsOutcome(proposal.Data);
+        return IsHolding;
+    }
 
-    /// <summary>The entry as the log gets it.</summary>
+    /// <summary>On the leader: adds the replicated time to a command that needs it. Any other entry is returned unchanged.</summary>
     public ProposedEntry Stamp(ProposedEntry entry) => features.Admission.Stamp(entry);
 
-    /// <summary>Why the command must stay out of the log; null when it need not, and then has the form for the log.</summary>
+    /// <summary>
+    /// Returns the refusal of a command that must stay out of the log, for example because it has no handler or needs a version that is not
+    /// in effect. Null if it may be appended; its data has then been rewritten for the finalized build, if necessary.
+    /// </summary>
     public ProposalRefused? WhyNot(PendingProposal proposal)
     {
         if (proposal.IsOfOperator)
         {
-            return WhyNoChange(proposal);
+            return WhyNotOperatorChange(proposal);
         }
 
         if (machine.Typed is not { } typed || proposal.Kind != EntryKind.Normal)
@@ -76,25 +103,72 @@ internal sealed class CommandGate(INode node, FeatureHost features, MachineView 
             return new ProposalRefused(refusal.AwaitsFinalization ? RefusalCode.VersionNotEffective : RefusalCode.Invalid, refusal.Reason);
         }
 
-        return OperatorChange.Is(command.Span) ? new ProposalRefused(RefusalCode.Invalid, "only an operator may make such a change")
-            : typed.WhyUnhandled(command) is { } why ? new ProposalRefused(RefusalCode.Invalid, why)
-            : Forms.ToFinalized(proposal) ?? WhyNotAgain(proposal);
+        if (OperatorChange.Is(command.Span))
+        {
+            return new ProposalRefused(RefusalCode.Invalid, "only an operator may make such a change");
+        }
+
+        if (typed.WhyUnhandled(command) is { } why)
+        {
+            return new ProposalRefused(RefusalCode.Invalid, why);
+        }
+
+        ProposalRefused? notConvertible = Forms.ToFinalized(proposal);
+        return notConvertible ?? WhyNotRepeated(proposal);
     }
 
-    private ProposalRefused? WhyNoChange(PendingProposal proposal) =>
-        machine.Traits.Format < LogRules.OperatorFormat ? new ProposalRefused(RefusalCode.Invalid, OperatorQuery.NotSupported)
-        : features.Admission.Rules.Format < LogRules.OperatorFormat ? new ProposalRefused(
-            RefusalCode.VersionNotEffective,
-            "release 0.4.0 could not apply the change. Finish the deployment on all nodes, and if it is held, run 'raftactors finalize'")
-        : WhyNotAgain(proposal);
+    /// <summary>
+    /// Returns the refusal of an operator's change to the state: this state machine supports none, a member of release 0.4.0 may have to
+    /// apply it, or it has failed repeatedly. Null if it may be appended.
+    /// </summary>
+    private ProposalRefused? WhyNotOperatorChange(PendingProposal proposal)
+    {
+        if (machine.Traits.Format < LogRules.OperatorFormat)
+        {
+            return new ProposalRefused(RefusalCode.Invalid, OperatorQuery.NotSupported);
+        }
 
-    private ProposalRefused? WhyNotAgain(PendingProposal proposal) =>
+        if (features.Admission.Rules.Format < LogRules.OperatorFormat)
+        {
+            return new ProposalRefused(
+                RefusalCode.VersionNotEffective,
+                "release 0.4.0 could not apply the change. Finish the deployment on all nodes, and if it is held, "
+                + "run 'raftactors finalize'");
+        }
+
+        return WhyNotRepeated(proposal);
+    }
+
+    /// <summary>
+    /// Returns the refusal of a command that has thrown repeatedly, and has used up its share of the stream's time for being undone. Null
+    /// if it may be appended.
+    /// </summary>
+    private ProposalRefused? WhyNotRepeated(PendingProposal proposal) =>
         features.Admission.WhyNotAgain(proposal.Data) is { } failure ? new ProposalRefused(RefusalCode.CommandFailed, failure) : null;
 
+    /// <summary>
+    /// Rewrites a client's command so that every member can read it: for release 0.2.0 while a member may run that, and otherwise for the
+    /// finalized build. If that is impossible, the proposal is refused. Operators' changes and session requests are left alone.
+    /// </summary>
     private void Convert(PendingProposal proposal)
     {
-        if (proposal is { IsOfOperator: false, Kind: EntryKind.Normal }
-            && (Forms.IsLegacy ? WhyNot(proposal) ?? Forms.ToLegacy(proposal) : Forms.ToFinalized(proposal)) is { } refusal)
+        if (proposal.IsOfOperator || proposal.Kind != EntryKind.Normal)
+        {
+            return;
+        }
+
+        ProposalRefused? refusal;
+        if (Forms.IsLegacy)
+        {
+            refusal = WhyNot(proposal);
+            refusal ??= Forms.ToLegacy(proposal);
+        }
+        else
+        {
+            refusal = Forms.ToFinalized(proposal);
+        }
+
+        if (refusal is not null)
         {
             proposal.Answer(refusal);
         }

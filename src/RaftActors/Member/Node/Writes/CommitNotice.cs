@@ -3,25 +3,38 @@ using RaftActors.Internal.Scheduling;
 namespace RaftActors.Internal.Members.Node.Writes;
 
 /// <summary>
-/// Followers learn from the next append what is committed. When clients propose nothing more, a leader tells them a little later by itself.
+/// Makes a leader tell its followers the commit index when no further append carries it. Under load the next append follows at once, so the
+/// notice waits a few milliseconds for one. Runs in the node's actor.
 /// </summary>
 internal sealed class CommitNotice(INode node)
 {
+    /// <summary>The key of the timer that sends <see cref="CommitNoticeDue"/>.</summary>
     private static readonly object Key = new();
+
+    /// <summary>How long the notice waits for clients' next proposals, whose append would make it unnecessary.</summary>
     private static readonly TimeSpan Delay = TimeSpan.FromMilliseconds(5);
 
-    /// <summary>After a longer gap between writes, the next one is unlikely to come within the delay.</summary>
-    private static readonly TimeSpan Sparse = Delay * 4;
+    /// <summary>
+    /// If this much time has passed since the previous write, the next is unlikely to come within <see cref="Delay"/>, so the notice is
+    /// sent at once.
+    /// </summary>
+    private static readonly TimeSpan SparseGap = Delay * 4;
 
-    private TimeSpan _appliedAt = -Sparse;
-    private bool _isDue;
+    /// <summary>When entries were last applied. The initial value makes the first write count as sparse.</summary>
+    private TimeSpan _appliedAt = -SparseGap;
 
-    /// <summary>Entries were applied, so clients are answered and may propose again.</summary>
+    /// <summary>True while the timer of a delayed notice runs.</summary>
+    private bool _isScheduled;
+
+    /// <summary>
+    /// Makes a leader send the notice after entries were applied: at once if writes are sparse, and otherwise after <see cref="Delay"/>,
+    /// because the clients that were just answered may propose again.
+    /// </summary>
     public void OnApplied()
     {
-        bool isSparse = node.Core.Now - _appliedAt >= Sparse;
+        bool isSparse = node.Core.Now - _appliedAt >= SparseGap;
         _appliedAt = node.Core.Now;
-        if (_isDue || node.Core.Role != Role.Leader)
+        if (_isScheduled || node.Core.Role != Role.Leader)
         {
             return;
         }
@@ -32,31 +45,36 @@ internal sealed class CommitNotice(INode node)
         }
         else
         {
-            _isDue = true;
-            node.Timers.StartSingleTimer(Key, CommitsTellable.Instance, Delay);
+            _isScheduled = true;
+            node.Timers.StartSingleTimer(Key, CommitNoticeDue.Instance, Delay);
         }
     }
 
     /// <summary>
-    /// A follower asks where its client may read: it answers when it has applied that far, and must not wait for the rest of the delay.
+    /// Sends a scheduled notice early, because a follower has asked for a read index. The follower answers its client only when it has
+    /// applied that far, and should not wait for the rest of the delay.
     /// </summary>
     public void OnReadIndexRequest()
     {
-        if (_isDue)
+        if (_isScheduled)
         {
             node.Step(new RaftInput.TellCommits());
         }
     }
 
+    /// <summary>Has the core send the commit index to idle followers now.</summary>
     public void Send()
     {
-        _isDue = false;
+        _isScheduled = false;
         node.Step(new RaftInput.TellCommits());
     }
 }
 
-/// <summary>To a node itself, behind the requests that clients have made upon their answers.</summary>
-internal sealed record CommitsTellable : IBehindClients
+/// <summary>
+/// The tick of <see cref="CommitNotice"/>'s timer. It queues behind clients' requests, so that proposals which have arrived meanwhile are
+/// handled first.
+/// </summary>
+internal sealed record CommitNoticeDue : IBehindClients
 {
-    public static CommitsTellable Instance { get; } = new();
+    public static CommitNoticeDue Instance { get; } = new();
 }

@@ -16,77 +16,142 @@ namespace RaftActors.Internal.Members.Node.Writes;
 internal sealed class InDoubtProposals(
     INode node, OpenProposals open, Proposals proposals, Applying applying, FeatureHost features, IActorRef self)
 {
+    /// <summary>
+    /// The barrier that is under way, or has ended and is not collected yet; null if there is none. Only one runs at a time.
+    /// </summary>
     private LogBarrier? _barrier;
-    private long _barriers;
-    private (long Number, LogIndex Applied) _passed;
+
+    /// <summary>How many barriers have been started, which is also the number of the latest.</summary>
+    private long _barriersBegun;
+
+    /// <summary>
+    /// The number of the latest barrier that has succeeded, and the index that this member had applied when it ended. Zero before the
+    /// first.
+    /// </summary>
+    private (long Number, LogIndex Applied) _lastPassedBarrier;
+
+    /// <summary>
+    /// The earliest time for the next barrier after one has failed, and the term in which that pause holds. In another term, a barrier may
+    /// start at once.
+    /// </summary>
     private (Term Term, TimeSpan Time) _noBarrierBefore;
-    private (Term, NodeId, EntryId, int)? _reviewed;
+
+    /// <summary>
+    /// The <see cref="ReviewInputs"/> at the end of the last review. While they stay the same, another review would find nothing new. Null
+    /// forces one.
+    /// </summary>
+    private (Term, NodeId, EntryId, int)? _reviewedAt;
+
+    /// <summary>True if the last review has left a proposal whose outcome is in doubt.</summary>
     private bool _hasDoubts;
 
-    /// <summary>Makes <see cref="Review"/> look again, after a change that it cannot see cheaply: the time, or a leader's answer.</summary>
-    public void Invalidate() => _reviewed = null;
+    /// <summary>
+    /// Makes the next <see cref="Review"/> examine the proposals again. Called after changes that it cannot detect cheaply: time has
+    /// passed, or a leader has answered.
+    /// </summary>
+    public void Invalidate() => _reviewedAt = null;
 
-    /// <summary>Settles the proposals in doubt as far as the log allows. Cheap unless there are some, and something has changed.</summary>
-    /// <returns>True if the proposals that had to wait may go now.</returns>
+    /// <summary>
+    /// Settles the proposals in doubt as far as the log allows, and starts a barrier for the rest. Once no tracked proposal is left that
+    /// might need a retry, forwarding resumes. Called after each message, and cheap unless something has changed.
+    /// </summary>
+    /// <returns>True if the proposals that were held back should be retried now.</returns>
     public bool Review()
     {
         ForwardedProposals forwarded = proposals.Forwarded;
-        if ((!_hasDoubts && !forwarded.IsInterrupted) || (_reviewed == News() && _barrier is not { IsOver: true }))
+        if (!_hasDoubts && !forwarded.IsInterrupted)
         {
             return false;
         }
 
-        EndBarrier();
-        TimeSpan barrierUntil = TimeSpan.MinValue;
-        bool mayBeOvertaken = false;
+        if (_reviewedAt == ReviewInputs() && _barrier is not { IsOver: true })
+        {
+            return false;
+        }
+
+        CollectFinishedBarrier();
+        (TimeSpan barrierDeadline, bool mayNeedRetry) = SettleForwarded();
+        if (barrierDeadline > node.Now)
+        {
+            BeginBarrierIfPossible(barrierDeadline);
+        }
+
+        _reviewedAt = ReviewInputs();
+        if (mayNeedRetry || !forwarded.IsInterrupted)
+        {
+            return false;
+        }
+
+        forwarded.Resume();
+        _reviewedAt = null;
+        return open.Leaderless > 0 && !forwarded.IsLeaderRefusing;
+    }
+
+    /// <summary>
+    /// Tries to settle each forwarded proposal that is in doubt or whose term has ended, and removes those that are settled or answered.
+    /// Each tracked one that stays in doubt is assigned the next barrier, unless it has one.
+    /// </summary>
+    /// <returns>
+    /// The latest deadline of the proposals that still need a barrier, or <c>MinValue</c> if none does; and whether a tracked proposal is
+    /// left that may have to be sent again, which later ones must not overtake.
+    /// </returns>
+    private (TimeSpan BarrierDeadline, bool MayNeedRetry) SettleForwarded()
+    {
+        TimeSpan barrierDeadline = TimeSpan.MinValue;
+        bool mayNeedRetry = false;
         _hasDoubts = false;
         foreach ((ulong token, ForwardedToLeader sent) in open.Forwarded)
         {
-            bool isInDoubt = sent.Term < node.Core.Term || sent.Proposal.State.HasDoubt;
-            if (sent.Proposal.IsAnswered || (isInDoubt && TrySettle(sent)))
+            PendingProposal proposal = sent.Proposal;
+            bool isInDoubt = sent.Term < node.Core.Term || proposal.State.HasDoubt;
+            bool isSettled = proposal.IsAnswered || (isInDoubt && TrySettle(sent));
+            if (isSettled)
             {
                 open.Forwarded.Remove(token);
                 continue;
             }
 
             _hasDoubts |= isInDoubt;
-            mayBeOvertaken |= sent.Proposal.State.IsTracked && !sent.Proposal.State.IsFound;
-            if (isInDoubt && sent.Proposal.State.IsTracked)
+            mayNeedRetry |= proposal.State.IsTracked && !proposal.State.IsFound;
+            if (!isInDoubt || !proposal.State.IsTracked)
             {
-                sent.Barrier = sent.Barrier == 0 ? _barriers + 1 : sent.Barrier;
-                bool isLater = sent.Barrier > _passed.Number && sent.Proposal.Deadline > barrierUntil;
-                barrierUntil = isLater ? sent.Proposal.Deadline : barrierUntil;
+                continue;
+            }
+
+            if (sent.Barrier == 0)
+            {
+                sent.Barrier = _barriersBegun + 1;
+            }
+
+            if (sent.Barrier > _lastPassedBarrier.Number && proposal.Deadline > barrierDeadline)
+            {
+                barrierDeadline = proposal.Deadline;
             }
         }
 
-        if (barrierUntil > node.Now)
-        {
-            BeginBarrier(barrierUntil);
-        }
-
-        _reviewed = News();
-        if (mayBeOvertaken || !forwarded.IsInterrupted)
-        {
-            return false;
-        }
-
-        forwarded.Resume();
-        _reviewed = null;
-        return open.Leaderless > 0 && !forwarded.IsLeaderRefusing;
+        return (barrierDeadline, mayNeedRetry);
     }
 
-    private (Term, NodeId, EntryId, int) News() => (node.Core.Term, node.Core.Leader, open.Searched, open.Forwarded.Count);
+    /// <summary>
+    /// The values whose change makes another <see cref="Review"/> worthwhile: the term, the leader, the last committed entry that was
+    /// searched, and the number of forwarded proposals.
+    /// </summary>
+    private (Term, NodeId, EntryId, int) ReviewInputs() => (node.Core.Term, node.Core.Leader, open.Searched, open.Forwarded.Count);
 
-    /// <summary>Shows the proposal's state what the log says, and carries out its decision. False if it is still undecided.</summary>
+    /// <summary>
+    /// Tries to decide a proposal in doubt from what this member's log shows. Its <see cref="ProposalState"/> makes the decision, and this
+    /// method carries it out: it answers the caller, or queues a proposal that was certainly lost for a retry.
+    /// </summary>
+    /// <returns>False if the proposal is still undecided.</returns>
     private bool TrySettle(ForwardedToLeader sent)
     {
         PendingProposal proposal = sent.Proposal;
         bool isTermOver = sent.Term < open.Searched.Term;
-        bool isPastBarrier = sent.Barrier != 0 && sent.Barrier <= _passed.Number;
+        bool isPastBarrier = sent.Barrier != 0 && sent.Barrier <= _lastPassedBarrier.Number;
         LogEvidence log = new(
             isTermOver,
             isPastBarrier,
-            IsSearched: open.HasSearched(sent.After, isTermOver ? open.Searched.Index : _passed.Applied),
+            IsSearched: open.HasSearched(sent.After, isTermOver ? open.Searched.Index : _lastPassedBarrier.Applied),
             IsOvertaken: proposal.Order <= open.CommittedOrder,
             CanFindOut(),
             features.HasLateSkip,
@@ -103,27 +168,41 @@ internal sealed class InDoubtProposals(
         }
         else if (proposal.State.IsTracked && !log.CanFindOut)
         {
-            // Only the leader's answer can help. A former leader gets one more election for it.
+            // This member cannot consult its log, so only the former leader's answer can help. That gets one more election timeout.
             proposal.ShortenDeadline(node.Now + node.Link.Settings.ElectionTimeoutMax);
         }
 
         return proposal.IsAnswered;
     }
 
+    /// <summary>
+    /// True if this member can still learn a proposal's outcome from its own log: its state machine works, it is not stopping, and it still
+    /// receives entries.
+    /// </summary>
     private bool CanFindOut() => applying.Failure is null && !proposals.IsStopping && MembershipText.WhyItTakesNoPart(node.Core) is null;
 
-    private void BeginBarrier(TimeSpan deadline)
+    /// <summary>
+    /// Starts a <see cref="LogBarrier"/> with this deadline. It does not if one is under way, one has just failed, no leader is known, or
+    /// this member cannot use the result. The barrier's end wakes the node with a flush, after which <see cref="Review"/> runs.
+    /// </summary>
+    private void BeginBarrierIfPossible(TimeSpan deadline)
     {
         bool isTooSoon = _noBarrierBefore.Term == node.Core.Term && node.Now < _noBarrierBefore.Time;
-        if (_barrier is null && !isTooSoon && !node.Core.Leader.IsNone && CanFindOut())
+        if (_barrier is not null || isTooSoon || node.Core.Leader.IsNone || !CanFindOut())
         {
-            _barriers++;
-            _noBarrierBefore.Term = node.Core.Term;
-            _barrier = LogBarrier.Begin(node.Link, deadline, () => self.Tell(FlushRequests.Instance, ActorRefs.NoSender));
+            return;
         }
+
+        _barriersBegun++;
+        _noBarrierBefore.Term = node.Core.Term;
+        _barrier = LogBarrier.Begin(node.Link, deadline, () => self.Tell(FlushRequests.Instance, ActorRefs.NoSender));
     }
 
-    private void EndBarrier()
+    /// <summary>
+    /// Takes the result of the barrier if that has ended. A success is recorded for the proposals that waited for it. After a failure, the
+    /// next barrier waits for a heartbeat interval.
+    /// </summary>
+    private void CollectFinishedBarrier()
     {
         if (_barrier is not { IsOver: true } barrier)
         {
@@ -133,7 +212,7 @@ internal sealed class InDoubtProposals(
         _barrier = null;
         if (barrier.Applied is { } applied)
         {
-            _passed = (_barriers, applied);
+            _lastPassedBarrier = (_barriersBegun, applied);
         }
         else
         {

@@ -4,6 +4,7 @@ namespace RaftActors.Internal.Members.Node.Writes;
 
 /// <summary>
 /// Waits until this member has applied everything that was in the leader's log when the barrier arrived there, and may acknowledge it.
+/// It consists of a write without effect, followed by a linearizable read.
 /// </summary>
 /// <remarks>
 /// Having applied a command does not entitle a follower to acknowledge it: the others may still decide to skip it. That is ruled out once a
@@ -11,27 +12,43 @@ namespace RaftActors.Internal.Members.Node.Writes;
 /// </remarks>
 internal sealed class LogBarrier(StreamLink link, TimeSpan deadline, Action onOver)
 {
-    // Closing a session that does not exist changes nothing. Every release takes it, also in read-only mode and on a full disk.
-    private static readonly byte[] Harmless = SessionControl.Close(ulong.MaxValue).Encode();
+    /// <summary>
+    /// An entry without effect: it closes a session that does not exist. Every release accepts it, also in read-only mode and on a full
+    /// disk.
+    /// </summary>
+    private static readonly byte[] NoOpEntry = SessionControl.Close(ulong.MaxValue).Encode();
 
-    /// <summary>Set on any thread, before the callback.</summary>
+    /// <summary>
+    /// True once the barrier has succeeded or failed; <see cref="Applied"/> may be read from then on. It is set on whichever thread
+    /// delivers the last answer, before the callback runs.
+    /// </summary>
     public bool IsOver { get => Volatile.Read(ref field); private set => Volatile.Write(ref field, value); }
 
-    /// <summary>How far the member had applied at the end; null if the barrier has failed.</summary>
+    /// <summary>
+    /// The index that this member had applied when the barrier succeeded; null while the barrier runs, or if it has failed.
+    /// </summary>
     public LogIndex? Applied { get; private set; }
 
+    /// <summary>
+    /// Starts a barrier by proposing its entry without effect. <paramref name="onOver"/> is called on any thread when the barrier has
+    /// succeeded or failed.
+    /// </summary>
     public static LogBarrier Begin(StreamLink link, TimeSpan deadline, Action onOver)
     {
         LogBarrier barrier = new(link, deadline, onOver);
-        link.Gate.Hand(new Write(barrier) { Kind = EntryKind.Session, Deadline = deadline });
+        link.Gate.Hand(new BarrierWrite(barrier) { Kind = EntryKind.Session, Deadline = deadline });
         return barrier;
     }
 
+    /// <summary>
+    /// Continues with the read if the barrier's entry has been applied, and otherwise ends the barrier as failed. <c>SessionExpired</c> is
+    /// the sign of success, because the entry closes a session that does not exist.
+    /// </summary>
     private void OnWritten(ProposalAnswer answer)
     {
         if (answer is ProposalRefused { Code: RefusalCode.SessionExpired })
         {
-            link.Gate.Hand(new Read(this) { Deadline = deadline });
+            link.Gate.Hand(new BarrierRead(this) { Deadline = deadline });
         }
         else
         {
@@ -39,6 +56,7 @@ internal sealed class LogBarrier(StreamLink link, TimeSpan deadline, Action onOv
         }
     }
 
+    /// <summary>Publishes the barrier's result, which is the applied index or null for a failure, and then calls the callback.</summary>
     private void End(LogIndex? applied)
     {
         Applied = applied;
@@ -46,15 +64,26 @@ internal sealed class LogBarrier(StreamLink link, TimeSpan deadline, Action onOv
         onOver();
     }
 
-    private sealed class Write(LogBarrier owner) : PendingProposal(Harmless, key: 0, Term.Zero, forward: true)
+    /// <summary>The barrier's first step: the proposal of the entry without effect.</summary>
+    private sealed class BarrierWrite(LogBarrier owner) : PendingProposal(NoOpEntry, key: 0, Term.Zero, forward: true)
     {
+        /// <summary>
+        /// Returns null, so that the outcome of this internal write does not count towards the member's health as a client's would.
+        /// </summary>
         protected override FailureStreak? StreakIn(CallOutcomes outcomes) => null;
 
+        /// <summary>Passes the answer to the barrier's write to the barrier, which then starts its read or fails.</summary>
         protected override void Deliver(ProposalAnswer answer) => owner.OnWritten(answer);
     }
 
-    private sealed class Read(LogBarrier owner) : PendingRead(default, isBarrier: true, ReadConsistency.Linearizable)
+    /// <summary>
+    /// The barrier's second step: a linearizable read without a query, which completes when this member has applied up to the read index.
+    /// </summary>
+    private sealed class BarrierRead(LogBarrier owner) : PendingRead(default, isBarrier: true, ReadConsistency.Linearizable)
     {
+        /// <summary>
+        /// Ends the barrier with the index that was applied when its read completed, or as failed if the read has failed.
+        /// </summary>
         protected override void Deliver(ReadAnswer answer) => owner.End((answer as ReadCompleted)?.AppliedIndex);
     }
 }

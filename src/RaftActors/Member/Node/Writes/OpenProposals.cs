@@ -4,59 +4,103 @@ using RaftActors.Internal.Members.Node.Apply;
 namespace RaftActors.Internal.Members.Node.Writes;
 
 /// <summary>
-/// Holds a node's unanswered proposals, each in one collection: arrived, waiting for a leader, with another leader, being proposed, in
-/// the log, or committed. The collections keep the order and find the callers of an entry. Belongs to one actor.
+/// Holds a node's unanswered proposals, each in the collection for its stage: arrived, waiting for a leader, forwarded, being proposed, in
+/// the log, or committed. The collections keep the proposals' order, and find the callers of a committed entry. Only the node's actor uses
+/// it.
 /// </summary>
 /// <remarks>
-/// Proposals in the log are held by the batch and let go with it, as soon as the state machine has answered all of them: thousands of
-/// answered requests that live on would be copied by each collection of the young generation.
+/// Proposals in the log are held by batch, and released as soon as the state machine has answered the whole batch. Otherwise each garbage
+/// collection of the young generation would copy thousands of answered requests.
 /// </remarks>
 internal sealed class OpenProposals : IWaitingCallers
 {
+    /// <summary>The proposals that the next flush will append, forward or queue for a leader, oldest first.</summary>
     private readonly Queue<PendingProposal> _arrived = new();
+
+    /// <summary>The proposals that wait until a leader is known and takes them. They are in no log.</summary>
     private readonly Queue<PendingProposal> _leaderless = new();
+
+    /// <summary>The proposals that were sent to a leader and have no final answer yet, by token. See <see cref="Forwarded"/>.</summary>
     private readonly Dictionary<ulong, ForwardedToLeader> _forwarded = [];
+
+    /// <summary>The batches that this leader has appended and that are not completely committed yet, in log order.</summary>
     private readonly Queue<ProposalBatch> _inLog = new();
+
+    /// <summary>
+    /// The batches of this member's own proposals that are committed, and wait for the state machine's answers, in log order.
+    /// </summary>
     private readonly Queue<PendingProposal[]> _committed = new();
 
-    // Tracked entries of a term in which this member led. Unlike forwarded ones, they have no token as their key.
+    /// <summary>
+    /// The tracked proposals that this member appended in a term that it no longer leads, by entry. They are in <see cref="_forwarded"/>
+    /// too, but their entries have no token as their key, so the search needs this index.
+    /// </summary>
     private readonly Dictionary<EntryId, ForwardedToLeader> _formerlyOwn = [];
+
+    /// <summary>
+    /// The batch that the core is being given, between <see cref="Propose"/> and the core's answer in the same step; otherwise null.
+    /// </summary>
     private PendingProposal[]? _proposing;
-    private LogIndex _missedUpTo;
+
+    /// <summary>The highest index that was never searched for tracked proposals, because a snapshot took the place of its entry.</summary>
+    private LogIndex _unsearchedUpTo;
+
+    /// <summary>
+    /// True if a proposal that had to wait for a leader has entered the log since the last commit. Its deadline may have been shortened, so
+    /// the next commit restores it.
+    /// </summary>
     private bool _hasStalled;
 
-    /// <summary>No proposal is held. Answered proposals count until a sweep has dropped them.</summary>
+    /// <summary>True if no proposal is held at any stage. Answered proposals count until a sweep has dropped them.</summary>
     public bool IsEmpty =>
         _arrived.Count == 0 && _leaderless.Count == 0 && _forwarded.Count == 0 && Batches == 0 && _proposing is null;
 
+    /// <summary>How many proposals wait for the next flush.</summary>
     public int Arrived => _arrived.Count;
 
+    /// <summary>The size of the commands of the proposals that wait for the next flush.</summary>
     public long ArrivedBytes { get; private set; }
 
+    /// <summary>How many proposals wait for a leader.</summary>
     public int Leaderless => _leaderless.Count;
 
-    /// <summary>Those that another leader has, by the token that its answer will carry.</summary>
+    /// <summary>
+    /// The proposals that were sent to a leader and have no final answer yet, by the token that the answer will carry. A former leader's
+    /// own uncommitted proposals are among them if they are tracked.
+    /// </summary>
     public Dictionary<ulong, ForwardedToLeader> Forwarded => _forwarded;
 
-    /// <summary>The last committed entry that was searched for tracked proposals.</summary>
+    /// <summary>
+    /// The last committed entry that <see cref="Search"/> has checked for tracked proposals, which are those that this member can recognize
+    /// in its log.
+    /// </summary>
     public EntryId Searched { get; private set; }
 
-    /// <summary>The highest <see cref="PendingProposal.Order"/> of the forwarded tracked proposals that are known to be committed.</summary>
+    /// <summary>
+    /// The highest <see cref="PendingProposal.Order"/> of the forwarded tracked proposals that are known to be committed. A lost proposal
+    /// with a lower order must not be retried, because it would be applied out of order.
+    /// </summary>
     public long CommittedOrder { get; set; }
 
-    /// <summary>How many entries of the log have somebody who waits for their commitment.</summary>
+    /// <summary>
+    /// How many proposals this leader has appended in batches that are not completely committed yet. For the member's status.
+    /// </summary>
     public int InLog => _inLog.Sum(static b => b.Waiters.Length);
 
-    /// <summary>How many batches have a proposal that is not known to be answered.</summary>
+    /// <summary>How many batches are held, in the log or committed, because one of their proposals may still be unanswered.</summary>
     public int Batches => _inLog.Count + _committed.Count;
 
+    /// <summary>Queues a proposal for the next flush.</summary>
     public void Add(PendingProposal proposal)
     {
         _arrived.Enqueue(proposal);
         ArrivedBytes += proposal.Data.Length;
     }
 
-    /// <summary>The oldest that has arrived and nobody has answered; null when there is none.</summary>
+    /// <summary>
+    /// Returns the oldest unanswered proposal that waits for the flush, without removing it; null if there is none. Answered proposals in
+    /// front of it are dropped.
+    /// </summary>
     public PendingProposal? PeekArrived()
     {
         while (_arrived.TryPeek(out PendingProposal? next))
@@ -80,14 +124,17 @@ internal sealed class OpenProposals : IWaitingCallers
         return proposal;
     }
 
-    /// <summary>Queues a proposal until a leader is known.</summary>
+    /// <summary>Queues a proposal until a leader is known, and notes when it first had to wait.</summary>
     public void AwaitLeader(PendingProposal proposal, TimeSpan now)
     {
         proposal.State.Stall(now);
         _leaderless.Enqueue(proposal);
     }
 
-    /// <summary>Those that wait for a leader go back among those that have arrived, in the order in which they first did.</summary>
+    /// <summary>
+    /// Moves the proposals that wait for a leader back into the queue for the next flush, which is sorted by original order of arrival.
+    /// Answered proposals are dropped.
+    /// </summary>
     public void RetryLeaderless()
     {
         if (_leaderless.Count == 0)
@@ -102,14 +149,20 @@ internal sealed class OpenProposals : IWaitingCallers
         Array.ForEach(all, Add);
     }
 
-    /// <summary>The core gets these now, and answers at once with <see cref="Accept"/> or <see cref="Refuse"/>.</summary>
+    /// <summary>
+    /// Holds the batch that the core is about to get. The core answers within the same step, which leads to <see cref="Accept"/> or
+    /// <see cref="Refuse"/>.
+    /// </summary>
     public void Propose(PendingProposal[] batch)
     {
         Invariant.That(_proposing is null, "The core has neither accepted nor refused the previous proposals.");
         _proposing = batch;
     }
 
-    /// <summary>The core has appended the proposed batch, from this entry on.</summary>
+    /// <summary>
+    /// Records that the core has appended the proposed batch, starting at the entry <paramref name="first"/>. The log has its own copy of
+    /// the commands now, so only tracked proposals keep theirs, in case they must be sent again.
+    /// </summary>
     public void Accept(EntryId first, TimeSpan now)
     {
         if (_proposing is not { } batch)
@@ -139,7 +192,10 @@ internal sealed class OpenProposals : IWaitingCallers
         return batch;
     }
 
-    /// <summary>Restores the clients' deadlines of stalled proposals that are in the log. Called when entries are committed.</summary>
+    /// <summary>
+    /// Gives the proposals in the log their clients' deadlines back, which were shortened while they waited for a leader. Called when
+    /// entries are committed, since that shows that the leader works.
+    /// </summary>
     public void RestoreDeadline()
     {
         if (!_hasStalled)
@@ -154,6 +210,11 @@ internal sealed class OpenProposals : IWaitingCallers
         }
     }
 
+    /// <summary>
+    /// Notes that a batch is committed up to the index <paramref name="to"/>, and finds the proposals from which this leader made it. Once
+    /// the whole batch is committed, they move on to wait for the state machine.
+    /// </summary>
+    /// <returns>One proposal for each entry, from the batch's first index on; null if nobody here waits for the batch.</returns>
     public PendingProposal[]? Commit(EntryBatch batch, LogIndex to)
     {
         if (!_inLog.TryPeek(out ProposalBatch? waiting) || waiting.First != new EntryId(batch.Term, batch.FirstIndex))
@@ -171,15 +232,17 @@ internal sealed class OpenProposals : IWaitingCallers
     }
 
     /// <summary>
-    /// Drops an applied batch, and the older ones, as far as they are answered. Its proposals are reused only if the state machine has
-    /// answered all of them, because otherwise another thread may still iterate over the batch.
+    /// Drops the committed batches up to this applied one, stopping at the first that has an unanswered proposal. The applied batch's
+    /// proposals return to their pool only if the state machine has answered all of them, because otherwise another thread may still
+    /// iterate over the batch.
     /// </summary>
     public void Applied(PendingProposal[] batch)
     {
         // Proposals are answered in the order of the log, so a search from the end usually stops at once.
         while (_committed.TryPeek(out PendingProposal[]? oldest) && Array.FindLast(oldest, static p => !p.IsAnswered) is null)
         {
-            if (ReferenceEquals(_committed.Dequeue(), batch))
+            _committed.Dequeue();
+            if (ReferenceEquals(oldest, batch))
             {
                 if (Array.TrueForAll(batch, static p => p.WentStraight))
                 {
@@ -191,17 +254,14 @@ internal sealed class OpenProposals : IWaitingCallers
         }
     }
 
+    /// <summary>
+    /// Searches a newly committed range of a batch for the entries of tracked proposals that no leader has answered. One that is found can
+    /// get its result from this member's state machine, even if its leader has failed.
+    /// </summary>
+    /// <returns>The proposals that were found, by position in the batch; null if none was.</returns>
     public IProposalResult?[]? Search(EntryBatch batch, LogIndex from, LogIndex to)
     {
-        // The indexes that a new epoch skips belong to its first batch, and have no entries.
-        LogIndex before = (from == batch.FirstEntryIndex ? batch.FirstIndex : from).Previous;
-        _missedUpTo = before > Searched.Index ? before : _missedUpTo;
-        if (batch.Term > Searched.Term)
-        {
-            ForgetOwnBefore(batch.Term);
-        }
-
-        Searched = new EntryId(batch.Term, to);
+        AdvanceSearched(batch, from, to);
         if (_forwarded.Count == 0)
         {
             return null;
@@ -210,35 +270,49 @@ internal sealed class OpenProposals : IWaitingCallers
         IProposalResult?[]? found = null;
         foreach (LogEntry entry in batch)
         {
-            if (entry.Id.Index >= from && entry.Id.Index <= to && Find(entry) is { } sent)
+            bool isInRange = entry.Id.Index >= from && entry.Id.Index <= to;
+            if (isInRange && FindTracked(entry) is { } sent)
             {
                 sent.Proposal.State.OnFound();
                 sent.Entry = entry.Id;
                 CommittedOrder = Math.Max(CommittedOrder, sent.Proposal.Order);
-                (found ??= new IProposalResult?[batch.Count])[entry.Id.Index - batch.FirstIndex] = sent;
+                found ??= new IProposalResult?[batch.Count];
+                found[entry.Id.Index - batch.FirstIndex] = sent;
             }
         }
 
         return found;
     }
 
-    /// <summary>False if some entries in this range were not searched, because a snapshot came in their place.</summary>
-    public bool HasSearched(LogIndex after, LogIndex upTo) => _missedUpTo <= after && Searched.Index >= upTo;
+    /// <summary>
+    /// True if every entry after <paramref name="after"/> and up to <paramref name="upTo"/> has been searched for tracked proposals. False
+    /// if the search has not come that far, or a snapshot may have replaced some of them.
+    /// </summary>
+    public bool HasSearched(LogIndex after, LogIndex upTo) => _unsearchedUpTo <= after && Searched.Index >= upTo;
 
-    /// <summary>Sessions need not wait for this member's state machine: a retry gets the same result from any leader.</summary>
-    public void ReleaseCommittedOfSessions(string reason) => Array.ForEach(
-        [.. _committed.SelectMany(static batch => batch).Where(static p => p.ConcernsSession)], p => p.Answer(new OutcomeUnknown(reason)));
+    /// <summary>
+    /// Answers <c>OutcomeUnknown</c> to the committed proposals of client sessions, for when this member's state machine is blocked. They
+    /// need not wait for it, because a session's retry gets the same result from any leader.
+    /// </summary>
+    public void ReleaseCommittedOfSessions(string reason)
+    {
+        PendingProposal[] ofSessions = [.. _committed.SelectMany(static batch => batch).Where(static p => p.ConcernsSession)];
+        Array.ForEach(ofSessions, proposal => proposal.Answer(new OutcomeUnknown(reason)));
+    }
 
-    /// <summary>This member no longer leads. Tracked proposals in its log are from now on like those that another leader has.</summary>
-    /// <param name="self">This member.</param>
-    /// <param name="reason">What the others are told.</param>
-    /// <param name="nextToken">Gives a key for <see cref="Forwarded"/>.</param>
+    /// <summary>
+    /// Gives up the uncommitted batches when this member loses its leadership. Untracked proposals are told that their outcome is unknown.
+    /// Tracked ones move to <see cref="Forwarded"/>, where the log decides their outcome as if another leader had them.
+    /// </summary>
+    /// <param name="self">This member, which is recorded as the leader that had them.</param>
+    /// <param name="reason">The explanation for the callers whose outcome is unknown.</param>
+    /// <param name="nextToken">Returns a new key for <see cref="Forwarded"/>.</param>
     public void AbandonInLog(NodeId self, string reason, Func<ulong> nextToken)
     {
         OutcomeUnknown unknown = new(reason);
         while (_inLog.TryDequeue(out ProposalBatch? batch))
         {
-            Array.ForEach(batch.Waiters, proposal => Doubt(proposal, unknown));
+            Array.ForEach(batch.Waiters, proposal => MarkInDoubt(proposal, unknown));
 
             // The state machine has the committed part of a batch, and answers it.
             int committed = (int)Math.Clamp(Searched.Index.Value - batch.First.Index.Value + 1, 0, batch.Waiters.Length);
@@ -253,15 +327,17 @@ internal sealed class OpenProposals : IWaitingCallers
                 {
                     EntryId id = new(batch.First.Term, batch.First.Index + i);
                     ForwardedToLeader own = new(batch.Waiters[i], self, batch.Since) { Term = id.Term, After = id.Index.Previous };
-                    _forwarded.Add(nextToken(), _formerlyOwn[id] = own);
+                    _formerlyOwn[id] = own;
+                    _forwarded.Add(nextToken(), own);
                 }
             }
         }
     }
 
     /// <summary>
-    /// Answers those that went into the log before this time and are not committed. Their entries stay in the log. Tracked ones go on
-    /// waiting, also those of peers.
+    /// Answers <c>OutcomeUnknown</c> to the proposals that were appended by <paramref name="time"/> and are still not committed. Their
+    /// entries stay in the log. Tracked proposals, including those that peers have forwarded, keep waiting, because their outcome can still
+    /// be found out.
     /// </summary>
     public void AnswerInLogSince(TimeSpan time, string reason)
     {
@@ -270,19 +346,20 @@ internal sealed class OpenProposals : IWaitingCallers
         {
             if (proposal is not PeerProposal { Chain: not null })
             {
-                Doubt(proposal, unknown ??= new OutcomeUnknown(reason));
+                unknown ??= new OutcomeUnknown(reason);
+                MarkInDoubt(proposal, unknown);
             }
         }
     }
 
     /// <summary>
-    /// Shows each unanswered proposal to <paramref name="look"/>, then drops the answered ones. Forwarded proposals are not shown, because
-    /// their deadlines depend on their leader.
+    /// Calls <paramref name="visit"/> for each unanswered proposal, which may time it out, and then drops the answered ones. Forwarded
+    /// proposals are dropped if answered, but not visited, because their deadlines depend on their leader.
     /// </summary>
-    public void Sweep(Action<PendingProposal> look)
+    public void Sweep(Action<PendingProposal> visit)
     {
-        SweepArrived(look);
-        Keep(_leaderless, look, IsOpen);
+        SweepArrived(visit);
+        SweepQueue(_leaderless, visit, VisitAndCheckOpen);
         foreach ((ulong token, ForwardedToLeader forwarded) in _forwarded)
         {
             if (forwarded.Proposal.IsAnswered)
@@ -291,25 +368,31 @@ internal sealed class OpenProposals : IWaitingCallers
             }
         }
 
-        Keep(_inLog, look, static (batch, look) => IsOpen(batch.Waiters, look));
-        Keep(_committed, look, IsOpen);
+        SweepQueue(_inLog, visit, static (batch, visit) => VisitAndCheckOpen(batch.Waiters, visit));
+        SweepQueue(_committed, visit, VisitAndCheckOpen);
     }
 
-    /// <summary>Does that for the arrived proposals alone, in their order. <paramref name="look"/> may replace their data.</summary>
-    public void SweepArrived(Action<PendingProposal> look)
+    /// <summary>
+    /// Calls <paramref name="visit"/> for each unanswered proposal that waits for the flush, in order, and drops the answered ones. The
+    /// visit may answer a proposal or replace its data; <see cref="ArrivedBytes"/> follows.
+    /// </summary>
+    public void SweepArrived(Action<PendingProposal> visit)
     {
         for (int left = _arrived.Count; left > 0; left--)
         {
             PendingProposal proposal = TakeArrived();
-            if (IsOpen(proposal, look))
+            if (VisitAndCheckOpen(proposal, visit))
             {
                 Add(proposal);
             }
         }
     }
 
-    /// <summary>Drops all proposals, and shows each of them to <paramref name="look"/>.</summary>
-    public void Clear(Action<PendingProposal> look)
+    /// <summary>
+    /// Drops all proposals at every stage, and then calls <paramref name="visit"/> for each, which has to answer it. Used when the node
+    /// ends.
+    /// </summary>
+    public void Clear(Action<PendingProposal> visit)
     {
         PendingProposal[] all =
         [
@@ -324,9 +407,34 @@ internal sealed class OpenProposals : IWaitingCallers
         _inLog.Clear();
         _committed.Clear();
         ArrivedBytes = 0;
-        Array.ForEach(all, look);
+        Array.ForEach(all, visit);
     }
 
+    /// <summary>
+    /// Moves <see cref="Searched"/> to the end of a committed range. If the range does not follow the previous one, a snapshot has replaced
+    /// the entries between them, and they are recorded as never searched.
+    /// </summary>
+    private void AdvanceSearched(EntryBatch batch, LogIndex from, LogIndex to)
+    {
+        // The indexes that a new epoch skips belong to its first batch, and have no entries. So they are no gap in the search.
+        LogIndex first = from == batch.FirstEntryIndex ? batch.FirstIndex : from;
+        if (first.Previous > Searched.Index)
+        {
+            _unsearchedUpTo = first.Previous;
+        }
+
+        if (batch.Term > Searched.Term)
+        {
+            ForgetOwnBefore(batch.Term);
+        }
+
+        Searched = new EntryId(batch.Term, to);
+    }
+
+    /// <summary>
+    /// Stops looking for this member's own entries of earlier terms. An entry of <paramref name="term"/> is committed, so they can no
+    /// longer follow in the log.
+    /// </summary>
     private void ForgetOwnBefore(Term term)
     {
         foreach (EntryId lost in _formerlyOwn.Keys.Where(id => id.Term < term))
@@ -335,7 +443,12 @@ internal sealed class OpenProposals : IWaitingCallers
         }
     }
 
-    private ForwardedToLeader? Find(in LogEntry entry)
+    /// <summary>
+    /// Returns the tracked proposal that a committed entry belongs to; null if there is none. A former leader recognizes its own by the
+    /// entry's term and index, and removes it from that index. A forwarded one has its token as the entry's key, and was sent in the
+    /// entry's term.
+    /// </summary>
+    private ForwardedToLeader? FindTracked(in LogEntry entry)
     {
         if (_formerlyOwn.Count > 0 && _formerlyOwn.Remove(entry.Id, out ForwardedToLeader? own))
         {
@@ -346,47 +459,61 @@ internal sealed class OpenProposals : IWaitingCallers
         return sent?.Term == entry.Id.Term && sent.Proposal.State.IsTracked ? sent : null;
     }
 
-    private static void Doubt(PendingProposal proposal, OutcomeUnknown unknown)
+    /// <summary>
+    /// Handles a proposal whose entry this leader may never commit. A tracked one stays open, in doubt, until the log shows its outcome.
+    /// Any other is answered with <paramref name="unknown"/> at once.
+    /// </summary>
+    private static void MarkInDoubt(PendingProposal proposal, OutcomeUnknown unknown)
     {
-        if (!proposal.State.TryDoubt(unknown))
+        bool isTracked = proposal.State.TryDoubt(unknown);
+        if (!isTracked)
         {
             proposal.Answer(unknown);
         }
     }
 
-    private static void Keep<T>(Queue<T> queue, Action<PendingProposal> look, Func<T, Action<PendingProposal>, bool> isOpen)
+    /// <summary>
+    /// Passes each item of a queue to <paramref name="isOpen"/> together with <paramref name="visit"/>, and keeps only those that are still
+    /// open, in their order. The visitor is a parameter so that callers need no closure.
+    /// </summary>
+    private static void SweepQueue<T>(Queue<T> queue, Action<PendingProposal> visit, Func<T, Action<PendingProposal>, bool> isOpen)
     {
         for (int i = queue.Count; i > 0; i--)
         {
             T next = queue.Dequeue();
-            if (isOpen(next, look))
+            if (isOpen(next, visit))
             {
                 queue.Enqueue(next);
             }
         }
     }
 
-    private static bool IsOpen(PendingProposal proposal, Action<PendingProposal> look)
+    /// <summary>Visits a proposal unless it is answered. Returns true if it is still unanswered afterwards.</summary>
+    private static bool VisitAndCheckOpen(PendingProposal proposal, Action<PendingProposal> visit)
     {
         if (!proposal.IsAnswered)
         {
-            look(proposal);
+            visit(proposal);
         }
 
         return !proposal.IsAnswered;
     }
 
-    private static bool IsOpen(PendingProposal[] batch, Action<PendingProposal> look)
+    /// <summary>Visits every unanswered proposal of a batch. Returns true if any is still unanswered afterwards.</summary>
+    private static bool VisitAndCheckOpen(PendingProposal[] batch, Action<PendingProposal> visit)
     {
         bool isOpen = false;
         foreach (PendingProposal proposal in batch)
         {
-            isOpen |= IsOpen(proposal, look);
+            isOpen |= VisitAndCheckOpen(proposal, visit);
         }
 
         return isOpen;
     }
 
-    /// <summary>A batch in this leader's log that is not committed yet, with one proposal for each entry.</summary>
+    /// <summary>A batch in this leader's log that is not completely committed yet.</summary>
+    /// <param name="First">Its first entry.</param>
+    /// <param name="Waiters">Its proposals, one for each entry.</param>
+    /// <param name="Since">When it was appended.</param>
     private sealed record ProposalBatch(EntryId First, PendingProposal[] Waiters, TimeSpan Since);
 }

@@ -3,25 +3,35 @@ using RaftActors.Internal.Members.FsmCaller;
 namespace RaftActors.Internal.Members.Node.Writes;
 
 /// <summary>
-/// The clock of client sessions. It passes on the leader only, and a leader writes it into the log when a session may be about to expire, so
-/// that all members expire the same sessions at the same entry.
+/// The clock by which client sessions expire. It advances only on the leader, which writes it into the log when a session may be about to
+/// expire, so that all members expire the same sessions at the same entry. Runs in the node's actor.
 /// </summary>
 internal sealed class SessionTime(INode node, Func<bool>? isMigrating = null)
 {
+    /// <summary>The key of the timer that sends <see cref="ClockDue"/>.</summary>
     private static readonly object ClockKey = new();
 
+    /// <summary>The log's time: the latest time in the log, plus what has passed since while this member leads.</summary>
     private readonly SessionClock _clock = new();
-    private TimeSpan? _nextEntry;
+
+    /// <summary>The log time at which the next clock entry is needed, as the state machine has reported; null if none is needed.</summary>
+    private TimeSpan? _nextClockEntryAt;
+
+    /// <summary>True while this member is the leader. Only then does the timer run.</summary>
     private bool _leads;
 
-    /// <summary>The state machine's actor has applied what concerns sessions.</summary>
+    /// <summary>
+    /// Handles the state machine's report after it has applied session entries: adopts the log's time, and sets the timer for the next
+    /// clock entry.
+    /// </summary>
     public void OnSessions(SessionsReport report)
     {
         _clock.Learn(report.LogTime, node.Now);
-        _nextEntry = report.NextClock;
-        Arm();
+        _nextClockEntryAt = report.NextClock;
+        ResetTimer();
     }
 
+    /// <summary>Starts the clock and its timer when this member becomes the leader, and stops both in any other role.</summary>
     public void OnRoleChanged(Role role)
     {
         _leads = role == Role.Leader;
@@ -34,39 +44,40 @@ internal sealed class SessionTime(INode node, Func<bool>? isMigrating = null)
             _clock.Follow();
         }
 
-        Arm();
+        ResetTimer();
     }
 
     /// <summary>
-    /// Proposes the time if it is due. Nobody waits for this entry: whether it is committed or not, the timer asks again as long as there is need.
+    /// Handles the timer's tick: a leader that is not stopping proposes a clock entry if one is due, and the timer is set again. Nobody
+    /// waits for that entry. If it is not committed, a later tick proposes another.
     /// </summary>
     public void OnClockDue(bool isStopping)
     {
-        bool leads = node.Core.Role == Role.Leader && !isStopping;
-        if (leads && isMigrating?.Invoke() == true)
+        bool mayPropose = node.Core.Role == Role.Leader && !isStopping;
+        if (mayPropose && isMigrating?.Invoke() == true)
         {
-            // No keep-alive gets into the log, so this time must not count. It is dropped as between two leaders.
+            // No keep-alive gets into the log during a migration, so this time must not count. It is dropped as between two leaders.
             _clock.Follow();
             _clock.Lead(node.Now);
         }
 
-        if (leads && _nextEntry is { } next && _clock.Read(node.Now) is var time && time >= next)
+        if (mayPropose && _nextClockEntryAt is { } dueAt)
         {
-            // A state on disk commits this entry too, and would stop answering reads if that found no space.
-            if (!node.Core.LacksDiskSpace)
+            TimeSpan time = _clock.Read(node.Now);
+            if (time >= dueAt)
             {
-                node.Step(new RaftInput.Propose(0, [new ProposedEntry(EntryKind.Session, SessionControl.Clock(time).Encode())]));
+                ProposeClockEntry(time);
+                return;
             }
-
-            // When it is applied, the state machine's report says what is next.
-            node.Timers.StartSingleTimer(ClockKey, ClockDue.Instance, node.Link.Settings.ElectionTimeoutMax);
-            return;
         }
 
-        Arm();
+        ResetTimer();
     }
 
-    /// <summary>The entry as the log gets it: requests about sessions carry the leader's time, and stay within the leader's limits.</summary>
+    /// <summary>
+    /// Prepares a session request for the log: it gets the leader's session time, and the limits that it asks for are replaced by those
+    /// that the leader's settings allow. Any other entry is returned unchanged.
+    /// </summary>
     public ProposedEntry Stamp(ProposedEntry entry)
     {
         if (entry.Kind != EntryKind.Session || !SessionControl.TryDecode(entry.Data.Span, out SessionControl? control))
@@ -74,31 +85,48 @@ internal sealed class SessionTime(INode node, Func<bool>? isMigrating = null)
             return entry;
         }
 
-        return entry with
+        SessionControl stamped = control with
         {
-            Data = (control with
-            {
-                LogTime = _clock.Read(node.Now),
-                Limits = control.Limits is { } wanted ? node.Link.Settings.SessionLimits(wanted.Timeout) : null,
-            }).Encode(),
+            LogTime = _clock.Read(node.Now),
+            Limits = control.Limits is { } wanted ? node.Link.Settings.SessionLimits(wanted.Timeout) : null,
         };
+        return entry with { Data = stamped.Encode() };
     }
 
-    private void Arm()
+    /// <summary>
+    /// Proposes an entry with the session time, unless the disks are full, and sets the timer to try again after an election timeout. If
+    /// the entry is applied before that, the state machine's report resets the timer.
+    /// </summary>
+    private void ProposeClockEntry(TimeSpan time)
     {
-        if (!_leads || _nextEntry is not { } next)
+        // A state on disk commits this entry too, and would stop answering reads if that found no space.
+        if (!node.Core.LacksDiskSpace)
+        {
+            node.Step(new RaftInput.Propose(0, [new ProposedEntry(EntryKind.Session, SessionControl.Clock(time).Encode())]));
+        }
+
+        node.Timers.StartSingleTimer(ClockKey, ClockDue.Instance, node.Link.Settings.ElectionTimeoutMax);
+    }
+
+    /// <summary>
+    /// Sets the timer for the next clock entry, but at least one heartbeat interval ahead. Cancels it if this member does not lead, or no
+    /// entry is needed.
+    /// </summary>
+    private void ResetTimer()
+    {
+        if (!_leads || _nextClockEntryAt is not { } next)
         {
             node.Timers.Cancel(ClockKey);
             return;
         }
 
         TimeSpan wait = next - _clock.Read(node.Now);
-        TimeSpan least = node.Link.Settings.HeartbeatInterval;
-        node.Timers.StartSingleTimer(ClockKey, ClockDue.Instance, wait > least ? wait : least);
+        TimeSpan minWait = node.Link.Settings.HeartbeatInterval;
+        node.Timers.StartSingleTimer(ClockKey, ClockDue.Instance, wait > minWait ? wait : minWait);
     }
 }
 
-/// <summary>To a node itself: the log should be told the time.</summary>
+/// <summary>The tick of <see cref="SessionTime"/>'s timer: the leader may have to write the session time into the log now.</summary>
 internal sealed record ClockDue
 {
     public static ClockDue Instance { get; } = new();
