@@ -15,7 +15,13 @@ internal sealed class SnapshotSink(SnapshotStorage storage, LogIndex snapshot)
     private const int SingleBlocks = 8;
 
     private readonly List<int> _blocks = [];
+
+    /// <summary>
+    /// The block saves of this snapshot that have not been awaited yet, oldest first. Awaiting them limits how many are in flight, and
+    /// surfaces their failures. The storage's own list cannot serve for that, because it includes other sinks' saves.
+    /// </summary>
     private readonly Queue<Task> _saving = new();
+
     private long? _keepFree;
 
     /// <summary>About how large it will be; 0 if that is not known. If that does not fit, the first block fails.</summary>

@@ -39,6 +39,11 @@ internal sealed class SnapshotStorage(
 
     private readonly ConditionalWeakTable<StoredSnapshotHeader, PiecedBytes> _composed = [];
     private readonly SnapshotNumbers _numbers = new(persistenceId);
+
+    /// <summary>
+    /// The block saves of all sinks that may still be running, including sinks that have failed or were abandoned. <see cref="BeginAsync"/>
+    /// waits for them and ignores their failures, so that no late save lands in the next snapshot's place.
+    /// </summary>
     private readonly List<Task> _saving = [];
 
     /// <summary>Where the store keeps its files; null if that is not known.</summary>
