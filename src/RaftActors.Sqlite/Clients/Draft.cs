@@ -120,7 +120,7 @@ internal sealed class Draft : WriteSession
     /// True if transactions have left nothing in the connection that a rollback would not undo: no option or temporary object, no change of
     /// the schema or its statistics, and no setting of a full-text index.
     /// </summary>
-    private bool HasOnlyChangedRows => !_hasOwnState && !HasRunDefinition && !Digest.HasChangedIndexSetting;
+    private bool HasOnlyChangedRows => !_hasOwnState && !HasRunDefinition && Digest.IndexSettingWrites == 0;
 
     /// <summary>True if keeping the draft would hold neither a scratch file nor much memory.</summary>
     private bool IsSmall => !_files.HasWal && !Log.HasLargeCapacity;

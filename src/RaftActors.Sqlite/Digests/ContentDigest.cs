@@ -41,8 +41,11 @@ internal sealed unsafe class ContentDigest
     /// <summary>The statement has written a row with the largest rowid, after which SQLite would choose rowids at random.</summary>
     public bool HasLargestRowid { get; private set; }
 
-    /// <summary>A setting of a full-text index has ever been changed. The connection keeps it even after a rollback.</summary>
-    public bool HasChangedIndexSetting { get; private set; }
+    /// <summary>
+    /// How often a setting of a full-text index has ever been written on this connection. A rollback does not lower it, because FTS5 keeps
+    /// some settings in the connection even then.
+    /// </summary>
+    public long IndexSettingWrites { get; private set; }
 
     /// <summary>The bytes of texts and blobs by which rows have ever grown.</summary>
     public long AddedBytes { get; private set; }
@@ -121,7 +124,7 @@ internal sealed unsafe class ContentDigest
     public Mark MarkStatement()
     {
         HasLargestRowid = false;
-        return new Mark(_schema, _statementStart = _undo.Count, Rows?.Count ?? 0);
+        return new Mark(_schema, _statementStart = _undo.Count, Rows?.Count ?? 0, IndexSettingWrites);
     }
 
     public void RollBack(Mark mark)
@@ -217,7 +220,11 @@ internal sealed unsafe class ContentDigest
         {
             ReadOnlySpan<byte> name = MemoryMarshal.CreateReadOnlySpanFromNullTerminated(table);
             TableSum? sum = digest._schema.Tables.GetValueOrDefault(TableSum.SeedOf(name));
-            digest.HasChangedIndexSetting |= sum is null && name.EndsWith("_config"u8);
+            if (sum is null && name.EndsWith("_config"u8))
+            {
+                digest.IndexSettingWrites++;
+            }
+
             digest.Apply(operation, sum, newRowid);
             digest.Rows?.Add(sum, operation == Insert ? null : oldRowid, operation == Delete ? null : newRowid);
         }
@@ -285,5 +292,5 @@ internal sealed unsafe class ContentDigest
     }
 
     /// <summary>A point to roll back to.</summary>
-    public readonly record struct Mark(Schema Schema, int Changes, int Rows);
+    public readonly record struct Mark(Schema Schema, int Changes, int Rows, long IndexSettingWrites);
 }

@@ -440,6 +440,29 @@ internal class WriteSession(
         Failure.ThrowIfSet();
         Run(savepoint.RollBack);
         digest.RollBack(mark);
+        ForgetIndexSettingsSince(mark);
+    }
+
+    /// <summary>
+    /// Called after a rollback to the mark. If that has undone a setting of a full-text index, such as its rank function, this makes SQLite
+    /// connect to the index again. FTS5 would keep the setting, and rank rows differently than on a member that has restarted.
+    /// </summary>
+    private void ForgetIndexSettingsSince(ContentDigest.Mark mark)
+    {
+        if (digest.IndexSettingWrites == mark.IndexSettingWrites)
+        {
+            return;
+        }
+
+        try
+        {
+            ReloadSchema();
+        }
+        catch (SqliteException e)
+        {
+            Failure.Record(e);
+            throw;
+        }
     }
 
     private void Undo()
@@ -454,6 +477,7 @@ internal class WriteSession(
         {
             Database.Step(_command.RollBack);
             Database.Step(_command.Release);
+            ForgetIndexSettingsSince(_start);
             if (_hasChangedPlans)
             {
                 ReloadSchema();
