@@ -52,9 +52,6 @@ internal sealed class DraftLog : IRedoLog
     /// <summary>Forgets the statements from this position on, because they were rolled back or have been committed.</summary>
     public void Truncate(long length) => _entries.RemoveRange((int)length, _entries.Count - (int)length);
 
-    public IEnumerable<(string Sql, StatementContext Context, object?[] Values)> Statements() =>
-        _entries.Select(static entry => (entry.Sql, entry.Context, entry.Values));
-
     /// <summary>Returns the number of characters of a text or of bytes of a blob; 0 for any other value.</summary>
     private static int LengthOf(object? value) => value switch
     {

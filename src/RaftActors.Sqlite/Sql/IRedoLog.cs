@@ -10,6 +10,4 @@ internal interface IRedoLog
 
     /// <summary>Goes back to an earlier <see cref="Length"/>.</summary>
     void Truncate(long length);
-
-    IEnumerable<(string Sql, StatementContext Context, object?[] Values)> Statements();
 }

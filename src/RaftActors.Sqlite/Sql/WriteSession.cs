@@ -471,7 +471,8 @@ internal class WriteSession(
         redo.Truncate(_redoStart);
         if (!Database.IsInTransaction)
         {
-            RedoBatch();
+            // Only the store's session has commands to undo. A draft, whose log is of another kind, has transactions instead.
+            RedoBatch((RedoLog)redo);
         }
         else if (_hasWritten)
         {
@@ -486,12 +487,12 @@ internal class WriteSession(
     }
 
     /// <summary>Restores what the batch held before the interrupted command. The sums in memory still include it.</summary>
-    private void RedoBatch()
+    private void RedoBatch(RedoLog batch)
     {
         ReloadSchema();
         Database.Execute("BEGIN IMMEDIATE");
         digest.IsPaused = true;
-        foreach ((string sql, StatementContext context, object?[] values) in redo.Statements())
+        foreach ((string sql, StatementContext context, object?[] values) in batch.Statements())
         {
             Options.Set(context.Options);
             nint statement = Database.Prepare(sql);
