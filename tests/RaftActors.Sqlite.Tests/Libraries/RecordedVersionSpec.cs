@@ -53,7 +53,7 @@ public sealed class RecordedVersionSpec
         StreamFiles files = new(new NodeFiles("node"), default);
         for (long end = 0; end <= 50; end += 10)
         {
-            files.Take(new() { Key = default, Chain = new(0, end, null, 0), SqliteVersion = end < index ? "3.50.4" : "3.53.3" }, end + 1);
+            files.AddRow(new() { Key = default, Chain = new(0, end, null, 0), SqliteVersion = end < index ? "3.50.4" : "3.53.3" }, end + 1);
         }
 
         return files;
