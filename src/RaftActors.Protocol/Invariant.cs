@@ -4,12 +4,12 @@ using System.Runtime.CompilerServices;
 namespace RaftActors.Protocol;
 
 /// <summary>
-/// What must hold whatever peers, disks and clients do. Checked in every build: a member that has broken one of its own
-/// rules must stop before it tells anybody. What comes from outside is validated instead, see <c>MessageRules</c>.
+/// Asserts what must hold whatever peers, disks and clients do. The checks run in every build, because a member that has broken one of its
+/// own rules must stop before it tells anybody. Input from outside is validated instead, see <c>MessageRules</c>.
 /// </summary>
 internal static class Invariant
 {
-    /// <summary>Stops the member when <paramref name="holds"/> is false.</summary>
+    /// <summary>Asserts an invariant: throws if <paramref name="holds"/> is false, which stops the member.</summary>
     /// <exception cref="InvariantViolationException">It does not hold.</exception>
     public static void That([DoesNotReturnIf(false)] bool holds, string rule)
     {
@@ -19,9 +19,9 @@ internal static class Invariant
         }
     }
 
-    /// <summary>The same with details, which are put into words only when it does not hold.</summary>
+    /// <summary>Asserts an invariant with an interpolated message, which is formatted only if <paramref name="holds"/> is false.</summary>
     /// <exception cref="InvariantViolationException">It does not hold.</exception>
-    public static void That([DoesNotReturnIf(false)] bool holds, [InterpolatedStringHandlerArgument(nameof(holds))] ref Words rule)
+    public static void That([DoesNotReturnIf(false)] bool holds, [InterpolatedStringHandlerArgument(nameof(holds))] ref MessageHandler rule)
     {
         if (!holds)
         {
@@ -29,22 +29,33 @@ internal static class Invariant
         }
     }
 
-    /// <summary>Builds the text of a broken rule, and nothing for one that holds: the checks stand on the hot path.</summary>
+    /// <summary>
+    /// An interpolated string handler that formats the message only for a violated invariant, so that the checks on the hot path allocate
+    /// nothing.
+    /// </summary>
     [InterpolatedStringHandler]
-    public ref struct Words
+    public ref struct MessageHandler
     {
+        /// <summary>Collects the message of a violated invariant. It stays unused if the invariant holds.</summary>
         private DefaultInterpolatedStringHandler _text;
 
-        public Words(int literalLength, int formattedCount, bool holds, out bool isNeeded)
+        /// <summary>
+        /// Called by the compiler for an interpolated message. Setting <paramref name="isNeeded"/> to false makes the compiler skip all
+        /// formatting, which is done when the invariant holds.
+        /// </summary>
+        public MessageHandler(int literalLength, int formattedCount, bool holds, out bool isNeeded)
         {
             isNeeded = !holds;
             _text = holds ? default : new DefaultInterpolatedStringHandler(literalLength, formattedCount);
         }
 
+        /// <summary>Called by the compiler for each literal part of the message of a violated invariant.</summary>
         public void AppendLiteral(string value) => _text.AppendLiteral(value);
 
+        /// <summary>Called by the compiler for each interpolated value in the message of a violated invariant.</summary>
         public void AppendFormatted<T>(T value) => _text.AppendFormatted(value);
 
+        /// <summary>Returns the message and releases its buffer, so it may be called only once.</summary>
         public override string ToString() => _text.ToStringAndClear();
     }
 }

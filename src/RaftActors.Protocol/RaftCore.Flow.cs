@@ -1,32 +1,41 @@
 namespace RaftActors.Protocol;
 
-// Flow control: what is in memory, what is read back, who is held up.
+// Flow control: the entries in memory, reads of older ones from the journal, and the state machine's backlog.
 public sealed partial class RaftCore
 {
-    /// <summary>The first index whose entry is in memory. What the log holds before it is in the journal only.</summary>
+    /// <summary>The first index whose entry is in memory. Earlier entries of the log are only in the journal.</summary>
     public LogIndex FirstInMemory => _state.Log.FirstInMemory;
 
-    /// <summary>Bytes of entries in memory.</summary>
+    /// <summary>The size in bytes of the log entries that are held in memory.</summary>
     public long LogBytesInMemory => _state.Log.BytesInMemory;
 
-    /// <summary>The part of <see cref="LogBytesInMemory"/> that is on disk; it is bounded by <see cref="RaftOptions.MaxLogBytesInMemory"/>.</summary>
+    /// <summary>
+    /// The bytes of entries in memory that are also on disk, and so could be evicted. <see cref="RaftOptions.MaxLogBytesInMemory"/> bounds
+    /// them.
+    /// </summary>
     public long DurableBytesInMemory => _state.Log.DurableBytesInMemory;
 
-    /// <summary>Reads from the journal that are in progress, for peers and for the state machine.</summary>
+    /// <summary>The number of reads from the journal that are in progress, for peers and for the state machine.</summary>
     public int EntryReadsUnderWay => _state.Reads.Count;
 
-    /// <summary>Reads from the journal that did not bring what the log says.</summary>
+    /// <summary>The number of reads from the journal that have failed, or returned other entries than the log has.</summary>
     public long FailedEntryReads => _state.Reads.Failed;
 
-    /// <summary>What the state machine was given and has not applied, in entries.</summary>
+    /// <summary>The number of committed entries that were delivered to the state machine and are not applied yet.</summary>
     public long UnappliedEntries => _state.Applying.Entries;
 
-    /// <summary>The same in bytes of batches.</summary>
+    /// <summary>The size in bytes of the batches that were delivered to the state machine and are not applied yet.</summary>
     public long UnappliedBytes => _state.Applying.Bytes;
 
-    /// <summary>So much is committed and not applied that this member accepts no more entries.</summary>
+    /// <summary>
+    /// True if the backlog of committed but unapplied entries has reached its limit, so that this member accepts no more entries.
+    /// </summary>
     public bool IsApplyQueueFull => _state.IsApplyQueueFull;
 
+    /// <summary>
+    /// Completes a read from the journal, and passes the batches to the peer or the state machine that needed them. Batches that do not
+    /// match the log are discarded, because the entries may have been replaced meanwhile. No batches means that the read failed.
+    /// </summary>
     private void OnEntriesRead(long ticket, IReadOnlyList<EntryBatch> batches)
     {
         if (_state.Reads.End(ticket) is not { } read)
@@ -34,19 +43,19 @@ public sealed partial class RaftCore
             return;
         }
 
-        bool isRight = batches.Count > 0 && _state.Log.Holds(read.First, batches);
+        bool matchesLog = batches.Count > 0 && _state.Log.Holds(read.First, batches);
 #if RAFT_MUTANTS
-        isRight |= Mutants.Active == Mutant.ReplacedEntriesAreServed && batches.Count > 0;
+        matchesLog |= Mutants.Active == Mutant.ReplacedEntriesAreServed && batches.Count > 0;
 #endif
-        if (!isRight && read.First > _state.Log.Base.Index)
+        if (!matchesLog && read.First > _state.Log.Base.Index)
         {
             _state.Reads.CountFailure();
         }
 
-        IReadOnlyList<EntryBatch> usable = isRight ? batches : [];
+        IReadOnlyList<EntryBatch> usable = matchesLog ? batches : [];
         if (read.For.IsNone)
         {
-            _state.OnReadForState(read.First, usable);
+            _state.OnEntriesReadForStateMachine(read.First, usable);
         }
         else
         {

@@ -3,6 +3,11 @@ namespace RaftActors.Protocol;
 // Messages from other members.
 public sealed partial class RaftCore
 {
+    /// <summary>
+    /// Validates a message from a peer, and passes it to <see cref="Handle"/> if the sender belongs to the same founding, stream and
+    /// generation, and has the expected incarnation ID. An invalid message is dropped and counted. The checks of the sender may hold a
+    /// message back and deliver it later.
+    /// </summary>
     private void Receive(RaftInput.Received received)
     {
         (NodeId from, PeerMessage message) = received;
@@ -11,22 +16,28 @@ public sealed partial class RaftCore
             return;
         }
 
-        string? impossible = _started
+        string? whyInvalid = _started
             ? MessageRules.WhyImpossible(_state.Membership, _state.Term, _state.Self, from, message)
             : "the node has not started";
-        if (impossible is not null)
+        if (whyInvalid is not null)
         {
-            Drop(from, impossible);
+            Drop(from, whyInvalid);
             return;
         }
 
-        if (_founding.Admits(received) && _guard.Admits(received)
-            && _recovery.Admits(from, received.Generation, message) && _introductions.Admits(received))
+        if (_founding.Admits(received)
+            && _guard.Admits(received)
+            && _recovery.Admits(from, received.Generation, message)
+            && _introductions.Admits(received))
         {
             Handle(received);
         }
     }
 
+    /// <summary>
+    /// Passes a validated message from a peer to the component that handles its type, after waking a quiesced leader if the message counts
+    /// as activity. A message that its handler finds invalid is counted as dropped.
+    /// </summary>
     private void Handle(RaftInput.Received received)
     {
         (NodeId from, PeerMessage message) = received;
@@ -41,27 +52,12 @@ public sealed partial class RaftCore
                 _introductions.OnIntroduction(received, introduction);
                 break;
 
-            case AppendEntries append when !_committed.Admit(from, append):
-                break;
-
             case AppendEntries append:
-                if (!_follower.OnAppendEntries(from, append))
-                {
-                    Drop(from, $"member {_state.Leader} leads term {append.Term} already");
-                }
-
+                OnAppendEntries(from, append);
                 break;
 
             case AppendEntriesReply reply:
-                if (!_leader.OnReply(from, reply))
-                {
-                    Drop(from, "an answer to something that was never sent");
-                }
-                else if (_state.Leadership is { } leadership)
-                {
-                    _transfers.OnAcknowledged(leadership, from);
-                }
-
+                OnAppendEntriesReply(from, reply);
                 break;
 
             case TimeoutNow request:
@@ -110,15 +106,52 @@ public sealed partial class RaftCore
         }
     }
 
+    /// <summary>
+    /// Passes an append to the follower's logic. An append that contradicts a committed entry stops this member instead, and one from a
+    /// second leader of the same term is dropped.
+    /// </summary>
+    private void OnAppendEntries(NodeId from, AppendEntries append)
+    {
+        if (!_committed.Admit(from, append))
+        {
+            return;
+        }
+
+        if (!_follower.OnAppendEntries(from, append))
+        {
+            Drop(from, $"member {_state.Leader} leads term {append.Term} already");
+        }
+    }
+
+    /// <summary>
+    /// Passes a follower's reply to the leader's logic, and then to a pending leadership transfer, whose target may have caught up. A reply
+    /// to something that was never sent is dropped.
+    /// </summary>
+    private void OnAppendEntriesReply(NodeId from, AppendEntriesReply reply)
+    {
+        if (!_leader.OnReply(from, reply))
+        {
+            Drop(from, "an answer to something that was never sent");
+        }
+        else if (_state.Leadership is { } leadership)
+        {
+            _transfers.OnAcknowledged(leadership, from);
+        }
+    }
+
+    /// <summary>
+    /// Handles a peer's request for a read index. A leader queues the request until a quorum confirms its leadership, and stops deferring
+    /// entries for that peer, whose read will wait for them. Any other member refuses.
+    /// </summary>
     private void OnReadRequest(NodeId from, ReadIndexRequest request)
     {
         _roles.FollowNewerTerm(from, request.Term);
         if (_state.Leadership is { } leadership)
         {
-            leadership.Reads.Ask(from, request.Context);
+            leadership.Reads.Enqueue(from, request.Context);
             if (leadership.Find(from) is { } reader)
             {
-                _leader.Sender.OnReadAt(leadership, reader);
+                _leader.Sender.OnReadRequestFrom(leadership, reader);
             }
         }
         else
@@ -127,6 +160,7 @@ public sealed partial class RaftCore
         }
     }
 
+    /// <summary>Counts an invalid message that is ignored, and keeps the reason for status reports.</summary>
     private void Drop(NodeId from, string reason)
     {
         DroppedMessages++;

@@ -3,40 +3,98 @@ using System.ComponentModel;
 namespace RaftActors.Protocol;
 
 /// <summary>
-/// One member of one stream as a deterministic machine: an input goes in, effects come out as values. The same
-/// state and the same input give the same effects. Not thread-safe; its owner calls it from one place.
+/// The Raft protocol of one member of one stream (a Raft group), as a deterministic machine: <see cref="Step"/> takes an input and returns
+/// the effects that the runtime has to carry out. The same state and the same input give the same effects. Not thread-safe: the member's
+/// node actor owns the core and makes all calls.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed partial class RaftCore
 {
+    /// <summary>All protocol state of this member. The other components of the core share it, and emit their effects through it.</summary>
     private readonly RaftState _state;
+
+    /// <summary>Performs the changes between follower, pre-candidate, candidate and leader.</summary>
     private readonly RoleTransitions _roles;
+
+    /// <summary>Decides when this member campaigns, and handles vote requests and their replies.</summary>
     private readonly ElectionLogic _election;
+
+    /// <summary>The leader's side of log replication: proposals, acknowledgements, commits and heartbeats.</summary>
     private readonly LeaderReplication _leader;
+
+    /// <summary>The follower's side of log replication: handles <see cref="AppendEntries"/>.</summary>
     private readonly FollowerReplication _follower;
+
+    /// <summary>Compacts the log after a snapshot, and sends snapshots to peers or installs the leader's.</summary>
     private readonly SnapshotTransfer _snapshots;
+
+    /// <summary>Handles the runtime's reports that a peer is alive, silent or unreachable, and wakes a quiesced stream.</summary>
     private readonly PeerLiveness _liveness;
+
+    /// <summary>Decides which peers could take over from this leader, and ranks them.</summary>
     private readonly Succession _succession;
+
+    /// <summary>Carries out leadership transfers (thesis section 3.10).</summary>
     private readonly LeadershipTransfers _transfers;
+
+    /// <summary>Decides when this leader transfers leadership on its own initiative, for example because its disk is slow.</summary>
     private readonly LeaderReview _review;
+
+    /// <summary>Carries out membership changes while this member leads.</summary>
     private readonly MembershipChanges _changes;
+
+    /// <summary>Removes and adds again a member that has returned with an empty disk, while this member leads.</summary>
     private readonly DiskHealing _healing;
+
+    /// <summary>Carries out a forced recovery, in which the survivors continue after a majority is lost for good.</summary>
     private readonly ForcedRecovery _recovery;
+
+    /// <summary>Confirms linearizable reads with a quorum while this member leads (read index).</summary>
     private readonly LeaderReads _leaderReads;
+
+    /// <summary>Asks the leader for the read index of linearizable reads while this member does not lead.</summary>
     private readonly ForwardedReads _forwardedReads;
+
+    /// <summary>Exchanges incarnation IDs with the peers, to detect a member that has lost its journal.</summary>
     private readonly Introductions _introductions;
+
+    /// <summary>Rejects messages from members of another stream or cluster that uses the same IDs or addresses.</summary>
     private readonly StreamGuard _guard;
+
+    /// <summary>Holds incoming messages back until their sender is known to belong to the same founding of the stream.</summary>
     private readonly FoundingGate _founding;
+
+    /// <summary>
+    /// A cached delegate of <see cref="Receive"/>, so that no step allocates one. <see cref="FoundingGate"/> passes the messages that it
+    /// has held back to it.
+    /// </summary>
     private readonly Action<RaftInput.Received> _receive;
+
+    /// <summary>Stops this member if a leader tries to overwrite an entry that the member knows to be committed.</summary>
     private readonly CommittedEntries _committed;
+
+    /// <summary>
+    /// A cached delegate of <see cref="Handle"/>, so that no step allocates one. <see cref="Introductions"/> passes the messages that have
+    /// waited for a journal write to it.
+    /// </summary>
     private readonly Action<RaftInput.Received> _handle;
+
+    /// <summary>
+    /// True once the member takes part in the protocol: <see cref="RaftInput.Start"/> has arrived, and the incarnation ID is durable.
+    /// </summary>
     private bool _started;
+
+    /// <summary>
+    /// True from <see cref="RaftInput.Start"/> until the member's incarnation ID is durable. Messages from peers are ignored meanwhile.
+    /// </summary>
     private bool _starting;
 
     /// <summary>Creates a core from what the journal held, replayed in order.</summary>
     /// <param name="options">Identity, membership, timings and bounds.</param>
     /// <param name="journal">Every event of the journal, oldest first; empty at the very first start.</param>
-    /// <param name="stateAt">How far the state machine is restored from a snapshot; null for as far as the newest snapshot in the journal.</param>
+    /// <param name="stateAt">
+    /// The index that the state machine is restored to; null if it is that of the newest snapshot in the journal.
+    /// </param>
     /// <exception cref="ArgumentException">The options contradict each other or the journal.</exception>
     /// <exception cref="InvalidOperationException">The events contradict each other: the journal is damaged.</exception>
     public RaftCore(RaftOptions options, IEnumerable<RaftEvent> journal, LogIndex? stateAt = null)
@@ -44,7 +102,7 @@ public sealed partial class RaftCore
         options.Validate();
         _state = new RaftState(options);
 
-        // A number that no other run begins with, and enough room above it.
+        // Read contexts start at a random number, so that no two runs use the same ones. The shift leaves room to count upwards.
         ulong firstContext = new SeededRandom(~options.RandomSeed ^ options.Self.Value).Next() >> 1;
         _forwardedReads = new ForwardedReads(_state, firstContext);
         _roles = new RoleTransitions(_state, _forwardedReads);
@@ -70,25 +128,30 @@ public sealed partial class RaftCore
         _founding.OnRecovered();
     }
 
-    /// <summary>What the core was made with.</summary>
+    /// <summary>
+    /// The options in force: those that the core was created with, changed by tuning and by the stored founding membership.
+    /// </summary>
     public RaftOptions Options => _state.Options;
 
-    /// <summary>The time of the latest step.</summary>
+    /// <summary>The monotonic time that the latest <see cref="Step"/> was given.</summary>
     public TimeSpan Now => _state.Now;
 
-    /// <summary>The role now.</summary>
+    /// <summary>This member's current Raft role.</summary>
     public Role Role => _state.Role;
 
     /// <summary>The current term.</summary>
     public Term Term => _state.Term;
 
-    /// <summary>The vote cast in the current term.</summary>
+    /// <summary>The candidate that this member has voted for in the current term; <see cref="NodeId.None"/> if it has not voted.</summary>
     public NodeId VotedFor => _state.VotedFor;
 
-    /// <summary>Which history of the stream this member belongs to.</summary>
+    /// <summary>The generation of the stream that this member belongs to. A forced recovery begins a new generation.</summary>
     public Generation Generation => _state.Generation;
 
-    /// <summary>Which stream this member belongs to, as its frames say it; <see cref="StreamIdentity.None"/> until that is certain.</summary>
+    /// <summary>
+    /// The stream's random identity, which this member puts into its frames so that peers can reject messages of another cluster;
+    /// <see cref="StreamIdentity.None"/> until the member knows it for certain.
+    /// </summary>
     public StreamIdentity Identity => _guard.Spoken;
 
     /// <summary>
@@ -96,7 +159,10 @@ public sealed partial class RaftCore
     /// </summary>
     public bool IsFenced => _state.FencedBy is not null;
 
-    /// <summary>This member does nothing any more; what it has written last has still to be confirmed.</summary>
+    /// <summary>
+    /// True if this member has stopped for good, because it was fenced or a leader has contradicted a committed entry. It then handles only
+    /// the confirmations of its last journal writes.
+    /// </summary>
     private bool HasEnded => IsFenced || _committed.AreDisputed;
 
     /// <summary>The leader of the current term, if known.</summary>
@@ -120,60 +186,80 @@ public sealed partial class RaftCore
     /// <summary>The last index of the log that is on this member's disk.</summary>
     public LogIndex DurableIndex => _state.Log.DurableIndex;
 
-    /// <summary>Up to where <see cref="RaftInput.TruncateLog"/> may go: a snapshot covers it, and the state machine has it.</summary>
+    /// <summary>
+    /// The highest index up to which <see cref="RaftInput.TruncateLog"/> may delete the log's prefix: a snapshot covers these entries, and
+    /// the state machine has applied them.
+    /// </summary>
     public LogIndex MayForgetUpTo => _state.MayForgetUpTo;
 
-    /// <summary>The membership in force.</summary>
+    /// <summary>The membership in force: the latest one in the log, whether it is committed or not.</summary>
     public StreamMembership Membership => _state.Membership;
 
-    /// <summary>The entry that brought the membership in force; 0 when the log has none.</summary>
+    /// <summary>The index of the log entry that holds the membership in force; 0 if the log has no membership entry.</summary>
     public LogIndex MembershipIndex => _state.Memberships.CurrentIndex;
 
     /// <summary>The membership that was in force when the log ended at <paramref name="index"/>.</summary>
     public StreamMembership MembershipAt(LogIndex index) => _state.Memberships.At(index).Membership;
 
-    /// <summary>Who is to lead after a transfer that is in progress; none when there is none.</summary>
+    /// <summary>
+    /// The member that this leader is transferring leadership to; <see cref="NodeId.None"/> if there is no such transfer.
+    /// </summary>
     public NodeId TransferTarget => _state.Leadership?.Transfer?.Target ?? NodeId.None;
 
     /// <summary>True while a membership change is in progress at this leader.</summary>
     public bool IsChangingMembership => _state.Leadership?.Change is not null || _state.Membership.IsJoint;
 
     /// <summary>True for a log-only member that leads until an electable voter is up to date; it serves no clients meanwhile.</summary>
-    public bool IsCaretaker => _state.Leadership is { TakesCare: true };
+    public bool IsCaretaker => _state.Leadership is { IsCaretaker: true };
 
-    /// <summary>True for a leader that has committed an entry of its own term and so may serve reads; never for a log-only member, which leads only until somebody else can.</summary>
-    public bool IsReady => _state.Leadership is { TakesCare: false } leadership && _state.CommitIndex >= leadership.NoOp;
+    /// <summary>
+    /// True for a leader that has committed an entry of its own term, and so may serve reads. Always false for a log-only member, which
+    /// leads only until another voter can.
+    /// </summary>
+    public bool IsReady => _state.Leadership is { IsCaretaker: false } leadership && _state.CommitIndex >= leadership.NoOp;
 
     /// <summary>
     /// True for a leader that may answer reads without a round trip at the time of the latest step (braft: is_leader_lease_valid).
     /// </summary>
     public bool IsLeaderLeaseValid => _state.Leadership is { } leadership && leadership.Lease.IsValid(leadership);
 
-    /// <summary>What a leader knows about its peers, in order of ids; empty for everybody else.</summary>
+    /// <summary>This leader's replication status of each peer, ordered by ID; empty if this member does not lead.</summary>
     public IReadOnlyList<PeerStatus> Peers => _state.Leadership?.ToStatus() ?? [];
 
-    /// <summary>Entries that clients of this leader proposed and that no quorum has yet.</summary>
+    /// <summary>The number of entries that were proposed to this leader and are not committed yet; 0 if it does not lead.</summary>
     public long UncommittedEntries => _state.Leadership?.Proposals.Entries ?? 0;
 
-    /// <summary>The same in bytes.</summary>
+    /// <summary>The size in bytes of the entries that were proposed to this leader and are not committed yet.</summary>
     public long UncommittedBytes => _state.Leadership?.Proposals.Bytes ?? 0;
 
-    /// <summary>True while nothing happens in the stream, and its members have stopped their timers (<see cref="Effect.Quiesced"/>).</summary>
+    /// <summary>
+    /// True while the stream is quiesced: it is idle, so its members have stopped their heartbeats and timers
+    /// (<see cref="Effect.Quiesced"/>).
+    /// </summary>
     public bool IsQuiescent => _state.Quiescence.IsOn;
 
-    /// <summary>Reads that wait for their confirmation, here or at the leader.</summary>
+    /// <summary>The number of linearizable read requests that wait for a quorum here, or for the answer of the leader.</summary>
     public int PendingReads => (_state.Leadership?.Reads.Count ?? 0) + _forwardedReads.Count;
 
-    /// <summary>Promises that wait for the journal.</summary>
+    /// <summary>
+    /// The number of votes, acknowledgements and vote requests that are not sent yet, because the journal has not confirmed the write that
+    /// they depend on.
+    /// </summary>
     public int HeldPromises => _state.Outbox.Count;
 
     /// <summary>This member's incarnation ID (<see cref="RaftOptions.Incarnation"/>); 0 when it has no incarnation.</summary>
     public ulong Incarnation => _state.Incarnations.Own != 0 ? _state.Incarnations.Own : _state.Options.Incarnation;
 
-    /// <summary>True when this member lost its journal while it belonged to the stream, as others have said. It takes no part until it is removed and added again.</summary>
+    /// <summary>
+    /// True if peers have reported that this member lost its journal while it belonged to the stream. The member takes no part until it is
+    /// removed and added again.
+    /// </summary>
     public bool HasLostJournal => _state.Loss.IsRefused;
 
-    /// <summary>Which members are being healed, and on the leader what that waits for, as text; null when none is.</summary>
+    /// <summary>
+    /// A text for operators that names the members being healed (added again after they lost their disk) and, on the leader, what the
+    /// healing waits for; null if there are none.
+    /// </summary>
     public string? HealingStatus => _healing.Describe();
 
     /// <summary>True while this member waits to be added, or for the entry that added it: it neither votes nor campaigns.</summary>
@@ -183,42 +269,64 @@ public sealed partial class RaftCore
     public bool IsRemoved =>
         _state.WasRemoved || (!_state.IsLeader && !_state.IsJoining && _state.Membership.Find(_state.Self) is null);
 
-    /// <summary>The incarnation of a member of the membership in force that this member knows, and only that one counts for it; 0 when it has not met it.</summary>
+    /// <summary>
+    /// The incarnation ID that this member has recorded for a current member; 0 if it has none. Votes and acknowledgements with another ID
+    /// do not count, because their sender has lost its journal.
+    /// </summary>
     /// <param name="member">The member.</param>
     public ulong KnownIncarnation(NodeId member) => _state.Incarnations.Find(member, _state.Membership.JoinedAt(member))?.Incarnation ?? 0;
 
-    /// <summary>Invalid messages that were dropped without effect.</summary>
+    /// <summary>The number of invalid messages from peers that were dropped without effect.</summary>
     public long DroppedMessages { get; private set; }
 
-    /// <summary>Why the last of them was invalid; empty when there was none.</summary>
+    /// <summary>The sender of the last dropped message, and why it was invalid; empty if none was dropped.</summary>
     public string LastDropReason { get; private set; } = string.Empty;
 
-    /// <summary>The batch that holds the entry at <paramref name="index"/>, committed or not; null when it is not in memory (<see cref="FirstInMemory"/>).</summary>
+    /// <summary>
+    /// Returns the batch that holds the entry at <paramref name="index"/>, committed or not; null if it is not in memory
+    /// (<see cref="FirstInMemory"/>).
+    /// </summary>
     public EntryBatch? BatchAt(LogIndex index) => _state.Log.BatchAt(index);
 
     /// <summary>The term of the entry at <paramref name="index"/>; null when the log does not hold it.</summary>
     public Term? TermAt(LogIndex index) =>
         index > LogIndex.Zero && index >= LogBase.Index && index <= LastEntry.Index ? _state.Log.TermAt(index) : null;
 
-    /// <summary>The index itself, unless it lies in a gap of the log: then the index of the entry that ends the gap.</summary>
+    /// <summary>
+    /// Returns <paramref name="index"/>, unless it lies in a gap (indexes that the log skipped after a restore or a forced recovery). In
+    /// that case it returns the index of the first entry after the gap.
+    /// </summary>
     public LogIndex EntryFrom(LogIndex index) => _state.Log.Gaps.EntryFrom(index);
 
-    /// <summary>The number of entries after one index of the log up to another, without the indexes in gaps.</summary>
+    /// <summary>
+    /// Counts the entries after <paramref name="after"/> up to and including <paramref name="last"/>. Indexes in a gap have no entries, and
+    /// are not counted.
+    /// </summary>
     public long CountEntries(LogIndex after, LogIndex last) => _state.Log.Gaps.Count(after, last);
 
     /// <summary>
-    /// Describes a snapshot of a state machine that has applied everything up to <paramref name="applied"/>; null when the log has moved
-    /// beyond it, or while <see cref="DurableIndex"/> is below it: a state machine that is ahead of its log
-    /// (<see cref="RaftOptions.ApplyBeforeOwnDisk"/>) can be saved, but the snapshot counts only when the log has reached that index too.
+    /// Describes a snapshot of a state machine that has applied everything up to <paramref name="applied"/>: its last entry and the
+    /// membership at that entry.
     /// </summary>
-    public SnapshotInfo? DescribeSnapshot(LogIndex applied) =>
-        applied > LogIndex.Zero && applied >= LogBase.Index && applied <= _state.MayBeSnapshotUpTo && EntryFrom(applied) == applied
-            ? new SnapshotInfo(_state.Log.IdAt(applied), MembershipAt(applied).Of(_state.Identity))
-            : null;
+    /// <returns>
+    /// Null if no snapshot may be recorded at that index: it is 0, compacted, in a gap, not yet delivered, or above
+    /// <see cref="DurableIndex"/>. A state machine that is ahead of its log (<see cref="RaftOptions.ApplyBeforeOwnDisk"/>) can be saved,
+    /// but the snapshot counts only when the log on disk has reached its index too.
+    /// </returns>
+    public SnapshotInfo? DescribeSnapshot(LogIndex applied)
+    {
+        bool isInRange = applied > LogIndex.Zero && applied >= LogBase.Index && applied <= _state.MaxSnapshotIndex;
+        if (!isInRange || EntryFrom(applied) != applied)
+        {
+            return null;
+        }
 
-    /// <summary>Takes one input and returns what has to be done, in order.</summary>
-    /// <param name="now">Time since an arbitrary origin; never goes back.</param>
-    /// <param name="input">What happened.</param>
+        return new SnapshotInfo(_state.Log.IdAt(applied), MembershipAt(applied).Of(_state.Identity));
+    }
+
+    /// <summary>Processes one input, and returns the effects that the caller has to carry out, in order.</summary>
+    /// <param name="now">Monotonic time since an arbitrary origin.</param>
+    /// <param name="input">The message, timer, request or confirmation to process.</param>
     /// <returns>A list that is valid until the next call.</returns>
     /// <exception cref="InvariantViolationException">The member must stop; the core must not be stepped again.</exception>
     public IReadOnlyList<Effect> Step(TimeSpan now, RaftInput input)
@@ -233,8 +341,17 @@ public sealed partial class RaftCore
         Dispatch(input);
         _founding.Continue(_receive);
         _introductions.ReadOwnTenure();
+        ContinueLeading();
+        return _state.Effects;
+    }
 
-        // Each of these may end the leadership.
+    /// <summary>
+    /// Advances a leader's pending work after each input: a transfer, a membership change, a recovery, reads, deferred batches and
+    /// heartbeats. Does nothing if this member does not lead.
+    /// </summary>
+    private void ContinueLeading()
+    {
+        // The leadership is read again for each part, because the part before may have ended it.
         if (_state.Leadership is { } transferring)
         {
             ContinueTransfer(transferring);
@@ -254,13 +371,12 @@ public sealed partial class RaftCore
         if (_state.Leadership is { } leadership)
         {
             _leaderReads.Continue(leadership);
-            _leader.Sender.ContinueSparing(leadership);
+            _leader.Sender.ContinueDeferring(leadership);
             _leader.ReviewHeartbeats(leadership);
         }
-
-        return _state.Effects;
     }
 
+    /// <summary>Passes an input to the component that handles its type.</summary>
     private void Dispatch(RaftInput input)
     {
         switch (input)
@@ -279,17 +395,7 @@ public sealed partial class RaftCore
                 break;
 
             case RaftInput.Durable durable:
-                _state.ConfirmDurable(durable.Mark);
-                _election.OnDurable();
-                _leader.TryCommit();
-                _recovery.OnDurable();
-                _committed.OnDurable();
-                if (!HasEnded)
-                {
-                    BeginWhenReady();
-                    _introductions.Release(_handle);
-                }
-
+                OnDurable(durable.Mark);
                 break;
 
             case RaftInput.Applied applied:
@@ -302,13 +408,13 @@ public sealed partial class RaftCore
                 break;
 
             case RaftInput.ReadIndex read:
-                Read(read);
+                OnRead(read);
                 break;
 
             case RaftInput.TimerElapsed elapsed:
-                if (_state.Timers.Take(elapsed.Timer, elapsed.Generation))
+                if (_state.Timers.TryAcceptTick(elapsed.Timer, elapsed.Generation))
                 {
-                    Tick(elapsed.Timer);
+                    OnTimerElapsed(elapsed.Timer);
                 }
 
                 break;
@@ -397,7 +503,7 @@ public sealed partial class RaftCore
 
             case RaftInput.Campaign:
                 _founding.OnElectionDue(isUrged: true);
-                _election.OnAsked();
+                _election.OnCampaignRequested();
                 break;
 
             case RaftInput.ChangeMembership change:
@@ -417,11 +523,7 @@ public sealed partial class RaftCore
                 break;
 
             case RaftInput.Start:
-                Invariant.That(!_started && !_starting, "A core starts once.");
-                _starting = true;
-                _state.BeginToApply();
-                _founding.Begin();
-                BeginWhenReady();
+                OnStart();
                 break;
 
             default:
@@ -429,10 +531,47 @@ public sealed partial class RaftCore
         }
     }
 
+    /// <summary>
+    /// True if this member leads, and the peer answers from an empty disk, so that it waits to be removed and added again.
+    /// </summary>
     internal bool AwaitsHealing(NodeId id) => _healing.AwaitsHealing(id);
 
-    /// <summary>A member takes part when its incarnation is on its disk.</summary>
-    private void BeginWhenReady()
+    /// <summary>
+    /// Starts the member: delivers the entries known to be committed to the state machine, and persists an incarnation ID if the journal
+    /// has none. The member takes part in the protocol as soon as that ID is durable.
+    /// </summary>
+    private void OnStart()
+    {
+        Invariant.That(!_started && !_starting, "A core starts once.");
+        _starting = true;
+        _state.BeginToApply();
+        _founding.Begin();
+        CompleteStartIfDurable();
+    }
+
+    /// <summary>
+    /// Handles the journal's confirmation of all writes up to <paramref name="mark"/>, and continues whatever has waited for them: held
+    /// replies, a candidate's own vote, a leader's commit, the start, and held messages.
+    /// </summary>
+    private void OnDurable(JournalMark mark)
+    {
+        _state.ConfirmDurable(mark);
+        _election.OnDurable();
+        _leader.TryCommit();
+        _recovery.OnDurable();
+        _committed.OnDurable();
+        if (!HasEnded)
+        {
+            CompleteStartIfDurable();
+            _introductions.Release(_handle);
+        }
+    }
+
+    /// <summary>
+    /// Completes the start if the member's incarnation ID is durable: the member becomes a follower and introduces itself to its peers. It
+    /// must wait for that, because no peer may learn an ID that a crash could take back.
+    /// </summary>
+    private void CompleteStartIfDurable()
     {
         if (_starting && _introductions.MaySpeak)
         {
@@ -444,7 +583,8 @@ public sealed partial class RaftCore
         }
     }
 
-    private void Tick(RaftTimer timer)
+    /// <summary>Runs the handlers of a timer that has elapsed. The caller has already filtered out stale ticks.</summary>
+    private void OnTimerElapsed(RaftTimer timer)
     {
         switch (timer)
         {
@@ -479,16 +619,20 @@ public sealed partial class RaftCore
                 break;
 
             case RaftTimer.Spared:
-                _leader.Sender.OnSparedDue();
+                _leader.Sender.OnDeferralElapsed();
                 break;
         }
     }
 
-    private void Read(RaftInput.ReadIndex read)
+    /// <summary>
+    /// Starts a linearizable read. A member that does not lead asks its leader for the read index. A leader answers at once if the read
+    /// accepts a lease and the lease is valid, and otherwise queues the read until a quorum confirms its leadership.
+    /// </summary>
+    private void OnRead(RaftInput.ReadIndex read)
     {
         if (_state.Leadership is not { } leadership)
         {
-            _forwardedReads.Ask(read.Ticket);
+            _forwardedReads.Enqueue(read.Ticket);
         }
         else if (read.Lease && leadership.Lease.IsValid(leadership))
         {
@@ -496,7 +640,7 @@ public sealed partial class RaftCore
         }
         else
         {
-            leadership.Reads.Ask(read.Ticket);
+            leadership.Reads.Enqueue(read.Ticket);
         }
     }
 }

@@ -2,31 +2,41 @@ using System.ComponentModel;
 
 namespace RaftActors.Protocol;
 
-/// <summary>What a core needs to know besides what the journal holds. Immutable.</summary>
+/// <summary>
+/// The settings of one member's <see cref="RaftCore"/>: everything that it needs besides the contents of its journal. Immutable.
+/// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record RaftOptions
 {
+    /// <summary>The default of <see cref="ReservedEntries"/>: how many entries a compaction keeps for peers that lag a little.</summary>
     internal const int DefaultReservedEntries = 10_000;
+
+    /// <summary>
+    /// The default of <see cref="ReservedBytes"/>: the size limit of the entries that a compaction keeps for peers that lag a little.
+    /// </summary>
     internal const long DefaultReservedBytes = 16 << 20;
 
-    /// <summary>This member.</summary>
+    /// <summary>This member's ID.</summary>
     public required NodeId Self { get; init; }
 
     /// <summary>
-    /// The members of the stream at its first start; what the journal says afterwards overrules it. Empty for a member that joins a stream that exists: it
-    /// neither votes nor campaigns before a leader has told it of a membership.
+    /// The members of the stream at its first start; memberships in the journal override it. It is empty for a member that joins an
+    /// existing stream, which neither votes nor campaigns until a leader has sent it a membership.
     /// </summary>
     public required StreamMembership Membership { get; init; }
 
     /// <summary>The minimum time without a leader before a member starts an election. It must exceed the heartbeat interval.</summary>
     public TimeSpan ElectionTimeoutMin { get; init; } = TimeSpan.FromMilliseconds(1000);
 
-    /// <summary>The maximum; each timeout is chosen uniformly at random between the two (Raft paper section 5.2).</summary>
+    /// <summary>
+    /// The maximum time without a leader before a member starts an election. Each timeout is chosen at random between the minimum and this
+    /// (Raft paper section 5.2).
+    /// </summary>
     public TimeSpan ElectionTimeoutMax { get; init; } = TimeSpan.FromMilliseconds(2000);
 
     /// <summary>
-    /// The same number for all members of a stream, another one for each stream: it determines which member campaigns first, so that
-    /// streams with the same members have different leaders. 0: the order is random.
+    /// The seed of the order in which the voters campaign; 0 for no fixed order. It must be the same on all members of a stream, and should
+    /// differ between streams, so that streams with the same members get different leaders.
     /// </summary>
     public ulong ElectionOrder { get; init; }
 
@@ -34,12 +44,16 @@ public sealed record RaftOptions
     public TimeSpan HeartbeatInterval { get; init; } = TimeSpan.FromMilliseconds(100);
 
     /// <summary>
-    /// After this long with nothing but heartbeats, the stream quiesces: no heartbeats, no timers, until something happens or the shell
-    /// says that a member is silent (<see cref="Effect.Quiesced"/>). Zero: never. A stream in which some members lack it does not quiesce.
+    /// How long a stream must be idle before it quiesces; zero for never. It then has no heartbeats or timers until there is activity, or
+    /// the runtime reports a member as silent (<see cref="Effect.Quiesced"/>). A stream quiesces only if its reachable members all have
+    /// this set.
     /// </summary>
     public TimeSpan QuiesceAfter { get; init; }
 
-    /// <summary>Ask for pre-votes before raising the term (thesis section 9.6).</summary>
+    /// <summary>
+    /// True to ask for pre-votes before raising the term, so that a member that is cut off does not disrupt the others (thesis section
+    /// 9.6).
+    /// </summary>
     public bool PreVote { get; init; } = true;
 
     /// <summary>A leader that has not heard from a quorum for an election timeout steps down (thesis section 6.2).</summary>
@@ -49,15 +63,15 @@ public sealed record RaftOptions
     public int MaxAppendBytes { get; init; } = 1 << 20;
 
     /// <summary>
-    /// Bytes of headroom before each batch of proposals, in the same array, for whatever the shell puts around a batch that it sends
-    /// (<see cref="EntryBatch.TryTakeRoom"/>).
+    /// The bytes left free before each batch of proposals, in the same array, so that the runtime can add a frame header without copying
+    /// the batch (<see cref="EntryBatch.TryTakeRoom"/>).
     /// </summary>
     public int BatchRoom { get; init; }
 
-    /// <summary>Append messages to one peer that may wait for their answer.</summary>
+    /// <summary>The most appends that a leader may have sent to one peer without an acknowledgement.</summary>
     public int MaxInFlightAppends { get; init; } = 64;
 
-    /// <summary>Bytes of entries to one peer that may wait for their answer.</summary>
+    /// <summary>The bytes of unacknowledged entries at which a leader stops sending further appends to a peer.</summary>
     public long MaxInFlightBytes { get; init; } = 16 << 20;
 
     /// <summary>
@@ -66,7 +80,9 @@ public sealed record RaftOptions
     /// </summary>
     public int CoalesceAppendsBelow { get; init; }
 
-    /// <summary>A peer is near when the network answers a heartbeat within this time. Above 0.</summary>
+    /// <summary>
+    /// The longest network round trip at which a peer counts as near. Appends are coalesced or deferred only for near peers. Above 0.
+    /// </summary>
     public TimeSpan CoalesceAppendsRoundTrip { get; init; } = TimeSpan.FromMilliseconds(1);
 
     /// <summary>
@@ -77,8 +93,8 @@ public sealed record RaftOptions
     public int SpareAppendsBelow { get; init; }
 
     /// <summary>
-    /// The maximum delay of a deferred batch, and after which time without an answer the others no longer count as prompt. Above 0;
-    /// heartbeats are an upper bound.
+    /// The longest delay of a deferred batch. It is also the time after which a peer with an unacknowledged append no longer counts as
+    /// prompt. Above 0; the heartbeat interval is an upper bound.
     /// </summary>
     public TimeSpan SpareAppendsFor { get; init; } = TimeSpan.FromMilliseconds(5);
 
@@ -88,25 +104,28 @@ public sealed record RaftOptions
     /// </summary>
     public int SpareAppendsFromRate { get; init; }
 
-    /// <summary>
-    /// Entries that a leader accepts before the oldest of them is committed; above it, proposals are refused as overloaded.
-    /// </summary>
+    /// <summary>The most proposed entries that may be uncommitted at a leader. Further proposals are refused as overloaded.</summary>
     public int MaxUncommittedEntries { get; init; } = 100_000;
 
-    /// <summary>The same in bytes.</summary>
+    /// <summary>
+    /// The most bytes of proposed entries that may be uncommitted at a leader. Further proposals are refused as overloaded.
+    /// </summary>
     public long MaxUncommittedBytes { get; init; } = 64 << 20;
 
     /// <summary>
-    /// Bytes of entries that stay in memory once they are on disk; older ones are read from the journal for peers that still need them.
-    /// Above 0. What is not on disk yet is additional.
+    /// The most bytes of entries that stay in memory once they are on disk. Older ones are read from the journal when they are needed.
+    /// Entries that are not durable yet always stay. Above 0.
     /// </summary>
     public long MaxLogBytesInMemory { get; init; } = 64 << 20;
 
-    /// <summary>The same in entries. Above 0.</summary>
+    /// <summary>
+    /// The most entries that stay in memory once they are on disk. Older ones are read from the journal when they are needed. Above 0.
+    /// </summary>
     public int MaxLogEntriesInMemory { get; init; } = 100_000;
 
     /// <summary>
-    /// Bytes of entries that stay in memory although every live peer and the state machine has them: the next leader may have to send them. 0 or above. They count within <see cref="MaxLogBytesInMemory"/>.
+    /// The bytes of entries that stay in memory although every live peer and the state machine have them, because a new leader may have to
+    /// send them. They count towards <see cref="MaxLogBytesInMemory"/>. 0 or above.
     /// </summary>
     public long SpareLogBytesInMemory { get; init; } = 1 << 20;
 
@@ -116,12 +135,15 @@ public sealed record RaftOptions
     public int MaxEntryReads { get; init; } = 4;
 
     /// <summary>
-    /// Committed entries that the state machine may not have applied yet. Above it a leader refuses proposals, and a follower takes no entries from its leader until it has caught up.
-    /// It also bounds what the state machine is given at a time. Above 0.
+    /// The limit on committed entries that the state machine has not applied. At the limit, a leader refuses proposals, and a follower
+    /// accepts no entries until it has caught up. It also bounds how much the state machine is given at a time. Above 0.
     /// </summary>
     public int MaxUnappliedEntries { get; init; } = 500_000;
 
-    /// <summary>The same in bytes of batches that the state machine was given. Above 0.</summary>
+    /// <summary>
+    /// The limit on the bytes of batches that the state machine was given and has not applied. At the limit, a leader refuses proposals,
+    /// and a follower accepts no entries. Above 0.
+    /// </summary>
     public long MaxUnappliedBytes { get; init; } = 64 << 20;
 
     /// <summary>The longest pause of a peer's replication that may be asked for (<see cref="RaftInput.PauseReplication"/>).</summary>
@@ -134,23 +156,28 @@ public sealed record RaftOptions
     /// </summary>
     public int PaceLagEntries { get; init; }
 
-    /// <summary>The same in bytes of entries; 0: no such bound.</summary>
+    /// <summary>
+    /// How many bytes of entries the slowest healthy member's disk may be behind the leader's log before the leader refuses proposals; 0
+    /// for no limit.
+    /// </summary>
     public long PaceLagBytes { get; init; }
 
     /// <summary>
-    /// How long the slowest healthy member's disk may have lacked an entry (a recovery point objective in time); above it the leader refuses proposals. Zero: no such bound.
+    /// How long the slowest healthy member's disk may have lacked an entry before the leader refuses proposals (a recovery point
+    /// objective); zero for no limit.
     /// </summary>
     public TimeSpan PaceLagTime { get; init; }
 
     /// <summary>
-    /// How long the slowest healthy member would need to apply everything in the leader's log, at the speed at which it applies now (a recovery time objective); above it the leader refuses
-    /// proposals. Zero: no such bound.
+    /// How long the slowest healthy member may need to apply the leader's whole log at its present speed, before the leader refuses
+    /// proposals (a recovery time objective); zero for no limit.
     /// </summary>
     public TimeSpan PaceApplyTime { get; init; }
 
     /// <summary>
-    /// A leader commits only what all voters that are healthy have on disk, itself included, and never with less than a quorum (NuRaft: use_full_consensus_among_healthy_members). It only ever makes
-    /// commitment later. A voter that is silent, paused, unreachable, gets a snapshot, or holds a commit back for <see cref="ElectionTimeoutMin"/> does not count until it has caught up.
+    /// True if a leader commits only what all healthy voters have on disk, itself included, and never with less than a quorum (NuRaft:
+    /// use_full_consensus_among_healthy_members). It can only delay commits. A voter that is silent, paused, unreachable, gets a snapshot,
+    /// or holds a commit back for <see cref="ElectionTimeoutMin"/> is not waited for until it has caught up.
     /// </summary>
     public bool FullConsensus { get; init; }
 
@@ -170,17 +197,18 @@ public sealed record RaftOptions
     /// </summary>
     public bool CommitNoticesAfterApply { get; init; }
 
-    /// <summary>Reads that may wait for their confirmation; above it, reads are refused.</summary>
+    /// <summary>The most linearizable reads that may wait for their confirmation. Further reads are refused.</summary>
     public int MaxPendingReads { get; init; } = 10_000;
 
     /// <summary>
-    /// Entries that a snapshot covers and that the log keeps anyway, so that a peer that lags a little does not need the whole snapshot.
+    /// How many entries a compaction keeps although the snapshot covers them, so that a peer that lags a little does not need the whole
+    /// snapshot.
     /// </summary>
     public int ReservedEntries { get; init; } = DefaultReservedEntries;
 
     /// <summary>
-    /// Bytes of those entries. A larger snapshot raises it to its own size, up to 64 MiB, so that a peer gets what is less to send. Batches
-    /// are not cut, so the oldest one may exceed it.
+    /// The size limit of the <see cref="ReservedEntries"/> that a compaction keeps. A larger snapshot raises it to its own size, up to 64
+    /// MiB, so that a lagging peer gets whichever is less to send. Batches are not cut, so the oldest one may exceed it.
     /// </summary>
     public long ReservedBytes { get; init; } = DefaultReservedBytes;
 
@@ -205,11 +233,15 @@ public sealed record RaftOptions
     public NodeId FirstLeader { get; init; }
 
     /// <summary>
-    /// The term of the date at this start (<see cref="Epochs.Begin"/>). A member that would begin an epoch campaigns in it, or above.
+    /// The term that corresponds to the date of this start (<see cref="Epochs.Begin"/>). A member that has to begin a new epoch, as after a
+    /// restore, campaigns in at least this term, which is above all terms of the lost history.
     /// </summary>
     public Term EpochTerm { get; init; }
 
-    /// <summary>The stream's first leader begins an epoch.</summary>
+    /// <summary>
+    /// True if the stream's first leader starts in <see cref="EpochTerm"/> and after a gap in the indexes, because the stream's ID may have
+    /// been used in a history that was lost.
+    /// </summary>
     public bool FoundsInEpoch { get; init; }
 
     /// <summary>
@@ -219,16 +251,22 @@ public sealed record RaftOptions
     public TimeSpan PrioritySwitchAfter { get; init; } = TimeSpan.FromSeconds(10);
 
     /// <summary>
-    /// A leader may answer reads that ask for it (<see cref="RaftInput.ReadIndex.Lease"/>) without a round trip while it holds a lease
-    /// (thesis section 6.4.1). All members of the stream must have the same here, or a member without it votes too early. A member that has
-    /// just started gives no vote for the minimum election timeout.
+    /// True if a leader that holds a lease may answer reads without a round trip, when they ask for it
+    /// (<see cref="RaftInput.ReadIndex.Lease"/>, thesis section 6.4.1). All members of the stream must have the same value, or one without
+    /// it votes too early. A member that has just started grants no vote for the minimum election timeout.
     /// </summary>
     public bool LeaseReads { get; init; }
 
-    /// <summary>How much faster or slower than time the clock of any member may run, as a fraction: 0.01 for 1 %; from 0 to below 1. With a clock outside of it, lease reads may miss writes.</summary>
+    /// <summary>
+    /// How much faster or slower than real time the clock of any member may run, as a fraction: 0.01 for 1 %, and below 1. Leases are
+    /// shortened accordingly. If a clock drifts more, lease reads may miss writes.
+    /// </summary>
     public double MaxClockDrift { get; init; } = 0.01;
 
-    /// <summary>A new voter gets its vote when it lacks at most this many entries, or caught up within an election timeout (thesis section 4.2.1).</summary>
+    /// <summary>
+    /// A new member is promoted to voter when it lacks at most this many entries, or has caught up within an election timeout (thesis
+    /// section 4.2.1).
+    /// </summary>
     public int CatchUpMargin { get; init; } = 100;
 
     /// <summary>How many rounds a new voter may take to catch up (thesis section 4.2.1).</summary>
@@ -238,14 +276,14 @@ public sealed record RaftOptions
     public TimeSpan CatchUpTimeout { get; init; } = TimeSpan.FromSeconds(30);
 
     /// <summary>
-    /// The incarnation that this member takes when its journal names none: a number that no other start of any member generates, above 0. A
-    /// member with a journal keeps the one that is stored there. 0: the member has none, and peers cannot tell whether it lost its journal.
+    /// The incarnation ID that this member stores if its journal has none: a number above 0 that no other start of any member generates. A
+    /// changed ID shows peers that the member has lost its journal. With 0 the member has none, and they cannot tell.
     /// </summary>
     public ulong Incarnation { get; init; }
 
     /// <summary>
-    /// A stream that is formed by this member gets an identity, generated from <see cref="RandomSeed"/>, and members of other streams are
-    /// ignored. False for members that know nothing of identities.
+    /// True if streams have random identities: this member generates one from <see cref="RandomSeed"/> as the first leader, and ignores
+    /// members with another one. False makes it behave like a release without identities.
     /// </summary>
     public bool Identifies { get; init; }
 
@@ -258,11 +296,15 @@ public sealed record RaftOptions
     /// <summary>An empty member helps to found the stream only when every listed node has answered. False: a quorum is enough.</summary>
     public bool WaitsForAllFounders { get; init; }
 
-    /// <summary>As leader, this member begins to heal peers that return with an empty disk. Any leader finishes a healing.</summary>
+    /// <summary>
+    /// True if this member, as leader, removes and adds again a peer that returns with an empty disk. Any leader finishes such a healing
+    /// once it has begun.
+    /// </summary>
     public bool HealsEmptyDisks { get; init; }
 
     /// <summary>
-    /// An empty member never founds the stream. It joins one that a listed node holds, or reports <see cref="Effect.FoundingDue"/>.
+    /// True if this member never founds the stream while it is empty. It joins one that a listed node holds, or reports
+    /// <see cref="Effect.FoundingDue"/>.
     /// </summary>
     public bool DefersFounding { get; init; }
 
@@ -278,12 +320,13 @@ public sealed record RaftOptions
     /// </summary>
     public ulong RandomSeed { get; init; }
 
-    /// <summary>Throws when the values contradict each other.</summary>
+    /// <summary>Checks that each option is in its allowed range, and that they fit together.</summary>
     /// <exception cref="ArgumentException">Says which value, and what is allowed.</exception>
     internal void Validate()
     {
         Require(!Self.IsNone, nameof(Self), Self, "a node id above 0");
-        Require(Membership.Members.IsEmpty || Membership.Find(Self) is not null, nameof(Membership), "(without this member)", "a membership that names this member, or an empty one");
+        bool isMemberOrJoining = Membership.Members.IsEmpty || Membership.Find(Self) is not null;
+        Require(isMemberOrJoining, nameof(Membership), "(without this member)", "a membership that names this member, or an empty one");
         string? rule = Membership.Members.IsEmpty ? null : Membership.Quorum.WhyImpossible(Membership.Members);
         Require(rule is null, nameof(Membership), Membership.Quorum, $"a quorum rule that fits its members: {rule}");
         Require(PrioritySwitchAfter >= TimeSpan.Zero, nameof(PrioritySwitchAfter), PrioritySwitchAfter, "0 or above");
@@ -294,7 +337,11 @@ public sealed record RaftOptions
         Require(CatchUpTimeout > TimeSpan.Zero, nameof(CatchUpTimeout), CatchUpTimeout, "above 0");
         Require(HeartbeatInterval > TimeSpan.Zero, nameof(HeartbeatInterval), HeartbeatInterval, "above 0");
         Require(ElectionTimeoutMin > HeartbeatInterval, nameof(ElectionTimeoutMin), ElectionTimeoutMin, "above the heartbeat interval");
-        Require(ElectionTimeoutMax >= ElectionTimeoutMin, nameof(ElectionTimeoutMax), ElectionTimeoutMax, "not below the shortest election timeout");
+        Require(
+            ElectionTimeoutMax >= ElectionTimeoutMin,
+            nameof(ElectionTimeoutMax),
+            ElectionTimeoutMax,
+            "not below the shortest election timeout");
         Require(QuiesceAfter >= TimeSpan.Zero, nameof(QuiesceAfter), QuiesceAfter, "0 or above");
         Require(MaxAppendBytes > 0, nameof(MaxAppendBytes), MaxAppendBytes, "above 0");
         Require(BatchRoom >= 0, nameof(BatchRoom), BatchRoom, "0 or above");
@@ -324,6 +371,10 @@ public sealed record RaftOptions
         Require(MaxPendingReads > 0, nameof(MaxPendingReads), MaxPendingReads, "above 0");
     }
 
+    /// <summary>
+    /// Throws an <see cref="ArgumentException"/> that names the option, its value and what is allowed, unless <paramref name="holds"/> is
+    /// true.
+    /// </summary>
     private static void Require(bool holds, string name, object value, string allowed)
     {
         if (!holds)

@@ -1,45 +1,62 @@
 namespace RaftActors.Protocol;
 
 /// <summary>
-/// Options of a running member that may be changed at any time, because no promise to a peer or a client depends on them. What is null
-/// stays as it is.
+/// Changes to the options of a running member. These options may change at any time, because no guarantee to a peer or a client depends on
+/// them. A property that is null leaves its option unchanged.
 /// </summary>
 public sealed record RaftTuning
 {
-    /// <summary>Nothing is changed.</summary>
+    /// <summary>A tuning that changes no option.</summary>
     public static RaftTuning None { get; } = new();
 
-    /// <summary><see cref="RaftOptions.ManualElection"/>.</summary>
+    /// <summary>
+    /// Whether the member campaigns only when told to (<see cref="RaftOptions.ManualElection"/>); null leaves it unchanged.
+    /// </summary>
     public bool? ManualElection { get; init; }
 
-    /// <summary><see cref="RaftOptions.PrioritySwitchAfter"/>; zero: never.</summary>
+    /// <summary>
+    /// How long a voter with a higher priority must be up to date before it gets leadership
+    /// (<see cref="RaftOptions.PrioritySwitchAfter"/>); zero for never, null for no change.
+    /// </summary>
     public TimeSpan? PrioritySwitchAfter { get; init; }
 
-    /// <summary><see cref="RaftOptions.PaceLagEntries"/>; 0: no bound.</summary>
+    /// <summary>
+    /// The lag of a peer, in entries, at which the leader refuses proposals (<see cref="RaftOptions.PaceLagEntries"/>); 0 for no limit,
+    /// null for no change.
+    /// </summary>
     public int? PaceLagEntries { get; init; }
 
-    /// <summary><see cref="RaftOptions.PaceLagBytes"/>; 0: no bound.</summary>
+    /// <summary>
+    /// The lag of a peer, in bytes, at which the leader refuses proposals (<see cref="RaftOptions.PaceLagBytes"/>); 0 for no limit, null
+    /// for no change.
+    /// </summary>
     public long? PaceLagBytes { get; init; }
 
-    /// <summary><see cref="RaftOptions.PaceLagTime"/>; zero: no bound.</summary>
+    /// <summary>
+    /// How long a peer may lack an entry before the leader refuses proposals (<see cref="RaftOptions.PaceLagTime"/>); zero for no limit,
+    /// null for no change.
+    /// </summary>
     public TimeSpan? PaceLagTime { get; init; }
 
     /// <summary>
-    /// <see cref="RaftOptions.ElectionTimeoutMin"/> (braft: reset_election_timeout_ms); at least three heartbeat intervals. Applies from
-    /// the next timeout on, and not where leases depend on it.
+    /// The new minimum election timeout (braft: reset_election_timeout_ms); null for no change. It must be at least three heartbeat
+    /// intervals, applies from the next timeout on, and cannot be changed while lease reads are on.
     /// </summary>
     public TimeSpan? ElectionTimeoutMin { get; init; }
 
-    /// <summary><see cref="RaftOptions.ElectionTimeoutMax"/>.</summary>
+    /// <summary>The new maximum election timeout; null for no change. It cannot be changed while lease reads are on.</summary>
     public TimeSpan? ElectionTimeoutMax { get; init; }
 
-    /// <summary><see cref="RaftOptions.PaceApplyTime"/>; zero: no bound.</summary>
+    /// <summary>
+    /// How long a peer may need to apply its backlog before the leader refuses proposals (<see cref="RaftOptions.PaceApplyTime"/>); zero
+    /// for no limit, null for no change.
+    /// </summary>
     public TimeSpan? PaceApplyTime { get; init; }
 
-    /// <summary><see cref="RaftOptions.FullConsensus"/>.</summary>
+    /// <summary>Whether commits wait for all healthy voters (<see cref="RaftOptions.FullConsensus"/>); null leaves it unchanged.</summary>
     public bool? FullConsensus { get; init; }
 
-    /// <summary>This change after <paramref name="earlier"/> ones.</summary>
+    /// <summary>Combines this tuning with an <paramref name="earlier"/> one. Where both set an option, this one wins.</summary>
     /// <param name="earlier">What was changed before.</param>
     public RaftTuning After(RaftTuning earlier) => new()
     {
@@ -54,7 +71,7 @@ public sealed record RaftTuning
         FullConsensus = FullConsensus ?? earlier.FullConsensus,
     };
 
-    /// <summary>Options with this change.</summary>
+    /// <summary>Returns a validated copy of the options with these changes.</summary>
     /// <param name="options">The options.</param>
     /// <exception cref="ArgumentException">A value is invalid.</exception>
     public RaftOptions ApplyTo(RaftOptions options)
@@ -76,6 +93,10 @@ public sealed record RaftTuning
         return tuned;
     }
 
+    /// <summary>
+    /// Validates a change of the election timeouts. It throws if leases are on, which need the same timeout on all members, or if the
+    /// minimum is below three heartbeat intervals.
+    /// </summary>
     private void CheckElectionTimeout(RaftOptions options, RaftOptions tuned)
     {
         if (ElectionTimeoutMin is null && ElectionTimeoutMax is null)
@@ -83,7 +104,8 @@ public sealed record RaftTuning
             return;
         }
 
-        if (options.LeaseReads && (tuned.ElectionTimeoutMin != options.ElectionTimeoutMin || tuned.ElectionTimeoutMax != options.ElectionTimeoutMax))
+        bool hasChanged = tuned.ElectionTimeoutMin != options.ElectionTimeoutMin || tuned.ElectionTimeoutMax != options.ElectionTimeoutMax;
+        if (options.LeaseReads && hasChanged)
         {
             throw new ArgumentException(
                 "The election timeout cannot be changed while lease-reads is on: leases require the same timeout on all members.",
@@ -93,7 +115,8 @@ public sealed record RaftTuning
         if (tuned.ElectionTimeoutMin < 3 * tuned.HeartbeatInterval)
         {
             throw new ArgumentException(
-                $"{nameof(ElectionTimeoutMin)} is {tuned.ElectionTimeoutMin}; allowed is at least three heartbeat intervals ({3 * tuned.HeartbeatInterval}), or one lost heartbeat starts an election.",
+                $"{nameof(ElectionTimeoutMin)} is {tuned.ElectionTimeoutMin}; allowed is at least three heartbeat intervals "
+                    + $"({3 * tuned.HeartbeatInterval}), or one lost heartbeat starts an election.",
                 nameof(tuned));
         }
     }

@@ -3,29 +3,39 @@ using System.ComponentModel;
 namespace RaftActors.Protocol;
 
 /// <summary>
-/// Holds what must not leave before the journal has confirmed a write: votes, append acknowledgements, a
-/// candidate's request for votes. Whatever is in here is invisible to the shell until <see cref="Release"/>,
-/// so no shell can send it too early (etcd: messages after append; openraft: IO ordering).
+/// Holds back the messages that must not leave before the journal has confirmed a write: votes, acknowledgements, and a candidate's vote
+/// requests. The runtime does not see them until <see cref="Release"/>, so it cannot send them too early (etcd: messages after append;
+/// openraft: IO ordering).
 /// </summary>
 /// <remarks>
-/// What waits for an earlier write overtakes what waits for a later one: a heartbeat's answer needs the term on disk, not
-/// the entries that are being written. Replies carry tokens, so their order does not matter.
+/// A message that waits for an earlier write overtakes one that waits for a later write. For example, the reply to a heartbeat needs only
+/// the term on disk, not the entries that are being written. Replies carry tokens, so their order does not matter.
 /// </remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class DurableOutbox
 {
+    /// <summary>The replies that wait for the journal, ordered by the write that they need, and then by arrival.</summary>
     private readonly PriorityQueue<Held, (JournalMark Mark, long Order)> _held = new();
+
+    /// <summary>
+    /// A candidate's vote requests that wait until the write of its own term and vote is durable; null if there are none.
+    /// </summary>
     private (JournalMark Needs, Effect.BeginVoteRound Round)? _round;
+
+    /// <summary>Numbers the held replies, so that those which wait for the same write leave in the order in which they came.</summary>
     private long _order;
 
     /// <summary>The newest write that the journal has confirmed.</summary>
     public JournalMark Durable { get; private set; }
 
-    /// <summary>How many effects wait.</summary>
+    /// <summary>The number of replies that wait for the journal, plus one for a waiting vote round.</summary>
     public int Count => _held.Count + (_round is null ? 0 : 1);
 
-    /// <summary>Sends <paramref name="promise"/> when the write <paramref name="needs"/> is on disk; at once when it is already.</summary>
-    internal void Hold<T>(JournalMark needs, NodeId to, T promise, List<Effect> now)
+    /// <summary>
+    /// Holds a vote or an acknowledgement back until the journal write <paramref name="needs"/> is durable. If it is already, the message
+    /// is added to the current step's <paramref name="effects"/> at once.
+    /// </summary>
+    internal void Hold<T>(JournalMark needs, NodeId to, T promise, List<Effect> effects)
         where T : PeerMessage, IPromise
     {
 #if RAFT_MUTANTS
@@ -37,41 +47,46 @@ public sealed class DurableOutbox
 #endif
         if (needs <= Durable)
         {
-            now.Add(Open(needs, to, promise));
+            effects.Add(CreateSend(needs, to, promise));
             return;
         }
 
-        _held.Enqueue(new Held(to, promise), (needs, ++_order));
+        _order++;
+        _held.Enqueue(new Held(to, promise), (needs, _order));
     }
 
-    /// <summary>Opens a vote round when the candidate's own term and vote are on disk. There is one at a time.</summary>
-    internal void Hold(JournalMark needs, Effect.BeginVoteRound round, List<Effect> now)
+    /// <summary>
+    /// Holds a candidate's vote requests back until the write <paramref name="needs"/>, with its term and its own vote, is durable. If it
+    /// is already, the round is added to the current step's <paramref name="effects"/> at once. Only one round waits at a time.
+    /// </summary>
+    internal void Hold(JournalMark needs, Effect.BeginVoteRound round, List<Effect> effects)
     {
         if (needs <= Durable)
         {
-            now.Add(round);
+            effects.Add(round);
             return;
         }
 
         _round = (needs, round);
     }
 
-    /// <summary>The candidate has given up before its round could open.</summary>
+    /// <summary>Discards the vote requests that still wait for the journal, because the member is no longer that candidate.</summary>
     internal void CancelRound() => _round = null;
 
-    /// <summary>What waits was promised to members of a history that this member has left: nobody gets it.</summary>
+    /// <summary>
+    /// Discards all held messages after a forced recovery. They were meant for members of the generation that this member has left.
+    /// </summary>
     internal void Clear()
     {
         _held.Clear();
         _round = null;
     }
 
-    /// <summary>The journal has confirmed everything up to <paramref name="durable"/>: what waited for it becomes visible.</summary>
-    /// <remarks>
-    /// Acknowledgements to one leader that open together become one: the highest index, and the highest token, which
-    /// covers all lower tokens of its term.
-    /// </remarks>
-    internal void Release(JournalMark durable, List<Effect> now)
+    /// <summary>
+    /// Records that the journal has confirmed all writes up to <paramref name="durable"/>, and adds the messages that waited for them to
+    /// <paramref name="effects"/>. Consecutive acknowledgements to the same leader in the same term are merged into one.
+    /// </summary>
+    internal void Release(JournalMark durable, List<Effect> effects)
     {
         if (durable > Durable)
         {
@@ -81,37 +96,55 @@ public sealed class DurableOutbox
         if (_round is { } held && held.Needs <= Durable)
         {
             _round = null;
-            now.Add(held.Round);
+            effects.Add(held.Round);
         }
 
         while (TryTake(out Held first, out JournalMark needs))
         {
             PeerMessage promise = first.Promise;
-            while (promise is AppendEntriesReply { Accepted: true } one
-                && TryPeek(out Held following)
-                && following.To == first.To
-                && following.Promise is AppendEntriesReply { Accepted: true } other
-                && other.Term == one.Term)
+            while (promise is AppendEntriesReply { Accepted: true } reply && PeekAcknowledgement(first.To, reply.Term) is { } next)
             {
                 TryTake(out _, out needs);
-                promise = one with
-                {
-                    Token = Math.Max(one.Token, other.Token),
-                    CurrentIndex = LogIndex.Max(one.CurrentIndex, other.CurrentIndex),
-                    Applied = LogIndex.Max(one.Applied, other.Applied),
-                    Busy = one.Token > other.Token ? one.Busy : other.Busy,
-                    Fitness = one.Token > other.Token ? one.Fitness : other.Fitness,
-                    IsDiskFull = one.Token > other.Token ? one.IsDiskFull : other.IsDiskFull,
-                };
+                promise = Merge(reply, next);
             }
 
-            now.Add(Open(needs, first.To, promise));
+            effects.Add(CreateSend(needs, first.To, promise));
         }
     }
 
-    private bool TryPeek(out Held held) =>
-        _held.TryPeek(out held, out (JournalMark Mark, long Order) key) && key.Mark <= Durable;
+    /// <summary>
+    /// Merges two acknowledgements to one leader into one. It has the highest indexes and the highest token, which covers all lower tokens
+    /// of its term, and the status of the reply with that token.
+    /// </summary>
+    private static AppendEntriesReply Merge(AppendEntriesReply one, AppendEntriesReply other)
+    {
+        AppendEntriesReply newer = one.Token > other.Token ? one : other;
+        return one with
+        {
+            Token = newer.Token,
+            CurrentIndex = LogIndex.Max(one.CurrentIndex, other.CurrentIndex),
+            Applied = LogIndex.Max(one.Applied, other.Applied),
+            Busy = newer.Busy,
+            Fitness = newer.Fitness,
+            IsDiskFull = newer.IsDiskFull,
+        };
+    }
 
+    /// <summary>
+    /// Returns the next held message, without removing it, if its write is durable and it is an acknowledgement to this leader in this
+    /// term, so that it can be merged. Returns null otherwise.
+    /// </summary>
+    private AppendEntriesReply? PeekAcknowledgement(NodeId leader, Term term)
+    {
+        if (!_held.TryPeek(out Held held, out (JournalMark Mark, long Order) key) || key.Mark > Durable)
+        {
+            return null;
+        }
+
+        return held.To == leader && held.Promise is AppendEntriesReply { Accepted: true } reply && reply.Term == term ? reply : null;
+    }
+
+    /// <summary>Dequeues the next held message and the write that it has waited for, if that write is durable; false otherwise.</summary>
     private bool TryTake(out Held held, out JournalMark needs)
     {
         needs = default;
@@ -125,22 +158,38 @@ public sealed class DurableOutbox
         return true;
     }
 
-    private Effect.Send Open(JournalMark needs, NodeId to, PeerMessage promise) => Effect.Send.Promised(new Pass(this, needs), to, promise);
+    /// <summary>
+    /// Creates the effect that sends a held message. Creating it checks once more that the write <paramref name="needs"/> is durable.
+    /// </summary>
+    private Effect.Send CreateSend(JournalMark needs, NodeId to, PeerMessage promise) =>
+        Effect.Send.Promised(new Pass(this, needs), to, promise);
 
+    /// <summary>A vote or an acknowledgement that waits for a journal write, and its recipient.</summary>
     private readonly record struct Held(NodeId To, PeerMessage Promise);
 
-    /// <summary>Proof that the journal has confirmed; a pass that claims more than the journal did is refused.</summary>
+    /// <summary>
+    /// Proof that the journal has confirmed the write that a message depends on. <see cref="Effect.Send.Promised"/> demands one, so that no
+    /// code can send a vote or an acknowledgement past the outbox.
+    /// </summary>
     internal readonly struct Pass
     {
+        /// <summary>The outbox that knows which writes are durable; null in a default value, which fails the check.</summary>
         private readonly DurableOutbox? _outbox;
+
+        /// <summary>The journal write that has to be durable before the message leaves.</summary>
         private readonly JournalMark _needs;
 
+        /// <summary>
+        /// Creates the claim that <paramref name="outbox"/> has seen the write <paramref name="needs"/> confirmed. <see cref="Check"/>
+        /// verifies it.
+        /// </summary>
         internal Pass(DurableOutbox outbox, JournalMark needs)
         {
             _outbox = outbox;
             _needs = needs;
         }
 
+        /// <summary>Throws unless the journal has confirmed the write that the message depends on.</summary>
         internal void Check()
         {
             if (_outbox is null || _outbox.Durable < _needs)

@@ -3,42 +3,56 @@ using System.ComponentModel;
 namespace RaftActors.Protocol;
 
 /// <summary>
-/// What the shell has to do, as a value, in the order given. An effect that must wait for the disk is not
-/// returned before the disk has confirmed (<see cref="DurableOutbox"/>): whatever <see cref="RaftCore.Step"/>
-/// returns may be done at once.
+/// An instruction from the core to the runtime that drives it, to be carried out in the order given. An effect that depends on a journal
+/// write is not returned before that write is durable (<see cref="DurableOutbox"/>), so whatever <see cref="RaftCore.Step"/> returns may be
+/// done at once.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public abstract partial record Effect
 {
+    /// <summary>Keeps other assemblies from adding kinds of effects.</summary>
     private protected Effect()
     {
     }
 
-    /// <summary>Write to the journal; report <see cref="RaftInput.Durable"/> when it is on disk. A failure is final: stop the node.</summary>
+    /// <summary>
+    /// Tells the runtime to write an event to the journal, and to report <see cref="RaftInput.Durable"/> when it is on disk. If the write
+    /// fails, the member must stop.
+    /// </summary>
     /// <param name="Mark">The number of this write, one more than that of the previous.</param>
     /// <param name="Event">What to write.</param>
     public sealed record Persist(JournalMark Mark, RaftEvent Event) : Effect;
 
-    /// <summary>Send a message to a peer. Loss, duplication and reordering are allowed.</summary>
+    /// <summary>Tells the runtime to send a message to a peer. Loss, duplication and reordering are allowed.</summary>
     public sealed record Send : Effect
     {
+        /// <summary>
+        /// Private, so that a message can be sent only through <see cref="AtOnce"/> or <see cref="Promised"/>, which enforce the rule about
+        /// durability.
+        /// </summary>
         private Send(NodeId to, PeerMessage message)
         {
             To = to;
             Message = message;
         }
 
-        /// <summary>The peer.</summary>
+        /// <summary>The peer to send the message to.</summary>
         public NodeId To { get; }
 
-        /// <summary>What to tell it.</summary>
+        /// <summary>The message to send.</summary>
         public PeerMessage Message { get; }
 
-        /// <summary>For messages that claim nothing about the disk. Promises do not fit: they go through <see cref="DurableOutbox"/>.</summary>
+        /// <summary>
+        /// Creates the effect for a message that claims nothing about this member's disk. The constraint excludes votes and
+        /// acknowledgements, which go through the <see cref="DurableOutbox"/>.
+        /// </summary>
         internal static Send AtOnce<T>(NodeId to, T message)
             where T : PeerMessage, IMayLeaveAtOnce => new(to, message);
 
-        /// <summary>Only the outbox has a pass, and it shows it when the disk has confirmed.</summary>
+        /// <summary>
+        /// Creates the effect for a vote or an acknowledgement. The <paramref name="pass"/> from the <see cref="DurableOutbox"/> proves
+        /// that the journal has confirmed the write that the message depends on; without that, this method throws.
+        /// </summary>
         internal static Send Promised(DurableOutbox.Pass pass, NodeId to, PeerMessage message)
         {
             pass.Check();
@@ -47,29 +61,33 @@ public abstract partial record Effect
     }
 
     /// <summary>
-    /// Ask <paramref name="Peers"/> for their votes, and ask those again that do not answer, until
-    /// <see cref="EndVoteRound"/> or a newer round. Returned only when the candidate's own vote is on disk.
+    /// Tells the runtime to send a vote request to <paramref name="Peers"/>, and to repeat it to those that do not answer, until
+    /// <see cref="EndVoteRound"/> or a newer round. For a real vote it is returned only when the candidate's own vote is on disk.
     /// </summary>
     /// <param name="Request">What to send.</param>
     /// <param name="Peers">Every other voter.</param>
     public sealed record BeginVoteRound(RequestVote Request, IReadOnlyList<NodeId> Peers) : Effect;
 
-    /// <summary>The round is over: stop asking.</summary>
+    /// <summary>Tells the runtime to stop repeating vote requests, because the round is over.</summary>
     public sealed record EndVoteRound : Effect;
 
-    /// <summary>Start (or restart) a timer. Report <see cref="RaftInput.TimerElapsed"/> with the same generation.</summary>
+    /// <summary>
+    /// Tells the runtime to start or restart a timer, and to report <see cref="RaftInput.TimerElapsed"/> with the same generation when it
+    /// elapses.
+    /// </summary>
     /// <param name="Timer">Which one; each exists once.</param>
     /// <param name="Generation">Identifies late ticks of an earlier start.</param>
     /// <param name="After">How long from now.</param>
     public sealed record StartTimer(RaftTimer Timer, long Generation, TimeSpan After) : Effect;
 
-    /// <summary>Stop a timer.</summary>
+    /// <summary>Tells the runtime to cancel a timer.</summary>
     /// <param name="Timer">Which one.</param>
     public sealed record StopTimer(RaftTimer Timer) : Effect;
 
     /// <summary>
-    /// Entries are committed: pass these batches to the state machine, in order. The next ones come when it has capacity
-    /// (<see cref="RaftInput.Applied"/>). <paramref name="First"/> may lie inside the first batch, <paramref name="Last"/> inside the last.
+    /// Tells the runtime to pass committed entries to the state machine, in order. More follow as the state machine reports progress
+    /// (<see cref="RaftInput.Applied"/>). <paramref name="First"/> may lie inside the first batch, and <paramref name="Last"/> inside the
+    /// last.
     /// </summary>
     /// <param name="First">The first newly committed index.</param>
     /// <param name="Last">The last of them.</param>
@@ -77,8 +95,9 @@ public abstract partial record Effect
     public sealed record Commit(LogIndex First, LogIndex Last, IReadOnlyList<EntryBatch> Batches) : Effect;
 
     /// <summary>
-    /// Read entries that are no longer in memory from the journal. Answered by <see cref="RaftInput.EntriesRead"/> or <see cref="RaftInput.EntriesUnreadable"/>, always and once. Entries that
-    /// were replaced later must not be among them; the core checks.
+    /// Tells the runtime to read entries that are no longer in memory from the journal. It must answer exactly once, with
+    /// <see cref="RaftInput.EntriesRead"/> or <see cref="RaftInput.EntriesUnreadable"/>. It must not return entries that were replaced
+    /// later; the core checks that.
     /// </summary>
     /// <param name="Ticket">Comes back with the answer.</param>
     /// <param name="For">The peer that lacks them; none for this member's own state machine.</param>
@@ -87,7 +106,7 @@ public abstract partial record Effect
     /// <param name="MaxBytes">The maximum size of the batches; at least one batch is returned.</param>
     public sealed record ReadEntries(long Ticket, NodeId For, LogIndex First, LogIndex Last, long MaxBytes) : Effect;
 
-    /// <summary>Role, term or known leader changed.</summary>
+    /// <summary>Reports that this member's role, term or known leader has changed.</summary>
     /// <param name="Role">The role now.</param>
     /// <param name="Term">The term now.</param>
     /// <param name="Leader">The leader of that term, if known.</param>
@@ -100,11 +119,13 @@ public abstract partial record Effect
     /// <param name="Count">How many entries.</param>
     public sealed record ProposalAccepted(long Ticket, EntryId First, int Count) : Effect;
 
-    /// <summary>A proposal was certainly not accepted.</summary>
+    /// <summary>Reports that a proposal was not appended, so the client may safely propose it again.</summary>
     /// <param name="Ticket">From <see cref="RaftInput.Propose"/>.</param>
     /// <param name="Refusal">The reason.</param>
     /// <param name="Leader">The leader, if known.</param>
-    /// <param name="Reason">Overloaded: which bound is reached, when it is another one than that on uncommitted entries.</param>
+    /// <param name="Reason">
+    /// For an overload, a text that names the limit; null for the limit on uncommitted entries, and for other refusals.
+    /// </param>
     public sealed record ProposalRefused(long Ticket, ProposalRefusal Refusal, NodeId Leader, string? Reason = null) : Effect;
 
     /// <summary>The outcome of a request to pause replication to a peer.</summary>
@@ -113,7 +134,9 @@ public abstract partial record Effect
     /// <param name="Leader">The leader, if known.</param>
     public sealed record PauseAnswered(long Ticket, PauseOutcome Outcome, NodeId Leader) : Effect;
 
-    /// <summary>Another membership is in force: a new one was appended, or one that was not committed is truncated.</summary>
+    /// <summary>
+    /// Reports that another membership is in force, because a membership entry was appended, or an uncommitted one was truncated.
+    /// </summary>
     /// <param name="Membership">The new membership.</param>
     /// <param name="Index">The index of the membership entry; 0 when it is the membership of the first start.</param>
     public sealed record MembershipChanged(StreamMembership Membership, LogIndex Index) : Effect;
@@ -137,7 +160,10 @@ public abstract partial record Effect
     /// <param name="Target">Who was to lead; none when it did not come to that.</param>
     public sealed record TransferEnded(long Ticket, TransferOutcome Outcome, NodeId Target) : Effect;
 
-    /// <summary>Reads of this ticket are linearizable once the state machine has applied <paramref name="Index"/>.</summary>
+    /// <summary>
+    /// Reports that the reads of this ticket are confirmed. They are linearizable once the state machine has applied
+    /// <paramref name="Index"/>.
+    /// </summary>
     /// <param name="Ticket">From <see cref="RaftInput.ReadIndex"/>.</param>
     /// <param name="Index">The index to wait for.</param>
     public sealed record ReadReady(long Ticket, LogIndex Index) : Effect;

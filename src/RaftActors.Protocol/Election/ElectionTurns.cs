@@ -1,49 +1,60 @@
 namespace RaftActors.Protocol;
 
 /// <summary>
-/// Who stands first when a leader is gone. The voters of a stream divide the range of election timeouts among them, in an order that differs
-/// from stream to stream: votes are split less often, and the leaders of many streams spread over the nodes.
+/// Staggers the voters' election timeouts. The voters of a stream divide the range of timeouts among them, in an order that differs from
+/// stream to stream. So votes are split less often, and the leaders of many streams spread over the nodes.
 /// </summary>
 internal static class ElectionTurns
 {
-    /// <summary>The part of the range that a member waits in: the whole for one that does not stand, and without a number.</summary>
-    /// <param name="state">The member.</param>
+    /// <summary>
+    /// Returns the part of the range of election timeouts that this member draws from. The full voters other than the leader are ordered by
+    /// priority if there is a leader, and then pseudo-randomly. The result is the whole range for any other kind of member, or if
+    /// <see cref="RaftOptions.ElectionOrder"/> is 0.
+    /// </summary>
+    /// <param name="state">This member's state.</param>
     public static ElectionTurn Of(RaftState state)
     {
-        ulong number = state.Options.ElectionOrder;
-        if (number == 0 || state.Membership.Find(state.Self) is not { Kind: MemberKind.Voter })
+        ulong streamSeed = state.Options.ElectionOrder;
+        if (streamSeed == 0 || state.Membership.Find(state.Self) is not { Kind: MemberKind.Voter })
         {
             return ElectionTurn.Any;
         }
 
-        int before = 0;
-        int all = 0;
+        int votersBefore = 0;
+        int voters = 0;
         bool hasLeader = !state.Leader.IsNone;
         (long, ulong) own = Rank(state.Membership.Find(state.Self)!);
         foreach (Member member in state.Membership.Members)
         {
-            // The leader is the one that is gone when this counts.
+            // The leader gets no part, because the timeout matters only when it is gone.
             if (member.Kind == MemberKind.Voter && member.Id != state.Leader)
             {
-                all++;
-                before += Rank(member).CompareTo(own) < 0 ? 1 : 0;
+                voters++;
+                votersBefore += Rank(member).CompareTo(own) < 0 ? 1 : 0;
             }
         }
 
-        return new ElectionTurn(before, all, IsEarly: hasLeader && before == 0);
+        return new ElectionTurn(votersBefore, voters, IsEarly: hasLeader && votersBefore == 0);
 
-        (long, ulong) Rank(Member member) => (hasLeader ? -(long)member.Priority : 0, Place(number, member.Id));
+        (long, ulong) Rank(Member member) => (hasLeader ? -(long)member.Priority : 0, SortKey(streamSeed, member.Id));
     }
 
-    private static ulong Place(ulong number, NodeId member) => new SeededRandom((number * 0x9E3779B97F4A7C15) ^ member.Value).Next();
+    /// <summary>
+    /// Returns a member's pseudo-random sort key in a stream. All members compute the same keys, so they agree on the order without a
+    /// message.
+    /// </summary>
+    private static ulong SortKey(ulong streamSeed, NodeId member) =>
+        new SeededRandom((streamSeed * 0x9E3779B97F4A7C15) ^ member.Value).Next();
 }
 
-/// <summary>The part of the range of election timeouts that a wait is drawn from.</summary>
-/// <param name="Number">Which part, from 0.</param>
-/// <param name="Of">How many parts there are.</param>
-/// <param name="IsEarly">The first after a leader. Nobody competes with it, so it takes the beginning of its part.</param>
+/// <summary>The part of the range of election timeouts that a member draws its timeout from. Earlier parts campaign first.</summary>
+/// <param name="Number">The position of the part, from 0.</param>
+/// <param name="Of">The number of parts.</param>
+/// <param name="IsEarly">
+/// True for the first voter after a leader. Nobody competes with it, so it draws from the beginning of its part.
+/// </param>
 internal readonly record struct ElectionTurn(int Number, int Of, bool IsEarly = false)
 {
-    /// <summary>The whole range.</summary>
+    /// <summary>The whole range of election timeouts, for a member that has no place in the order.</summary>
     public static ElectionTurn Any { get; } = new(0, 1);
 }

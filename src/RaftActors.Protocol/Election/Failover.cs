@@ -1,50 +1,78 @@
 namespace RaftActors.Protocol;
 
 /// <summary>
-/// The time just after a follower has given its leader up. The other voters do so a moment earlier or later, so a refused vote is asked for
-/// again soon. This changes only when a member campaigns, never how it votes.
+/// Tracks the period just after a follower has given its leader up. The other voters do so a moment earlier or later, so a refused vote is
+/// requested again soon. This changes only when a member campaigns, never how it votes.
 /// </summary>
 internal sealed class Failover(RaftState state)
 {
-    private NodeId _lost;
+    /// <summary>The leader that this member gave up most recently; none if it never has.</summary>
+    private NodeId _lostLeader;
+
+    /// <summary>True if the leader was given up because its process seemed to have ended; false if after an election timeout.</summary>
     private bool _isCrash;
+
+    /// <summary>The number of voters that campaign one after another since the leader's crash.</summary>
     private int _turns;
+
+    /// <summary>The time of the last contact with a leader when the failover began. Any later contact ends the failover.</summary>
     private TimeSpan _contactAt;
-    private TimeSpan _beganAt;
-
-    /// <summary>Until a leader is heard, and for one election timeout at most: the leader may be alive behind a broken link.</summary>
-    public bool IsOn => !_lost.IsNone && state.LeaderContactAt == _contactAt && state.Now - _beganAt < state.Options.ElectionTimeoutMax;
-
-    /// <summary>It is on, and nobody has waited for an election timeout.</summary>
-    public bool IsAfterCrash => _isCrash && IsOn;
-
-    /// <summary>The leader that was given up, whose priority nobody waits for; none if it is not on.</summary>
-    public NodeId Lost => IsOn ? _lost : NodeId.None;
-
-    /// <summary>After a crash, every voter has had its turn.</summary>
-    public bool HaveAllTried => state.Now - _beganAt >= Stagger * _turns;
-
-    /// <summary>The least pause before a new round. It grows with the time that has passed, and so with load and slow disks.</summary>
-    public TimeSpan Pause => TimeSpan.FromTicks(Math.Max(state.Options.HeartbeatInterval.Ticks / 8, (state.Now - _beganAt).Ticks / 2));
 
     /// <summary>
-    /// Between the turns of two voters: enough to connect, and for the requests of hundreds of streams to arrive. A later turn matters only
-    /// if the first voter cannot campaign, because whoever refuses it for its log takes its place at once.
+    /// When the failover began. After a crash this can lie in the future, at the end of a lease that the leader may still hold.
+    /// </summary>
+    private TimeSpan _beganAt;
+
+    /// <summary>
+    /// True during a failover: from giving a leader up until a leader is heard. It lasts one maximum election timeout at most, because the
+    /// old leader may be alive behind a broken link.
+    /// </summary>
+    public bool IsActive =>
+        !_lostLeader.IsNone && state.LeaderContactAt == _contactAt && state.Now - _beganAt < state.Options.ElectionTimeoutMax;
+
+    /// <summary>True during a failover that began with evidence of the leader's crash, without waiting for an election timeout.</summary>
+    public bool IsAfterCrash => _isCrash && IsActive;
+
+    /// <summary>The leader that was given up, so that no voter waits for it because of its priority; none outside of a failover.</summary>
+    public NodeId LostLeader => IsActive ? _lostLeader : NodeId.None;
+
+    /// <summary>True once every voter has had its turn to campaign after a crash, so that a member that goes last may try.</summary>
+    public bool HaveAllTried => state.Now - _beganAt >= Stagger * _turns;
+
+    /// <summary>
+    /// The minimum pause before another vote round during a failover. It grows with the time that has passed, and so adapts to load and
+    /// slow disks.
+    /// </summary>
+    public TimeSpan RetryDelay => TimeSpan.FromTicks(Math.Max(state.Options.HeartbeatInterval.Ticks / 8, (state.Now - _beganAt).Ticks / 2));
+
+    /// <summary>
+    /// The delay between the campaigns of two voters after a crash: enough to connect, and for the requests of hundreds of streams to
+    /// arrive. A later turn matters only if the first voter cannot campaign, because a voter that refuses it for its log campaigns at once.
     /// </summary>
     private TimeSpan Stagger => state.Options.HeartbeatInterval * 2;
 
-    /// <summary>The leader has been silent for an election timeout.</summary>
-    public void BeginAfterSilence() => (_lost, _isCrash, _contactAt, _beganAt) = (state.Leader, false, state.LeaderContactAt, state.Now);
+    /// <summary>Begins a failover because the leader has been silent for an election timeout.</summary>
+    public void BeginAfterSilence()
+    {
+        _lostLeader = state.Leader;
+        _isCrash = false;
+        _contactAt = state.LeaderContactAt;
+        _beganAt = state.Now;
+    }
 
-    /// <summary>The leader's process seems to have ended.</summary>
-    /// <returns>How long this member waits for its turn.</returns>
+    /// <summary>Begins a failover because the leader's process seems to have ended.</summary>
+    /// <returns>
+    /// How long this member waits before it campaigns: until any lease has ended, and the voters before it have had their turns.
+    /// </returns>
     public TimeSpan BeginAfterCrash()
     {
         ElectionTurn turn = ElectionTurns.Of(state);
         BeginAfterSilence();
-        (_isCrash, _turns) = (true, turn.Of);
+        _isCrash = true;
+        _turns = turn.Of;
 
-        // A proxy or a firewall gives the same signs while the leader serves lease reads, and a candidate votes for itself.
+        // A proxy or a firewall can look like a crash while the leader still serves lease reads. A candidate votes for itself, so it has to
+        // wait for the end of the lease like any voter.
         TimeSpan leaseEnd = state.LeaderContactAt + state.Options.ElectionTimeoutMin;
 #if RAFT_MUTANTS
         leaseEnd = Mutants.Active == Mutant.CampaignAfterCrashIgnoresLease ? state.Now : leaseEnd;

@@ -1,12 +1,14 @@
 namespace RaftActors.Protocol;
 
 /// <summary>
-/// The transitions of figure 4 of the Raft paper (pre-candidate: thesis section 9.6). Each asserts where it may come
-/// from, ends what belonged to the role before, and tells the shell.
+/// The role changes of figure 4 of the Raft paper, plus the pre-candidate (thesis section 9.6). Each asserts its preconditions, cleans up
+/// after the previous role, and reports the change to the runtime.
 /// </summary>
 internal sealed class RoleTransitions
 {
     private readonly RaftState _state;
+
+    /// <summary>The reads that this member has forwarded to its leader. They are refused when the leader changes.</summary>
     private readonly ForwardedReads _forwardedReads;
 
     public RoleTransitions(RaftState state, ForwardedReads forwardedReads)
@@ -15,14 +17,17 @@ internal sealed class RoleTransitions
         _forwardedReads = forwardedReads;
     }
 
-    /// <summary>The member begins to take part, knowing its journal and nothing else.</summary>
+    /// <summary>Makes a member that has just started a follower without a known leader, and starts its election timer.</summary>
     public void StartAsFollower() => Enter(Role.Follower, NodeId.None, "started");
 
-    /// <summary>From any role: a newer term, the leader of this term, or a lost election (Raft paper sections 5.1 and 5.2).</summary>
+    /// <summary>
+    /// Makes this member a follower, from any role: after it has seen a newer term or this term's leader, or has lost an election (Raft
+    /// paper sections 5.1 and 5.2). A new term or vote is persisted.
+    /// </summary>
     /// <param name="term">The term to follow in; not older than the current one.</param>
-    /// <param name="leader">Its leader, as far as known.</param>
-    /// <param name="vote">The vote to cast in it together with entering it; none to keep what there is.</param>
-    /// <param name="reason">Why, in words.</param>
+    /// <param name="leader">The leader of that term; none if it is not known.</param>
+    /// <param name="vote">The vote to persist together with the term; none to cast no vote now.</param>
+    /// <param name="reason">The reason, for the log.</param>
     public void BecomeFollower(Term term, NodeId leader, NodeId vote, string reason)
     {
         Invariant.That(term >= _state.Term, "A member would go back to an older term.");
@@ -32,12 +37,15 @@ internal sealed class RoleTransitions
             _state.Persist(_state.TermState with { Term = term, VotedFor = vote });
         }
 
-        Enter(Role.Follower, leader, _state.Leadership?.Transfer is { IsAsked: true, Reason: { } why } ? why : reason);
+        // A leader that is replaced by its own transfer reports why it began the transfer.
+        string? transferReason = _state.Leadership?.Transfer is { IsAsked: true } transfer ? transfer.Reason : null;
+        Enter(Role.Follower, leader, transferReason ?? reason);
     }
 
     /// <summary>
-    /// "If RPC request or response contains term T > currentTerm: set currentTerm = T, convert to follower" (Raft paper, figure 2).
+    /// Becomes a follower if a message carries a newer term than this member's (Raft paper, figure 2, rules for all servers).
     /// </summary>
+    /// <returns>True if the term was newer, and this member has entered it.</returns>
     public bool FollowNewerTerm(NodeId from, Term term)
     {
         if (term <= _state.Term)
@@ -49,7 +57,10 @@ internal sealed class RoleTransitions
         return true;
     }
 
-    /// <summary>From follower; again from pre-candidate and candidate when a round came to nothing (thesis section 9.6).</summary>
+    /// <summary>
+    /// Makes this member a pre-candidate with an empty tally, without changing its term (thesis section 9.6). It comes from the follower
+    /// role, or from a round that has timed out.
+    /// </summary>
     public void BecomePreCandidate(string reason)
     {
         Invariant.That(_state.Role != Role.Leader, "A leader does not campaign.");
@@ -57,40 +68,57 @@ internal sealed class RoleTransitions
         _state.Tally = new VoteTally(_state.Membership);
     }
 
-    /// <summary>A new term with a vote for itself (Raft paper section 5.2). The vote counts when it is on disk.</summary>
-    /// <param name="reason">Why, in words.</param>
+    /// <summary>
+    /// Makes this member a candidate: persists a new term with a vote for itself (Raft paper section 5.2). That vote counts only when it is
+    /// on disk.
+    /// </summary>
+    /// <param name="reason">The reason, for the log.</param>
     /// <param name="isTransfer">True when the leader has asked for it, which takes the place of the pre-vote (thesis section 3.10).</param>
     public void BecomeCandidate(string reason, bool isTransfer = false)
     {
-        Invariant.That(_state.Role == Role.PreCandidate || !_state.Options.PreVote || isTransfer, "A candidate must have won its pre-vote.");
+        Invariant.That(
+            _state.Role == Role.PreCandidate || !_state.Options.PreVote || isTransfer,
+            "A candidate must have won its pre-vote.");
         Invariant.That(_state.Role != Role.Leader, "A leader does not campaign.");
         _state.Persist(_state.TermState with { Term = _state.NextTerm, VotedFor = _state.Self });
         Enter(Role.Candidate, NodeId.None, reason);
         _state.Tally = new VoteTally(_state.Membership);
     }
 
-    /// <summary>From candidate only, with a quorum of votes of this term (Raft paper section 5.2).</summary>
+    /// <summary>
+    /// Makes a candidate the leader. It must have a quorum of votes of this term, and its own vote on disk (Raft paper section 5.2).
+    /// </summary>
     public void BecomeLeader()
     {
-        Invariant.That(_state is { Role: Role.Candidate, Tally.Outcome: QuorumOutcome.Won }, "Only a candidate with a quorum of votes leads.");
+        Invariant.That(
+            _state is { Role: Role.Candidate, Tally.Outcome: QuorumOutcome.Won },
+            "Only a candidate with a quorum of votes leads.");
         Invariant.That(_state.VotedFor == _state.Self && _state.TermMark <= _state.Outbox.Durable, "A leader's own vote must be on disk.");
         Enter(Role.Leader, _state.Self, "elected");
     }
 
-    /// <summary>A follower learns or forgets who leads its term.</summary>
+    /// <summary>
+    /// Changes the leader that a follower knows, within the current term. <see cref="NodeId.None"/> means that it has given its leader up.
+    /// </summary>
     public void Follow(NodeId leader, string reason)
     {
         Invariant.That(_state.Role == Role.Follower, "Only a follower follows.");
         SetLeader(leader);
-        if (!leader.IsNone && ElectionTurns.Of(_state) is var turn && turn != ElectionTurn.Any)
+
+        // The member's part of the range of election timeouts depends on who leads, so the timeout is drawn again.
+        ElectionTurn turn = leader.IsNone ? ElectionTurn.Any : ElectionTurns.Of(_state);
+        if (turn != ElectionTurn.Any)
         {
-            // The turns depend on who leads.
             _state.Clock.Restart(_state.Now, turn);
         }
 
         Announce(reason);
     }
 
+    /// <summary>
+    /// Performs the common part of every role change: ends quiescence and the previous role, sets the new role and leader, starts a
+    /// follower's election timer, and reports the change.
+    /// </summary>
     private void Enter(Role role, NodeId leader, string reason)
     {
         _state.Quiescence.End(_state.Now);
@@ -100,16 +128,21 @@ internal sealed class RoleTransitions
         SetLeader(leader);
         if (role == Role.Follower)
         {
-            // After a lost election chance alone decides: who is first in turn may be the one that cannot win.
+            // After a lost election the timeout is fully random, because the first member in the order may be the one that cannot win.
             _state.Clock.Restart(_state.Now, wasElecting && leader.IsNone ? ElectionTurn.Any : ElectionTurns.Of(_state));
         }
 
         Announce(reason);
     }
 
+    /// <summary>Reports the current role, term and leader to the runtime.</summary>
     private void Announce(string reason) =>
         _state.Emit(new Effect.RoleChanged(_state.Role, _state.Term, _state.Leader, reason));
 
+    /// <summary>
+    /// Cleans up after the role that is left: stops its timers, ends a candidate's vote round, and answers a leader's pending reads,
+    /// membership change and transfer.
+    /// </summary>
     private void Leave(Role left, Role entered)
     {
         switch (left)
@@ -131,12 +164,16 @@ internal sealed class RoleTransitions
                 _state.Timers.Stop(RaftTimer.StepDown);
                 _state.Timers.Stop(RaftTimer.Spared);
                 _state.Leadership?.Reads.RefuseAll("the leader stepped down");
-                _state.Leadership?.EndOpen(_state);
+                _state.Leadership?.EndPendingRequests(_state);
                 _state.Leadership = null;
                 break;
         }
     }
 
+    /// <summary>
+    /// Sets the known leader, and counts it as heard now. If the leader changes, the reads that were forwarded to the previous one are
+    /// refused.
+    /// </summary>
     private void SetLeader(NodeId leader)
     {
         if (leader != _state.Leader)

@@ -3,8 +3,8 @@ using System.ComponentModel;
 namespace RaftActors.Protocol;
 
 /// <summary>
-/// A fact that goes to the journal. Recovery replays the same events through the same method that live
-/// operation uses. Journal events are a public, extend-only format.
+/// A change of a member's durable state, as it is stored in the journal. A start replays the events through the same method that applied
+/// them first. They are a public, extend-only format.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public abstract record RaftEvent;
@@ -15,31 +15,34 @@ public abstract record RaftEvent;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record TermState(Term Term, NodeId VotedFor) : RaftEvent
 {
-    /// <summary>Before the first election.</summary>
+    /// <summary>The state before the first election: term 0, and no vote.</summary>
     public static TermState Initial { get; } = new(Term.Zero, NodeId.None);
 
-    /// <summary>Which history this member belongs to.</summary>
+    /// <summary>The generation of the stream that this member belongs to. A forced recovery begins a new one.</summary>
     public Generation Generation { get; init; }
 
     /// <summary>
-    /// The term in which that history began. Until its log holds an entry of at least that term, the member neither votes nor campaigns: it
-    /// does not know yet what the survivor knew.
+    /// The term in which that generation began. Until its log holds an entry of at least that term, the member neither votes nor campaigns,
+    /// because it may lack entries of the survivor that the recovery started from.
     /// </summary>
     public Term Since { get; init; }
 
-    /// <summary>Which stream this member belongs to; recorded when it has become certain, and repeated by compactions.</summary>
+    /// <summary>
+    /// The stream's random identity, which tells it from streams of other clusters. It is recorded once the member knows it for certain,
+    /// and compactions repeat it.
+    /// </summary>
     public StreamIdentity Identity { get; init; }
 
     /// <summary>
-    /// Entries up to here are known to be committed. Written before a member stops because a peer would overwrite one of them: after its
-    /// next start it must still know.
+    /// An index up to which entries are known to be committed; usually 0. It is written before a member stops because a leader would
+    /// overwrite a committed entry, so that the member still protects those entries after a restart.
     /// </summary>
     public LogIndex Committed { get; init; }
 }
 
 /// <summary>
-/// Entries were appended at <see cref="EntryBatch.FirstIndex"/>. What the log held from there on is gone: a journal can only
-/// delete a prefix, so the truncation of a suffix is part of this event.
+/// The journal event for a batch that was appended at <see cref="EntryBatch.FirstIndex"/>. It also truncates any earlier entries from that
+/// index on: a journal can delete only a prefix, so removing a suffix has to be part of an event.
 /// </summary>
 /// <param name="Batch">The entries.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]

@@ -2,9 +2,9 @@ namespace RaftActors.Protocol;
 
 public abstract partial record RaftInput
 {
-    /// <summary>Entries have come from the journal (<see cref="Effect.ReadEntries"/>).</summary>
+    /// <summary>Returns the entries that <see cref="Effect.ReadEntries"/> has requested from the journal.</summary>
     /// <param name="Ticket">The number of the effect.</param>
-    /// <param name="Batches">Consecutive batches; the first holds the entry that was asked for, and is not cut if that was not the first of its batch.</param>
+    /// <param name="Batches">Consecutive batches. The first one holds the requested entry, and may begin before it.</param>
     public sealed record EntriesRead(long Ticket, IReadOnlyList<EntryBatch> Batches) : RaftInput
     {
         /// <inheritdoc/>
@@ -12,8 +12,8 @@ public abstract partial record RaftInput
     }
 
     /// <summary>
-    /// Entries could not be read from the journal. A peer gets the snapshot when that fails again and again and there is one; for the state machine they are asked for again at once,
-    /// so the shell waits a little before it reports.
+    /// Reports that <see cref="Effect.ReadEntries"/> has failed. After repeated failures a peer gets the snapshot, if there is one. Entries
+    /// for the state machine are requested again at once, so the runtime waits a little before it reports this.
     /// </summary>
     /// <param name="Ticket">The number of the effect.</param>
     public sealed record EntriesUnreadable(long Ticket) : RaftInput;
@@ -23,7 +23,7 @@ public abstract partial record RaftInput
     /// <see cref="Effect.PauseAnswered"/>. The peer is not considered unhealthy, but it acknowledges nothing: when the others are not a
     /// quorum, nothing is committed meanwhile. Ends after its duration, or when the leader steps down.
     /// </summary>
-    /// <param name="Ticket">The shell's own number for this request.</param>
+    /// <param name="Ticket">The runtime's own number for this request.</param>
     /// <param name="Peer">The peer.</param>
     /// <param name="Duration">
     /// For how long from now on; zero resumes replication at once. At most <see cref="RaftOptions.MaxReplicationPause"/>.
@@ -48,7 +48,9 @@ public abstract partial record RaftInput
     /// <summary>The state machine has failed and applies nothing any more. The member still stores the log and votes.</summary>
     public sealed record StateMachineFailed : RaftInput
     {
-        /// <summary>It still gets the committed entries, but its state must not be served, so the member avoids leading.</summary>
+        /// <summary>
+        /// True if the state machine still gets the committed entries, but its state must not be served, so that the member avoids leading.
+        /// </summary>
         public bool KeepsApplying { get; init; }
     }
 }

@@ -2,11 +2,14 @@ using System.ComponentModel;
 
 namespace RaftActors.Protocol;
 
-/// <summary>Everything that can happen to a core. A core changes only by <see cref="RaftCore.Step"/>, which takes one of these.</summary>
+/// <summary>
+/// An event that the runtime passes to <see cref="RaftCore.Step"/>: a message, a timer, a request or a confirmation. A core changes in no
+/// other way.
+/// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public abstract partial record RaftInput
 {
-    /// <summary>The node starts to take part: it becomes a follower and arms its election timer.</summary>
+    /// <summary>Starts the member, once: it becomes a follower and starts its election timer.</summary>
     public sealed record Start : RaftInput;
 
     /// <summary>A peer's message arrived.</summary>
@@ -14,23 +17,32 @@ public abstract partial record RaftInput
     /// <param name="Message">What it says.</param>
     public sealed record Received(NodeId From, PeerMessage Message) : RaftInput
     {
-        /// <summary>The sender's incarnation (<see cref="RaftOptions.Incarnation"/>); 0: unknown.</summary>
+        /// <summary>
+        /// The sender's incarnation ID, which changes if it loses its journal (<see cref="RaftOptions.Incarnation"/>); 0 if unknown.
+        /// </summary>
         public ulong Incarnation { get; init; }
 
-        /// <summary>Which history the sender belonged to when it sent this.</summary>
+        /// <summary>
+        /// The generation of the stream that the sender belonged to when it sent the message. A forced recovery begins a new one.
+        /// </summary>
         public Generation Generation { get; init; }
 
-        /// <summary>Which stream the sender belongs to, as far as it knows.</summary>
+        /// <summary>
+        /// The random identity of the stream that the sender belongs to, as far as it knows. It exposes messages from another cluster.
+        /// </summary>
         public StreamIdentity Identity { get; init; }
     }
 
-    /// <summary>A timer ran out that <see cref="Effect.StartTimer"/> had started.</summary>
+    /// <summary>Reports that a timer has elapsed which <see cref="Effect.StartTimer"/> had started.</summary>
     /// <param name="Timer">Which one.</param>
     /// <param name="Generation">The number that the effect gave; an older one is ignored.</param>
     public sealed record TimerElapsed(RaftTimer Timer, long Generation) : RaftInput;
 
-    /// <summary>Clients want entries in the log. They become one batch.</summary>
-    /// <param name="Ticket">The shell's own number for this submission; comes back in the answering effect.</param>
+    /// <summary>
+    /// Asks the leader to append entries of clients to the log, as one batch. Answered by <see cref="Effect.ProposalAccepted"/> or
+    /// <see cref="Effect.ProposalRefused"/>.
+    /// </summary>
+    /// <param name="Ticket">The runtime's own number for this submission; comes back in the answering effect.</param>
     /// <param name="Entries">What to append, in order.</param>
     /// <param name="ExpectedTerm">When not zero: refuse unless the current term is this one (braft: Task.expected_term).</param>
     public sealed record Propose(long Ticket, IReadOnlyList<ProposedEntry> Entries, Term ExpectedTerm = default) : RaftInput;
@@ -39,11 +51,15 @@ public abstract partial record RaftInput
     /// <param name="Mark">The newest confirmed write.</param>
     public sealed record Durable(JournalMark Mark) : RaftInput;
 
-    /// <summary>Clients want to read linearizably. Answered by <see cref="Effect.ReadReady"/> or <see cref="Effect.ReadRefused"/>.</summary>
-    /// <param name="Ticket">The shell's own number for this batch of reads.</param>
+    /// <summary>
+    /// Asks for the index at which a read is linearizable. Answered by <see cref="Effect.ReadReady"/> or <see cref="Effect.ReadRefused"/>.
+    /// </summary>
+    /// <param name="Ticket">The runtime's own number for this batch of reads.</param>
     public sealed record ReadIndex(long Ticket) : RaftInput
     {
-        /// <summary>A leader with a lease may answer at once (<see cref="RaftOptions.LeaseReads"/>).</summary>
+        /// <summary>
+        /// True if a leader with a valid lease may answer at once, without asking a quorum (<see cref="RaftOptions.LeaseReads"/>).
+        /// </summary>
         public bool Lease { get; init; }
     }
 
@@ -51,7 +67,10 @@ public abstract partial record RaftInput
     /// <param name="Peer">The peer.</param>
     public sealed record PeerUnreachable(NodeId Peer) : RaftInput
     {
-        /// <summary>Its process seems to have ended, so its followers campaign without a timeout. Safety does not depend on it.</summary>
+        /// <summary>
+        /// True if the peer's process seems to have ended. If it was the leader, its followers campaign without waiting for a timeout.
+        /// Safety does not depend on this hint.
+        /// </summary>
         public bool IsDown { get; init; }
     }
 
@@ -59,20 +78,29 @@ public abstract partial record RaftInput
     /// <param name="Index">The applied index; never goes back.</param>
     public sealed record Applied(LogIndex Index) : RaftInput
     {
-        /// <summary>It cannot go on before a later entry is committed, so its backlog must not keep entries away.</summary>
+        /// <summary>
+        /// True if the state machine cannot continue before a later entry is committed, such as the decision to skip a command. The
+        /// follower then accepts entries even if its backlog is full.
+        /// </summary>
         internal bool AwaitsLog { get; init; }
     }
 
     /// <summary>
-    /// Clients that were answered have had time to propose again, so the commit index may now be sent to idle peers. Only for
-    /// <see cref="RaftOptions.CommitNoticesAfterApply"/>.
+    /// Lets a leader send the commit index to idle peers. With <see cref="RaftOptions.CommitNoticesAfterApply"/> the runtime sends this
+    /// once the answered clients have had time to propose again, because their appends would carry the commit index for free.
     /// </summary>
     public sealed record TellCommits : RaftInput
     {
-        /// <summary>The leader's state machine waits for those of its peers, so nothing is kept back from them.</summary>
+        /// <summary>
+        /// True if the leader's state machine waits for those of its peers. They then get the commit index and all deferred entries at
+        /// once.
+        /// </summary>
         internal bool IsUrgent { get; init; }
 
-        /// <summary>For the rest of the term: the highest commit index to tell a peer whose log ends at an index; null for any.</summary>
+        /// <summary>
+        /// A function for the rest of the term, from the last index of an append to the highest commit index that it may announce; its
+        /// result is null for no limit. It keeps a follower from applying a failed command before it has the decision to skip it.
+        /// </summary>
         internal Func<LogIndex, LogIndex?>? Limit { get; init; }
     }
 
@@ -90,9 +118,10 @@ public abstract partial record RaftInput
     public sealed record Campaign : RaftInput;
 
     /// <summary>
-    /// Change who belongs to the stream. Answered by <see cref="Effect.ChangeAccepted"/>, when the change is complete and committed, or <see cref="Effect.ChangeRefused"/>.
+    /// Asks the leader to change the membership. Answered by <see cref="Effect.ChangeAccepted"/> when the change is complete and committed,
+    /// or by <see cref="Effect.ChangeRefused"/>.
     /// </summary>
-    /// <param name="Ticket">The shell's own number for this request.</param>
+    /// <param name="Ticket">The runtime's own number for this request.</param>
     /// <param name="Change">The change.</param>
     public sealed record ChangeMembership(long Ticket, MembershipChange Change) : RaftInput;
 
@@ -100,23 +129,23 @@ public abstract partial record RaftInput
     /// Transfer leadership (thesis section 3.10). Answered by <see cref="Effect.TransferEnded"/>. Proposals are refused from the moment
     /// at which the target can serve.
     /// </summary>
-    /// <param name="Ticket">The shell's own number for this request.</param>
+    /// <param name="Ticket">The runtime's own number for this request.</param>
     /// <param name="Target">The voter that is to lead; <see cref="NodeId.None"/> for the most up-to-date one.</param>
     /// <param name="Timeout">After this the leader abandons the transfer.</param>
     public sealed record TransferLeadership(long Ticket, NodeId Target, TimeSpan Timeout) : RaftInput
     {
-        /// <summary>The transfer takes place only if clients will not notice it, as balancing requires.</summary>
+        /// <summary>True if the transfer is to take place only when clients will not notice it, as for balancing.</summary>
         public bool IsOptional { get; init; }
 
         /// <summary>
-        /// The member is shutting down, whether it leads or not. From now on it transfers leadership whenever another voter can serve,
-        /// accepts no transfer, and campaigns last. The other properties are ignored.
+        /// True to announce that the member is shutting down, whether it leads or not. From then on it transfers leadership whenever
+        /// another voter can serve, accepts no transfer, and campaigns last. The other properties are ignored.
         /// </summary>
         public bool IsFinal { get; init; }
     }
 }
 
-/// <summary>The core's timers. The shell runs them; the core says when.</summary>
+/// <summary>The core's timers. The core starts and stops them through effects, and the runtime runs them.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public enum RaftTimer : byte
 {

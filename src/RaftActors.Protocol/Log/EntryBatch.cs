@@ -11,27 +11,45 @@ namespace RaftActors.Protocol;
 /// <remarks>
 /// Format, version 1, little-endian. Header of 32 bytes: version 1, flags 1, reserved 2, body length 4, term 8, first index 8,
 /// count 4, CRC32C 4 (over the 28 bytes before it, then the body). Body: per entry kind 1, flags 1, reserved 2, data length 4,
-/// [key 8 when flag 1], [session 8 and serial 8 when flag 2], data. The format is extend-only: flags and reserved bytes that are not 0 belong to a later
-/// version and are refused. Flag 1 of the header marks a gap: the batch holds one no-op or membership, whose key is the number of indexes
-/// that are left out before it.
+/// [key 8 when flag 1], [session 8 and serial 8 when flag 2], data. The format is extend-only: flags and reserved bytes that are not 0
+/// belong to a later version and are refused. Flag 1 of the header marks a gap: the batch holds one no-op or membership, whose key is the
+/// number of indexes that are left out before it.
 /// </remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class EntryBatch : IEnumerable<LogEntry>
 {
-    /// <summary>Bytes before the first entry.</summary>
+    /// <summary>The size in bytes of a batch's header, which precedes its first entry.</summary>
     public const int HeaderSize = 32;
 
-    /// <summary>The maximum size of an entry without its data.</summary>
+    /// <summary>The most bytes that an entry takes besides its data: its header, key, session ID and serial number.</summary>
     public const int MaxEntryOverhead = EntryHeaderSize + 24;
 
+    /// <summary>The version of the encoding, in the first byte of a batch. Any other version is refused.</summary>
     private const byte FormatVersion = 1;
+
+    /// <summary>The size in bytes of the fixed part of an entry: kind, flags, two reserved bytes and the length of the data.</summary>
     private const int EntryHeaderSize = 8;
+
+    /// <summary>
+    /// The flag in a batch's header that says that unused indexes precede its only entry. That entry's key is their number.
+    /// </summary>
     private const byte FlagGap = 1;
+
+    /// <summary>The flag in an entry's header that says that an 8-byte key follows.</summary>
     private const byte FlagKey = 1;
+
+    /// <summary>The flag in an entry's header that says that a session ID and a serial number follow, of 8 bytes each.</summary>
     private const byte FlagSession = 2;
 
+    /// <summary>
+    /// The array that holds this batch after some free headroom, in which the sender can write a frame header without a copy. Null if there
+    /// is no headroom, or <see cref="TryTakeRoom"/> has given it out.
+    /// </summary>
     private byte[]? _withRoom;
 
+    /// <summary>
+    /// Wraps bytes that are a valid encoded batch. <paramref name="gap"/> is the number of unused indexes before its first entry.
+    /// </summary>
     private EntryBatch(Term term, LogIndex firstIndex, int count, ReadOnlyMemory<byte> encoded, long gap = 0)
     {
         Term = term;
@@ -44,10 +62,14 @@ public sealed class EntryBatch : IEnumerable<LogEntry>
     /// <summary>The term of every entry in the batch.</summary>
     public Term Term { get; }
 
-    /// <summary>The index that follows the batch before this one. It is that of the first entry, unless there is a gap.</summary>
+    /// <summary>
+    /// The index that follows the previous batch. It is that of the first entry, unless the batch begins with a gap of unused indexes.
+    /// </summary>
     public LogIndex FirstIndex { get; }
 
-    /// <summary>The index of the first entry. Any indexes from <see cref="FirstIndex"/> to just before it are a gap.</summary>
+    /// <summary>
+    /// The index of the first entry. It exceeds <see cref="FirstIndex"/> only if the batch begins with a gap of unused indexes.
+    /// </summary>
     public LogIndex FirstEntryIndex { get; }
 
     /// <summary>The number of entries, at least 1.</summary>
@@ -59,23 +81,35 @@ public sealed class EntryBatch : IEnumerable<LogEntry>
     /// <summary>Term and index of the last entry.</summary>
     public EntryId LastId => new(Term, LastIndex);
 
-    /// <summary>True for a membership: it is alone in its batch.</summary>
+    /// <summary>True if the batch holds a membership entry. Such an entry is always alone in its batch.</summary>
     public bool IsMembership => Count == 1 && MembershipCodec.IsMembership(FirstKind);
 
     /// <summary>
-    /// The identity that the first leader of a stream has given it: the data of a no-op, which is alone in its batch. Older versions skip
-    /// that data.
+    /// The stream identity in this batch, if it is the single no-op with which a leader gave the stream its identity; the default
+    /// otherwise. Older versions ignore the data of a no-op.
     /// </summary>
-    public StreamIdentity Identity => Count == 1 && FirstKind == EntryKind.NoOp && this[LastIndex].Data is { Length: >= sizeof(uint) } data
-        ? new StreamIdentity(BinaryPrimitives.ReadUInt32LittleEndian(data.Span) & StreamIdentity.Highest)
-        : default;
+    public StreamIdentity Identity
+    {
+        get
+        {
+            if (Count != 1 || FirstKind != EntryKind.NoOp)
+            {
+                return default;
+            }
 
-    /// <summary>Header and body, as they go to journal and wire.</summary>
+            ReadOnlySpan<byte> data = this[LastIndex].Data.Span;
+            return data.Length >= sizeof(uint)
+                ? new StreamIdentity(BinaryPrimitives.ReadUInt32LittleEndian(data) & StreamIdentity.Highest)
+                : default;
+        }
+    }
+
+    /// <summary>The encoded batch, header and body, exactly as it is stored in the journal and sent to peers.</summary>
     public ReadOnlyMemory<byte> Encoded { get; }
 
     /// <summary>
-    /// A compressed form of the batch, for journals and for peers that can read it; null while nobody has tried. Whoever drives the core
-    /// may set it, before anybody else gets the batch. A batch that is cut or joined has none.
+    /// The batch in compressed form, for journals and for peers that can read it; null if compression was not tried. The runtime may set it
+    /// before it shares the batch with other threads. A batch that was cut or joined has none.
     /// </summary>
     public PackedBatch? Packed { get; set; }
 
@@ -115,7 +149,10 @@ public sealed class EntryBatch : IEnumerable<LogEntry>
         return new EntryBatch(term, firstIndex, entries.Length, bytes.AsMemory(room)) { _withRoom = room == 0 ? null : bytes };
     }
 
-    /// <summary>Encodes one entry of the protocol that follows a gap (<see cref="Epochs"/>).</summary>
+    /// <summary>
+    /// Encodes a batch of one no-op or membership entry that may skip indexes, as the first entry after a restore or a forced recovery does
+    /// (<see cref="Epochs"/>).
+    /// </summary>
     /// <param name="term">The leader's term, greater than 0.</param>
     /// <param name="firstIndex">The index that follows the log.</param>
     /// <param name="index">The index of the entry; <paramref name="firstIndex"/> for no gap.</param>
@@ -141,31 +178,37 @@ public sealed class EntryBatch : IEnumerable<LogEntry>
     }
 
     /// <summary>
-    /// The array that ends with this batch, including the headroom that <see cref="Create"/> has left before it, so that the sender need
-    /// not copy the batch. It is given out only once, because what is written there must not change after it is sent. A batch that was
-    /// read, cut or joined has no headroom. Not thread-safe: only the thread that drives the core that created the batch may call it.
+    /// Gives out the array that holds this batch after the headroom that <see cref="Create"/> has left, so that the sender can write a
+    /// header there and need not copy the batch. It is given out only once, because sent bytes must not change. A batch that was decoded,
+    /// cut or joined has no headroom. Only the thread that drives the core which created the batch may call this.
     /// </summary>
     /// <param name="room">The exact headroom that is needed.</param>
     /// <param name="bytes">The array. The batch follows the headroom, and must not be modified.</param>
     /// <returns>False if there is no such headroom, or it was already taken.</returns>
     public bool TryTakeRoom(int room, [System.Diagnostics.CodeAnalysis.NotNullWhen(true)] out byte[]? bytes)
     {
-        bytes = _withRoom?.Length == room + Encoded.Length ? _withRoom : null;
-        _withRoom = bytes is null ? _withRoom : null;
-        return bytes is not null;
+        if (_withRoom is not { } array || array.Length != room + Encoded.Length)
+        {
+            bytes = null;
+            return false;
+        }
+
+        bytes = array;
+        _withRoom = null;
+        return true;
     }
 
-    /// <summary>The bytes that one entry takes in a batch.</summary>
+    /// <summary>Returns the size in bytes of an entry in a batch: its header, its optional key and session, and its data.</summary>
     public static int EncodedSize(in ProposedEntry entry) =>
         checked(EntryHeaderSize + (entry.Key != 0 ? 8 : 0) + (entry.SessionId != 0 ? 16 : 0) + entry.Data.Length);
 
     /// <summary>
-    /// Reads a batch that came from a journal or a peer. Every length, kind and the checksum is verified before anything is used; the bytes
-    /// are kept, not copied.
+    /// Decodes a batch that came from a journal or a peer. All lengths, kinds and the checksum are verified before anything is used. The
+    /// batch refers to the given bytes, without a copy.
     /// </summary>
     /// <param name="encoded">Exactly one batch.</param>
-    /// <param name="batch">The batch, when the bytes are one.</param>
-    /// <param name="error">What is wrong, when they are not.</param>
+    /// <param name="batch">The batch; null if the bytes are invalid.</param>
+    /// <param name="error">What is wrong with the bytes; null if they are valid.</param>
     public static bool TryDecode(
         ReadOnlyMemory<byte> encoded,
         [System.Diagnostics.CodeAnalysis.NotNullWhen(true)] out EntryBatch? batch,
@@ -173,38 +216,13 @@ public sealed class EntryBatch : IEnumerable<LogEntry>
     {
         batch = null;
         ReadOnlySpan<byte> span = encoded.Span;
-        if (span.Length < HeaderSize)
+        error = FindHeaderError(span);
+        if (error is not null)
         {
-            error = $"entry batch of {span.Length} bytes is shorter than its header of {HeaderSize}";
             return false;
         }
 
-        if (span[0] != FormatVersion)
-        {
-            error = $"entry batch has format version {span[0]}; this version reads {FormatVersion}";
-            return false;
-        }
-
-        if ((span[1] & ~FlagGap) != 0 || span[2] != 0 || span[3] != 0)
-        {
-            error = "entry batch has flags that this version does not know";
-            return false;
-        }
-
-        uint bodyLength = BinaryPrimitives.ReadUInt32LittleEndian(span[4..]);
-        if (bodyLength != (uint)(span.Length - HeaderSize))
-        {
-            error = $"entry batch says its body has {bodyLength} bytes; there are {span.Length - HeaderSize}";
-            return false;
-        }
-
-        uint stored = BinaryPrimitives.ReadUInt32LittleEndian(span[28..]);
-        if (Checksum(span) != stored)
-        {
-            error = "entry batch has a wrong checksum";
-            return false;
-        }
-
+        uint bodyLength = (uint)(span.Length - HeaderSize);
         long term = BinaryPrimitives.ReadInt64LittleEndian(span[8..]);
         long first = BinaryPrimitives.ReadInt64LittleEndian(span[16..]);
         uint count = BinaryPrimitives.ReadUInt32LittleEndian(span[24..]);
@@ -214,21 +232,9 @@ public sealed class EntryBatch : IEnumerable<LogEntry>
             return false;
         }
 
-        int at = HeaderSize;
-        for (uint i = 0; i < count; i++)
+        error = FindBodyError(span, count);
+        if (error is not null)
         {
-            if (!TryMeasure(span[at..], out int length))
-            {
-                error = $"entry {i} of {count} in a batch runs over its end";
-                return false;
-            }
-
-            at += length;
-        }
-
-        if (at != span.Length)
-        {
-            error = $"entry batch has {span.Length - at} bytes after its last entry";
             return false;
         }
 
@@ -239,12 +245,14 @@ public sealed class EntryBatch : IEnumerable<LogEntry>
             return false;
         }
 
-        error = null;
         batch = new EntryBatch(new Term(term), new LogIndex(first), (int)count, encoded, gap);
         return true;
     }
 
-    /// <summary>The entry at <paramref name="index"/>, or after its gap; walks the batch from its start.</summary>
+    /// <summary>
+    /// Returns the entry at <paramref name="index"/>, or the one after the gap if the index lies in one. It decodes the batch from its
+    /// start, so use the enumerator for several entries.
+    /// </summary>
     /// <exception cref="ArgumentOutOfRangeException">The batch has no such index.</exception>
     public LogEntry this[LogIndex index]
     {
@@ -264,13 +272,16 @@ public sealed class EntryBatch : IEnumerable<LogEntry>
     }
 
     /// <summary>
-    /// The same entries from <paramref name="first"/> on, as a batch of its own. Costs a copy; only needed when
-    /// batches of two logs do not begin at the same indexes.
+    /// Returns a batch of the entries from <paramref name="first"/> on: this one if it begins there, and otherwise a copy. A copy is needed
+    /// only when the batches of two logs do not begin at the same indexes.
     /// </summary>
     /// <exception cref="ArgumentOutOfRangeException">The batch has no such index.</exception>
     public EntryBatch From(LogIndex first) => Slice(first, LastIndex);
 
-    /// <summary>The same entries from <paramref name="first"/> to <paramref name="last"/>, both included, as a batch of its own.</summary>
+    /// <summary>
+    /// Returns a batch of the entries from <paramref name="first"/> to <paramref name="last"/>, both included: this one if that is all of
+    /// them, and otherwise a copy.
+    /// </summary>
     /// <exception cref="ArgumentOutOfRangeException">The batch does not have both.</exception>
     public EntryBatch Slice(LogIndex first, LogIndex last)
     {
@@ -311,14 +322,14 @@ public sealed class EntryBatch : IEnumerable<LogEntry>
     }
 
     /// <summary>
-    /// Whether <paramref name="next"/> may become one batch with this one: it continues in the same term, and both hold data of clients.
-    /// What the protocol itself wrote is never joined.
+    /// True if <paramref name="next"/> can be merged with this batch: it follows directly, has the same term, and both begin with a command
+    /// of a client. Batches that the protocol itself wrote are never merged.
     /// </summary>
     /// <param name="next">The batch after this one.</param>
     public bool Joins(EntryBatch next) =>
         next.Term == Term && next.FirstIndex == LastIndex.Next && FirstKind == EntryKind.Normal && next.FirstKind == EntryKind.Normal;
 
-    /// <summary>The entries of batches that join, as one batch.</summary>
+    /// <summary>Merges consecutive batches into one, by copying their entries. A single batch is returned as it is.</summary>
     /// <param name="batches">At least one; each <see cref="Joins"/> the one before.</param>
     public static EntryBatch Join(IReadOnlyList<EntryBatch> batches)
     {
@@ -359,18 +370,80 @@ public sealed class EntryBatch : IEnumerable<LogEntry>
     /// <inheritdoc/>
     public override string ToString() => $"[{Term}:{FirstIndex}..{LastIndex}]";
 
+    /// <summary>True if unused indexes precede the batch's entry, as at the first entry after a restore or a forced recovery.</summary>
     internal bool HasGap => FirstEntryIndex != FirstIndex;
 
+    /// <summary>The kind of the first entry, read from the first byte of the body.</summary>
     private EntryKind FirstKind => (EntryKind)Encoded.Span[HeaderSize];
 
+    /// <summary>
+    /// True for the kinds of entries that may follow a gap of unused indexes: a new leader's no-op, or the membership of a forced recovery.
+    /// </summary>
     private static bool MayEndGap(EntryKind kind) => kind is EntryKind.NoOp or EntryKind.Membership;
 
+    /// <summary>
+    /// Checks the size, version, flags, body length and checksum of an encoded batch. Returns what is wrong; null if nothing is.
+    /// </summary>
+    private static string? FindHeaderError(ReadOnlySpan<byte> span)
+    {
+        if (span.Length < HeaderSize)
+        {
+            return $"entry batch of {span.Length} bytes is shorter than its header of {HeaderSize}";
+        }
+
+        if (span[0] != FormatVersion)
+        {
+            return $"entry batch has format version {span[0]}; this version reads {FormatVersion}";
+        }
+
+        if ((span[1] & ~FlagGap) != 0 || span[2] != 0 || span[3] != 0)
+        {
+            return "entry batch has flags that this version does not know";
+        }
+
+        uint bodyLength = BinaryPrimitives.ReadUInt32LittleEndian(span[4..]);
+        if (bodyLength != (uint)(span.Length - HeaderSize))
+        {
+            return $"entry batch says its body has {bodyLength} bytes; there are {span.Length - HeaderSize}";
+        }
+
+        uint stored = BinaryPrimitives.ReadUInt32LittleEndian(span[28..]);
+        return Checksum(span) == stored ? null : "entry batch has a wrong checksum";
+    }
+
+    /// <summary>
+    /// Checks that the body of an encoded batch consists of exactly <paramref name="count"/> valid entries. Returns what is wrong; null if
+    /// nothing is.
+    /// </summary>
+    private static string? FindBodyError(ReadOnlySpan<byte> span, uint count)
+    {
+        int at = HeaderSize;
+        for (uint i = 0; i < count; i++)
+        {
+            if (!TryMeasure(span[at..], out int length))
+            {
+                return $"entry {i} of {count} in a batch runs over its end";
+            }
+
+            at += length;
+        }
+
+        return at == span.Length ? null : $"entry batch has {span.Length - at} bytes after its last entry";
+    }
+
+    /// <summary>
+    /// Reads the number of unused indexes from the key of a batch's first entry. Returns false unless that is the only entry, its kind may
+    /// follow a gap, and the number is positive and does not overflow the index.
+    /// </summary>
     private static bool TryReadGap(ReadOnlySpan<byte> body, long first, uint count, out long gap)
     {
         gap = body[1] == FlagKey ? BinaryPrimitives.ReadInt64LittleEndian(body[EntryHeaderSize..]) : 0;
         return count == 1 && MayEndGap((EntryKind)body[0]) && gap > 0 && gap < long.MaxValue - first;
     }
 
+    /// <summary>
+    /// Encodes one entry at the start of <paramref name="target"/>, and returns its size in bytes. A key or session of 0 is left out.
+    /// </summary>
     private static int Write(in ProposedEntry entry, Span<byte> target)
     {
         byte flags = 0;
@@ -399,6 +472,9 @@ public sealed class EntryBatch : IEnumerable<LogEntry>
         return at + entry.Data.Length;
     }
 
+    /// <summary>
+    /// Writes a batch's header at the start of <paramref name="bytes"/>. The body must be there already, because the checksum covers it.
+    /// </summary>
     private static void WriteHeader(Span<byte> bytes, Term term, LogIndex firstIndex, int count, byte flags = 0)
     {
         bytes[0] = FormatVersion;
@@ -412,19 +488,33 @@ public sealed class EntryBatch : IEnumerable<LogEntry>
         BinaryPrimitives.WriteUInt32LittleEndian(bytes[28..], Checksum(bytes));
     }
 
+    /// <summary>
+    /// Computes the CRC32C of an encoded batch: over the first 28 bytes of the header, which precede the checksum field, and then the body.
+    /// </summary>
     private static uint Checksum(ReadOnlySpan<byte> batch) => Crc32C.Compute(batch[HeaderSize..], Crc32C.Compute(batch[..28]));
 
+    /// <summary>
+    /// Reads the encoded size of the entry at the start of <paramref name="span"/>. Returns false if the entry is cut off, or has a kind,
+    /// flags or reserved bytes that this version does not know.
+    /// </summary>
     private static bool TryMeasure(ReadOnlySpan<byte> span, out int length)
     {
         length = 0;
-        if (span.Length < EntryHeaderSize || span[0] > (byte)EntryKind.Session || (span[1] & ~(FlagKey | FlagSession)) != 0 || span[2] != 0 || span[3] != 0)
+        if (span.Length < EntryHeaderSize)
+        {
+            return false;
+        }
+
+        byte kind = span[0];
+        byte flags = span[1];
+        if (kind > (byte)EntryKind.Session || (flags & ~(FlagKey | FlagSession)) != 0 || span[2] != 0 || span[3] != 0)
         {
             return false;
         }
 
         long total = EntryHeaderSize
-            + ((span[1] & FlagKey) != 0 ? 8 : 0)
-            + ((span[1] & FlagSession) != 0 ? 16 : 0)
+            + ((flags & FlagKey) != 0 ? 8 : 0)
+            + ((flags & FlagSession) != 0 ? 16 : 0)
             + (long)BinaryPrimitives.ReadUInt32LittleEndian(span[4..]);
         if (total > span.Length)
         {
@@ -439,7 +529,11 @@ public sealed class EntryBatch : IEnumerable<LogEntry>
     public struct Enumerator : IEnumerator<LogEntry>
     {
         private readonly EntryBatch _batch;
+
+        /// <summary>The offset in the encoded batch at which the next entry begins.</summary>
         private int _at;
+
+        /// <summary>The number of entries that were returned so far.</summary>
         private int _seen;
 
         internal Enumerator(EntryBatch batch)
@@ -453,7 +547,10 @@ public sealed class EntryBatch : IEnumerable<LogEntry>
 
         readonly object IEnumerator.Current => Current;
 
-        /// <summary>Advances to the next entry; false after the last.</summary>
+        /// <summary>
+        /// Decodes the next entry into <see cref="Current"/>, without copying its data; false after the last one. The bytes need no checks,
+        /// because a batch is valid from its creation.
+        /// </summary>
         public bool MoveNext()
         {
             if (_seen == _batch.Count)

@@ -3,13 +3,13 @@ using System.ComponentModel;
 namespace RaftActors.Protocol;
 
 /// <summary>
-/// A serializer of journal events that need no array of their own: the bytes are there already, as a part of something larger. A journal
-/// that writes them to a file asks for them here in place of <c>ToBinary</c>; they are the same.
+/// A serializer for journal events whose bytes exist already, as a part of a larger buffer. A journal that writes to a file uses it in
+/// place of <c>ToBinary</c>, and gets the same bytes without a copy.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public interface IMemorySerializer
 {
-    /// <summary>The bytes of an event, which nobody changes any more.</summary>
+    /// <summary>Returns the serialized form of an event. The memory never changes afterwards, so the caller need not copy it.</summary>
     /// <param name="obj">The event.</param>
     ReadOnlyMemory<byte> ToMemory(object obj);
 }

@@ -1,14 +1,18 @@
 namespace RaftActors.Protocol;
 
 /// <summary>
-/// The ranges of indexes in a log that have no entries (<see cref="Epochs"/>). A gap and the entry that ends it are one batch, which is
-/// appended, committed, truncated and compacted as a whole. Nearly every log has none.
+/// The ranges of indexes in a log that have no entries. After a restore or a forced recovery, the log skips ahead so that no index of the
+/// lost history is used again (<see cref="Epochs"/>). A gap and the entry that ends it are one batch, which is appended, committed,
+/// truncated and compacted as a whole. Nearly every log has none.
 /// </summary>
 internal sealed class LogGaps
 {
-    // Ascending. First is the first index without an entry, Entry the next one that has one.
+    /// <summary>
+    /// The gaps in ascending order. <c>First</c> is the first index without an entry, and <c>Entry</c> the next index that has one.
+    /// </summary>
     private readonly List<(LogIndex First, LogIndex Entry)> _gaps = [];
 
+    /// <summary>Records the gap at the start of a batch that was appended, if it has one.</summary>
     public void Add(EntryBatch appended)
     {
         if (appended.HasGap)
@@ -17,31 +21,41 @@ internal sealed class LogGaps
         }
     }
 
+    /// <summary>Forgets the gaps whose ending entry is removed when the log is truncated from <paramref name="first"/> on.</summary>
     public void TruncateFrom(LogIndex first) => _gaps.RemoveAll(gap => gap.Entry >= first);
 
+    /// <summary>Forgets the gaps that are dropped when the log is compacted up to <paramref name="last"/>.</summary>
     public void CompactTo(LogIndex last) => _gaps.RemoveAll(gap => gap.Entry <= last);
 
+    /// <summary>Forgets all gaps, when a snapshot replaces the log.</summary>
     public void Clear() => _gaps.Clear();
 
-    /// <summary>The index itself if it has an entry; otherwise that of the entry before its gap.</summary>
-    public LogIndex EntryUpTo(LogIndex index) => Around(index)?.First.Previous ?? index;
+    /// <summary>Returns <paramref name="index"/>, or the index of the entry before its gap if it lies in one.</summary>
+    public LogIndex EntryUpTo(LogIndex index) => GapContaining(index)?.First.Previous ?? index;
 
-    /// <summary>The index itself if it has an entry; otherwise that of the entry after its gap.</summary>
-    public LogIndex EntryFrom(LogIndex index) => Around(index)?.Entry ?? index;
+    /// <summary>Returns <paramref name="index"/>, or the index of the entry after its gap if it lies in one.</summary>
+    public LogIndex EntryFrom(LogIndex index) => GapContaining(index)?.Entry ?? index;
 
-    /// <summary>The number of entries after one index, up to another.</summary>
+    /// <summary>
+    /// Counts the entries after <paramref name="after"/> up to and including <paramref name="last"/>: the difference of the indexes, less
+    /// those in gaps.
+    /// </summary>
     public long Count(LogIndex after, LogIndex last)
     {
         long count = last - after;
         for (int i = _gaps.Count - 1; i >= 0 && _gaps[i].Entry > after; i--)
         {
-            count -= Math.Max(0, LogIndex.Min(_gaps[i].Entry.Previous, last) - LogIndex.Max(_gaps[i].First.Previous, after));
+            long overlap = LogIndex.Min(_gaps[i].Entry.Previous, last) - LogIndex.Max(_gaps[i].First.Previous, after);
+            count -= Math.Max(0, overlap);
         }
 
         return count;
     }
 
-    /// <summary>The index that has <paramref name="count"/> entries after it, up to <paramref name="last"/>; at least zero.</summary>
+    /// <summary>
+    /// Returns the index that lies <paramref name="count"/> entries before <paramref name="last"/>, not counting the indexes in gaps; at
+    /// least zero.
+    /// </summary>
     public LogIndex Back(LogIndex last, long count)
     {
         long index = last.Value - Math.Min(count, last.Value);
@@ -53,7 +67,8 @@ internal sealed class LogGaps
         return new LogIndex(Math.Max(0, index));
     }
 
-    private (LogIndex First, LogIndex Entry)? Around(LogIndex index)
+    /// <summary>Returns the gap that contains <paramref name="index"/>; null if that index is in none.</summary>
+    private (LogIndex First, LogIndex Entry)? GapContaining(LogIndex index)
     {
         for (int i = _gaps.Count - 1; i >= 0 && _gaps[i].Entry > index; i--)
         {

@@ -58,7 +58,7 @@ internal sealed class DiskHealing(RaftState state, LeaderReplication replication
         {
             if (disk.HeardAt > _recordedAt)
             {
-                // Leadership.Adopt forgets the progress of a peer that has left and is added again.
+                // Leadership.UpdatePeers forgets the progress of a peer that has left and is added again.
                 next.Leave(state.Now);
                 replication.AppendMembership(leadership, EntryKind.JoinLearner, Membership, beginsTenure: true);
             }
@@ -150,7 +150,7 @@ internal sealed class DiskHealing(RaftState state, LeaderReplication replication
     }
 
     private string? WhyUnhealthy(Leadership leadership, PeerProgress voter, OtherDisk disk) =>
-        voter.HasForgotten || HasFormerDisk(voter) ? "runs on an old disk"
+        voter.HasLostEntries || HasFormerDisk(voter) ? "runs on an old disk"
         : voter.IsAnotherIncarnation || !state.IsHeard(voter) || voter.AnsweredToken < disk.NextToken ? "does not answer"
         : voter.Flow.Fitness == Fitness.Stopped ? "has a stopped state machine, or is shutting down"
         : voter.Flow.IsDiskFull ? "has a full disk"

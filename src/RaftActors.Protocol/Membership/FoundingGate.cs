@@ -88,7 +88,7 @@ internal sealed class FoundingGate(RaftState state, Introductions introductions,
         bool isSoleVoter = state.Membership.Voters.Length == 1 && !state.Options.ManualElection;
         if (isNew && state.Term == Term.Zero && (_survey.IsUrged || isSoleVoter || state.Options.FirstLeader == state.Self))
         {
-            election.OnAsked();
+            election.OnCampaignRequested();
         }
     }
 

@@ -294,7 +294,7 @@ internal sealed class Introductions
         (NodeId from, ulong met) = (received.From, received.Incarnation);
         if (_state.Leadership?.Find(from) is { } peer)
         {
-            _leader.StopFeeding(peer);
+            _leader.StopReplicating(peer);
             _healing.OnRefused(peer, received);
         }
 

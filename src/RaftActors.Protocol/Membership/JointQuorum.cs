@@ -3,19 +3,24 @@ using System.Collections.Immutable;
 namespace RaftActors.Protocol;
 
 /// <summary>
-/// What a membership as a whole has decided: while a change is under way, a quorum of the old voters and one of the
-/// new have to agree, each by its own rule (thesis section 4.3; <see cref="QuorumRule"/>). Learners do not count.
+/// Computes quorums for a whole membership. During a change by joint consensus, both a quorum of the old voters and one of the new have to
+/// agree, each by its own <see cref="QuorumRule"/> (thesis section 4.3). Learners do not count.
 /// </summary>
 internal static class JointQuorum
 {
+    /// <summary>Up to this many voters, their values are collected on the stack, so that a quorum is computed without allocating.</summary>
     private const int VotersOnStack = 32;
 
-    /// <summary>The highest value that a quorum has reached.</summary>
-    /// <param name="membership">Who counts.</param>
-    /// <param name="kind">What the quorum is for.</param>
-    /// <param name="state">Handed to <paramref name="valueOf"/>, so that it needs no closure.</param>
-    /// <param name="valueOf">The value of one voter; not negative.</param>
-    public static long HighestReached<TState>(StreamMembership membership, QuorumKind kind, TState state, Func<TState, NodeId, long> valueOf)
+    /// <summary>
+    /// Returns the highest value that a quorum has reached, such as a match index or a time of contact. In a joint membership, that is the
+    /// lower of the results for the old and the new voters.
+    /// </summary>
+    /// <param name="membership">The voters and their quorum rule.</param>
+    /// <param name="kind">What the quorum is for, which determines its size.</param>
+    /// <param name="state">Passed to <paramref name="valueOf"/>, so that it needs no closure.</param>
+    /// <param name="valueOf">Returns the value of one voter; not negative.</param>
+    public static long HighestReached<TState>(
+        StreamMembership membership, QuorumKind kind, TState state, Func<TState, NodeId, long> valueOf)
     {
         long incoming = HighestReached(membership.Voters, membership.VoterGroups, membership.Quorum, kind, state, valueOf);
 #if RAFT_MUTANTS
@@ -25,14 +30,22 @@ internal static class JointQuorum
         }
 
 #endif
-        return membership.IsJoint
-            ? Math.Min(incoming, HighestReached(membership.OutgoingVoters, membership.OutgoingVoterGroups, membership.OutgoingQuorum, kind, state, valueOf))
-            : incoming;
+        if (!membership.IsJoint)
+        {
+            return incoming;
+        }
+
+        long outgoing = HighestReached(
+            membership.OutgoingVoters, membership.OutgoingVoterGroups, membership.OutgoingQuorum, kind, state, valueOf);
+        return Math.Min(incoming, outgoing);
     }
 
-    /// <summary>Counts a round of votes or pre-votes in both sets.</summary>
-    /// <param name="membership">Who counts.</param>
-    /// <param name="answers">Yes or no of those who have answered.</param>
+    /// <summary>
+    /// Decides a round of votes or pre-votes. It is won if both the new and any old voters have granted a quorum, and lost if either can no
+    /// longer do so.
+    /// </summary>
+    /// <param name="membership">The voters and their quorum rule.</param>
+    /// <param name="answers">The voters that have answered, with true for a granted vote.</param>
     public static QuorumOutcome Count(StreamMembership membership, IReadOnlyDictionary<NodeId, bool> answers)
     {
         QuorumOutcome incoming = Count(membership.Voters, membership.Quorum, answers);
@@ -52,8 +65,17 @@ internal static class JointQuorum
         return incoming == QuorumOutcome.Won ? outgoing : incoming;
     }
 
+    /// <summary>
+    /// Returns the highest value that a quorum of one set of voters has reached. For a commit, a voter of each required group (such as a
+    /// zone) must have reached it too.
+    /// </summary>
     private static long HighestReached<TState>(
-        ImmutableArray<NodeId> voters, ImmutableArray<int> groups, QuorumRule rule, QuorumKind kind, TState state, Func<TState, NodeId, long> valueOf)
+        ImmutableArray<NodeId> voters,
+        ImmutableArray<int> groups,
+        QuorumRule rule,
+        QuorumKind kind,
+        TState state,
+        Func<TState, NodeId, long> valueOf)
     {
         Span<long> values = voters.Length <= VotersOnStack ? stackalloc long[voters.Length] : new long[voters.Length];
         for (int i = 0; i < voters.Length; i++)
@@ -61,13 +83,17 @@ internal static class JointQuorum
             values[i] = valueOf(state, voters[i]);
         }
 
-        // Before the values are sorted.
-        long groupsReached = kind == QuorumKind.Commit && !rule.RequiredGroups.IsEmpty ? ReachedByGroups(values, groups, rule) : long.MaxValue;
+        // The groups come first, because they need the values in the order of the voters, and the quorum sorts them.
+        bool needsGroups = kind == QuorumKind.Commit && !rule.RequiredGroups.IsEmpty;
+        long groupsReached = needsGroups ? ReachedByGroups(values, groups, rule) : long.MaxValue;
         int size = kind == QuorumKind.Read ? rule.ReadSize(voters.Length) : rule.CommitSize(voters.Length);
         return Math.Min(groupsReached, MajorityQuorum.HighestReached(values, size));
     }
 
-    /// <summary>The highest value that every required group has reached: in each, the highest of its voters counts.</summary>
+    /// <summary>
+    /// Returns the highest value that at least one voter of every required group (such as a zone) has reached. <paramref name="values"/>
+    /// and <paramref name="groups"/> have one item for each voter, in the same order.
+    /// </summary>
     private static long ReachedByGroups(ReadOnlySpan<long> values, ImmutableArray<int> groups, QuorumRule rule)
     {
 #if RAFT_MUTANTS
@@ -92,6 +118,7 @@ internal static class JointQuorum
         return all;
     }
 
+    /// <summary>Decides a round of votes within one set of voters, by its election quorum. Answers of other members do not count.</summary>
     private static QuorumOutcome Count(ImmutableArray<NodeId> voters, QuorumRule rule, IReadOnlyDictionary<NodeId, bool> answers)
     {
         int granted = 0;

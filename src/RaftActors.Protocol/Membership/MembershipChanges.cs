@@ -79,7 +79,7 @@ internal sealed class MembershipChanges
     /// <summary>Called at the end of every step of a leader: takes the next step of what is under way as soon as the last one is committed.</summary>
     public void Continue(Leadership leadership)
     {
-        if (leadership.TakesCare)
+        if (leadership.IsCaretaker)
         {
             // What is under way is for the leader that follows to finish.
             return;
@@ -186,7 +186,7 @@ internal sealed class MembershipChanges
         StreamMembership original = _state.Membership;
         if (IsSame(original, target))
         {
-            leadership.Reads.Ask(new Effect.ChangeAccepted(ticket, original, _state.Memberships.CurrentIndex));
+            leadership.Reads.Enqueue(new Effect.ChangeAccepted(ticket, original, _state.Memberships.CurrentIndex));
             return;
         }
 
@@ -264,7 +264,7 @@ internal sealed class MembershipChanges
     /// entry of the own term and the membership before are on as many disks as a commitment needs, groups apart: that alone is what keeps other leaders out (thesis section 4.1).
     /// </summary>
     private LogIndex SafeIndex(MembershipChange change) =>
-        change is MembershipChange.ChangeQuorum && _state.IsLeader ? _replication.SafeWithoutGroups() : _state.CommitIndex;
+        change is MembershipChange.ChangeQuorum && _state.IsLeader ? _replication.CommitIndexWithoutGroups() : _state.CommitIndex;
 
     private (ChangeRefusal Refusal, string Reason)? WhyNot(MembershipChange change)
     {

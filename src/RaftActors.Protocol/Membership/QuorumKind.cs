@@ -1,14 +1,20 @@
 namespace RaftActors.Protocol;
 
-/// <summary>What a quorum is asked for: each has its own size (<see cref="QuorumRule"/>).</summary>
+/// <summary>The purpose of a quorum, which determines its size (<see cref="QuorumRule"/>).</summary>
 internal enum QuorumKind : byte
 {
-    /// <summary>Has an entry on disk. The only one that required groups take part in.</summary>
+    /// <summary>
+    /// The voters that must have an entry on disk to commit it. Only this kind also needs a voter of each required group.
+    /// </summary>
     Commit = 0,
 
-    /// <summary>The same, but whatever the groups say: as safe as a commitment, without its zones.</summary>
+    /// <summary>
+    /// A commit quorum without the required groups. It is as safe for Raft, but does not spread the entry over the zones.
+    /// </summary>
     CommitWithoutGroups = 1,
 
-    /// <summary>Has answered this leader: so nobody else has been elected (reads, leases, the leader's own check).</summary>
+    /// <summary>
+    /// The voters whose answers prove that no other leader has been elected. Reads, leases and the leader's quorum check use it.
+    /// </summary>
     Read = 2,
 }

@@ -1,14 +1,14 @@
 namespace RaftActors.Protocol;
 
-/// <summary>Where a round of votes stands.</summary>
+/// <summary>The state of a round of votes or pre-votes.</summary>
 internal enum QuorumOutcome : byte
 {
-    /// <summary>The missing answers decide.</summary>
+    /// <summary>The round is undecided, and depends on answers that are still missing.</summary>
     Pending = 0,
 
-    /// <summary>A quorum has said yes.</summary>
+    /// <summary>A quorum has granted its votes.</summary>
     Won = 1,
 
-    /// <summary>So many have said no that a quorum can no longer say yes.</summary>
+    /// <summary>So many voters have refused that no quorum is possible any more.</summary>
     Lost = 2,
 }

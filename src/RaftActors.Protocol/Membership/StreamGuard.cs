@@ -42,7 +42,7 @@ internal sealed class StreamGuard(RaftState state, LeaderReplication leader)
         bool isCertain = state.Membership.Find(received.From) is not null || state.Log.Last != EntryId.Zero;
         if (met.IsGiven && !state.Identity.IsGiven && isCertain)
         {
-            state.BelongTo(met);
+            state.PersistIdentity(met);
         }
 
         if (state.Leadership?.Find(received.From) is { } peer)

@@ -1,18 +1,22 @@
 namespace RaftActors.Protocol;
 
-/// <summary>The answer to <see cref="AppendEntries"/>; a promise when it accepts.</summary>
+/// <summary>A follower's answer to <see cref="AppendEntries"/>. An acknowledgement is sent only when the entries are on its disk.</summary>
 /// <param name="Term">The follower's own term.</param>
 /// <param name="Token">The token of the request. It covers all lower tokens of the term: acknowledgements that become possible
 /// with the same write are sent as one, with the highest token.</param>
 /// <param name="Accepted">True when the follower's log matches the leader's up to <paramref name="CurrentIndex"/>, on its disk.</param>
-/// <param name="CurrentIndex">Accepted: the last index known to match and to be durable. Refused: the last index of the follower's log.</param>
+/// <param name="CurrentIndex">
+/// If accepted, the last index known to match and to be durable. If refused, the last index of the follower's log.
+/// </param>
 /// <param name="ConflictHint">
 /// Refused: the first entry of the term at the conflicting index in the follower's log, so that the leader skips a whole term at a time
 /// (Raft paper section 5.3, end); not below what the follower knows to be committed. With term 0 when the log is just too short.
 /// </param>
-/// <param name="Applied">Accepted: what the follower's state machine has applied; 0 when the follower does not say.</param>
-/// <param name="Busy">Accepted: the follower has more to apply than it may, and takes no entries until an answer says otherwise. What the request carried is not taken unless
-/// <paramref name="CurrentIndex"/> says so.</param>
+/// <param name="Applied">If accepted, the follower's applied index; 0 if it does not report one.</param>
+/// <param name="Busy">
+/// If accepted, true when the follower takes no entries until a later reply says otherwise, for example because its backlog is full. It has
+/// stored the request's entries only if <paramref name="CurrentIndex"/> says so.
+/// </param>
 public sealed record AppendEntriesReply(
     Term Term,
     ulong Token,
@@ -22,12 +26,17 @@ public sealed record AppendEntriesReply(
     LogIndex Applied = default,
     bool Busy = false) : PeerMessage(Term), IPromise
 {
-    /// <summary>Accepted: the follower has all that the leader has committed, has applied it, and supports quiescence.</summary>
+    /// <summary>
+    /// In an acknowledgement: true if the follower has committed and applied its whole log, and supports quiescence, so that the leader may
+    /// stop its heartbeats.
+    /// </summary>
     public bool MayQuiesce { get; init; }
 
-    /// <summary>Accepted: how well the follower could lead.</summary>
+    /// <summary>In an acknowledgement: how well the follower could serve as leader. The leader chooses its successor by that.</summary>
     public Fitness Fitness { get; init; }
 
-    /// <summary>Accepted: the follower's <see cref="DiskSpace"/> is not enough. Releases up to 0.4.0 never say so.</summary>
+    /// <summary>
+    /// In an acknowledgement: true if the follower's disk is full (<see cref="DiskSpace"/>). Releases up to 0.4.0 never report that.
+    /// </summary>
     public bool IsDiskFull { get; init; }
 }

@@ -3,8 +3,8 @@ using System.ComponentModel;
 namespace RaftActors.Protocol;
 
 /// <summary>
-/// What the members of a stream say to each other about consensus. Immutable. The sender and the stream are in the frame around it (see
-/// docs/internals/formats.md), the term in the message itself.
+/// A Raft message between the members of a stream. Immutable. The frame around it names the sender and the stream (see
+/// docs/internals/formats.md).
 /// </summary>
 /// <param name="Term">The sender's term when it sent the message.</param>
 public abstract record PeerMessage(Term Term);
@@ -16,8 +16,8 @@ public abstract record PeerMessage(Term Term);
 public interface IMayLeaveAtOnce;
 
 /// <summary>
-/// Marks messages that are promises (a vote, an acknowledgement). They leave only through the
-/// <see cref="DurableOutbox"/>, when what they promise is on disk.
+/// Marks messages that vouch for the sender's durable state: votes and acknowledgements. They leave only through the
+/// <see cref="DurableOutbox"/>, when that state is on disk.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public interface IPromise;

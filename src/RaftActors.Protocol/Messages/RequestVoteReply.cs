@@ -1,6 +1,6 @@
 namespace RaftActors.Protocol;
 
-/// <summary>The answer to a <see cref="RequestVote"/>; a promise when it grants a vote.</summary>
+/// <summary>A voter's answer to a <see cref="RequestVote"/>. It is sent only when the voter's term and vote are on its disk.</summary>
 /// <param name="Term">The voter's own term.</param>
 /// <param name="RequestTerm">The term that was asked about; identifies late answers of an earlier round.</param>
 /// <param name="PreVote">True when a pre-vote is answered.</param>

@@ -46,7 +46,7 @@ internal sealed class PeerLiveness(RaftState state, ElectionLogic election, Lead
         if (state.Leadership?.Find(alive.Peer) is { IsAnotherIncarnation: false } follower
             && !NodeHeartbeats.IsCutOff(state.Options, follower))
         {
-            follower.HeardByNode(at);
+            follower.OnNodeHeartbeat(at);
         }
         else if (state.Role == Role.Follower && alive.Peer == state.Leader)
         {

@@ -1,9 +1,9 @@
 namespace RaftActors.Protocol;
 
 /// <summary>
-/// Linearizable reads of a member that does not lead: it asks its leader for the index (thesis section 6.4, end). One
-/// request is under way at a time, for all reads that wait; it is repeated, under a new context, until it is answered or
-/// the reads have waited for an election timeout.
+/// The linearizable reads of a member that does not lead: it asks its leader for the read index (thesis section 6.4, end). One request is
+/// in flight at a time, for all waiting reads. It is repeated with a new context (request number) until it is answered, or the reads have
+/// waited for an election timeout.
 /// </summary>
 /// <remarks>
 /// An answer to a context confirms every read that arrived before the request with that context was sent. Contexts begin at
@@ -12,21 +12,36 @@ namespace RaftActors.Protocol;
 internal sealed class ForwardedReads
 {
     private readonly RaftState _state;
-    private readonly Queue<Waiting> _waiting = new();
-    private ulong _context;
-    private ulong _unanswered;
 
+    /// <summary>The reads that wait for the leader's answer, oldest first.</summary>
+    private readonly Queue<Waiting> _waiting = new();
+
+    /// <summary>
+    /// The context (request number) of the latest <see cref="ReadIndexRequest"/>. It starts at a random number and only rises.
+    /// </summary>
+    private ulong _context;
+
+    /// <summary>The context (request number) of the <see cref="ReadIndexRequest"/> that is in flight; 0 if there is none.</summary>
+    private ulong _contextInFlight;
+
+    /// <summary>
+    /// Creates an empty queue. <paramref name="firstContext"/> is the random number after which the requests of this run are numbered, so
+    /// that a late reply to an earlier run matches none of them.
+    /// </summary>
     public ForwardedReads(RaftState state, ulong firstContext)
     {
         _state = state;
         _context = firstContext;
     }
 
-    /// <summary>How many reads wait.</summary>
+    /// <summary>The number of reads that wait for the leader's answer.</summary>
     public int Count => _waiting.Count;
 
-    /// <summary>Clients of this member want to read.</summary>
-    public void Ask(long ticket)
+    /// <summary>
+    /// Queues a linearizable read, and asks the leader for a read index unless a request is in flight already. Only a request that is sent
+    /// after this moment can confirm the read. It is refused if no leader is known, or too many reads wait.
+    /// </summary>
+    public void Enqueue(long ticket)
     {
         if (_state.Leader.IsNone)
         {
@@ -41,17 +56,20 @@ internal sealed class ForwardedReads
         }
 
         _waiting.Enqueue(new Waiting(ticket, _context + 1, _state.Now));
-        if (_unanswered == 0)
+        if (_contextInFlight == 0)
         {
             SendRequest();
         }
     }
 
-    /// <summary>The leader's answer.</summary>
+    /// <summary>
+    /// Handles the leader's answer: completes or refuses the reads that arrived before the answered request was sent, and sends the next
+    /// request for those that arrived later. A reply from another leader, term or run is ignored.
+    /// </summary>
     public void OnReply(NodeId from, ReadIndexReply reply)
     {
-        bool isMine = from == _state.Leader && reply.Term == _state.Term && reply.Context <= _context;
-        if (!isMine)
+        bool answersOwnRequest = from == _state.Leader && reply.Term == _state.Term && reply.Context <= _context;
+        if (!answersOwnRequest)
         {
             return;
         }
@@ -64,14 +82,17 @@ internal sealed class ForwardedReads
                 : new Effect.ReadRefused(read.Ticket, _state.Leader, "the leader could not confirm its leadership"));
         }
 
-        if (reply.Context >= _unanswered)
+        if (reply.Context >= _contextInFlight)
         {
-            _unanswered = 0;
+            _contextInFlight = 0;
             SendRequest();
         }
     }
 
-    /// <summary>No answer for a while: the request or its answer is lost, or the leader cannot confirm.</summary>
+    /// <summary>
+    /// Handles the timeout of a request: the request or its answer is lost, or the leader cannot reach a quorum. Refuses the reads that
+    /// have waited for the maximum election timeout, and asks again for the others.
+    /// </summary>
     public void OnRetryDue()
     {
         while (_waiting.TryPeek(out Waiting read) && _state.Now - read.At >= _state.Options.ElectionTimeoutMax)
@@ -80,11 +101,11 @@ internal sealed class ForwardedReads
             _state.Emit(new Effect.ReadRefused(read.Ticket, _state.Leader, "the leader did not answer"));
         }
 
-        _unanswered = 0;
+        _contextInFlight = 0;
         SendRequest();
     }
 
-    /// <summary>Gives up everything.</summary>
+    /// <summary>Refuses all waiting reads and abandons the request in flight, for example because the leader has changed.</summary>
     public void RefuseAll(string reason)
     {
         while (_waiting.TryDequeue(out Waiting read))
@@ -92,10 +113,13 @@ internal sealed class ForwardedReads
             _state.Emit(new Effect.ReadRefused(read.Ticket, _state.Leader, reason));
         }
 
-        _unanswered = 0;
+        _contextInFlight = 0;
         _state.Timers.Stop(RaftTimer.ReadRetry);
     }
 
+    /// <summary>
+    /// Sends the leader one read index request for all waiting reads, and starts the retry timer. Stops that timer if no read waits.
+    /// </summary>
     private void SendRequest()
     {
         if (_waiting.Count == 0)
@@ -104,10 +128,17 @@ internal sealed class ForwardedReads
             return;
         }
 
-        _unanswered = ++_context;
+        _context++;
+        _contextInFlight = _context;
         _state.Send(_state.Leader, new ReadIndexRequest(_state.Term, _context));
         _state.Timers.Start(RaftTimer.ReadRetry, _state.Options.ElectionTimeoutMin / 4);
     }
 
+    /// <summary>A read that waits for the leader's answer.</summary>
+    /// <param name="Ticket">The runtime's number for the read.</param>
+    /// <param name="FirstContext">
+    /// The first request that is sent after the read arrived. Only a reply to it or a later one confirms the read.
+    /// </param>
+    /// <param name="At">When the read arrived.</param>
     private readonly record struct Waiting(long Ticket, ulong FirstContext, TimeSpan At);
 }

@@ -1,23 +1,40 @@
 namespace RaftActors.Protocol;
 
 /// <summary>
-/// A leader that a quorum has answered knows for how long nobody else can have been elected: each of them refuses its vote for the shortest election timeout after it heard the leader (thesis section
-/// 6.4.1). So it may answer reads without a round. The time counts from when the answered message was sent, and both clocks may be wrong by the bound that the options name.
+/// The time during which a leader may answer reads without a round trip, because no other leader can have been elected (thesis section
+/// 6.4.1). Each voter refuses its vote for the minimum election timeout after it has heard the leader. The lease counts from when the
+/// message that a quorum has answered was sent, and allows for <see cref="RaftOptions.MaxClockDrift"/> on both sides.
 /// </summary>
 internal sealed class LeaderLease
 {
-    /// <summary>How many points in an election timeout are remembered: a message is taken for as old as the last of them, which errs to the safe side.</summary>
+    /// <summary>
+    /// How many send times are recorded in each minimum election timeout, at most. A message between two records counts as sent at the
+    /// earlier one, which can only shorten the lease.
+    /// </summary>
     private const int Resolution = 64;
 
     private readonly RaftState _state;
-    private readonly Queue<(ulong Token, TimeSpan At)> _sent = new();
-    private readonly List<(ulong Token, TimeSpan At)> _found = [];
-    private TimeSpan _last = TimeSpan.MinValue;
+
+    /// <summary>Sampled send times of the leader's recent messages, by token (sequence number), oldest first.</summary>
+    private readonly Queue<(ulong Token, TimeSpan At)> _samples = new();
+
+    /// <summary>
+    /// A reused copy of <see cref="_samples"/>, filled by <see cref="IsValid"/>, because a queue cannot be searched backwards by position.
+    /// </summary>
+    private readonly List<(ulong Token, TimeSpan At)> _searchableSamples = [];
+
+    /// <summary>When the newest send time was recorded. It limits the rate of records.</summary>
+    private TimeSpan _lastSampleAt = TimeSpan.MinValue;
+
+    /// <summary>True once a leadership transfer has ended the lease for the rest of this term.</summary>
     private bool _ended;
 
     public LeaderLease(RaftState state) => _state = state;
 
-    /// <summary>How long a lease lasts by the leader's clock, when its own may run slow and a voter's fast.</summary>
+    /// <summary>
+    /// Returns how long a lease lasts by the leader's clock: the minimum election timeout, shortened for the worst case in which the
+    /// leader's clock runs slow and a voter's runs fast.
+    /// </summary>
     public static TimeSpan DurationOf(RaftOptions options)
     {
 #if RAFT_MUTANTS
@@ -30,23 +47,35 @@ internal sealed class LeaderLease
         return options.ElectionTimeoutMin * ((1 - options.MaxClockDrift) / (1 + options.MaxClockDrift));
     }
 
-    /// <summary>A message with this token leaves now.</summary>
-    public void Sending(ulong token)
+    /// <summary>
+    /// Records that the message with this token (sequence number) is sent now, because a lease counts from the send time of an answered
+    /// message. Only a sample is recorded, and records older than the minimum election timeout are dropped.
+    /// </summary>
+    public void OnSending(ulong token)
     {
-        if (!_state.Options.LeaseReads || (_sent.Count > 0 && _state.Now - _last < _state.Options.ElectionTimeoutMin / Resolution))
+        if (!_state.Options.LeaseReads)
         {
             return;
         }
 
-        _last = _state.Now;
-        _sent.Enqueue((token, _state.Now));
-        while (_sent.Count > 1 && _state.Now - _sent.Peek().At > _state.Options.ElectionTimeoutMin)
+        bool hasRecentSample = _samples.Count > 0 && _state.Now - _lastSampleAt < _state.Options.ElectionTimeoutMin / Resolution;
+        if (hasRecentSample)
         {
-            _sent.Dequeue();
+            return;
+        }
+
+        _lastSampleAt = _state.Now;
+        _samples.Enqueue((token, _state.Now));
+        while (_samples.Count > 1 && _state.Now - _samples.Peek().At > _state.Options.ElectionTimeoutMin)
+        {
+            _samples.Dequeue();
         }
     }
 
-    /// <summary>Somebody was asked to stand for election at once, and voters will not wait for it: there is no lease in the rest of this term.</summary>
+    /// <summary>
+    /// Ends the lease for the rest of this term. Called for a leadership transfer, whose target gets votes without the delay that the lease
+    /// relies on.
+    /// </summary>
     public void End()
     {
 #if RAFT_MUTANTS
@@ -59,7 +88,10 @@ internal sealed class LeaderLease
         _ended = true;
     }
 
-    /// <summary>Whether the leader may answer without a round, now.</summary>
+    /// <summary>
+    /// True if the leader may answer a read now without a round trip: it has committed an entry of its term, and a quorum has answered
+    /// messages that were sent less than a lease duration ago.
+    /// </summary>
     public bool IsValid(Leadership leadership)
     {
         if (!_state.Options.LeaseReads || _ended || _state.CommitIndex < leadership.NoOp)
@@ -67,20 +99,34 @@ internal sealed class LeaderLease
             return false;
         }
 
-        _found.Clear();
-        _found.AddRange(_sent);
-        long sent = JointQuorum.HighestReached(_state.Membership, QuorumKind.Read, (_state, leadership, this), static (at, id) =>
-            id == at._state.Self ? at._state.Now.Ticks : at.Item3.SentAt(at.leadership.Find(id)?.AnsweredToken ?? 0).Ticks);
-        return _state.Now - TimeSpan.FromTicks(sent) < DurationOf(_state.Options);
+        _searchableSamples.Clear();
+        _searchableSamples.AddRange(_samples);
+        long leaseStartTicks = JointQuorum.HighestReached(
+            _state.Membership,
+            QuorumKind.Read,
+            (Lease: this, Leadership: leadership),
+            static (leader, voter) => leader.Lease.ConfirmedAt(leader.Leadership, voter).Ticks);
+        return _state.Now - TimeSpan.FromTicks(leaseStartTicks) < DurationOf(_state.Options);
     }
 
+    /// <summary>
+    /// Returns the time from which a voter supports the lease: when the newest message that it has answered was sent. For the leader itself
+    /// that is now.
+    /// </summary>
+    private TimeSpan ConfirmedAt(Leadership leadership, NodeId voter) =>
+        voter == _state.Self ? _state.Now : SentAt(leadership.Find(voter)?.AnsweredToken ?? 0);
+
+    /// <summary>
+    /// Returns a lower bound for the time at which the message with this token was sent: the newest sample at or before it. Without such a
+    /// sample it returns a time so long ago that it gives no lease.
+    /// </summary>
     private TimeSpan SentAt(ulong token)
     {
-        for (int i = _found.Count - 1; i >= 0; i--)
+        for (int i = _searchableSamples.Count - 1; i >= 0; i--)
         {
-            if (_found[i].Token <= token)
+            if (_searchableSamples[i].Token <= token)
             {
-                return _found[i].At;
+                return _searchableSamples[i].At;
             }
         }
 

@@ -1,12 +1,14 @@
 namespace RaftActors.Protocol;
 
 /// <summary>
-/// Linearizable reads at a leader (thesis section 6.4): the commit index at arrival is safe to read at once a quorum has
-/// answered something sent after the arrival, provided that the leader has committed an entry of its own term.
+/// Confirms linearizable reads at a leader (read index, thesis section 6.4). A read is safe at the commit index of its arrival once a
+/// quorum has answered a message that was sent later, provided that the leader has committed an entry of its own term.
 /// </summary>
 internal sealed class LeaderReads
 {
     private readonly RaftState _state;
+
+    /// <summary>Tells which messages a quorum has answered, and sends the heartbeats that confirm reads.</summary>
     private readonly LeaderReplication _replication;
 
     public LeaderReads(RaftState state, LeaderReplication replication)
@@ -16,13 +18,14 @@ internal sealed class LeaderReads
     }
 
     /// <summary>
-    /// Called at the end of every step of a leader. Reads that arrive while a round is under way share the next one;
-    /// appends and heartbeats confirm as well, so a busy leader seldom needs a round of its own.
+    /// Advances the waiting reads at the end of every step of a leader: gives new ones their read index, answers those that a quorum has
+    /// confirmed, and sends a round of heartbeats if one is needed. Reads that arrive during a round share the next one. Appends confirm
+    /// reads too, so a busy leader seldom needs a round. A caretaker has no state to read, and refuses all.
     /// </summary>
     public void Continue(Leadership leadership)
     {
         ReadQueue reads = leadership.Reads;
-        if (leadership.TakesCare)
+        if (leadership.IsCaretaker)
         {
             reads.RefuseAll("the leader is a log-only member and is transferring leadership");
             return;

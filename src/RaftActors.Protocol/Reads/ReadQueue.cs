@@ -1,84 +1,105 @@
 namespace RaftActors.Protocol;
 
 /// <summary>
-/// Linearizable reads at a leader that wait until a quorum has confirmed its leadership (thesis section 6.4). A read that
-/// has its index waits for answers to messages sent after it arrived.
+/// The linearizable reads that wait at a leader until a quorum has confirmed its leadership (thesis section 6.4). A read first gets its
+/// read index, and then waits for answers to messages that were sent after it arrived. <see cref="LeaderReads"/> drives the queue.
 /// </summary>
 internal sealed class ReadQueue
 {
     private readonly RaftState _state;
-    private readonly Queue<Asked> _asked = new();
-    private readonly Queue<Indexed> _indexed = new();
 
-    /// <summary>The first token of the confirmation round that is under way; 0 when there is none.</summary>
-    private ulong _round;
+    /// <summary>
+    /// The reads that have no read index yet, oldest first. They stay here until the leader has committed an entry of its term.
+    /// </summary>
+    private readonly Queue<ReadRequest> _withoutIndex = new();
+
+    /// <summary>The reads that have their read index and wait for a quorum to confirm the leadership, oldest first.</summary>
+    private readonly Queue<IndexedRead> _indexed = new();
+
+    /// <summary>The token (sequence number) of the first heartbeat of the confirmation round in progress; 0 if there is none.</summary>
+    private ulong _roundToken;
 
     public ReadQueue(RaftState state) => _state = state;
 
-    /// <summary>How many reads wait.</summary>
-    public int Count => _asked.Count + _indexed.Count;
+    /// <summary>The number of reads that wait, with or without a read index.</summary>
+    public int Count => _withoutIndex.Count + _indexed.Count;
 
-    /// <summary>True when reads wait that no round under way will confirm.</summary>
-    public bool NeedsRound => _indexed.Count > 0 && _round == 0;
+    /// <summary>True if reads wait for a quorum and no confirmation round is in progress, so the leader has to send heartbeats.</summary>
+    public bool NeedsRound => _indexed.Count > 0 && _roundToken == 0;
 
-    /// <summary>A read of this member's own clients.</summary>
-    public void Ask(long ticket) => Ask(new Asked(NodeId.None, ticket, 0, _state.Now));
+    /// <summary>Queues a linearizable read of this member's own clients.</summary>
+    public void Enqueue(long ticket) => Enqueue(new ReadRequest(NodeId.None, ticket, 0, _state.Now));
 
-    /// <summary>A read that a follower has forwarded.</summary>
-    public void Ask(NodeId from, ulong context) => Ask(new Asked(from, 0, context, _state.Now));
+    /// <summary>
+    /// Queues a read index request of a follower. The reply repeats <paramref name="context"/>, the follower's number for it.
+    /// </summary>
+    public void Enqueue(NodeId from, ulong context) => Enqueue(new ReadRequest(from, 0, context, _state.Now));
 
-    /// <summary>A change of the membership that changes nothing only reads it, and a deposed leader's is outdated.</summary>
-    public void Ask(Effect.ChangeAccepted unchanged) => Ask(new Asked(NodeId.None, unchanged.Ticket, 0, _state.Now, unchanged));
+    /// <summary>
+    /// Queues a membership change that changes nothing, to be answered once a quorum has confirmed the leader. Such a change only reads the
+    /// membership, and that of a deposed leader may be outdated.
+    /// </summary>
+    public void Enqueue(Effect.ChangeAccepted unchanged) =>
+        Enqueue(new ReadRequest(NodeId.None, unchanged.Ticket, 0, _state.Now, unchanged));
 
-    /// <summary>Gives the reads that have arrived their index. Only a leader that has committed in its term knows one.</summary>
+    /// <summary>
+    /// Gives all newly arrived reads their read index. Only a leader that has committed an entry of its term may call it.
+    /// </summary>
     /// <param name="index">The commit index.</param>
-    /// <param name="nextToken">Messages from this one on are sent after the reads arrived.</param>
+    /// <param name="nextToken">The token of the leader's next message. Only answers to it or later ones confirm these reads.</param>
     public void AssignIndex(LogIndex index, ulong nextToken)
     {
-        while (_asked.TryDequeue(out Asked read))
+        while (_withoutIndex.TryDequeue(out ReadRequest read))
         {
-            _indexed.Enqueue(new Indexed(read, index, nextToken));
+            _indexed.Enqueue(new IndexedRead(read, index, nextToken));
         }
     }
 
-    /// <summary>A round of messages is about to be sent, beginning with this token.</summary>
-    public void BeginRound(ulong token) => _round = token;
+    /// <summary>
+    /// Records that a round of heartbeats is about to be sent, beginning with this token. No other round starts until a quorum has answered
+    /// it.
+    /// </summary>
+    public void BeginRound(ulong token) => _roundToken = token;
 
-    /// <summary>A quorum has answered tokens up to <paramref name="token"/>: what arrived before they were sent is confirmed.</summary>
+    /// <summary>
+    /// Answers the reads that arrived before the message with this token was sent, now that a quorum has answered it. Also ends the
+    /// confirmation round if the token has reached it.
+    /// </summary>
     public void Confirm(ulong token)
     {
-        while (_indexed.TryPeek(out Indexed read) && read.Token <= token)
+        while (_indexed.TryPeek(out IndexedRead read) && read.Token <= token)
         {
             _indexed.Dequeue();
             Answer(read.Read, read.Index);
         }
 
-        if (_round <= token)
+        if (_roundToken <= token)
         {
-            _round = 0;
+            _roundToken = 0;
         }
     }
 
-    /// <summary>Gives up what has waited since before <paramref name="since"/>.</summary>
+    /// <summary>Refuses the reads that arrived before <paramref name="since"/>, so that no client waits forever for a quorum.</summary>
     public void Expire(TimeSpan since, string reason)
     {
-        while (_indexed.TryPeek(out Indexed read) && read.Read.At < since)
+        while (_indexed.TryPeek(out IndexedRead read) && read.Read.At < since)
         {
             _indexed.Dequeue();
             Refuse(read.Read, reason);
         }
 
-        while (_asked.TryPeek(out Asked read) && read.At < since)
+        while (_withoutIndex.TryPeek(out ReadRequest read) && read.At < since)
         {
-            _asked.Dequeue();
+            _withoutIndex.Dequeue();
             Refuse(read, reason);
         }
     }
 
-    /// <summary>Gives up everything.</summary>
+    /// <summary>Refuses all waiting reads, for example because the leader has stepped down.</summary>
     public void RefuseAll(string reason) => Expire(TimeSpan.MaxValue, reason);
 
-    private void Ask(in Asked read)
+    /// <summary>Queues a read, or refuses it if <see cref="RaftOptions.MaxPendingReads"/> are waiting already.</summary>
+    private void Enqueue(in ReadRequest read)
     {
         if (Count >= _state.Options.MaxPendingReads)
         {
@@ -86,22 +107,33 @@ internal sealed class ReadQueue
             return;
         }
 
-        _asked.Enqueue(read);
+        _withoutIndex.Enqueue(read);
     }
 
-    private void Answer(in Asked read, LogIndex index)
+    /// <summary>
+    /// Completes a confirmed read: by a reply to the follower that forwarded it, or by an effect if it was requested on this member.
+    /// </summary>
+    private void Answer(in ReadRequest read, LogIndex index)
     {
-        if (read.From.IsNone)
-        {
-            _state.Emit((Effect?)read.Unchanged ?? new Effect.ReadReady(read.Ticket, index));
-        }
-        else
+        if (!read.From.IsNone)
         {
             _state.Send(read.From, new ReadIndexReply(_state.Term, read.Context, true, index));
         }
+        else if (read.Unchanged is not null)
+        {
+            _state.Emit(read.Unchanged);
+        }
+        else
+        {
+            _state.Emit(new Effect.ReadReady(read.Ticket, index));
+        }
     }
 
-    private void Refuse(in Asked read, string reason)
+    /// <summary>
+    /// Tells the requester that its read was not confirmed. That is the caller of a membership change that changes nothing, a local client,
+    /// or the follower that forwarded the read.
+    /// </summary>
+    private void Refuse(in ReadRequest read, string reason)
     {
         if (read.Unchanged is not null)
         {
@@ -117,7 +149,18 @@ internal sealed class ReadQueue
         }
     }
 
-    private readonly record struct Asked(NodeId From, long Ticket, ulong Context, TimeSpan At, Effect.ChangeAccepted? Unchanged = null);
+    /// <summary>A request that needs a quorum's confirmation of the leadership.</summary>
+    /// <param name="From">The follower that forwarded it; <see cref="NodeId.None"/> if it was made on this member.</param>
+    /// <param name="Ticket">The runtime's number for a local request.</param>
+    /// <param name="Context">The follower's number for a forwarded request.</param>
+    /// <param name="At">When the request arrived.</param>
+    /// <param name="Unchanged">The answer to a membership change that changes nothing; null for a read.</param>
+    private readonly record struct ReadRequest(
+        NodeId From, long Ticket, ulong Context, TimeSpan At, Effect.ChangeAccepted? Unchanged = null);
 
-    private readonly record struct Indexed(Asked Read, LogIndex Index, ulong Token);
+    /// <summary>
+    /// A read that has its read index, and is confirmed when a quorum has answered the message with <paramref name="Token"/> or a later
+    /// one.
+    /// </summary>
+    private readonly record struct IndexedRead(ReadRequest Read, LogIndex Index, ulong Token);
 }

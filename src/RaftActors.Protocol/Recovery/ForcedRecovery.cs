@@ -67,7 +67,7 @@ internal sealed class ForcedRecovery
         _toPromote.AddRange(known.Select(m => m.Id == before.Healing?.Id ? before.Healing : m)
             .Where(m => m.Kind != MemberKind.Learner && m.Id != _state.Self && input.Survivors.Contains(m.Id)));
         _asked = (input.Ticket, _state.LastMark);
-        _election.OnAsked();
+        _election.OnCampaignRequested();
     }
 
     /// <summary>Every message says which generation its sender is of.</summary>

@@ -1,16 +1,24 @@
 namespace RaftActors.Protocol;
 
-/// <summary>How far a leader's state machine was at its recent heartbeats: the yardstick for its followers' state machines.</summary>
+/// <summary>
+/// A leader's applied index at its recent heartbeats. A follower's state machine keeps up if it is as far as the leader's was shortly
+/// before.
+/// </summary>
 /// <remarks>
 /// A number of entries says nothing about how long they take to apply, so lag is measured in heartbeats. A reply is compared with the
 /// time at which its request was sent, so that a long round trip does not count as lag.
 /// </remarks>
 internal sealed class AppliedHistory
 {
+    /// <summary>How many samples, one for each heartbeat, are kept.</summary>
     private const int Length = 32;
 
+    /// <summary>
+    /// For each recent heartbeat, oldest first: the leader's next token (message sequence number) and its applied index then.
+    /// </summary>
     private readonly List<(ulong NextToken, LogIndex Applied)> _samples = [];
 
+    /// <summary>Records the leader's applied index at a heartbeat, and drops the oldest sample if the history is full.</summary>
     public void Add(ulong nextToken, LogIndex applied)
     {
         if (_samples.Count == Length)
@@ -21,12 +29,16 @@ internal sealed class AppliedHistory
         _samples.Add((nextToken, applied));
     }
 
+    /// <summary>Replaces all samples by the current one, because the earlier heartbeats were too far apart to measure lag by.</summary>
     public void Restart(ulong nextToken, LogIndex applied)
     {
         _samples.Clear();
         Add(nextToken, applied);
     }
 
-    /// <summary>What the leader had applied one to two heartbeats before it sent the message with this token.</summary>
+    /// <summary>
+    /// Returns the leader's applied index one to two heartbeats before it sent the message with this token, or the oldest one known. A
+    /// follower whose reply to that message reports as much is keeping up.
+    /// </summary>
     public LogIndex Before(ulong token) => _samples[Math.Max(0, _samples.FindLastIndex(s => s.NextToken <= token) - 1)].Applied;
 }

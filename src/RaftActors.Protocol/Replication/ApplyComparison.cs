@@ -7,17 +7,32 @@ namespace RaftActors.Protocol;
 /// </remarks>
 internal sealed class ApplyComparison(RaftState state, Succession succession)
 {
+    /// <summary>
+    /// While one slow entry holds up all members, the leader's grace period is this many times as long as the standstill so far.
+    /// </summary>
     private const int GraceFactor = 3;
+
+    /// <summary>The longest grace period for a leader's lagging state machine, in maximum election timeouts.</summary>
     private const int MaxGraceInTimeouts = 30;
 
-    // What another voter has applied, and by when the leader has to have done so.
+    /// <summary>
+    /// An index that another voter has applied, and the time by which the leader has to apply it too, or count as far behind.
+    /// </summary>
     private (LogIndex Index, TimeSpan Deadline) _goal;
 
-    // Since when no member has got beyond this index, although more is committed.
+    /// <summary>
+    /// The highest index that any member has applied although more is committed, and since when it has not moved; null if some member has
+    /// applied everything.
+    /// </summary>
     private (LogIndex Index, TimeSpan Since)? _standstill;
+
+    /// <summary>The earliest deadline for a new goal. It lies in the future after an entry that has taken all members long.</summary>
     private TimeSpan _graceUntil = TimeSpan.MinValue;
 
-    /// <summary>With each heartbeat: whether the leader has been behind another voter for two election timeouts, and any grace.</summary>
+    /// <summary>
+    /// True if the leader has not applied, within two election timeouts or the grace period, what another voter had applied before. Called
+    /// at each heartbeat; it sets the next goal whenever the leader has reached the last one.
+    /// </summary>
     public bool IsLeaderFarBehind(Leadership leadership)
     {
         LogIndex byOthers = LogIndex.Zero;
@@ -37,6 +52,10 @@ internal sealed class ApplyComparison(RaftState state, Succession succession)
         return false;
     }
 
+    /// <summary>
+    /// Tracks for how long no member has got past a committed entry. From an election timeout on, it extends the leader's grace period in
+    /// proportion, because an entry that is slow everywhere says nothing against the leader.
+    /// </summary>
     private void WatchStandstill(LogIndex highestApplied)
     {
         if (highestApplied >= state.CommitIndex)

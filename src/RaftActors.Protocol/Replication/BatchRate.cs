@@ -1,19 +1,22 @@
 namespace RaftActors.Protocol;
 
-/// <summary>How busy a leader is, from one heartbeat to the next.</summary>
-/// <param name="start">When it began to lead.</param>
+/// <summary>Measures how many batches a second a leader appends, from one heartbeat to the next.</summary>
+/// <param name="start">When the member became the leader.</param>
 internal sealed class BatchRate(TimeSpan start)
 {
+    /// <summary>When the current measuring period began.</summary>
     private TimeSpan _since = start;
+
+    /// <summary>The number of batches that were appended in the current measuring period.</summary>
     private long _batches;
 
-    /// <summary>Batches a second in the last period.</summary>
+    /// <summary>The batches appended per second in the last complete period; 0 before the first one has ended.</summary>
     public long PerSecond { get; private set; }
 
-    /// <summary>A batch was appended.</summary>
+    /// <summary>Counts a batch that the leader has appended.</summary>
     public void Add() => _batches++;
 
-    /// <summary>A period ends, and the next begins.</summary>
+    /// <summary>Ends the measuring period, computes <see cref="PerSecond"/> from it, and begins the next one.</summary>
     public void Measure(TimeSpan now)
     {
         PerSecond = _batches * TimeSpan.TicksPerSecond / Math.Max(1, (now - _since).Ticks);

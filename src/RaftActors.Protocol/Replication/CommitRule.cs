@@ -1,11 +1,12 @@
 namespace RaftActors.Protocol;
 
-/// <summary>The commit rule alone (Raft paper sections 5.3 and 5.4.2).</summary>
+/// <summary>The rule by which a leader advances its commit index (Raft paper sections 5.3 and 5.4.2).</summary>
 internal static class CommitRule
 {
     /// <summary>
-    /// The new commit index of a leader: the highest index that a quorum has on disk, provided that the entry there is of the
-    /// leader's own term. Entries of earlier terms are committed with it, never by counting (figure 8 of the paper).
+    /// Returns a leader's new commit index: the highest index that a quorum has on disk, provided that the entry there is of the leader's
+    /// own term. Otherwise the index stays. Entries of earlier terms are committed only with such an entry, never by counting replicas
+    /// (figure 8 of the paper).
     /// </summary>
     /// <param name="log">The leader's log.</param>
     /// <param name="term">The leader's term.</param>

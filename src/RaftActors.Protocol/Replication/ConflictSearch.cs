@@ -1,14 +1,15 @@
 namespace RaftActors.Protocol;
 
 /// <summary>
-/// How a leader and a follower find the place where their logs part, a term at a time instead of an entry at a time
+/// Finds the index at which the logs of a leader and a follower diverge, skipping a whole term with each rejection instead of one entry
 /// (Raft paper section 5.3, end).
 /// </summary>
 internal static class ConflictSearch
 {
     /// <summary>
-    /// What a follower tells with its refusal of <paramref name="previous"/>: the first entry of the term that stands there instead,
-    /// but not below what is committed, since that matches any leader; nothing when its log is too short.
+    /// Returns the hint with which a follower rejects an append after <paramref name="previous"/>: the first entry of the term that its own
+    /// log has at that index. The hint stays above the commit index, because committed entries match any leader. It is zero if the log is
+    /// just too short.
     /// </summary>
     public static EntryId HintFor(RaftLog log, EntryId previous, LogIndex commit)
     {
@@ -22,12 +23,13 @@ internal static class ConflictSearch
     }
 
     /// <summary>
-    /// Where a leader tries next. If it has entries of the follower's conflicting term, both have them from their common
-    /// leader, so the logs meet at the leader's last one; if not, that whole term of the follower's has to go.
+    /// Returns the leader's next index for a follower that has rejected an append. If the leader has entries of the conflicting term, the
+    /// logs match up to its last one of that term, since both got them from the same leader. If not, the follower's whole term is replaced.
+    /// Without a hint, the leader continues after the follower's last entry.
     /// </summary>
     /// <param name="log">The leader's log.</param>
-    /// <param name="match">What the follower is known to have.</param>
-    /// <param name="refused">The newest index that was tried as the first to send.</param>
+    /// <param name="match">The follower's match index.</param>
+    /// <param name="refused">The follower's next index so far.</param>
     /// <param name="refusal">The follower's answer.</param>
     public static LogIndex NextAfter(RaftLog log, LogIndex match, LogIndex refused, AppendEntriesReply refusal)
     {
@@ -38,7 +40,11 @@ internal static class ConflictSearch
             next = lastCommon >= refusal.ConflictHint.Index ? lastCommon.Next : refusal.ConflictHint.Index;
         }
 
-        // Always backwards, so that the search ends whatever the peer says; never into what it has acknowledged, nor into a gap.
-        return LogIndex.Max(match, log.Gaps.EntryUpTo(LogIndex.Min(next, refused.Previous).Previous)).Next;
+        // Always go backwards, so that the search ends whatever the peer says.
+        next = LogIndex.Min(next, refused.Previous);
+
+        // The previous entry must be neither in a gap, nor before what the peer has acknowledged.
+        LogIndex previous = log.Gaps.EntryUpTo(next.Previous);
+        return LogIndex.Max(match, previous).Next;
     }
 }

@@ -6,12 +6,17 @@ namespace RaftActors.Protocol;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public enum DiskSpace
 {
-    /// <summary>No restriction.</summary>
+    /// <summary>The disk has enough free space, so the member is not restricted.</summary>
     Enough,
 
-    /// <summary>The member avoids leading, and does not count towards the quorum that new commands need. It still stores them.</summary>
+    /// <summary>
+    /// The disk is full. The member avoids leading, and does not count towards the quorum that new commands need, but still stores them.
+    /// </summary>
     Full,
 
-    /// <summary>As a follower it also declines commands. The rest of its disk is for votes and for the first entries of leaders.</summary>
+    /// <summary>
+    /// The disk is nearly out of space, so as a follower the member also declines commands. The rest is kept for votes and for the first
+    /// entries of new leaders.
+    /// </summary>
     Exhausted,
 }

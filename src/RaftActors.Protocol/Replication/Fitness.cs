@@ -6,12 +6,14 @@ namespace RaftActors.Protocol;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public enum Fitness : byte
 {
-    /// <summary>Nothing is known against it. Members of releases up to 0.2.0 always report this.</summary>
+    /// <summary>The member has no known trouble. Members of releases up to 0.2.0 always report this.</summary>
     Fit = 0,
 
-    /// <summary>It serves clients, but its disk is slow, or could not read what a follower needed when it last led.</summary>
+    /// <summary>The member serves clients, but its disk is slow, or could not read what a follower needed when it last led.</summary>
     Impaired = 1,
 
-    /// <summary>Its state machine has stopped, or it is shutting down. It votes and stores the log, but is not asked to lead.</summary>
+    /// <summary>
+    /// The member's state machine has stopped, or it is shutting down. It votes and stores the log, but is not asked to lead.
+    /// </summary>
     Stopped = 2,
 }

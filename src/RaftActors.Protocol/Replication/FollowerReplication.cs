@@ -1,6 +1,9 @@
 namespace RaftActors.Protocol;
 
-/// <summary>The receiver's side of log replication (Raft paper section 5.3 and the rules of figure 2).</summary>
+/// <summary>
+/// The follower's side of log replication (Raft paper section 5.3 and figure 2): checks appends against the log, stores their entries,
+/// acknowledges them once they are durable, and advances the commit index.
+/// </summary>
 internal sealed partial class FollowerReplication
 {
     private readonly RaftState _state;
@@ -12,8 +15,11 @@ internal sealed partial class FollowerReplication
         _roles = roles;
     }
 
-    /// <summary>Takes an append or a heartbeat.</summary>
-    /// <returns>False when the message cannot come from a leader of its term.</returns>
+    /// <summary>
+    /// Handles an append or a heartbeat. It is rejected if its term is stale, or the log lacks its previous entry. Otherwise its entries
+    /// are appended and acknowledged, unless this member has no room for them, and the commit index advances.
+    /// </summary>
+    /// <returns>False if the message is invalid, because another member leads its term.</returns>
     public bool OnAppendEntries(NodeId from, AppendEntries message)
     {
         // "Reply false if term < currentTerm": the stale leader learns of the newer term and steps down.
@@ -38,14 +44,14 @@ internal sealed partial class FollowerReplication
             return true;
         }
 
-        message = TakeWhatThereIsRoomFor(message);
+        message = ApplyBackPressure(message);
         Append(message);
         if (message.Token != AppendEntries.NoAnswer)
         {
             Acknowledge(from, message);
         }
 
-        // What lies behind the last entry of this message is not known to match: "min(leaderCommit, index of last new entry)".
+        // Entries after the last one of this message are not known to match: "min(leaderCommit, index of last new entry)".
 #if RAFT_MUTANTS
         if (Mutants.Active == Mutant.CommitWithoutMin)
         {
@@ -54,7 +60,7 @@ internal sealed partial class FollowerReplication
 
 #endif
         _state.AdvanceCommit(LogIndex.Min(message.Commit, message.LastIndex));
-        if (message.Quiesces && HasEverythingOf(message))
+        if (message.Quiesces && IsReadyToQuiesce(message))
         {
             _state.Clock.Stop();
             _state.Quiescence.Begin(_state.Term, [from], isComplete: true);
@@ -63,6 +69,10 @@ internal sealed partial class FollowerReplication
         return true;
     }
 
+    /// <summary>
+    /// Recognizes the sender of an append or a snapshot as the leader of <paramref name="term"/>. This member becomes its follower if it is
+    /// not yet, wakes up if it was quiesced, and postpones its election timeout.
+    /// </summary>
     public void AcceptLeader(NodeId from, Term term)
     {
         if (term > _state.Term || _state.Role != Role.Follower)
@@ -86,8 +96,8 @@ internal sealed partial class FollowerReplication
     }
 
     /// <summary>
-    /// Appends what the log lacks. An older append that comes late or twice finds everything there and changes nothing: only
-    /// a real conflict truncates (Raft paper section 5.3, "existing entry conflicts with a new one").
+    /// Persists the entries of the message that the log lacks. A late or duplicate append finds all of them there and changes nothing. Only
+    /// a real conflict truncates the log (Raft paper section 5.3, "existing entry conflicts with a new one").
     /// </summary>
     private void Append(AppendEntries message)
     {
@@ -112,29 +122,38 @@ internal sealed partial class FollowerReplication
     }
 
     /// <summary>
-    /// Promises what the message asks for as soon as that is on disk. A heartbeat about entries that are on disk already is answered
-    /// at once, and tells about everything that matches and is on disk by now, so that lost answers repair themselves.
+    /// Acknowledges a message as soon as its last entry is on disk, which for a heartbeat is usually at once. The reply covers everything
+    /// that matches the leader's log and is durable by now, so it also makes up for lost replies.
     /// </summary>
     private void Acknowledge(NodeId to, AppendEntries message)
     {
-        LogIndex known = LogIndex.Min(_state.MatchedThisTerm, _state.Log.DurableIndex);
-        AppendEntriesReply reply = new(_state.Term, message.Token, true, LogIndex.Max(message.LastIndex, known), Applied: _state.ReportedApplied, Busy: IsBusy())
+        LogIndex durableMatch = LogIndex.Min(_state.MatchedThisTerm, _state.Log.DurableIndex);
+        LogIndex acknowledged = LogIndex.Max(message.LastIndex, durableMatch);
+        bool isBusy = UpdateIsBusy();
+        AppendEntriesReply reply = new(_state.Term, message.Token, true, acknowledged, Applied: _state.ReportedApplied, Busy: isBusy)
         {
-            MayQuiesce = HasEverythingOf(message),
+            MayQuiesce = IsReadyToQuiesce(message),
             Fitness = ReportedFitness,
             IsDiskFull = IsDiskFull,
         };
         _state.Promise(_state.Log.MarkOf(message.LastIndex), to, reply);
     }
 
-    /// <summary>The leader has no entry that this member lacks, nothing is left to commit or to apply, and this member may rest.</summary>
-    private bool HasEverythingOf(AppendEntries message) =>
+    /// <summary>
+    /// True if this follower is ready to quiesce: the option is set, its log ends where the message does, and all of it is committed and
+    /// applied.
+    /// </summary>
+    private bool IsReadyToQuiesce(AppendEntries message) =>
         _state.Options.QuiesceAfter > TimeSpan.Zero
         && message.LastIndex == _state.Log.Last.Index
         && message.Commit >= message.LastIndex
         && _state.AppliedIndex == message.LastIndex
         && !_state.IsJoining;
 
+    /// <summary>
+    /// Rejects an append, once this member's term is durable. The reply names the end of this log and a <paramref name="hint"/> at the
+    /// conflicting term, so that the leader knows where to try next.
+    /// </summary>
     private void Refuse(NodeId to, AppendEntries message, EntryId hint) =>
         _state.Promise(JournalMark.Zero, to, new AppendEntriesReply(_state.Term, message.Token, false, _state.Log.Last.Index, hint));
 }

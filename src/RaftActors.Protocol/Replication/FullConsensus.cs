@@ -1,12 +1,14 @@
 namespace RaftActors.Protocol;
 
 /// <summary>
-/// Full consensus among healthy members (NuRaft: use_full_consensus_among_healthy_members). It is safe by construction: what a quorum has
-/// remains the upper bound of a commit, and this only lowers it.
+/// Makes a leader commit only what all healthy voters have on disk (NuRaft: use_full_consensus_among_healthy_members). It is safe by
+/// construction: what a quorum has remains the upper bound of a commit, and this class only lowers it.
 /// </summary>
 internal sealed class FullConsensus(RaftState state)
 {
-    /// <summary>Options have changed that may change at any time.</summary>
+    /// <summary>
+    /// Starts afresh after the options have changed: commits wait for every reachable peer, and for the leader's own disk.
+    /// </summary>
     public void Reset(Leadership leadership)
     {
         foreach (PeerProgress peer in leadership.Peers)
@@ -18,7 +20,10 @@ internal sealed class FullConsensus(RaftState state)
         leadership.HeldBack = null;
     }
 
-    /// <summary>What may be committed of what a quorum has: as much as every voter that is waited for has on disk, this leader included.</summary>
+    /// <summary>
+    /// Lowers the index that a <paramref name="quorum"/> has on disk to the one that every healthy voter has, including the leader. Returns
+    /// it unchanged if full consensus is off.
+    /// </summary>
     public LogIndex HeldByAllWaitedFor(Leadership leadership, LogIndex quorum)
     {
         if (!state.Options.FullConsensus)
@@ -53,12 +58,12 @@ internal sealed class FullConsensus(RaftState state)
     }
 
     /// <summary>
-    /// With each heartbeat: who is no longer healthy is not waited for, nor who has held a commit back for an election timeout, whatever it
-    /// answers. Anyone who has come back is waited for again as soon as it has what was committed a heartbeat ago: so that waiting for it
-    /// does not begin with waiting until it has caught up.
+    /// Updates at each heartbeat which voters a commit waits for. A voter is dropped if it is unhealthy, or has held a commit back for an
+    /// election timeout. It is waited for again only once it has what was committed a heartbeat ago, so that commits do not wait while it
+    /// catches up.
     /// </summary>
-    /// <param name="leadership">This leader's.</param>
-    /// <param name="possible">What a quorum alone would let it commit.</param>
+    /// <param name="leadership">This leader's state.</param>
+    /// <param name="possible">The index that a quorum alone would let the leader commit.</param>
     public void Review(Leadership leadership, LogIndex possible)
     {
         foreach (PeerProgress peer in leadership.Peers)
@@ -84,6 +89,6 @@ internal sealed class FullConsensus(RaftState state)
         }
     }
 
-    /// <summary>It answers, and gets entries.</summary>
+    /// <summary>True if commits may wait for the peer: it was heard recently, and is being sent entries.</summary>
     private bool IsReachable(PeerProgress peer) => peer.MayBeWaitedFor && state.IsHeard(peer);
 }

@@ -1,11 +1,22 @@
 namespace RaftActors.Protocol;
 
-/// <summary>The appends to one peer that have no answer yet, bounded by count and by bytes (thesis section 10.2.1, pipelining).</summary>
+/// <summary>
+/// The appends to one peer that are not acknowledged yet, bounded by count and by bytes (thesis section 10.2.1, pipelining).
+/// </summary>
 internal sealed class InFlightWindow
 {
-    private const int Slowness = 8;
+    /// <summary>
+    /// The smoothing of <see cref="AnswerTime"/>: each sample moves the average by the difference divided by this number.
+    /// </summary>
+    private const int SmoothingDivisor = 8;
+
+    /// <summary>The most appends that may be in flight to the peer.</summary>
     private readonly int _maxCount;
+
+    /// <summary>The bytes of entries in flight at which no further append is sent.</summary>
     private readonly long _maxBytes;
+
+    /// <summary>The appends in flight, oldest first: the last index, the bytes of entries and the send time of each.</summary>
     private readonly Queue<(LogIndex Last, long Bytes, TimeSpan At)> _sent = new();
 
     public InFlightWindow(int maxCount, long maxBytes)
@@ -14,28 +25,31 @@ internal sealed class InFlightWindow
         _maxBytes = maxBytes;
     }
 
-    /// <summary>How many appends are under way.</summary>
+    /// <summary>The number of appends in flight.</summary>
     public int Count => _sent.Count;
 
-    /// <summary>How many bytes of entries they carry.</summary>
+    /// <summary>The size in bytes of the entries in flight.</summary>
     public long Bytes { get; private set; }
 
-    /// <summary>When the oldest of them left; null when there is none.</summary>
+    /// <summary>When the oldest append in flight was sent; null if there is none.</summary>
     public TimeSpan? OldestAt => _sent.TryPeek(out (LogIndex Last, long Bytes, TimeSpan At) oldest) ? oldest.At : null;
 
-    /// <summary>How long the peer takes for an append, its disk included: a running mean; zero until the first answer.</summary>
+    /// <summary>
+    /// The moving average of the time from sending an append to its acknowledgement, which includes the peer's disk; zero until the first
+    /// one.
+    /// </summary>
     public TimeSpan AnswerTime { get; private set; }
 
-    /// <summary>When <see cref="AnswerTime"/> was last measured.</summary>
+    /// <summary>When an append was last acknowledged, which tells how recent <see cref="AnswerTime"/> is.</summary>
     public TimeSpan AnsweredAt { get; private set; }
 
     /// <summary>
-    /// True when one more append may leave. The bytes may be exceeded by the last append: it is not measured before it is
-    /// built, and a single batch larger than the window must get through too.
+    /// True if one more append may be sent. That append may exceed the byte limit: its size is not known before it is built, and a single
+    /// batch that is larger than the window must get through too.
     /// </summary>
     public bool HasRoom => _sent.Count < _maxCount && Bytes < _maxBytes;
 
-    /// <summary>An append has left.</summary>
+    /// <summary>Records an append that was sent and ends at index <paramref name="last"/>. The window must have room.</summary>
     public void Add(LogIndex last, long bytes, TimeSpan now)
     {
         Invariant.That(HasRoom, "An append was sent although the peer's window was full.");
@@ -43,7 +57,10 @@ internal sealed class InFlightWindow
         Bytes += bytes;
     }
 
-    /// <summary>The peer has everything up to <paramref name="match"/>: what ends there is answered, whichever reply said so.</summary>
+    /// <summary>
+    /// Removes the appends that end at or before the peer's new match index, whichever reply acknowledged them, and adds their times to
+    /// <see cref="AnswerTime"/>.
+    /// </summary>
     public void FreeUpTo(LogIndex match, TimeSpan now)
     {
         while (_sent.TryPeek(out (LogIndex Last, long Bytes, TimeSpan At) oldest) && oldest.Last <= match)
@@ -51,11 +68,12 @@ internal sealed class InFlightWindow
             _sent.Dequeue();
             Bytes -= oldest.Bytes;
             AnsweredAt = now;
-            AnswerTime = AnswerTime == TimeSpan.Zero ? now - oldest.At : AnswerTime + ((now - oldest.At - AnswerTime) / Slowness);
+            TimeSpan sample = now - oldest.At;
+            AnswerTime = AnswerTime == TimeSpan.Zero ? sample : AnswerTime + ((sample - AnswerTime) / SmoothingDivisor);
         }
     }
 
-    /// <summary>Everything under way is given up.</summary>
+    /// <summary>Forgets all appends in flight, when the peer returns to probing or gets a snapshot.</summary>
     public void Clear()
     {
         _sent.Clear();

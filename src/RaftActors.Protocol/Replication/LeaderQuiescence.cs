@@ -10,7 +10,7 @@ internal sealed class LeaderQuiescence(RaftState state, AppendSender sender)
     /// <summary>Somebody wants something of this leader, or a follower says what it did not say while all rested.</summary>
     public void OnActivity(Leadership leadership)
     {
-        leadership.BusyAt = state.Now;
+        leadership.LastActivityAt = state.Now;
         if (state.Quiescence.IsOn)
         {
             Resume(leadership, NodeId.None);
@@ -24,7 +24,7 @@ internal sealed class LeaderQuiescence(RaftState state, AppendSender sender)
     /// <summary>A follower that rested is not heard any more: whether there is still a quorum, heartbeats will tell.</summary>
     public void OnPeerSilent(Leadership leadership, NodeId peer)
     {
-        leadership.BusyAt = state.Now;
+        leadership.LastActivityAt = state.Now;
         if (state.Quiescence.IsWatched(peer))
         {
             Resume(leadership, peer);
@@ -58,7 +58,7 @@ internal sealed class LeaderQuiescence(RaftState state, AppendSender sender)
     /// <returns>True when it rests: there is no next heartbeat.</returns>
     public bool Quiesce(Leadership leadership)
     {
-        bool isDue = state.Options.QuiesceAfter > TimeSpan.Zero && state.Now - leadership.BusyAt >= state.Options.QuiesceAfter;
+        bool isDue = state.Options.QuiesceAfter > TimeSpan.Zero && state.Now - leadership.LastActivityAt >= state.Options.QuiesceAfter;
         if (!isDue || !IsAtRest(leadership))
         {
             return false;
@@ -117,7 +117,7 @@ internal sealed class LeaderQuiescence(RaftState state, AppendSender sender)
         {
             if (peer.Id != silent && state.Quiescence.IsWatched(peer.Id))
             {
-                peer.HeardByWatch(state.Now);
+                peer.OnStreamResumed(state.Now);
             }
         }
 

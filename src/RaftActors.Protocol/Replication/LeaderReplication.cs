@@ -4,16 +4,24 @@ using System.Runtime.InteropServices;
 namespace RaftActors.Protocol;
 
 /// <summary>
-/// A leader's side of log replication (Raft paper section 5.3): takes proposals in, counts what the peers have on disk, commits, and
-/// watches that it still has a quorum.
+/// The leader's side of log replication (Raft paper section 5.3): appends proposals, tracks what each peer has on disk, advances the commit
+/// index, and checks that it still reaches a quorum.
 /// </summary>
 internal sealed class LeaderReplication
 {
     private readonly RaftState _state;
     private readonly RoleTransitions _roles;
+
+    /// <summary>Decides when entries are held back from a peer, so that they travel in fewer and larger appends.</summary>
     private readonly SendPolicy _policy;
+
+    /// <summary>Decides which peers get a heartbeat, and when the next one is due.</summary>
     private readonly HeartbeatPolicy _heartbeats;
+
+    /// <summary>Refuses proposals while the state machine or a healthy peer lags too far.</summary>
     private readonly Pacing _pacing;
+
+    /// <summary>Delays commits until all healthy voters have the entries, if that option is set.</summary>
     private readonly FullConsensus _fullConsensus;
 
     public LeaderReplication(RaftState state, RoleTransitions roles)
@@ -29,57 +37,82 @@ internal sealed class LeaderReplication
         Quiescence = new LeaderQuiescence(state, Sender);
     }
 
+    /// <summary>Sends this leader's appends, heartbeats and commit notices.</summary>
     public AppendSender Sender { get; }
 
+    /// <summary>Serves peers whose entries have to be read from the journal, and pauses or resumes their replication.</summary>
     public StorageFeed Feed { get; }
 
+    /// <summary>Stops the heartbeats of an idle stream, and resumes them when there is activity.</summary>
     public LeaderQuiescence Quiescence { get; }
 
     /// <summary>
-    /// The candidate has won: a no-op of the new term goes out at once, so that what earlier terms left gets committed
-    /// (Raft paper sections 5.4.2 and 8). It serves as the first heartbeat too.
+    /// Makes a candidate that has won the leader. It appends and replicates a no-op of the new term, whose commit also commits the entries
+    /// of earlier terms (Raft paper sections 5.4.2 and 8). That append is the first heartbeat too.
     /// </summary>
-    /// <param name="voteTime">How long the votes took.</param>
+    /// <param name="voteTime">How long the votes took. It sets how long the leader waits for its first acknowledgements.</param>
     public void BeginToLead(TimeSpan voteTime)
     {
         _roles.BecomeLeader();
-        LogIndex noOp = _state.Log.Last.Index.Next;
-        Leadership leadership = new(_state, noOp);
+        Leadership leadership = new(_state, noOp: _state.Log.Last.Index.Next);
         _state.Leadership = leadership;
         if (_state.IsLogOnlyVoter)
         {
-            // From the first moment, so that nothing is taken in and no lease holds: it has no state to serve from.
-            leadership.Transfer = new PendingTransfer(0, NodeId.None, _state.Now, Leaves: true, TakesCare: true);
+            // A log-only member has no state to serve from. So it is transferring from the start, takes no proposals and holds no lease.
+            leadership.Transfer = new PendingTransfer(0, NodeId.None, _state.Now, Leaves: true, IsCaretaker: true);
             leadership.Lease.End();
         }
 
-        // Nobody can have another identity for a stream that has not begun: what a former leader wrote was not committed, or it would be in this log.
-        bool isFirst = _state.Options.Identifies && !_state.Identity.IsGiven && _state.Log.Last == EntryId.Zero;
-        ProposedEntry entry = new(EntryKind.NoOp, isFirst ? NewIdentity() : default);
-        LogIndex index = Epochs.FirstIndex(_state.Term, _state.Log.Last);
-        _state.Persist(new EntriesAppended(EntryBatch.AfterGap(_state.Term, noOp, index, entry)));
-        Sender.SendAppends(leadership);
-
+        AppendNoOp(leadership);
         _state.Timers.Start(RaftTimer.Heartbeat, _state.Options.HeartbeatInterval);
         if (_state.Options.CheckQuorum)
         {
-            // The first answers take as long as the votes did. Under overload, a leader that gave up before would only add an election.
-            (TimeSpan least, TimeSpan most) = (_state.Options.ElectionTimeoutMin, _state.Options.ElectionTimeoutMax * 4);
-            _state.Timers.Start(RaftTimer.StepDown, TimeSpan.FromTicks(Math.Clamp(voteTime.Ticks * 2, least.Ticks, most.Ticks)));
+            StartFirstQuorumCheck(voteTime);
         }
     }
 
-    /// <summary>A stream that was stored without an identity gets one, in an entry that says nothing else.</summary>
+    /// <summary>
+    /// Appends and replicates the no-op that begins this leader's term. In a new stream it carries the stream's identity, and in a new
+    /// epoch it follows a gap in the indexes.
+    /// </summary>
+    private void AppendNoOp(Leadership leadership)
+    {
+        // With an empty log, no other identity can be in use: an entry that a former leader had committed would be in this log.
+        bool isNewStream = _state.Options.Identifies && !_state.Identity.IsGiven && _state.Log.Last == EntryId.Zero;
+        ProposedEntry entry = new(EntryKind.NoOp, isNewStream ? NewIdentity() : default);
+        LogIndex index = Epochs.FirstIndex(_state.Term, _state.Log.Last);
+        _state.Persist(new EntriesAppended(EntryBatch.AfterGap(_state.Term, leadership.NoOp, index, entry)));
+        Sender.SendAppends(leadership);
+    }
+
+    /// <summary>
+    /// Schedules a new leader's first check that it reaches a quorum, after twice the time that its votes took, within bounds. The first
+    /// acknowledgements take as long as the votes did. Under overload, a leader that gave up earlier would only cause another election.
+    /// </summary>
+    private void StartFirstQuorumCheck(TimeSpan voteTime)
+    {
+        TimeSpan least = _state.Options.ElectionTimeoutMin;
+        TimeSpan most = _state.Options.ElectionTimeoutMax * 4;
+        _state.Timers.Start(RaftTimer.StepDown, TimeSpan.FromTicks(Math.Clamp(voteTime.Ticks * 2, least.Ticks, most.Ticks)));
+    }
+
+    /// <summary>
+    /// Appends and replicates a no-op that carries a new random identity, for an existing stream that was stored without one.
+    /// </summary>
     public void AppendIdentity(Leadership leadership)
     {
-        _state.Persist(new EntriesAppended(EntryBatch.Create(_state.Term, _state.Log.Last.Index.Next, [new ProposedEntry(EntryKind.NoOp, NewIdentity())])));
+        ProposedEntry entry = new(EntryKind.NoOp, NewIdentity());
+        _state.Persist(new EntriesAppended(EntryBatch.Create(_state.Term, _state.Log.Last.Index.Next, [entry])));
         Sender.SendAppends(leadership);
         TryCommit();
     }
 
+    /// <summary>
+    /// Generates the random identity that tells this stream from those of other clusters, encoded as the data of a no-op entry.
+    /// </summary>
     private byte[] NewIdentity()
     {
-        // The seed alone begins the sequence of the election timeouts.
+        // The seed is scrambled, because the plain one also generates the election timeouts.
         ulong random = new SeededRandom((_state.Options.RandomSeed * 0xD1342543DE82EF95) ^ _state.Self.Value).Next();
         byte[] data = new byte[sizeof(uint)];
         BinaryPrimitives.WriteUInt32LittleEndian(data, StreamIdentity.Draw(random).Value);
@@ -87,15 +120,21 @@ internal sealed class LeaderReplication
     }
 
     /// <summary>
-    /// Clients' entries become one batch, written here and sent to the peers at the same time (thesis section 10.2.1). In order:
-    /// the write, the sends, the acceptance.
+    /// Appends the proposed entries to the log as one batch, or refuses them. The leader's own write and the sends to its peers run in
+    /// parallel (thesis section 10.2.1). The effects are, in order: the write, the sends, the acceptance.
     /// </summary>
     public void OnPropose(RaftInput.Propose proposal)
     {
         string? reason = null;
-        if ((WhyRefuse(proposal) ?? (IsNoOp(proposal) ? null : _pacing.WhyTooFast(out reason))) is { } refusal)
+        ProposalRefusal? refusal = WhyRefuse(proposal);
+        if (refusal is null && !IsNoOp(proposal))
         {
-            _state.Emit(new Effect.ProposalRefused(proposal.Ticket, refusal, _state.Leader, reason));
+            refusal = _pacing.WhyTooFast(out reason);
+        }
+
+        if (refusal is not null)
+        {
+            _state.Emit(new Effect.ProposalRefused(proposal.Ticket, refusal.Value, _state.Leader, reason));
             return;
         }
 
@@ -109,7 +148,8 @@ internal sealed class LeaderReplication
     }
 
     /// <summary>
-    /// A membership goes into the log and is in force from this moment on (thesis section 4.1): the peers are those of the new one, and so are the quorums.
+    /// Appends and replicates a membership entry, after asserting that the change is safe. The membership is in force from this moment,
+    /// before it is committed (thesis section 4.1), so its peers and quorums apply at once.
     /// </summary>
     public void AppendMembership(Leadership leadership, EntryKind kind, StreamMembership membership, bool beginsTenure = false)
     {
@@ -117,10 +157,10 @@ internal sealed class LeaderReplication
         if (Mutants.Active != Mutant.ChangeBeforeOwnCommit)
 #endif
         Invariant.That(
-            SafeWithoutGroups() >= leadership.NoOp,
+            CommitIndexWithoutGroups() >= leadership.NoOp,
             "A leader changes the membership only when an entry of its own term is on the disks of a quorum.");
         Invariant.That(
-            _state.Memberships.CurrentIndex <= SafeWithoutGroups(),
+            _state.Memberships.CurrentIndex <= CommitIndexWithoutGroups(),
             "A leader changes the membership only when the one in force is on the disks of a quorum.");
         Invariant.That(
             membership.IsJoint || _state.Membership.IsJoint || QuorumRule.MayFollow(_state.Membership, membership),
@@ -129,39 +169,43 @@ internal sealed class LeaderReplication
             .Following(_state.Membership, new EntryId(_state.Term, _state.Log.Last.Index.Next), _state.Incarnations, beginsTenure);
         ProposedEntry entry = new(kind, MembershipCodec.Encode(membership));
         _state.Persist(new EntriesAppended(EntryBatch.Create(_state.Term, _state.Log.Last.Index.Next, [entry])));
-        leadership.Adopt(_state);
+        leadership.UpdatePeers(_state);
         Sender.SendAppends(leadership);
         TryCommit();
     }
 
-    /// <summary>A peer has answered an append (Raft paper section 5.3).</summary>
-    /// <returns>False when the answer is impossible.</returns>
+    /// <summary>
+    /// Handles a peer's reply to an append or a heartbeat (Raft paper section 5.3). A newer term makes this member a follower, and a stale
+    /// reply is ignored. An acknowledgement advances the peer's progress, and a rejection starts a probe further back.
+    /// </summary>
+    /// <returns>False if the reply is invalid, because it answers a message or acknowledges an entry that this leader never sent.</returns>
     public bool OnReply(NodeId from, AppendEntriesReply reply)
     {
-        // Who was removed has no say in who leads (thesis section 4.2.3).
-        bool hasLeft = _state.Membership.Find(from) is null;
-        if (reply.Term > _state.Term && !hasLeft)
+        // A removed member must not depose the leader with its term (thesis section 4.2.3).
+        bool isMember = _state.Membership.Find(from) is not null;
+        if (reply.Term > _state.Term && isMember)
         {
             _roles.BecomeFollower(reply.Term, NodeId.None, NodeId.None, $"member {from} has a newer term");
             return true;
         }
 
-        bool isToThisLeader = reply.Term == _state.Term && _state.Leadership?.Find(from)?.FirstToken <= reply.Token;
-        if (!isToThisLeader)
+        if (reply.Term != _state.Term || _state.Leadership is not { } leadership)
         {
             return true;
         }
 
-        Leadership leadership = _state.Leadership!;
-        PeerProgress peer = leadership.Find(from)!;
+        if (leadership.Find(from) is not { } peer || reply.Token < peer.FirstToken)
+        {
+            return true;
+        }
 
-        bool isPossible = reply.Token < leadership.NextToken && (!reply.Accepted || MayBeHeld(reply.CurrentIndex));
-        if (!isPossible)
+        bool isValid = reply.Token < leadership.NextToken && (!reply.Accepted || IsAcknowledgeable(reply.CurrentIndex));
+        if (!isValid)
         {
             return false;
         }
 
-        peer.Heard(reply.Token, _state.Now);
+        peer.OnReply(reply.Token, _state.Now);
         peer.MayQuiesce = reply.MayQuiesce;
         if (reply.Accepted)
         {
@@ -175,21 +219,26 @@ internal sealed class LeaderReplication
         return true;
     }
 
-    /// <summary>A peer has everything up to the end of a snapshot. The log may have moved on meanwhile; then it gets the next one.</summary>
+    /// <summary>
+    /// Handles a peer's report that it has everything up to the end of a snapshot, which counts as an acknowledgement. If the log was
+    /// compacted beyond that snapshot meanwhile, the peer is probed again and gets the newer one.
+    /// </summary>
     public void OnInstalled(Leadership leadership, PeerProgress peer, InstallSnapshotReply reply)
     {
-        if (peer.State == PeerState.InstallingSnapshot && peer.Installing.Index <= reply.Snapshot && reply.Snapshot < _state.Log.Base.Index)
+        bool hasFinished = peer.State == PeerState.InstallingSnapshot && peer.Installing.Index <= reply.Snapshot;
+        if (hasFinished && reply.Snapshot < _state.Log.Base.Index)
         {
             Sender.StopInstalling(peer);
             peer.BecomeProbing(LogIndex.Max(peer.Match, reply.Snapshot).Next, leadership.NextToken);
         }
 
-        Acknowledged(leadership, peer, reply.Token, reply.Snapshot);
+        OnAcknowledged(leadership, peer, reply.Token, reply.Snapshot);
     }
 
     /// <summary>
-    /// Time to speak, so that nobody starts an election (Raft paper section 5.2); also the time at which a lost probe is
-    /// repeated and lost appends are noticed.
+    /// Handles the leader's heartbeat timer. It sends the heartbeats that keep followers from campaigning (Raft paper section 5.2), unless
+    /// the stream can quiesce. It also does the periodic work: probes stalled peers again, updates rates, sends entries that were held
+    /// back, and refuses reads that have waited too long.
     /// </summary>
     public void OnHeartbeatDue()
     {
@@ -200,21 +249,14 @@ internal sealed class LeaderReplication
             return;
         }
 
-        foreach (PeerProgress peer in leadership.Peers)
-        {
-            if (peer.IsStalled(_state.Now, _state.Options.ElectionTimeoutMin))
-            {
-                peer.BecomeProbing(peer.Match.Next, leadership.NextToken);
-            }
-        }
-
+        ProbeStalledPeers(leadership);
         leadership.Applied.Add(leadership.NextToken, _state.AppliedIndex);
-        leadership.ForgetLeft(_state);
-        ReviewConsensus(leadership);
+        leadership.DropRemovedPeers(_state);
+        ReviewFullConsensus(leadership);
         leadership.Rate.Measure(_state.Now);
-        _policy.ReviewSpared(leadership);
+        _policy.ChooseDeferredPeers(leadership);
         Feed.ReleaseHeld(leadership);
-        Sender.SendLate(leadership);
+        Sender.SendHeldBack(leadership);
         if (Quiescence.Quiesce(leadership))
         {
             return;
@@ -223,12 +265,27 @@ internal sealed class LeaderReplication
         _heartbeats.Send(leadership);
         leadership.Reads.Expire(_state.Now - _state.Options.ElectionTimeoutMax, "no quorum has confirmed the leader in time");
         _heartbeats.StartTimer(leadership);
-        WatchQuorum(leadership);
+        ScheduleQuorumCheck(leadership);
     }
 
     /// <summary>
-    /// A leader that has not heard a quorum for an election timeout may have been replaced already, and keeps its clients
-    /// waiting in vain: it steps down (thesis section 6.2).
+    /// Returns each peer to probing whose appends in flight have had no acknowledgement for an election timeout. Those appends, or their
+    /// answers, are presumably lost.
+    /// </summary>
+    private void ProbeStalledPeers(Leadership leadership)
+    {
+        foreach (PeerProgress peer in leadership.Peers)
+        {
+            if (peer.IsStalled(_state.Now, _state.Options.ElectionTimeoutMin))
+            {
+                peer.BecomeProbing(peer.Match.Next, leadership.NextToken);
+            }
+        }
+    }
+
+    /// <summary>
+    /// Steps down if no quorum was heard for an election timeout, and otherwise schedules the next check (check-quorum, thesis section
+    /// 6.2). Such a leader may have been replaced already, and would keep its clients waiting in vain.
     /// </summary>
     public void OnQuorumCheckDue()
     {
@@ -238,11 +295,14 @@ internal sealed class LeaderReplication
             return;
         }
 
-        WatchQuorum(_state.Leadership!);
+        ScheduleQuorumCheck(_state.Leadership!);
     }
 
-    /// <summary>Sets the timer for the next check. None is needed while a silent follower will be reported, and a quorum is heard.</summary>
-    private void WatchQuorum(Leadership leadership)
+    /// <summary>
+    /// Starts the timer for the next check that this leader reaches a quorum, unless it runs already. No timer is needed while the stream
+    /// is quiesced, or node heartbeats show a live quorum, because the runtime then reports a follower that falls silent.
+    /// </summary>
+    private void ScheduleQuorumCheck(Leadership leadership)
     {
         if (!_state.Options.CheckQuorum || _state.Quiescence.IsOn || _state.Timers.IsRunning(RaftTimer.StepDown))
         {
@@ -257,10 +317,13 @@ internal sealed class LeaderReplication
         }
     }
 
-    /// <summary>At the end of every step of a leader: whatever needs prompt heartbeats does not wait for the long interval.</summary>
+    /// <summary>
+    /// Returns to the leader's own frequent heartbeats at once if node heartbeats are no longer enough, for example because a transfer has
+    /// begun. Called at the end of every step of a leader.
+    /// </summary>
     public void ReviewHeartbeats(Leadership leadership)
     {
-        if (leadership.ReliesOnNodeHeartbeats && !_state.Quiescence.IsOn && !_heartbeats.MayRely(leadership))
+        if (leadership.ReliesOnNodeHeartbeats && !_state.Quiescence.IsOn && !_heartbeats.MayRelyOnNodeHeartbeats(leadership))
         {
             // Lag is measured in heartbeats, and the last ones are too far apart to judge a successor by.
             leadership.Applied.Restart(leadership.NextToken, _state.AppliedIndex);
@@ -268,45 +331,58 @@ internal sealed class LeaderReplication
         }
     }
 
-    /// <summary>The node heartbeats of a peer have stopped. It may still be there, and must not wait for the long interval.</summary>
+    /// <summary>
+    /// Handles the report that a peer's node heartbeats have stopped. The leader wakes a quiesced stream, or sends its own heartbeats now
+    /// if it has relied on those of the node. The peer may still be there, and must hear the leader before it campaigns.
+    /// </summary>
     public void OnPeerSilent(Leadership leadership, NodeId peer)
     {
-        bool isWaiting = leadership.ReliesOnNodeHeartbeats && !_state.Quiescence.IsOn;
+        bool hasReliedOnNodeHeartbeats = leadership.ReliesOnNodeHeartbeats && !_state.Quiescence.IsOn;
         Quiescence.OnPeerSilent(leadership, peer);
-        if (isWaiting)
+        if (hasReliedOnNodeHeartbeats)
         {
             SendHeartbeatsNow(leadership);
         }
     }
 
+    /// <summary>Sends heartbeats without waiting for their timer, and schedules the next ones and the quorum check.</summary>
     private void SendHeartbeatsNow(Leadership leadership)
     {
         _heartbeats.Send(leadership);
         _heartbeats.StartTimer(leadership);
-        WatchQuorum(leadership);
+        ScheduleQuorumCheck(leadership);
     }
 
-    /// <summary>When a quorum was heard last: one that every new leader would need a vote of.</summary>
+    /// <summary>
+    /// Returns the latest time since which a quorum has been heard, counting the leader itself as heard now. Any new leader would need a
+    /// vote from that quorum.
+    /// </summary>
     public TimeSpan QuorumHeardAt() =>
         TimeSpan.FromTicks(JointQuorum.HighestReached(_state.Membership, QuorumKind.Read, _state, static (state, id) =>
             id == state.Self ? state.Now.Ticks : state.Leadership!.Find(id)?.LastHeard.Ticks ?? 0));
 
-    /// <summary>What was in flight to a peer is lost. It is probed with the next heartbeat, not at once: it may be gone.</summary>
+    /// <summary>
+    /// Handles a lost connection to a peer: whatever was in flight to it is lost, so it returns to probing. The probe leaves with the next
+    /// heartbeat, because the peer may be down. With full consensus, commits no longer wait for the peer.
+    /// </summary>
     public void OnPeerUnreachable(NodeId id)
     {
         if (_state.Leadership is { } leadership && leadership.Find(id) is { } peer)
         {
-            // A probe stays where it is. A new leader knows no match yet, and would take the peer for one that needs a snapshot.
+            // A probing peer keeps its next index. A new leader knows no match index yet, and going back to it would send a snapshot.
             LogIndex next = peer.State == PeerState.Probing ? peer.Next : peer.Match.Next;
             Sender.StopInstalling(peer);
             peer.BecomeProbing(next, leadership.NextToken);
-            peer.HoldProbes();
+            peer.PauseProbes();
             peer.Flow.IsWaitedFor = false;
             TryCommit();
         }
     }
 
-    /// <summary>Commits what a quorum has on disk (Raft paper sections 5.3 and 5.4.2). A leader's own log counts as far as it is on its disk.</summary>
+    /// <summary>
+    /// Advances a leader's commit index to what a quorum has on disk (Raft paper sections 5.3 and 5.4.2), and notifies idle peers. The
+    /// leader's own log counts only as far as it is durable. With full consensus, the commit also waits for all healthy voters.
+    /// </summary>
     public void TryCommit()
     {
         if (_state.Leadership is not { } leadership || _state.CommitIndex == _state.Log.Last.Index)
@@ -314,8 +390,8 @@ internal sealed class LeaderReplication
             return;
         }
 
-        LogIndex held = _fullConsensus.HeldByAllWaitedFor(leadership, HighestOnDisks(QuorumKind.Commit));
-        LogIndex commit = CommitRule.Advance(_state.Log, _state.Term, _state.CommitIndex, held);
+        LogIndex committable = _fullConsensus.HeldByAllWaitedFor(leadership, QuorumDurableIndex(QuorumKind.Commit));
+        LogIndex commit = CommitRule.Advance(_state.Log, _state.Term, _state.CommitIndex, committable);
         if (commit == _state.CommitIndex)
         {
             return;
@@ -325,11 +401,14 @@ internal sealed class LeaderReplication
         leadership.Proposals.Committed(commit);
         foreach (PeerProgress peer in leadership.Peers)
         {
-            Sender.TellCommit(leadership, peer);
+            Sender.SendCommitNotice(leadership, peer);
         }
     }
 
-    /// <summary>What is applied is told to idle peers, unless entries that are under way to them have told it already.</summary>
+    /// <summary>
+    /// Sends idle peers the commit notices that were delayed until the leader had applied the entries, unless appends have carried the
+    /// commit index meanwhile. An urgent request does not wait for the apply, and also flushes deferred batches.
+    /// </summary>
     public void TellCommits(RaftInput.TellCommits tell)
     {
         if (_state.Leadership is not { } leadership)
@@ -338,41 +417,51 @@ internal sealed class LeaderReplication
         }
 
         leadership.CommitLimit ??= tell.Limit;
-        leadership.MayBeTold = LogIndex.Max(leadership.MayBeTold, tell.IsUrgent ? _state.CommitIndex : _state.AppliedIndex);
+        leadership.CommitNoticeLimit = LogIndex.Max(leadership.CommitNoticeLimit, tell.IsUrgent ? _state.CommitIndex : _state.AppliedIndex);
         foreach (PeerProgress peer in leadership.Peers)
         {
             if (tell.IsUrgent)
             {
-                Sender.SendKept(leadership, peer);
+                Sender.FlushDeferred(leadership, peer);
             }
 
-            Sender.TellCommit(leadership, peer);
+            Sender.SendCommitNotice(leadership, peer);
         }
     }
 
     /// <summary>
-    /// Up to where the log would be committed if no group were required; not below what is committed.
+    /// Returns the index that would be committed if commits did not require a voter from each group (such as a zone); at least the commit
+    /// index. Membership changes go by it, so that the rule can be changed while a whole group is down.
     /// </summary>
-    public LogIndex SafeWithoutGroups() => CommitRule.Advance(_state.Log, _state.Term, _state.CommitIndex, HighestOnDisks(QuorumKind.CommitWithoutGroups));
+    public LogIndex CommitIndexWithoutGroups() =>
+        CommitRule.Advance(_state.Log, _state.Term, _state.CommitIndex, QuorumDurableIndex(QuorumKind.CommitWithoutGroups));
 
-    /// <summary>The highest token that a quorum has answered: whatever was sent with lower tokens found this leader still leading.</summary>
+    /// <summary>
+    /// Returns the highest token (message sequence number) that a quorum has answered. This member was still the leader when it sent that
+    /// message, which confirms the reads that arrived before.
+    /// </summary>
     public ulong ConfirmedToken(Leadership leadership) =>
         (ulong)JointQuorum.HighestReached(_state.Membership, QuorumKind.Read, (_state.Self, leadership), static (leader, id) =>
             id == leader.Self ? long.MaxValue : (long)(leader.leadership.Find(id)?.AnsweredToken ?? 0));
 
-    /// <summary>A peer has lost its journal: it gets heartbeats and nothing else, until it is removed and added again.</summary>
-    public void StopFeeding(PeerProgress peer)
+    /// <summary>
+    /// Stops replicating to a peer that has lost its journal. It gets only heartbeats until it is removed and added again.
+    /// </summary>
+    public void StopReplicating(PeerProgress peer)
     {
         if (!peer.IsAnotherIncarnation)
         {
             Sender.StopInstalling(peer);
             peer.BecomeProbing(peer.Match.Next, _state.Leadership!.NextToken);
-            peer.HoldProbes();
+            peer.PauseProbes();
             peer.IsAnotherIncarnation = true;
         }
     }
 
-    /// <summary>Options have changed that may change at any time.</summary>
+    /// <summary>
+    /// Handles changed options on a leader. Full consensus may have been switched on or off, so the leader resets which peers it waits for,
+    /// and commits what it now can.
+    /// </summary>
     public void OnTuned()
     {
         if (_state.Leadership is { } leadership)
@@ -382,29 +471,58 @@ internal sealed class LeaderReplication
         }
     }
 
-    private bool MayBeHeld(LogIndex index) => index <= _state.Log.Last.Index && _state.Log.Gaps.EntryUpTo(index) == index;
+    /// <summary>
+    /// True if a peer can have acknowledged this index: it is neither beyond the leader's log nor in a gap without entries.
+    /// </summary>
+    private bool IsAcknowledgeable(LogIndex index) => index <= _state.Log.Last.Index && _state.Log.Gaps.EntryUpTo(index) == index;
 
-    private void ReviewConsensus(Leadership leadership)
+    /// <summary>With full consensus, updates at each heartbeat which voters a commit waits for, and commits what that allows.</summary>
+    private void ReviewFullConsensus(Leadership leadership)
     {
         if (_state.Options.FullConsensus)
         {
-            LogIndex possible = CommitRule.Advance(_state.Log, _state.Term, _state.CommitIndex, HighestOnDisks(QuorumKind.Commit));
+            LogIndex possible = CommitRule.Advance(_state.Log, _state.Term, _state.CommitIndex, QuorumDurableIndex(QuorumKind.Commit));
             _fullConsensus.Review(leadership, possible);
             TryCommit();
             leadership.CommittedBefore = _state.CommitIndex;
         }
     }
 
-    private LogIndex HighestOnDisks(QuorumKind kind) =>
-        new(JointQuorum.HighestReached(_state.Membership, kind, _state, static (state, id) =>
-#if RAFT_MUTANTS
-            id == state.Self && Mutants.Active == Mutant.LeaderCountsItselfBeforeItsDisk ? state.Log.Last.Index.Value :
-#endif
-            id == state.Self ? state.Log.DurableIndex.Value : state.Leadership!.Find(id) is { HasForgotten: false } peer ? peer.Match.Value : 0));
+    /// <summary>Returns the highest index that a quorum of the given kind has on disk.</summary>
+    private LogIndex QuorumDurableIndex(QuorumKind kind) =>
+        new(JointQuorum.HighestReached(_state.Membership, kind, _state, static (state, voter) => DurableIndexOf(state, voter).Value));
 
-    // It may carry the decision that the state machines are waiting for.
+    /// <summary>
+    /// Returns how far a voter counts towards a commit: the leader's own durable index, or a peer's match index. A peer that has lost
+    /// entries which it had acknowledged counts as 0.
+    /// </summary>
+    private static LogIndex DurableIndexOf(RaftState state, NodeId voter)
+    {
+#if RAFT_MUTANTS
+        if (voter == state.Self && Mutants.Active == Mutant.LeaderCountsItselfBeforeItsDisk)
+        {
+            return state.Log.Last.Index;
+        }
+
+#endif
+        if (voter == state.Self)
+        {
+            return state.Log.DurableIndex;
+        }
+
+        return state.Leadership!.Find(voter) is { HasLostEntries: false } peer ? peer.Match : LogIndex.Zero;
+    }
+
+    /// <summary>
+    /// True if the proposal is a single no-op. Such a proposal is exempt from back-pressure, because it may carry the decision to skip a
+    /// failed command, which the blocked state machines are waiting for.
+    /// </summary>
     private static bool IsNoOp(RaftInput.Propose proposal) => proposal.Entries is [{ Kind: EntryKind.NoOp }];
 
+    /// <summary>
+    /// Returns why a proposal is refused, or null if it is not: this member does not lead, is about to give up leadership or is draining
+    /// for a membership change, is in another term than expected, or has too many uncommitted entries.
+    /// </summary>
     private ProposalRefusal? WhyRefuse(RaftInput.Propose proposal)
     {
         if (_state.Leadership is not { } leadership)
@@ -412,7 +530,9 @@ internal sealed class LeaderReplication
             return ProposalRefusal.NotLeader;
         }
 
-        if (leadership.Transfer is { IsWaiting: false } || (leadership.Change?.DrainingSince is not null && !IsNoOp(proposal)))
+        bool isTransferring = leadership.Transfer is { IsWaiting: false };
+        bool isDrainingForChange = leadership.Change?.DrainingSince is not null;
+        if (isTransferring || (isDrainingForChange && !IsNoOp(proposal)))
         {
             return ProposalRefusal.Transferring;
         }
@@ -437,28 +557,36 @@ internal sealed class LeaderReplication
         return leadership.Proposals.HasRoomFor(proposal.Entries.Count, bytes) ? null : ProposalRefusal.Overloaded;
     }
 
+    /// <summary>
+    /// Handles a successful reply: records the peer's applied index and health, and its acknowledgement. A peer that reports a full backlog
+    /// is dropping entries, so it returns to probing.
+    /// </summary>
     private void OnAccepted(Leadership leadership, PeerProgress peer, AppendEntriesReply reply)
     {
-        peer.Flow.Heard(reply, _state.Now);
+        peer.Flow.OnAcknowledged(reply, _state.Now);
         if (reply.Busy)
         {
-            peer.Flow.NeededFor = LogIndex.Max(leadership.NoOp, _state.Memberships.CurrentIndex);
+            peer.Flow.RequiredIndex = LogIndex.Max(leadership.NoOp, _state.Memberships.CurrentIndex);
         }
 
         if (reply.Busy && peer.State == PeerState.Replicating && peer.IsCurrent(reply.Token))
         {
-            // What is under way behind this is not taken either.
+            // The peer will drop the later appends in flight too.
             peer.BecomeProbing(peer.Match.Next, leadership.NextToken);
-            peer.HoldProbes();
+            peer.PauseProbes();
         }
 
-        Acknowledged(leadership, peer, reply.Token, reply.CurrentIndex);
+        OnAcknowledged(leadership, peer, reply.Token, reply.CurrentIndex);
     }
 
-    private void Acknowledged(Leadership leadership, PeerProgress peer, ulong token, LogIndex current)
+    /// <summary>
+    /// Records that a peer has the log up to <paramref name="current"/> on disk, and acts on it: ends a snapshot transfer that is no longer
+    /// needed, tries to commit, and sends the peer more entries or the commit index.
+    /// </summary>
+    private void OnAcknowledged(Leadership leadership, PeerProgress peer, ulong token, LogIndex current)
     {
         LogIndex before = peer.Match;
-        peer.Acknowledged(token, current, _state.Now);
+        peer.OnAcknowledged(token, current, _state.Now);
         if (peer.State == PeerState.InstallingSnapshot && peer.Match >= _state.Log.Base.Index)
         {
             Sender.StopInstalling(peer);
@@ -469,6 +597,7 @@ internal sealed class LeaderReplication
         {
             if (peer.Flow.TimesUnreadable > 0)
             {
+                // The peer makes progress again, so this leader's storage is readable.
                 peer.Flow.TimesUnreadable = 0;
                 _state.Impair(TimeSpan.Zero);
             }
@@ -477,10 +606,13 @@ internal sealed class LeaderReplication
         }
 
         Sender.SendAppends(leadership, peer);
-        Sender.TellCommit(leadership, peer);
+        Sender.SendCommitNotice(leadership, peer);
     }
 
-    /// <summary>The logs do not meet where the leader thought: go back and try again (Raft paper section 5.3).</summary>
+    /// <summary>
+    /// Handles a rejected append: the logs do not match where the leader assumed, so it probes further back (Raft paper section 5.3). It
+    /// never goes back before the peer's match index. A peer that rejects what it has acknowledged has lost data, and is reported.
+    /// </summary>
     private void OnRefused(Leadership leadership, PeerProgress peer, AppendEntriesReply reply)
     {
         LogIndex next = ConflictSearch.NextAfter(_state.Log, peer.Match, peer.Next, reply);
@@ -488,20 +620,33 @@ internal sealed class LeaderReplication
         peer.BecomeProbing(next, leadership.NextToken);
         if (isStuck)
         {
-            // It refuses what it has acknowledged: its disk has lost data. Feeding it again would hide that it may also have lost
-            // a vote, so it stays where it is, asked again with each heartbeat.
-            peer.HoldProbes();
-            if (reply.CurrentIndex < peer.Match && peer.Denies())
-            {
-                _state.Emit(new Effect.AcknowledgementForgotten(peer.Id, peer.Match, reply.CurrentIndex));
-            }
-
+            OnAcknowledgedEntriesRefused(peer, reply);
             return;
         }
 
         Sender.SendAppends(leadership, peer);
     }
 
+    /// <summary>
+    /// Handles a peer that rejects entries which it has acknowledged, and reports it once it is certain that its disk has lost them.
+    /// Replicating them again would hide that it may also have lost a vote, so the peer is only probed again with each heartbeat.
+    /// </summary>
+    private void OnAcknowledgedEntriesRefused(PeerProgress peer, AppendEntriesReply reply)
+    {
+        peer.PauseProbes();
+        if (reply.CurrentIndex >= peer.Match)
+        {
+            return;
+        }
+
+        bool hasBecomeCertain = peer.CountLossReport();
+        if (hasBecomeCertain)
+        {
+            _state.Emit(new Effect.AcknowledgementForgotten(peer.Id, peer.Match, reply.CurrentIndex));
+        }
+    }
+
+    /// <summary>Returns the entries as a span for encoding, without a copy if they are in an array or a list.</summary>
     private static ReadOnlySpan<ProposedEntry> AsSpan(IReadOnlyList<ProposedEntry> entries) => entries switch
     {
         ProposedEntry[] array => array,

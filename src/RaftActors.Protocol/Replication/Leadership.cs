@@ -1,20 +1,23 @@
 namespace RaftActors.Protocol;
 
-/// <summary>What only a leader has. Made when a member begins to lead and forgotten when it ends.</summary>
+/// <summary>
+/// The state that only a leader has, for one term. It is created when the member wins an election, and discarded when it steps down.
+/// </summary>
 internal sealed class Leadership
 {
+    /// <summary>The replication progress of each peer, ordered by ID. The array is replaced when peers are added or dropped.</summary>
     private PeerProgress[] _peers;
 
-    /// <summary>Begins to lead.</summary>
-    /// <param name="state">The member.</param>
-    /// <param name="noOp">Where the first entry of the term will stand.</param>
+    /// <summary>Creates the state of a new leader. Every peer starts in the probing state, at the end of the leader's log.</summary>
+    /// <param name="state">This member's state.</param>
+    /// <param name="noOp">The index after the leader's log, at which the no-op of the new term is appended.</param>
     public Leadership(RaftState state, LogIndex noOp)
     {
         NoOp = noOp;
         IsHealing = state.Membership.HealingRecord is not null;
 
-        // Nobody has asked for anything yet: the stream may rest as soon as everybody has what there is.
-        BusyAt = state.Now - state.Options.QuiesceAfter;
+        // There has been no request yet, so the stream may quiesce as soon as all peers are up to date.
+        LastActivityAt = state.Now - state.Options.QuiesceAfter;
         Rate = new BatchRate(state.Now);
 
         Applied.Add(NextToken, state.AppliedIndex);
@@ -25,85 +28,122 @@ internal sealed class Leadership
         _peers = [.. state.Membership.Peers(state.Self).Select(id => new PeerProgress(id, noOp, NextToken, state.Now, state.Options))];
         foreach (PeerProgress peer in _peers)
         {
-            // Nobody is known to be gone; who comes later has to catch up first.
+            // Full consensus waits for all initial peers, since none is known to be down. Peers added later have to catch up first.
             peer.Flow.IsWaitedFor = true;
         }
     }
 
-    /// <summary>The first entry of the term. Once it is committed, so is everything before it (Raft paper section 8).</summary>
+    /// <summary>
+    /// The first index of this leader's term, at which its no-op was appended (or the gap before that begins). Once it is committed, so are
+    /// all entries of earlier terms, and the leader may serve reads (Raft paper section 8).
+    /// </summary>
     public LogIndex NoOp { get; }
 
-    /// <summary>The token of the next append message.</summary>
+    /// <summary>
+    /// The token of the next append. Tokens number the leader's messages in this term from 1, and replies repeat them, so the leader knows
+    /// how recent an answered message is.
+    /// </summary>
     public ulong NextToken { get; private set; } = 1;
 
-    /// <summary>Reads that wait for their confirmation.</summary>
+    /// <summary>The linearizable reads that wait until a quorum confirms this leadership.</summary>
     public ReadQueue Reads { get; }
 
-    /// <summary>When something happened last that is more than heartbeats and their answers.</summary>
-    public TimeSpan BusyAt { get; set; }
+    /// <summary>
+    /// When the stream last had any activity other than heartbeats and their answers. It quiesces when that is long enough ago.
+    /// </summary>
+    public TimeSpan LastActivityAt { get; set; }
 
-    /// <summary>Node heartbeats keep the followers from campaigning (<see cref="HeartbeatPolicy"/>).</summary>
+    /// <summary>
+    /// True while node heartbeats (one for all streams of a node) keep the followers from campaigning, so that this leader sends fewer of
+    /// its own (<see cref="HeartbeatPolicy"/>).
+    /// </summary>
     public bool ReliesOnNodeHeartbeats { get; set; }
 
-    /// <summary>Messages from this token on were sent after the last heartbeats.</summary>
+    /// <summary>
+    /// The token of the first message after the last round of heartbeats. A peer that has answered it, or a later one, may be skipped in
+    /// the next round.
+    /// </summary>
     public ulong FirstTokenSinceHeartbeat { get; set; } = 1;
 
-    /// <summary>How far its state machine was lately.</summary>
+    /// <summary>This leader's applied index at its recent heartbeats, to judge whether a follower's state machine keeps up.</summary>
     public AppliedHistory Applied { get; } = new();
 
-    /// <summary>How its disk compares with those of its followers.</summary>
+    /// <summary>Times this leader's own journal writes, to detect that its disk is slower than those of its followers.</summary>
     public OwnWrites Writes { get; }
 
-    /// <summary>How many batches clients bring.</summary>
+    /// <summary>Measures how many batches a second are proposed. Batches are deferred only at a high rate.</summary>
     public BatchRate Rate { get; }
 
-    /// <summary>How often those that are away were asked in vain since the stream rests, as far as that matters.</summary>
+    /// <summary>
+    /// How often the absent peers of a quiesced stream were sent a heartbeat in vain, up to a limit. Each time doubles the interval.
+    /// </summary>
     public int AbsentAsked { get; set; }
 
-    /// <summary>How much of what is committed idle peers may be told (<see cref="RaftOptions.CommitNoticesAfterApply"/>).</summary>
-    public LogIndex MayBeTold { get; set; }
+    /// <summary>
+    /// The highest commit index that may be sent to idle peers in a message of its own. With
+    /// <see cref="RaftOptions.CommitNoticesAfterApply"/> it follows the leader's applied index, so that the next append can carry the
+    /// commit index instead.
+    /// </summary>
+    public LogIndex CommitNoticeLimit { get; set; }
 
-    /// <inheritdoc cref="RaftInput.TellCommits.Limit"/>
+    /// <summary>
+    /// Maps the last index of an append to the highest commit index that it may announce, so that no follower applies a failed command
+    /// before it has the decision to skip it. A null function or result means no limit.
+    /// </summary>
     public Func<LogIndex, LogIndex?>? CommitLimit { get; set; }
 
-    /// <summary>What clients wait for.</summary>
+    /// <summary>Counts the proposed entries that are not committed yet, to refuse more when there are too many.</summary>
     public UncommittedProposals Proposals { get; }
 
-    /// <summary>Full consensus: its own disk keeps up, so nothing is committed that it does not have.</summary>
+    /// <summary>
+    /// With full consensus: true while commits wait for the leader's own disk. It is false after that disk has held a commit back for an
+    /// election timeout, until it has caught up.
+    /// </summary>
     public bool WaitsForItself { get; set; } = true;
 
-    /// <summary>Full consensus: what a quorum has and somebody else holds back, and since when it was seen to.</summary>
+    /// <summary>
+    /// With full consensus: an index that a quorum has on disk but that still waits for another voter, and since when. Voters that lack it
+    /// an election timeout later are no longer waited for. Null if no commit is held back.
+    /// </summary>
     public (LogIndex Index, TimeSpan Since)? HeldBack { get; set; }
 
-    /// <summary>Full consensus: what was committed at the last look.</summary>
+    /// <summary>With full consensus: the commit index at the previous heartbeat. A voter that has reached it is waited for again.</summary>
     public LogIndex CommittedBefore { get; set; }
 
-    /// <summary>The change of the membership that is under way; null when there is none.</summary>
+    /// <summary>The membership change in progress; null if there is none.</summary>
     public PendingChange? Change { get; set; }
 
-    /// <summary>A member is being healed, or waits for it. The leader then keeps sending its own heartbeats.</summary>
+    /// <summary>
+    /// True while a member that has lost its disk is being removed and added again, or waits for that. The leader then keeps sending its
+    /// own heartbeats.
+    /// </summary>
     public bool IsHealing { get; set; }
 
-    /// <summary>The transfer that is under way; null when there is none.</summary>
+    /// <summary>The leadership transfer in progress; null if there is none.</summary>
     public PendingTransfer? Transfer { get; set; }
 
-    /// <summary>True for a log-only voter, which leads only until somebody else can.</summary>
-    public bool TakesCare => Transfer is { TakesCare: true };
+    /// <summary>
+    /// True if this leader is a log-only voter. It serves no clients, and leads only until a full voter is up to date and can take over.
+    /// </summary>
+    public bool IsCaretaker => Transfer is { IsCaretaker: true };
 
-    /// <summary>Everybody else in the stream, voters and learners, and for a while those that were removed, so that they learn it.</summary>
+    /// <summary>
+    /// The replication progress of all other members, voters and learners. Removed members stay for a while, so that they learn of their
+    /// removal.
+    /// </summary>
     public ReadOnlySpan<PeerProgress> Peers => _peers;
 
-    /// <summary>A token for one append message.</summary>
+    /// <summary>Returns the token (sequence number) for a message that is sent now, and lets the lease record the send time.</summary>
     public ulong TakeToken()
     {
-        Lease.Sending(NextToken);
+        Lease.OnSending(NextToken);
         return NextToken++;
     }
 
-    /// <summary>For how long nobody else can lead.</summary>
+    /// <summary>The read lease: the time during which no other leader can be elected, so that reads need no round trip.</summary>
     public LeaderLease Lease { get; }
 
-    /// <summary>The progress of one peer; null for strangers.</summary>
+    /// <summary>Returns the replication progress of a peer; null if this leader does not replicate to that ID.</summary>
     public PeerProgress? Find(NodeId id)
     {
         foreach (PeerProgress peer in _peers)
@@ -117,17 +157,20 @@ internal sealed class Leadership
         return null;
     }
 
-    /// <summary>Another membership is in force: newcomers are probed, and who is gone is told so for two election timeouts more.</summary>
-    public void Adopt(RaftState state)
+    /// <summary>
+    /// Updates the peers after the membership has changed. New members start in the probing state. Removed ones stay for up to two election
+    /// timeouts, so that they learn of their removal.
+    /// </summary>
+    public void UpdatePeers(RaftState state)
     {
         List<PeerProgress> peers = [];
         foreach (NodeId id in state.Membership.Peers(state.Self))
         {
-            // Who comes back may have lost its journal: nothing that was known of it counts.
+            // A member that is added again may have lost its journal, so its former progress is discarded.
             PeerProgress? known = Find(id);
             if (known is { IsLeaving: true })
             {
-                Forget(state, known);
+                StopSnapshotTo(state, known);
                 known = null;
             }
 
@@ -146,23 +189,28 @@ internal sealed class Leadership
         _peers = [.. peers.OrderBy(peer => peer.Id)];
     }
 
-    /// <summary>Forgets those that were removed and have been told, or had time enough.</summary>
-    public void ForgetLeft(RaftState state)
+    /// <summary>
+    /// Stops replicating to removed members that have been sent the commit of their removal, or whose time for that is up.
+    /// </summary>
+    public void DropRemovedPeers(RaftState state)
     {
         LogIndex membership = state.Memberships.CurrentIndex;
         foreach (PeerProgress peer in _peers)
         {
-            bool knows = membership <= state.CommitIndex && peer.Match >= membership && peer.CommitSent >= membership;
-            if (peer.IsLeaving && (knows || state.Now >= peer.LeavesAt))
+            bool knowsOfRemoval = membership <= state.CommitIndex && peer.Match >= membership && peer.CommitSent >= membership;
+            if (peer.IsLeaving && (knowsOfRemoval || state.Now >= peer.LeavesAt))
             {
-                Forget(state, peer);
+                StopSnapshotTo(state, peer);
                 _peers = [.. _peers.Where(other => other != peer)];
             }
         }
     }
 
-    /// <summary>Leadership ends: operators that wait for a change or a transfer are told.</summary>
-    public void EndOpen(RaftState state)
+    /// <summary>
+    /// Answers the pending membership change and leadership transfer when this leader steps down. The change has an unknown outcome, and
+    /// the transfer counts as done.
+    /// </summary>
+    public void EndPendingRequests(RaftState state)
     {
         if (Change is { } change)
         {
@@ -173,18 +221,20 @@ internal sealed class Leadership
         if (Transfer is { } transfer)
         {
             Transfer = null;
-            if (!transfer.TakesCare)
+
+            // Nobody has requested a caretaker's transfer, so nobody waits for its outcome.
+            if (!transfer.IsCaretaker)
             {
-                // Nobody asked for it.
                 state.Emit(new Effect.TransferEnded(transfer.Ticket, TransferOutcome.HandedOver, transfer.Target));
             }
         }
     }
 
-    /// <summary>The peers for a status report.</summary>
+    /// <summary>Returns a copy of each peer's progress, for status reports.</summary>
     public IReadOnlyList<PeerStatus> ToStatus() => Array.ConvertAll(_peers, static peer => peer.ToStatus());
 
-    private static void Forget(RaftState state, PeerProgress peer)
+    /// <summary>Stops the snapshot transfer to a peer that is being dropped, if there is one.</summary>
+    private static void StopSnapshotTo(RaftState state, PeerProgress peer)
     {
         if (peer.State == PeerState.InstallingSnapshot)
         {

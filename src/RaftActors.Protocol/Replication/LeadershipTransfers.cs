@@ -6,43 +6,71 @@ namespace RaftActors.Protocol;
 /// </summary>
 internal sealed class LeadershipTransfers(RaftState state, RoleTransitions roles, LeaderReplication replication, Succession succession)
 {
+    /// <summary>The logged reason for stepping down after the leader was removed or demoted.</summary>
     private const string NoLongerLeads = "the stream's membership no longer lets this member lead";
 
-    /// <summary>An operator, the balancer or a shutdown wants another leader.</summary>
+    /// <summary>
+    /// Begins a leadership transfer that an operator, the balancer or a shutdown has requested, or answers that it is refused. Without a
+    /// named target the leader chooses the best one. It keeps accepting proposals until the target is ready.
+    /// </summary>
     public void OnTransfer(RaftInput.TransferLeadership input)
     {
-        Leadership? leadership = state.Leadership;
-        NodeId target = input.Target.IsNone && leadership is not null ? succession.Best(leadership)?.Id ?? NodeId.None : input.Target;
-        TransferOutcome? refusal = leadership switch
+        if (state.Leadership is not { } leadership)
         {
-            null => TransferOutcome.NotLeader,
-            { Transfer: not null } => TransferOutcome.Busy,
-            _ when target == state.Self => TransferOutcome.LeadsAlready,
-            _ when leadership.Find(target) is not { } peer || !succession.MayLead(peer) => TransferOutcome.NoTarget,
-            _ => null,
-        };
-        if (refusal is { } outcome)
+            state.Emit(new Effect.TransferEnded(input.Ticket, TransferOutcome.NotLeader, input.Target));
+            return;
+        }
+
+        NodeId target = input.Target.IsNone ? succession.Best(leadership)?.Id ?? NodeId.None : input.Target;
+        if (WhyRefuse(leadership, target) is { } refusal)
         {
-            state.Emit(new Effect.TransferEnded(input.Ticket, outcome, target));
+            state.Emit(new Effect.TransferEnded(input.Ticket, refusal, target));
             return;
         }
 
         PendingTransfer transfer = new(input.Ticket, target, state.Now + input.Timeout) { IsToAny = input.Target.IsNone, IsWaiting = true };
-        Advance(leadership!, input.IsOptional ? Probing(leadership!, transfer) : transfer, mayRepeat: false);
+        if (input.IsOptional)
+        {
+            transfer = StartProbe(leadership, transfer);
+        }
+
+        Advance(leadership, transfer, mayRepeat: false);
     }
 
-    /// <summary>The leader still serves, so it transfers only to a target that confirms that it is fit, and leaves no entry open.</summary>
+    /// <summary>Returns why this leader cannot begin a transfer to <paramref name="target"/>; null if it can.</summary>
+    private TransferOutcome? WhyRefuse(Leadership leadership, NodeId target)
+    {
+        if (leadership.Transfer is not null)
+        {
+            return TransferOutcome.Busy;
+        }
+
+        if (target == state.Self)
+        {
+            return TransferOutcome.LeadsAlready;
+        }
+
+        return leadership.Find(target) is { } peer && succession.MayLead(peer) ? null : TransferOutcome.NoTarget;
+    }
+
+    /// <summary>
+    /// Begins a transfer that clients must not notice, from a leader that still serves them. It proceeds only if the target confirms that
+    /// it is fit, and only when all proposed entries are committed.
+    /// </summary>
     public void Offer(Leadership leadership, PeerProgress target, string reason)
     {
         PendingTransfer transfer = new(0, target.Id, state.Now + state.Options.ElectionTimeoutMax) { Reason = reason, IsWaiting = true };
-        Advance(leadership, Probing(leadership, transfer), mayRepeat: false);
+        transfer = StartProbe(leadership, transfer);
+        Advance(leadership, transfer, mayRepeat: false);
     }
 
-    /// <summary>The leader itself has decided that this peer should lead.</summary>
-    /// <param name="leadership">This leader's.</param>
+    /// <summary>Begins a transfer on the leader's own initiative. The leader refuses proposals from now on.</summary>
+    /// <param name="leadership">This leader's state.</param>
     /// <param name="target">The successor.</param>
-    /// <param name="reason">Why, in words.</param>
-    /// <param name="drains">False if the open entries will get no result here anyway.</param>
+    /// <param name="reason">The reason, for the log.</param>
+    /// <param name="drains">
+    /// True to wait briefly for the uncommitted entries; false if their clients would get no result from this leader anyway.
+    /// </param>
     public void Begin(Leadership leadership, PeerProgress target, string? reason = null, bool drains = true)
     {
         // The target may be shutting down too, and only its next acknowledgement says so.
@@ -51,7 +79,7 @@ internal sealed class LeadershipTransfers(RaftState state, RoleTransitions roles
             Reason = reason,
             IsToAny = state.IsShuttingDown,
         };
-        Advance(leadership, drains ? Draining(transfer) : transfer with { DrainsUntil = state.Now }, mayRepeat: false);
+        Advance(leadership, drains ? StartDraining(transfer) : transfer with { DrainsUntil = state.Now }, mayRepeat: false);
     }
 
     /// <summary>Steps down at once, and tells the best successor to campaign.</summary>
@@ -59,15 +87,15 @@ internal sealed class LeadershipTransfers(RaftState state, RoleTransitions roles
     {
         if (state.Leadership is { } leadership && succession.Best(leadership) is { } next)
         {
-            Ask(leadership, next.Id);
+            SendTimeoutNow(leadership, next.Id);
         }
 
         roles.BecomeFollower(state.Term, NodeId.None, NodeId.None, reason);
     }
 
     /// <summary>
-    /// The membership no longer lets this member lead, and that is committed (thesis section 4.2.2). It takes no more proposals and brings
-    /// a successor up to date before it steps down, so that open entries are not lost needlessly; but not for long.
+    /// Ends the leadership of a member whose removal or demotion is committed (thesis section 4.2.2). It refuses proposals, and tries for a
+    /// limited time to bring a successor up to date before it steps down, so that uncommitted entries are not lost needlessly.
     /// </summary>
     public void EndLeadership(Leadership leadership)
     {
@@ -78,7 +106,7 @@ internal sealed class LeadershipTransfers(RaftState state, RoleTransitions roles
 
         if (leadership.Transfer is { } open)
         {
-            leadership.Transfer = Draining(open with { Leaves = true, ProbeToken = null });
+            leadership.Transfer = StartDraining(open with { Leaves = true, ProbeToken = null });
         }
         else if (succession.Best(leadership) is { } next)
         {
@@ -91,12 +119,15 @@ internal sealed class LeadershipTransfers(RaftState state, RoleTransitions roles
         }
     }
 
-    /// <summary>A peer has acknowledged something: it may be ready to take over now.</summary>
+    /// <summary>
+    /// Advances a pending transfer after a reply from its target, which may be up to date now. A caretaker does so after a reply from any
+    /// peer.
+    /// </summary>
     public void OnAcknowledged(Leadership leadership, NodeId from)
     {
-        if (leadership.Transfer is { TakesCare: true } care)
+        if (leadership.Transfer is { IsCaretaker: true } caretaking)
         {
-            AskSuccessor(leadership, care);
+            AskSuccessor(leadership, caretaking);
         }
         else if (leadership.Transfer is { } transfer && transfer.Target == from)
         {
@@ -104,19 +135,25 @@ internal sealed class LeadershipTransfers(RaftState state, RoleTransitions roles
         }
     }
 
-    /// <summary>Called at the end of every step of a leader, since any of them may commit the last open entry.</summary>
+    /// <summary>
+    /// Advances a transfer whose target has not been told to campaign yet. Called at the end of every step of a leader, because any step
+    /// may commit the last entry that the transfer waits for.
+    /// </summary>
     public void Continue(Leadership leadership)
     {
-        if (leadership.Transfer is { TakesCare: false, IsAsked: false } transfer)
+        if (leadership.Transfer is { IsCaretaker: false, IsAsked: false } transfer)
         {
             Advance(leadership, transfer, mayRepeat: false);
         }
     }
 
-    /// <summary>With each heartbeat: asks again, or gives up.</summary>
+    /// <summary>
+    /// Advances a transfer at each heartbeat, repeating the request to campaign in case it was lost, or abandons it when its time is up. A
+    /// caretaker never gives up.
+    /// </summary>
     public void OnHeartbeat(Leadership leadership, PendingTransfer transfer)
     {
-        if (transfer.TakesCare)
+        if (transfer.IsCaretaker)
         {
             AskSuccessor(leadership, transfer);
         }
@@ -130,6 +167,14 @@ internal sealed class LeadershipTransfers(RaftState state, RoleTransitions roles
         }
     }
 
+    /// <summary>
+    /// Takes a transfer as far as it can go now, and stores it. The leader waits until the target is ready, refuses proposals while the
+    /// uncommitted entries drain, and tells the target to campaign once it has the whole log. A target that may no longer lead is replaced
+    /// if the leader chose it; otherwise the transfer fails.
+    /// </summary>
+    /// <param name="leadership">This leader's state.</param>
+    /// <param name="transfer">The transfer so far.</param>
+    /// <param name="mayRepeat">True to send <see cref="TimeoutNow"/> again if it was sent before.</param>
     private void Advance(Leadership leadership, PendingTransfer transfer, bool mayRepeat)
     {
         PeerProgress? target = leadership.Find(transfer.Target);
@@ -147,41 +192,63 @@ internal sealed class LeadershipTransfers(RaftState state, RoleTransitions roles
 
         if (transfer.IsWaiting && IsReady(leadership, transfer, target))
         {
-            transfer = Draining(transfer);
+            transfer = StartDraining(transfer);
         }
 
-        bool isDrained = state.HandedOver == state.Log.Last.Index || (transfer.ProbeToken is null && state.Now >= transfer.DrainsUntil);
-        if (!transfer.IsWaiting && isDrained && succession.HasWholeLog(target) && (mayRepeat || !transfer.IsAsked))
+        bool hasDeliveredAll = state.DeliveredIndex == state.Log.Last.Index;
+        bool isDrainTimeOver = transfer.ProbeToken is null && state.Now >= transfer.DrainsUntil;
+        bool mayCampaign = !transfer.IsWaiting && (hasDeliveredAll || isDrainTimeOver) && succession.HasWholeLog(target);
+        if (mayCampaign && (mayRepeat || !transfer.IsAsked))
         {
-            // The target may win at any moment now, and would take the outcome of new proposals with it.
+            // The target may win at any moment now, so new proposals would have unknown outcomes. An optional transfer, whose time may be
+            // nearly up, therefore gets another election timeout.
             bool needsTime = transfer is { ProbeToken: not null, IsAsked: false };
             TimeSpan endsAt = needsTime ? state.Now + state.Options.ElectionTimeoutMax : transfer.EndsAt;
             transfer = transfer with { IsAsked = true, EndsAt = endsAt };
-            Ask(leadership, target.Id);
+            SendTimeoutNow(leadership, target.Id);
         }
 
         leadership.Transfer = transfer;
     }
 
-    private PendingTransfer Probing(Leadership leadership, PendingTransfer transfer)
+    /// <summary>
+    /// Sends heartbeats now, and returns the transfer marked to wait for the target's answer to them. Older replies say nothing about
+    /// whether the target is still fit.
+    /// </summary>
+    private PendingTransfer StartProbe(Leadership leadership, PendingTransfer transfer)
     {
         transfer = transfer with { ProbeToken = leadership.NextToken };
         replication.Sender.SendHeartbeats(leadership);
         return transfer;
     }
 
-    /// <summary>Whether clients may be made to wait for this target. A leader that has to go takes the best there is.</summary>
-    private bool IsReady(Leadership leadership, PendingTransfer transfer, PeerProgress target) => transfer.ProbeToken is { } probe
-        ? target.Flow.LastToken >= probe && succession.IsFit(leadership, target) && succession.IsPrompt(leadership, target)
-        : transfer.IsToAny || succession.CanServe(leadership, target);
+    /// <summary>
+    /// True if the target is ready enough for the leader to stop accepting proposals. For an optional transfer it must have answered the
+    /// probe, and be fit and fast. A named target must be able to serve. A leader that chooses the target itself takes the best there is.
+    /// </summary>
+    private bool IsReady(Leadership leadership, PendingTransfer transfer, PeerProgress target)
+    {
+        if (transfer.ProbeToken is { } probe)
+        {
+            return target.Flow.LastToken >= probe && succession.IsFit(leadership, target) && succession.IsPrompt(leadership, target);
+        }
 
-    /// <summary>A shutdown is routine, so it waits out a slow write instead of leaving its clients with unknown outcomes.</summary>
-    private PendingTransfer Draining(PendingTransfer transfer) => transfer with
+        return transfer.IsToAny || succession.CanServe(leadership, target);
+    }
+
+    /// <summary>
+    /// Returns the transfer in its draining phase, in which the leader refuses proposals and waits briefly for its uncommitted entries. A
+    /// shutdown is routine, so it waits longer, instead of leaving its clients with unknown outcomes after a slow write.
+    /// </summary>
+    private PendingTransfer StartDraining(PendingTransfer transfer) => transfer with
     {
         IsWaiting = false,
         DrainsUntil = state.Now + (state.IsShuttingDown ? state.Options.ElectionTimeoutMin : 2 * state.Options.HeartbeatInterval),
     };
 
+    /// <summary>
+    /// Abandons a transfer and reports the outcome. The leader continues, unless the membership no longer lets it lead; then it steps down.
+    /// </summary>
     private void GiveUp(Leadership leadership, PendingTransfer transfer, TransferOutcome outcome)
     {
         leadership.Transfer = null;
@@ -192,26 +259,29 @@ internal sealed class LeadershipTransfers(RaftState state, RoleTransitions roles
         }
     }
 
-    private void Ask(Leadership leadership, NodeId target)
+    /// <summary>
+    /// Tells the target to campaign at once. The read lease ends first, because voters elect a transfer's target without waiting for it.
+    /// </summary>
+    private void SendTimeoutNow(Leadership leadership, NodeId target)
     {
         leadership.Lease.End();
         state.Send(target, new TimeoutNow(state.Term));
     }
 
     /// <summary>
-    /// A log-only leader asks a voter that has its whole log, and another one when that has not taken over within an election timeout. It
-    /// never serves: while nobody can take over, it keeps replicating.
+    /// Makes a caretaker (a log-only leader) tell a voter with its whole log to campaign, and another one if that has not taken over within
+    /// an election timeout. While no voter is up to date, the caretaker keeps replicating.
     /// </summary>
-    private void AskSuccessor(Leadership leadership, PendingTransfer care)
+    private void AskSuccessor(Leadership leadership, PendingTransfer caretaking)
     {
-        if (state.Now < care.EndsAt)
+        if (state.Now < caretaking.EndsAt)
         {
             // A voter was asked a moment ago. Two candidates at once would only take votes from each other.
             return;
         }
 
         bool IsUpToDate(PeerProgress peer) => succession.HasWholeLog(peer) && state.IsHeard(peer);
-        PeerProgress? next = succession.Best(leadership, p => IsUpToDate(p) && p.Id != care.Target)
+        PeerProgress? next = succession.Best(leadership, p => IsUpToDate(p) && p.Id != caretaking.Target)
             ?? succession.Best(leadership, IsUpToDate);
 
         // Where every state machine has stopped, operators need a full voter as leader to skip an entry or change the membership.
@@ -222,7 +292,7 @@ internal sealed class LeadershipTransfers(RaftState state, RoleTransitions roles
 
         if (next is not null)
         {
-            leadership.Transfer = care with { Target = next.Id, EndsAt = state.Now + state.Options.ElectionTimeoutMax };
+            leadership.Transfer = caretaking with { Target = next.Id, EndsAt = state.Now + state.Options.ElectionTimeoutMax };
             state.Send(next.Id, new TimeoutNow(state.Term));
         }
     }

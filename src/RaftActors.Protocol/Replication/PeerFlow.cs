@@ -1,83 +1,132 @@
 namespace RaftActors.Protocol;
 
-/// <summary>Why a peer gets no entries for a while, and how fast it is. Heartbeats go on in any case.</summary>
+/// <summary>
+/// A leader's flow control for one peer: why its entries are held back, what it has reported about itself, and how fast it applies.
+/// Heartbeats are never held back.
+/// </summary>
 internal sealed class PeerFlow
 {
+    /// <summary>
+    /// Set after the leader has failed to read what this peer needs: the peer gets no entries until the first heartbeat after this time.
+    /// Null otherwise.
+    /// </summary>
     private TimeSpan? _readsHeldUntil;
+
+    /// <summary>When an operator's pause of the replication to this peer ends; null if it is not paused.</summary>
     private TimeSpan? _pausedUntil;
-    private LogIndex _sampled;
+
+    /// <summary>The peer's applied index at the previous heartbeat, from which its apply rate is computed.</summary>
+    private LogIndex _appliedAtLastSample;
+
+    /// <summary>When the peer's applied index was last sampled for its apply rate.</summary>
     private TimeSpan _sampledAt;
+
+    /// <summary>
+    /// True if the peer's state machine lagged at the previous heartbeat. Its rate is measured only between two such heartbeats.
+    /// </summary>
     private bool _wasBehind;
-    private LogIndex _lastBefore;
-    private LogIndex _lastBeforeThat;
+
+    /// <summary>The leader's last log index at the previous heartbeat.</summary>
+    private LogIndex _logEndOneHeartbeatAgo;
+
+    /// <summary>The leader's last log index two heartbeats ago. A peer that has not applied it counts as lagging.</summary>
+    private LogIndex _logEndTwoHeartbeatsAgo;
+
+    /// <summary>
+    /// The leader's last log index at <see cref="_lagSince"/>. The peer's lag in time grows until it has this index on disk.
+    /// </summary>
     private LogIndex _lagMark;
+
+    /// <summary>When the leader's log ended at <see cref="_lagMark"/>. The peer's lag in time counts from here.</summary>
     private TimeSpan _lagSince;
 
-    /// <summary>Reads for it that failed in a row.</summary>
+    /// <summary>The number of consecutive failed journal reads for this peer. After a few, the leader tries the snapshot instead.</summary>
     public int FailedReads { get; set; }
 
-    /// <summary>How often the leader has found that it cannot read what the peer needs, since the peer last made progress.</summary>
+    /// <summary>
+    /// How often the leader could read neither the entries nor the snapshot that this peer needs, since the peer last made progress. It
+    /// sets the backoff, and from the second time the leader counts as impaired.
+    /// </summary>
     public int TimesUnreadable { get; set; }
 
-    /// <summary>The token of its newest acknowledgement.</summary>
+    /// <summary>
+    /// The token (sequence number) of the newest message that the peer has accepted. The peer's reported status dates from that reply.
+    /// </summary>
     public ulong LastToken { get; private set; }
 
-    /// <summary>What its state machine had applied then. Unlike <see cref="Applied"/>, this falls when the peer restarts.</summary>
+    /// <summary>
+    /// The applied index in the peer's newest acknowledgement. Unlike <see cref="Applied"/>, it falls when the peer restarts.
+    /// </summary>
     public LogIndex LastApplied { get; private set; }
 
-    /// <summary>How well it could lead, as it said then.</summary>
+    /// <summary>How well the peer could serve as leader, according to its newest acknowledgement.</summary>
     public Fitness Fitness { get; private set; }
 
+    /// <summary>True if the peer's newest acknowledgement said that its disk is full.</summary>
     public bool IsDiskFull { get; private set; }
 
-    /// <summary>It has more to apply than it may, and has said so.</summary>
+    /// <summary>
+    /// True if the peer's newest acknowledgement said that it accepts no entries, because its backlog is full or its disk is exhausted.
+    /// </summary>
     public bool IsBusy { get; private set; }
 
     /// <summary>
-    /// The leader's first entry or its latest membership, as of the peer's last busy answer. While that entry is not committed, the peer
-    /// has to take it in spite of its backlog.
+    /// The index of the leader's no-op or latest membership entry, as of the peer's last busy reply. While that entry is not committed, the
+    /// peer has to accept it in spite of its backlog.
     /// </summary>
-    public LogIndex NeededFor { get; set; }
+    public LogIndex RequiredIndex { get; set; }
 
-    /// <summary>An operator has stopped its replication.</summary>
+    /// <summary>True while an operator has paused the replication to this peer.</summary>
     public bool IsPaused => _pausedUntil is not null;
 
-    /// <summary>It gets no entries now.</summary>
+    /// <summary>True while the peer is sent no entries: a read for it has failed, it is busy, or an operator has paused it.</summary>
     public bool IsHeld => _readsHeldUntil is not null || IsBusy || IsPaused;
 
-    /// <summary>What its state machine has applied, as far as it has said.</summary>
+    /// <summary>The highest applied index that the peer has reported. It never falls.</summary>
     public LogIndex Applied { get; private set; }
 
-    /// <summary>Entries that it applies in a second, measured while it is behind; null while it keeps up.</summary>
+    /// <summary>
+    /// The entries that the peer applies in a second, smoothed. It is measured only while the peer lags, and null while it keeps up.
+    /// </summary>
     public double? Rate { get; private set; }
 
-    /// <summary>When its log or its state machine last went forward, or had nothing to do.</summary>
-    public TimeSpan MovedAt { get; set; }
+    /// <summary>
+    /// When the peer's log or state machine last advanced, or had nothing to do. Pacing does not wait for a peer that is stuck.
+    /// </summary>
+    public TimeSpan LastProgressAt { get; set; }
 
-    /// <summary>It counts for the pace of the stream: it was within the bounds, and has been healthy since.</summary>
+    /// <summary>
+    /// True if this peer's lag may make the leader refuse proposals: it has been within the lag limits, and healthy ever since.
+    /// </summary>
     public bool IsPaced { get; set; }
 
     /// <summary>
-    /// It counts for a full consensus: it was healthy at every look since it last had everything committed, or since the leader began to
-    /// lead.
+    /// True if commits wait for this peer under full consensus: it has been healthy at every heartbeat since it last caught up, or since
+    /// the leader was elected.
     /// </summary>
     public bool IsWaitedFor { get; set; }
 
-    /// <summary>A quorum can do without it: it gets its entries in larger portions (<see cref="RaftOptions.SpareAppendsBelow"/>).</summary>
-    public bool IsSpared { get; set; }
-
-    /// <summary>When it last asked where its clients may read; null for never.</summary>
-    public TimeSpan? ReadAt { get; set; }
-
-    /// <summary>Up to here nothing is kept back from it any more, however many appends it takes.</summary>
-    public LogIndex OwedUpTo { get; set; }
+    /// <summary>
+    /// True if a quorum can do without this peer, so that it gets deferred batches: several at once, a little later
+    /// (<see cref="RaftOptions.SpareAppendsBelow"/>).
+    /// </summary>
+    public bool IsDeferred { get; set; }
 
     /// <summary>
-    /// How long its disk has lacked something at least: since the log ended where it has not come to yet. When it comes there, the present end is the next mark.
+    /// When the peer last requested a read index; null if it never has. Batches are not deferred for a peer that serves reads.
     /// </summary>
-    /// <param name="match">What it has on disk.</param>
-    /// <param name="last">The end of the leader's log.</param>
-    /// <param name="now">The time.</param>
+    public TimeSpan? ReadAt { get; set; }
+
+    /// <summary>The index up to which entries are no longer deferred for this peer, however many appends it takes to send them.</summary>
+    public LogIndex FlushUpTo { get; set; }
+
+    /// <summary>
+    /// Returns a lower bound for how long the peer's disk has lacked an entry. It marks the end of the leader's log and measures the time
+    /// until the peer reaches that mark; then it sets the next one.
+    /// </summary>
+    /// <param name="match">The peer's match index.</param>
+    /// <param name="last">The leader's last log index.</param>
+    /// <param name="now">The current time.</param>
     public TimeSpan LagTime(LogIndex match, LogIndex last, TimeSpan now)
     {
         if (match >= _lagMark)
@@ -89,22 +138,28 @@ internal sealed class PeerFlow
         return now - _lagSince;
     }
 
-    /// <summary>Storage could not be read: no further attempt before the first heartbeat after <paramref name="until"/>.</summary>
+    /// <summary>
+    /// Holds the peer's entries back until the first heartbeat after <paramref name="until"/>, because the leader could not read them from
+    /// its storage.
+    /// </summary>
     public void HoldReads(TimeSpan until) => _readsHeldUntil = until;
 
-    /// <summary>No entries before <paramref name="until"/>.</summary>
+    /// <summary>Pauses the replication to this peer until the given time, at an operator's request.</summary>
     public void Pause(TimeSpan until) => _pausedUntil = until;
 
-    /// <summary>Entries again.</summary>
+    /// <summary>Ends an operator's pause of the replication to this peer.</summary>
     public void Resume() => _pausedUntil = null;
 
-    /// <summary>It has said how it is. Answers may overtake each other: the newest counts.</summary>
-    public void Heard(AppendEntriesReply reply, TimeSpan now)
+    /// <summary>
+    /// Records the status in a peer's acknowledgement: applied index, fitness, disk space and back-pressure. Replies may overtake each
+    /// other, so the one with the highest token counts.
+    /// </summary>
+    public void OnAcknowledged(AppendEntriesReply reply, TimeSpan now)
     {
         if (reply.Applied > Applied)
         {
             Applied = reply.Applied;
-            MovedAt = now;
+            LastProgressAt = now;
         }
 
         if (reply.Token >= LastToken)
@@ -117,8 +172,8 @@ internal sealed class PeerFlow
         }
     }
 
-    /// <summary>A heartbeat is due.</summary>
-    /// <returns>True when the peer may get entries again that it could not get before.</returns>
+    /// <summary>Ends a pause or a read backoff whose time is up. Called with each heartbeat.</summary>
+    /// <returns>True if the peer was held back and may now get entries again.</returns>
     public bool Release(TimeSpan now)
     {
         bool wasHeld = IsHeld;
@@ -136,20 +191,20 @@ internal sealed class PeerFlow
     }
 
     /// <summary>
-    /// With each heartbeat: measures how fast it applies. Behind is who has not applied what the log held two heartbeats ago; what is younger may be applied, and the leader does not know it yet.
+    /// Updates the peer's apply rate with each heartbeat. The peer lags if it has not applied what the log held two heartbeats ago. Newer
+    /// entries may be applied without the leader knowing it yet.
     /// </summary>
-    /// <param name="match">What it has on disk.</param>
-    /// <param name="last">The end of the leader's log.</param>
-    /// <param name="now">The time.</param>
+    /// <param name="match">The peer's match index.</param>
+    /// <param name="last">The leader's last log index.</param>
+    /// <param name="now">The current time.</param>
     public void Measure(LogIndex match, LogIndex last, TimeSpan now)
     {
-        bool isBehind = Applied < _lastBeforeThat && Applied > LogIndex.Zero;
+        bool isBehind = Applied < _logEndTwoHeartbeatsAgo && Applied > LogIndex.Zero;
         if (isBehind && _wasBehind && now > _sampledAt)
         {
-            double rate = (Applied - _sampled) / (now - _sampledAt).TotalSeconds;
+            double rate = (Applied - _appliedAtLastSample) / (now - _sampledAt).TotalSeconds;
             Rate = Rate is { } before ? (before + rate) / 2 : rate;
         }
-
         else if (!isBehind)
         {
             Rate = null;
@@ -157,13 +212,13 @@ internal sealed class PeerFlow
 
         if (!isBehind && match == last)
         {
-            MovedAt = now;
+            LastProgressAt = now;
         }
 
-        _lastBeforeThat = _lastBefore;
-        _lastBefore = last;
+        _logEndTwoHeartbeatsAgo = _logEndOneHeartbeatAgo;
+        _logEndOneHeartbeatAgo = last;
         _wasBehind = isBehind;
-        _sampled = Applied;
+        _appliedAtLastSample = Applied;
         _sampledAt = now;
     }
 }

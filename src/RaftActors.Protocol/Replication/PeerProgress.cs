@@ -1,7 +1,7 @@
 namespace RaftActors.Protocol;
 
 /// <summary>
-/// What a leader knows about one peer's log, and how it feeds it. Exists only while the leader leads.
+/// A leader's view of one peer's log, and the state of the replication to it (etcd: Progress). It exists only for one leadership.
 /// </summary>
 /// <remarks>
 /// <code>
@@ -17,85 +17,138 @@ namespace RaftActors.Protocol;
 /// </remarks>
 internal sealed class PeerProgress
 {
-    private ulong _probingSince;
+    /// <summary>
+    /// The token (sequence number) of the first message since the peer last entered the probing state. Rejections of earlier messages are
+    /// stale, and their acknowledgements do not end the probing.
+    /// </summary>
+    private ulong _firstProbeToken;
+
+    /// <summary>
+    /// When the match index last rose, or an append was sent with none in flight. <see cref="IsStalled"/> measures from here.
+    /// </summary>
     private TimeSpan _progressAt;
-    private int _denials;
+
+    /// <summary>
+    /// How many times in a row the peer has rejected entries that it had acknowledged. It is reset when the peer acknowledges them again.
+    /// </summary>
+    private int _lossReports;
+
+    /// <summary>True once a snapshot transfer to the peer has begun, until one completes. It tells a first attempt from a retry.</summary>
     private bool _hasTriedInstalling;
 
+    /// <summary>
+    /// Creates the progress of a peer whose log is not known yet. The peer is probed at index <paramref name="next"/>, and counts as heard
+    /// now, so that it has an election timeout to answer.
+    /// </summary>
     public PeerProgress(NodeId id, LogIndex next, ulong nextToken, TimeSpan now, RaftOptions options)
     {
         Id = id;
         Next = next;
         LastHeard = now;
-        Flow.MovedAt = now;
-        _probingSince = nextToken;
+        Flow.LastProgressAt = now;
+        _firstProbeToken = nextToken;
         FirstToken = nextToken;
         InFlight = new InFlightWindow(options.MaxInFlightAppends, options.MaxInFlightBytes);
     }
 
+    /// <summary>The peer's ID.</summary>
     public NodeId Id { get; }
 
+    /// <summary>Whether the peer is being probed, gets pipelined appends, or gets a snapshot. It starts as probing.</summary>
     public PeerState State { get; private set; }
 
-    /// <summary>The last index that the peer has on its disk as the leader has it (Raft paper, figure 2: matchIndex).</summary>
+    /// <summary>
+    /// The highest index up to which the peer's log is known to match the leader's and to be on disk (Raft paper, figure 2: matchIndex). It
+    /// never falls.
+    /// </summary>
     public LogIndex Match { get; private set; }
 
-    /// <summary>The next index to send (Raft paper, figure 2: nextIndex).</summary>
+    /// <summary>
+    /// The index of the next entry to send to the peer (Raft paper, figure 2: nextIndex). It is always above <see cref="Match"/>.
+    /// </summary>
     public LogIndex Next { get; private set; }
 
-    /// <summary>The newest token that the peer has answered in this term. It covers all lower ones.</summary>
+    /// <summary>
+    /// The highest token (sequence number of the leader's messages) that the peer has answered in this term. It confirms reads and the
+    /// lease up to that message.
+    /// </summary>
     public ulong AnsweredToken { get; private set; }
 
-    /// <summary>When the peer last answered.</summary>
+    /// <summary>When the peer was last known to be alive, by an answer or by a heartbeat of its node.</summary>
     public TimeSpan LastHeard { get; private set; }
 
-    /// <summary>As its newest answer says: it has everything, and knows how to rest.</summary>
+    /// <summary>
+    /// True if the peer's last answer said that it has applied everything and supports quiescence, so that heartbeats may stop.
+    /// </summary>
     public bool MayQuiesce { get; set; }
 
-    /// <summary>The commit index that the peer can know from what it was sent.</summary>
+    /// <summary>
+    /// The highest commit index that the peer can have learned from the messages sent to it. It avoids redundant commit notices.
+    /// </summary>
     public LogIndex CommitSent { get; private set; }
 
-    /// <summary>Probing only: a probe is under way; the next one waits for its answer or the heartbeat.</summary>
-    public bool ProbeIsOut { get; private set; }
+    /// <summary>
+    /// In the probing state: true while no further probe may be sent before an answer arrives or the next heartbeat is due.
+    /// </summary>
+    public bool IsProbePaused { get; private set; }
 
+    /// <summary>The appends that the peer has not acknowledged yet. Their number and size limit the pipelining.</summary>
     public InFlightWindow InFlight { get; }
 
-    /// <summary>How fast the network to it is.</summary>
+    /// <summary>The estimated network round trip to the peer. Appends are coalesced or deferred only for near peers.</summary>
     public RoundTrip RoundTrip { get; } = new();
 
-    /// <summary>Why it gets no entries for a while.</summary>
+    /// <summary>
+    /// The peer's flow control: why its entries are held back, and what it has reported about its state machine and disk.
+    /// </summary>
     public PeerFlow Flow { get; } = new();
 
-    /// <summary>Installing only: the last entry of the snapshot that the peer gets.</summary>
+    /// <summary>The last entry of the snapshot that the peer is being sent, or was sent last; zero if it has never been sent one.</summary>
     public EntryId Installing { get; private set; }
 
-    /// <summary>The peer gets a snapshot; nothing else until it has it.</summary>
+    /// <summary>
+    /// Enters the state in which the peer is sent a snapshot, and no entries until it has that. Appends in flight are forgotten.
+    /// </summary>
     public void BecomeInstalling(EntryId snapshot)
     {
-        (AwaitsFirstBlock, _hasTriedInstalling) = (!_hasTriedInstalling, true);
+        AwaitsFirstBlock = !_hasTriedInstalling;
+        _hasTriedInstalling = true;
         State = PeerState.InstallingSnapshot;
         Installing = snapshot;
-        IsBehindSnapshot = true;
-        ProbeIsOut = false;
+        IsCatchingUpFromSnapshot = true;
+        IsProbePaused = false;
         InFlight.Clear();
     }
 
-    /// <summary>The peer gets a snapshot, or has got one and what follows it from the log, and is not yet where the others are.</summary>
-    public bool IsBehindSnapshot { get; private set; }
+    /// <summary>
+    /// True from the start of a snapshot transfer until the peer has nearly caught up with the entries after it. The leader keeps extra log
+    /// for the peer meanwhile, so that it does not need another snapshot.
+    /// </summary>
+    public bool IsCatchingUpFromSnapshot { get; private set; }
 
-    /// <summary>The leader is still preparing its snapshot. Only the first attempt counts, because failed ones may never end.</summary>
+    /// <summary>
+    /// True while the leader is still preparing the first block of a snapshot for this peer, so that the delay is not blamed on a new
+    /// member that catches up. Only the first attempt counts, because failed ones may repeat forever.
+    /// </summary>
     public bool AwaitsFirstBlock { get => field && State == PeerState.InstallingSnapshot; set; }
 
-    /// <summary>The most that it has stored of any snapshot from this leader.</summary>
+    /// <summary>
+    /// The most bytes of any snapshot from this leader that the peer has stored. A rise shows that a new member makes progress.
+    /// </summary>
     public long SnapshotBytesStored { get; set; }
 
-    /// <summary>The log must not begin behind this, or the peer begins again with another snapshot.</summary>
-    public LogIndex NeedsBehind => State == PeerState.InstallingSnapshot ? Installing.Index : Match;
+    /// <summary>
+    /// The index after which the peer needs the log: the end of the snapshot that it is getting, or else its match index. Compacting beyond
+    /// it would force another snapshot.
+    /// </summary>
+    public LogIndex NeedsEntriesAfter => State == PeerState.InstallingSnapshot ? Installing.Index : Match;
 
-    /// <summary>The reserve of the log is enough for it from now on.</summary>
-    public void HasCaughtUp() => IsBehindSnapshot = false;
+    /// <summary>Records that the peer has caught up after a snapshot, so that the leader keeps no extra log for it any more.</summary>
+    public void MarkCaughtUp() => IsCatchingUpFromSnapshot = false;
 
-    /// <summary>Installing only: the peer has what it needed.</summary>
+    /// <summary>
+    /// Ends the snapshot transfer, because the peer's log has reached the leader's, and continues with appends after the match index.
+    /// </summary>
     public void EndInstalling()
     {
         Invariant.That(State == PeerState.InstallingSnapshot, "Only an installation can end.");
@@ -104,69 +157,114 @@ internal sealed class PeerProgress
         _hasTriedInstalling = false;
     }
 
-    /// <summary>Answers to older tokens are those of a former stay in the stream.</summary>
+    /// <summary>
+    /// The token (sequence number) of the first message that this progress covers. Replies to earlier ones date from before the peer was
+    /// removed and added again, and are ignored.
+    /// </summary>
     public ulong FirstToken { get; }
 
-    /// <summary>Who answers is not who belongs to the stream (<see cref="Introductions"/>): it is not fed.</summary>
+    /// <summary>
+    /// True if the peer answers with another incarnation ID than the recorded one, which means that it has lost its journal
+    /// (<see cref="Introductions"/>). It then gets only heartbeats.
+    /// </summary>
     public bool IsAnotherIncarnation { get; set; }
 
-    /// <summary>What the answers of that other incarnation have shown; null unless this leader may heal the peer.</summary>
+    /// <summary>
+    /// What the answers of a peer that has lost its journal show about its new disk; null unless this leader may heal it, by removing it
+    /// and adding it again.
+    /// </summary>
     public OtherDisk? OtherDisk { get; set; }
 
-    /// <summary>It refuses what it has acknowledged: an old copy of its disk was put back, or a part of it is lost. What it acknowledged does not count until it has it again.</summary>
-    public bool HasForgotten => _denials >= 2;
+    /// <summary>
+    /// True if the peer has rejected entries that it had acknowledged twice in a row: its disk was restored from an old copy, or has lost
+    /// data. Its match index does not count for commits until it has those entries again.
+    /// </summary>
+    public bool HasLostEntries => _lossReports >= 2;
 
-    /// <summary>It has refused what it had acknowledged. Once that may be an answer that was late; twice in a row, the second time to a question that was asked afterwards, it is so.</summary>
-    /// <returns>True when it has become certain.</returns>
-    public bool Denies() => ++_denials == 2;
+    /// <summary>
+    /// Counts a rejection of entries that the peer had acknowledged. The first may be a delayed reply. The second answers a message that
+    /// was sent afterwards, and proves that the peer has lost them.
+    /// </summary>
+    /// <returns>True only for the second rejection in a row, so that the loss is reported once.</returns>
+    public bool CountLossReport()
+    {
+        _lossReports++;
+        return _lossReports == 2;
+    }
 
-    /// <summary>It has said which stream it belongs to, or that it does not know yet: it is of a version that keeps an identity.</summary>
+    /// <summary>
+    /// True once the peer's messages have shown that its release stores a stream identity. An existing stream gets an identity only when
+    /// this holds for all peers.
+    /// </summary>
     public bool KnowsIdentities { get; set; }
 
-    /// <summary>Nothing is known that keeps it from having what the others have, as long as it answers.</summary>
+    /// <summary>
+    /// True if full consensus may wait for this peer: it is not getting a snapshot, paused or removed, and has not lost its journal.
+    /// </summary>
     public bool MayBeWaitedFor => State != PeerState.InstallingSnapshot && !Flow.IsPaused && !IsLeaving && !IsAnotherIncarnation;
 
-    /// <summary>The peer was removed; it is fed only so that it learns it.</summary>
+    /// <summary>
+    /// True if the peer was removed from the membership. The leader still replicates to it, only so that it learns of that.
+    /// </summary>
     public bool IsLeaving => LeavesAt is not null;
 
-    /// <summary>When that ends at the latest.</summary>
+    /// <summary>When the leader stops replicating to this removed peer at the latest; null while the peer is a member.</summary>
     public TimeSpan? LeavesAt { get; private set; }
 
-    /// <summary>The peer was removed.</summary>
+    /// <summary>
+    /// Marks the peer as removed, to be dropped by the time <paramref name="at"/>, and ends any pause so that it can learn of its removal.
+    /// </summary>
     public void Leave(TimeSpan at)
     {
         LeavesAt ??= at;
         Flow.Resume();
     }
 
-    /// <summary>The peer has answered, whatever it said.</summary>
-    public void Heard(ulong token, TimeSpan now)
+    /// <summary>Records any reply of the peer, accepting or rejecting: it is alive, and has received the message with this token.</summary>
+    public void OnReply(ulong token, TimeSpan now)
     {
-        (LastHeard, Unanswered) = (now, 0);
+        LastHeard = now;
+        Unanswered = 0;
         AnsweredToken = Math.Max(AnsweredToken, token);
         RoundTrip.Answered(token, now);
     }
 
-    /// <summary>Its node has spoken for it while the stream rested.</summary>
-    public void HeardByWatch(TimeSpan now) => LastHeard = now;
-
-    /// <summary>When a node heartbeat last said that it follows this leader.</summary>
-    public TimeSpan AliveAt { get; private set; } = TimeSpan.MinValue;
-
-    /// <summary>How many periodic heartbeats it was sent since its last answer.</summary>
-    public long Unanswered { get; set; }
-
-    public void HeardByNode(TimeSpan at) => (AliveAt, LastHeard) = (at > AliveAt ? at : AliveAt, at > LastHeard ? at : LastHeard);
+    /// <summary>
+    /// Counts the peer as heard now, when a quiesced stream wakes up. Its node's heartbeats have shown it to be alive meanwhile.
+    /// </summary>
+    public void OnStreamResumed(TimeSpan now) => LastHeard = now;
 
     /// <summary>
-    /// The peer's log matches up to <paramref name="current"/>, on its disk. Replies may come late, twice or out of order:
-    /// what they say stays true, so only the highest counts.
+    /// When a node heartbeat (one for all streams of a node) last said that the peer follows this leader; <see cref="TimeSpan.MinValue"/>
+    /// if none has.
     /// </summary>
-    public void Acknowledged(ulong token, LogIndex current, TimeSpan now)
+    public TimeSpan AliveAt { get; private set; } = TimeSpan.MinValue;
+
+    /// <summary>
+    /// The number of periodic heartbeats that the peer was sent since its last answer. If there are too many, its node's heartbeats no
+    /// longer count as contact.
+    /// </summary>
+    public long Unanswered { get; set; }
+
+    /// <summary>
+    /// Records that a heartbeat of the peer's node has shown the peer to be alive at the time <paramref name="at"/>. That keeps the leader
+    /// from stepping down, but confirms no read or lease.
+    /// </summary>
+    public void OnNodeHeartbeat(TimeSpan at)
+    {
+        AliveAt = at > AliveAt ? at : AliveAt;
+        LastHeard = at > LastHeard ? at : LastHeard;
+    }
+
+    /// <summary>
+    /// Records that the peer has the leader's log on disk up to <paramref name="current"/>, which frees its window and ends a current
+    /// probe. Replies may come late, twice or out of order. What they say stays true, so only the highest index counts.
+    /// </summary>
+    public void OnAcknowledged(ulong token, LogIndex current, TimeSpan now)
     {
         if (current >= Match)
         {
-            _denials = 0;
+            _lossReports = 0;
         }
 
         if (current > Match)
@@ -175,38 +273,44 @@ internal sealed class PeerProgress
             Next = LogIndex.Max(Next, current.Next);
             InFlight.FreeUpTo(current, now);
             _progressAt = now;
-            Flow.MovedAt = now;
+            Flow.LastProgressAt = now;
         }
 
-        if (State == PeerState.Probing && token >= _probingSince)
+        if (State == PeerState.Probing && token >= _firstProbeToken)
         {
             State = PeerState.Replicating;
             Next = Match.Next;
-            ProbeIsOut = false;
+            IsProbePaused = false;
         }
     }
 
-    /// <summary>True when a refusal is about what is being tried now, not about something given up already.</summary>
-    public bool IsCurrent(ulong token) => token >= _probingSince;
+    /// <summary>
+    /// True if the message with this token was sent since the peer last entered the probing state. A rejection of an earlier message
+    /// concerns an attempt that was given up, and is ignored.
+    /// </summary>
+    public bool IsCurrent(ulong token) => token >= _firstProbeToken;
 
     /// <summary>
-    /// Try again from <paramref name="next"/>. Refusals of what was sent up to now, before <paramref name="nextToken"/>, no longer say anything.
+    /// Enters the probing state at index <paramref name="next"/>, and forgets the appends in flight. Rejections of messages before
+    /// <paramref name="nextToken"/> are stale from now on.
     /// </summary>
     public void BecomeProbing(LogIndex next, ulong nextToken)
     {
         Invariant.That(next > Match, "A leader would send again what the peer has acknowledged.");
         State = PeerState.Probing;
         Next = next;
-        ProbeIsOut = false;
-        _probingSince = nextToken;
+        IsProbePaused = false;
+        _firstProbeToken = nextToken;
         InFlight.Clear();
     }
 
-    /// <summary>A probe has left, or must not leave before the next heartbeat.</summary>
-    public void HoldProbes() => ProbeIsOut = true;
+    /// <summary>Suppresses further probes until the peer answers or the next heartbeat is due.</summary>
+    public void PauseProbes() => IsProbePaused = true;
 
-    /// <summary>Replicating only: an append has left.</summary>
-    public void Sent(LogIndex last, long bytes, TimeSpan now)
+    /// <summary>
+    /// Records an append to a replicating peer as in flight, and advances <see cref="Next"/> past it without waiting for the answer.
+    /// </summary>
+    public void OnAppendSent(LogIndex last, long bytes, TimeSpan now)
     {
         Invariant.That(State == PeerState.Replicating, "Only a replicating peer is sent appends without waiting.");
         if (InFlight.Count == 0)
@@ -218,11 +322,25 @@ internal sealed class PeerProgress
         Next = last.Next;
     }
 
-    /// <summary>What was sent lets the peer know this commit index.</summary>
-    public void SentCommit(LogIndex commit) => CommitSent = LogIndex.Max(CommitSent, commit);
+    /// <summary>Records that a message has told the peer this commit index, so that no commit notice repeats it.</summary>
+    public void OnCommitSent(LogIndex commit) => CommitSent = LogIndex.Max(CommitSent, commit);
 
-    /// <summary>True when nothing under way was acknowledged for <paramref name="timeout"/>: an append or its answers are lost.</summary>
+    /// <summary>
+    /// True if appends are in flight and none was acknowledged for <paramref name="timeout"/>. An append or its answer may be lost.
+    /// </summary>
     public bool IsStalled(TimeSpan now, TimeSpan timeout) => InFlight.Count > 0 && now - _progressAt >= timeout;
 
-    public PeerStatus ToStatus() => new(Id, IsAnotherIncarnation ? PeerState.AnotherIncarnation : State, Match, Next, InFlight.Count, InFlight.Bytes, LastHeard, Flow.Applied, Flow.IsBusy, Flow.IsPaused, Flow.IsWaitedFor && MayBeWaitedFor);
+    /// <summary>Returns a copy of this peer's progress, for status reports.</summary>
+    public PeerStatus ToStatus() => new(
+        Id,
+        IsAnotherIncarnation ? PeerState.AnotherIncarnation : State,
+        Match,
+        Next,
+        InFlight.Count,
+        InFlight.Bytes,
+        LastHeard,
+        Flow.Applied,
+        Flow.IsBusy,
+        Flow.IsPaused,
+        IsWaitedFor: Flow.IsWaitedFor && MayBeWaitedFor);
 }

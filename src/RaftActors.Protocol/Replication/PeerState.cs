@@ -11,9 +11,12 @@ public enum PeerState : byte
     /// <summary>The logs match: appends are sent without waiting for the answers, up to the window.</summary>
     Replicating = 1,
 
-    /// <summary>It needs entries that the log no longer holds, and gets the snapshot.</summary>
+    /// <summary>The peer needs entries that the leader's log no longer holds, and is sent the snapshot.</summary>
     InstallingSnapshot = 2,
 
-    /// <summary>It lost its journal: it is another incarnation than the one that belongs to the stream, gets nothing, and counts for nothing. Remove it and add it again.</summary>
+    /// <summary>
+    /// The peer has lost its journal, as its changed incarnation ID shows. It gets no entries, and counts for no quorum. Remove it and add
+    /// it again.
+    /// </summary>
     AnotherIncarnation = 3,
 }

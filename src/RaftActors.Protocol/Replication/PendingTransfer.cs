@@ -1,19 +1,22 @@
 namespace RaftActors.Protocol;
 
-/// <summary>A leadership transfer under way. Only a leader has one, and only one.</summary>
-/// <param name="Ticket">Whose request it is; 0 for the leader's own.</param>
-/// <param name="Target">Who is to lead.</param>
-/// <param name="EndsAt">When the leader gives up and continues to lead.</param>
-/// <param name="Leaves">True when the leader steps down then instead: it does not belong to the stream any more.</param>
-/// <param name="TakesCare">
-/// True when the leader is a log-only voter, which leads only to transfer leadership. Target is none until a voter is up to date.
+/// <summary>The state of a leadership transfer in progress. A leader has at most one.</summary>
+/// <param name="Ticket">The runtime's number for the request; 0 if the leader began the transfer itself.</param>
+/// <param name="Target">The voter that is to lead.</param>
+/// <param name="EndsAt">When the leader abandons the transfer. A caretaker tries the next voter then.</param>
+/// <param name="Leaves">True if the leader steps down even when the transfer fails, because it may no longer lead.</param>
+/// <param name="IsCaretaker">
+/// True if the leader is a log-only voter, which leads only to transfer leadership. The target is none until a voter is up to date.
 /// </param>
-internal sealed record PendingTransfer(long Ticket, NodeId Target, TimeSpan EndsAt, bool Leaves = false, bool TakesCare = false)
+internal sealed record PendingTransfer(long Ticket, NodeId Target, TimeSpan EndsAt, bool Leaves = false, bool IsCaretaker = false)
 {
-    /// <summary>Why the leader itself has begun it, for its log and its state machine; null for a transfer on request.</summary>
+    /// <summary>
+    /// Why the leader has begun the transfer itself, for its log and its state machine; null if it gave no reason, as for a requested
+    /// transfer.
+    /// </summary>
     public string? Reason { get; init; }
 
-    /// <summary>The leader chose the target, and may choose another.</summary>
+    /// <summary>True if the leader may replace the target by another voter, should it turn out unable to lead.</summary>
     public bool IsToAny { get; init; }
 
     /// <summary>
@@ -22,12 +25,14 @@ internal sealed record PendingTransfer(long Ticket, NodeId Target, TimeSpan Ends
     /// </summary>
     public ulong? ProbeToken { get; init; }
 
-    /// <summary>The target cannot serve yet, so the leader still takes proposals.</summary>
+    /// <summary>True while the target is not ready to serve. The leader still accepts proposals during this first phase.</summary>
     public bool IsWaiting { get; init; }
 
-    /// <summary>Until then the leader waits for its open entries to commit, so that their clients get results.</summary>
+    /// <summary>
+    /// Until when the leader waits for its uncommitted entries before it tells the target to campaign, so that their clients get results.
+    /// </summary>
     public TimeSpan DrainsUntil { get; init; }
 
-    /// <summary>The target has been told to campaign.</summary>
+    /// <summary>True once the target has been sent <see cref="TimeoutNow"/>, and may become the leader at any moment.</summary>
     public bool IsAsked { get; init; }
 }

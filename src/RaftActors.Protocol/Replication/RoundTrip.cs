@@ -1,42 +1,56 @@
 namespace RaftActors.Protocol;
 
 /// <summary>
-/// The round trip of the network to one peer, measured by heartbeats: they are answered at once, whatever the peer's disk is doing.
+/// Estimates the network round trip to one peer from heartbeats, which are answered at once, whatever the peer's disk is doing.
 /// </summary>
-/// <remarks>Near the shortest of late: what took longer than the network was waiting for a processor.</remarks>
+/// <remarks>The estimate stays near the shortest recent sample, because longer ones include time spent waiting for a processor.</remarks>
 internal sealed class RoundTrip
 {
-    private const int Slowness = 8;
-    private ulong _token;
-    private TimeSpan _askedAt;
-    private bool _isOpen;
+    /// <summary>How slowly the estimate rises: a longer sample moves it by the difference divided by this number.</summary>
+    private const int SmoothingDivisor = 8;
 
-    /// <summary>Null until the first answer.</summary>
+    /// <summary>The token (sequence number) of the heartbeat that is being timed.</summary>
+    private ulong _token;
+
+    /// <summary>When the heartbeat that is being timed was sent.</summary>
+    private TimeSpan _askedAt;
+
+    /// <summary>True while the heartbeat that is being timed has no answer.</summary>
+    private bool _awaitsAnswer;
+
+    /// <summary>The estimated round trip; null until there is a sample.</summary>
     public TimeSpan? Estimate { get; private set; }
 
-    /// <summary>A heartbeat has left. The one before it no longer counts.</summary>
+    /// <summary>
+    /// Starts timing a heartbeat that was just sent. If the previous one has no answer yet, its time so far counts as a sample.
+    /// </summary>
     public void Asked(ulong token, TimeSpan now)
     {
-        if (_isOpen)
+        if (_awaitsAnswer)
         {
-            // No answer since the last one: at least so long.
-            Take(now - _askedAt);
+            // The round trip is at least as long as the previous heartbeat has waited.
+            AddSample(now - _askedAt);
         }
 
-        (_token, _askedAt, _isOpen) = (token, now, true);
+        _token = token;
+        _askedAt = now;
+        _awaitsAnswer = true;
     }
 
-    /// <summary>An answer has come, to whatever.</summary>
+    /// <summary>Takes a sample if the peer's reply answers the heartbeat that is being timed. Other replies are ignored.</summary>
     public void Answered(ulong token, TimeSpan now)
     {
-        if (_isOpen && token == _token)
+        if (_awaitsAnswer && token == _token)
         {
-            _isOpen = false;
-            Take(now - _askedAt);
+            _awaitsAnswer = false;
+            AddSample(now - _askedAt);
         }
     }
 
-    /// <summary>Down at once, up slowly.</summary>
-    private void Take(TimeSpan sample) =>
-        Estimate = Estimate is { } before && before < sample ? before + ((sample - before) / Slowness) : sample;
+    /// <summary>
+    /// Updates the estimate. A shorter sample replaces it at once, and a longer one raises it only slowly, since that may include time
+    /// spent waiting for a processor.
+    /// </summary>
+    private void AddSample(TimeSpan sample) =>
+        Estimate = Estimate is { } before && before < sample ? before + ((sample - before) / SmoothingDivisor) : sample;
 }

@@ -5,114 +5,174 @@ namespace RaftActors.Protocol;
 /// no effect on what counts as committed.
 /// </summary>
 /// <remarks>
-/// Coalescing is Nagle's algorithm for appends. A peer that a quorum can do without is spared: it gets deferred batches (Moraru, Andersen,
-/// Kaminsky: There Is More Consensus in Egalitarian Parliaments, SOSP 2013, "thrifty").
+/// Coalescing is Nagle's algorithm for appends. A peer that a quorum can do without gets deferred batches (Moraru, Andersen, Kaminsky:
+/// There Is More Consensus in Egalitarian Parliaments, SOSP 2013, "thrifty").
 /// </remarks>
 internal sealed class SendPolicy(RaftState state)
 {
-    /// <summary>A deferred append must hold this many batches, or copying them costs more than it saves.</summary>
+    /// <summary>
+    /// Batches are deferred only if this many of them fit into one deferred append. With fewer, copying them costs more than it saves.
+    /// </summary>
     private const int MinBatches = 6;
 
-    /// <summary>How long anything is kept back, and how long a prompt peer may take for its answer.</summary>
+    /// <summary>
+    /// The longest time for which a batch is deferred. It is also the time within which a peer has to acknowledge an append to count as
+    /// prompt.
+    /// </summary>
     private TimeSpan MaxDeferral =>
         TimeSpan.FromTicks(Math.Min(state.Options.SpareAppendsFor.Ticks, state.Options.HeartbeatInterval.Ticks));
 
     /// <summary>
-    /// The peer lacks little, and the answer to what is in flight will come soon: what arrives until then goes as one append, with one
-    /// sync. If the answer is late, something may be lost, and the next append shows it. A spared peer waits even with nothing in flight.
+    /// True if the peer's next entries are held back for now, so that they travel with later ones in one append and one sync. That applies
+    /// to a deferred peer, and to a near peer that lacks little and will soon answer an append in flight. If that answer is late, something
+    /// may be lost, so the next append is sent to find out.
     /// </summary>
-    public bool WaitsForMore(Leadership leadership, PeerProgress peer, bool isUrgent) =>
-        IsSpared(leadership, peer)
-        || (peer.InFlight.Count > 0
-        && !isUrgent
-        && !peer.IsStalled(state.Now, state.Options.HeartbeatInterval)
-        && IsNear(peer)
-        && state.Log.BytesBehind(peer.Next.Previous) < state.Options.CoalesceAppendsBelow);
+    public bool HoldsBack(Leadership leadership, PeerProgress peer, bool isUrgent)
+    {
+        if (TryDefer(leadership, peer))
+        {
+            return true;
+        }
+
+        if (isUrgent || peer.InFlight.Count == 0 || peer.IsStalled(state.Now, state.Options.HeartbeatInterval))
+        {
+            return false;
+        }
+
+        return IsNear(peer) && state.Log.BytesAfter(peer.Next.Previous) < state.Options.CoalesceAppendsBelow;
+    }
 
     /// <summary>
-    /// With each heartbeat, and when a prompt peer is overdue: chooses who is spared. Somebody stays spared until it answers in less than
-    /// half of the time of one that is not; anyone who is overdue is spared first.
+    /// Chooses which peers get deferred batches: the slowest ones, as long as the rest still form a prompt quorum. Called with each
+    /// heartbeat, and when that quorum is overdue. At a low write rate no peer is deferred, because its appends would only be later, not
+    /// larger.
     /// </summary>
-    public void ReviewSpared(Leadership leadership)
+    public void ChooseDeferredPeers(Leadership leadership)
     {
         if (state.Options.SpareAppendsBelow == 0 || leadership.Rate.PerSecond < state.Options.SpareAppendsFromRate)
         {
-            // Where little is written, portions would be no larger, only later.
-            SpareNobody(leadership);
+            DeferNobody(leadership);
             return;
         }
 
-        int ownPriority = state.Membership.Find(state.Self)?.Priority ?? 0;
-        PeerProgress[] leastWanted =
+        PeerProgress[] slowestFirst =
         [
             .. leadership.Peers.ToArray()
-                .OrderByDescending(p => IsPrompt(p) ? p.InFlight.AnswerTime.Ticks * (p.Flow.IsSpared ? 2 : 1) : long.MaxValue)
-                .ThenByDescending(p => p.Flow.IsSpared)
+                .OrderByDescending(Slowness)
+                .ThenByDescending(p => p.Flow.IsDeferred)
                 .ThenByDescending(p => p.Id),
         ];
-        SpareNobody(leadership);
-        foreach (PeerProgress peer in leastWanted)
+        DeferNobody(leadership);
+        foreach (PeerProgress peer in slowestFirst)
         {
-            // One that is to lead in place of this member is to be as far as this one.
-            bool isWanted = peer.IsLeaving
-                || state.Membership.Find(peer.Id)?.Priority > ownPriority
-                || state.Now - peer.Flow.ReadAt < state.Options.ElectionTimeoutMin;
-            peer.Flow.IsSpared = !isWanted;
-            peer.Flow.IsSpared = !isWanted && IsQuorumPrompt(leadership);
+            if (!NeedsEntriesAtOnce(peer))
+            {
+                // Defer the peer on trial, and keep that only if the quorum can do without it.
+                peer.Flow.IsDeferred = true;
+                peer.Flow.IsDeferred = IsQuorumPrompt(leadership);
+            }
         }
     }
 
     /// <summary>
-    /// The prompt peers that are not spared are enough to commit. The leader's own disk counts with them if results wait for it anyway,
-    /// which they do not with <see cref="RaftOptions.ApplyBeforeOwnDisk"/>.
+    /// Returns the sort key by which peers are chosen for deferred batches, highest first: the answer time in ticks, or the maximum for a
+    /// peer that is not prompt. A deferred peer's time counts double, so that the choice changes only for a clear gain.
+    /// </summary>
+    private long Slowness(PeerProgress peer)
+    {
+        if (!IsPrompt(peer))
+        {
+            return long.MaxValue;
+        }
+
+        return peer.InFlight.AnswerTime.Ticks * (peer.Flow.IsDeferred ? 2 : 1);
+    }
+
+    /// <summary>
+    /// True if a peer must not get deferred batches: it has to learn of its removal, has a higher priority and so is to take over from this
+    /// leader, or has recently served a linearizable read.
+    /// </summary>
+    private bool NeedsEntriesAtOnce(PeerProgress peer)
+    {
+        int ownPriority = state.Membership.Find(state.Self)?.Priority ?? 0;
+        return peer.IsLeaving
+            || state.Membership.Find(peer.Id)?.Priority > ownPriority
+            || state.Now - peer.Flow.ReadAt < state.Options.ElectionTimeoutMin;
+    }
+
+    /// <summary>
+    /// True if the voters that get their entries at once and answer in time are enough to commit, so that deferring the others delays
+    /// nothing.
     /// </summary>
     public bool IsQuorumPrompt(Leadership leadership) =>
         JointQuorum.HighestReached(state.Membership, QuorumKind.Commit, (Policy: this, leadership), static (leader, id) =>
             leader.Policy.CountsAsPrompt(leader.leadership, id) ? 1 : 0) > 0;
 
-    private bool CountsAsPrompt(Leadership leadership, NodeId id) =>
-        id == state.Self ? !state.Options.ApplyBeforeOwnDisk : leadership.Find(id) is { Flow.IsSpared: false } peer && IsPrompt(peer);
+    /// <summary>
+    /// True if a voter counts towards the prompt quorum: a peer that is not deferred and answers in time. The leader counts itself if
+    /// results wait for its disk anyway, which they do not with <see cref="RaftOptions.ApplyBeforeOwnDisk"/>.
+    /// </summary>
+    private bool CountsAsPrompt(Leadership leadership, NodeId id)
+    {
+        if (id == state.Self)
+        {
+            return !state.Options.ApplyBeforeOwnDisk;
+        }
 
-    private static void SpareNobody(Leadership leadership)
+        return leadership.Find(id) is { Flow.IsDeferred: false } peer && IsPrompt(peer);
+    }
+
+    /// <summary>Clears the choice of deferred peers, so that all get their entries at once.</summary>
+    private static void DeferNobody(Leadership leadership)
     {
         foreach (PeerProgress peer in leadership.Peers)
         {
-            peer.Flow.IsSpared = false;
+            peer.Flow.IsDeferred = false;
         }
     }
 
-    /// <summary>What the peer lacks is kept back: it is little, and nothing depends on it.</summary>
-    private bool IsSpared(Leadership leadership, PeerProgress peer)
+    /// <summary>
+    /// Defers the entries that a peer lacks, if it was chosen for deferred batches and nothing depends on it, and starts the timer that
+    /// bounds the delay. If a chosen peer cannot be deferred now, everything in the log is marked to be sent to it.
+    /// </summary>
+    /// <returns>True if the entries are deferred.</returns>
+    private bool TryDefer(Leadership leadership, PeerProgress peer)
     {
-        if (!peer.Flow.IsSpared || peer.Next <= peer.Flow.OwedUpTo)
+        if (!peer.Flow.IsDeferred || peer.Next <= peer.Flow.FlushUpTo)
         {
             return false;
         }
 
-        bool isSpared = !peer.IsLeaving
+        bool mayDefer = !peer.IsLeaving
             && IsNear(peer)
-            && state.Log.BytesBehind(peer.Next.Previous) < state.Options.SpareAppendsBelow
-            && state.Log.BatchAt(state.Log.Last.Index) is { } newest
-            && newest.Encoded.Length * (long)MinBatches <= state.Options.SpareAppendsBelow
-            && MaySpare(leadership)
+            && IsWorthDeferring(peer)
+            && IsDeferringAllowed(leadership)
             && IsQuorumPrompt(leadership);
-        if (!isSpared)
+        if (!mayDefer)
         {
-            peer.Flow.OwedUpTo = state.Log.Last.Index;
+            peer.Flow.FlushUpTo = state.Log.Last.Index;
+            return false;
         }
-        else if (!state.Timers.IsRunning(RaftTimer.Spared))
+
+        if (!state.Timers.IsRunning(RaftTimer.Spared))
         {
             state.Timers.Start(RaftTimer.Spared, MaxDeferral);
         }
 
-        return isSpared;
+        return true;
     }
 
+    /// <summary>True if the peer lacks less than one deferred append holds, and batches are so small that several fit into it.</summary>
+    private bool IsWorthDeferring(PeerProgress peer) =>
+        state.Log.BytesAfter(peer.Next.Previous) < state.Options.SpareAppendsBelow
+        && state.Log.BatchAt(state.Log.Last.Index) is { } newest
+        && newest.Encoded.Length * (long)MinBatches <= state.Options.SpareAppendsBelow;
+
     /// <summary>
-    /// No while a commit needs everybody, the slowest sets the pace, leadership is handed over, or who belongs to the stream is about to
-    /// change.
+    /// True if the stream's state allows deferred batches. It does not when every peer's progress matters: with full consensus or lag
+    /// limits, during a transfer or a membership change, and before the leader's no-op is committed.
     /// </summary>
-    private bool MaySpare(Leadership leadership) =>
+    private bool IsDeferringAllowed(Leadership leadership) =>
         !state.Options.FullConsensus
         && !Pacing.IsOn(state.Options)
         && leadership.Transfer is null
@@ -121,7 +181,10 @@ internal sealed class SendPolicy(RaftState state)
         && state.CommitIndex >= leadership.NoOp
         && state.CommitIndex >= state.Memberships.CurrentIndex;
 
-    /// <summary>It gets entries as they come, and has answered in time so far.</summary>
+    /// <summary>
+    /// True if the peer can be relied on for a quick acknowledgement: it is near, is replicated to from memory with room in its window, and
+    /// has no overdue append.
+    /// </summary>
     private bool IsPrompt(PeerProgress peer) =>
         peer.State == PeerState.Replicating
         && !peer.IsLeaving
@@ -131,5 +194,9 @@ internal sealed class SendPolicy(RaftState state)
         && peer.Next >= state.Log.FirstInMemory
         && !(peer.InFlight.OldestAt is { } sent && state.Now - sent >= MaxDeferral);
 
+    /// <summary>
+    /// True if the network round trip to the peer is measured and short (<see cref="RaftOptions.CoalesceAppendsRoundTrip"/>). Entries are
+    /// held back only for such peers.
+    /// </summary>
     private bool IsNear(PeerProgress peer) => peer.RoundTrip.Estimate <= state.Options.CoalesceAppendsRoundTrip;
 }

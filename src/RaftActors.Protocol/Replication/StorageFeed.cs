@@ -1,12 +1,20 @@
 namespace RaftActors.Protocol;
 
-/// <summary>Feeds peers from the leader's journal and snapshot, and holds them while those are unreadable or an operator says so.</summary>
+/// <summary>
+/// Serves the peers whose entries a leader no longer has in memory, from its journal or its snapshot. It holds a peer's replication back
+/// while those cannot be read, or an operator has paused it.
+/// </summary>
 internal sealed class StorageFeed(RaftState state, AppendSender sender)
 {
-    /// <summary>So many reads in a row may fail before a peer gets the snapshot instead.</summary>
+    /// <summary>
+    /// After this many failed journal reads in a row for a peer, the leader sends it the snapshot, or treats its storage as unreadable.
+    /// </summary>
     private const int MaxFailedReads = 3;
 
-    /// <summary>Entries for a peer have come from the journal; none when they could not be read.</summary>
+    /// <summary>
+    /// Sends a peer the entries that were read from the journal for it, if it still needs them. Empty <paramref name="batches"/> mean that
+    /// the read failed. Peers that have waited for a free read get their turn first.
+    /// </summary>
     public void OnEntriesRead(NodeId id, LogIndex first, IReadOnlyList<EntryBatch> batches)
     {
         if (state.Leadership is not { } leadership)
@@ -14,21 +22,13 @@ internal sealed class StorageFeed(RaftState state, AppendSender sender)
             return;
         }
 
-        // Those that had to wait come first, or one that asks again at once would keep them out.
-        for (int turns = state.Reads.Waiting; turns > 0 && state.Reads.TryTakeWaiting(out NodeId waiting); turns--)
-        {
-            if (leadership.Find(waiting) is { } other)
-            {
-                sender.SendAppends(leadership, other);
-            }
-        }
-
+        ServeWaitingPeers(leadership);
         if (leadership.Find(id) is not { } peer)
         {
             return;
         }
 
-        // Meanwhile it may have got them otherwise, or the log may begin later.
+        // During the read, the peer may have got the entries in another way, or the log may have been compacted.
         bool isWanted = peer.State == PeerState.Replicating && peer.Next == first && first > state.Log.Base.Index;
         if (isWanted && batches.Count == 0)
         {
@@ -45,17 +45,38 @@ internal sealed class StorageFeed(RaftState state, AppendSender sender)
         sender.SendAppends(leadership, peer);
     }
 
-    /// <summary>An operator wants a peer to get nothing for a while.</summary>
+    /// <summary>
+    /// Gives each peer that has waited for a free journal read one chance to start its own. They come first, or a peer that reads again at
+    /// once would starve them.
+    /// </summary>
+    private void ServeWaitingPeers(Leadership leadership)
+    {
+        for (int turns = state.Reads.Waiting; turns > 0 && state.Reads.TryTakeWaiting(out NodeId waiting); turns--)
+        {
+            if (leadership.Find(waiting) is { } peer)
+            {
+                sender.SendAppends(leadership, peer);
+            }
+        }
+    }
+
+    /// <summary>
+    /// Handles an operator's request to pause or resume the replication to a peer, and answers it. A resumed peer is sent what it lacks at
+    /// once.
+    /// </summary>
     public void OnPause(RaftInput.PauseReplication pause)
     {
-        state.Emit(new Effect.PauseAnswered(pause.Ticket, Pause(pause), state.Leader));
+        PauseOutcome outcome = Pause(pause);
+        state.Emit(new Effect.PauseAnswered(pause.Ticket, outcome, state.Leader));
         if (state.Leadership is { } leadership && leadership.Find(pause.Peer) is { } peer)
         {
             sender.SendAppends(leadership, peer);
         }
     }
 
-    /// <summary>A peer did not get its snapshot.</summary>
+    /// <summary>
+    /// Handles a failed snapshot transfer. If the leader could not read its own snapshot, it backs off and asks for a new one.
+    /// </summary>
     public void OnSnapshotNotSent(RaftInput.SnapshotSendFailed failed)
     {
         if (failed.IsUnreadable && state.Leadership?.Find(failed.Peer) is { } peer)
@@ -64,7 +85,10 @@ internal sealed class StorageFeed(RaftState state, AppendSender sender)
         }
     }
 
-    /// <summary>A new snapshot may be what a peer has waited for.</summary>
+    /// <summary>
+    /// Ends the impairment and the backoff that unreadable storage has caused, because the new snapshot may be what the peers need. They
+    /// are tried again with the next heartbeat.
+    /// </summary>
     public void OnSnapshotTaken()
     {
         state.Impair(TimeSpan.Zero);
@@ -77,7 +101,9 @@ internal sealed class StorageFeed(RaftState state, AppendSender sender)
         }
     }
 
-    /// <summary>Time to try again with peers that were held up.</summary>
+    /// <summary>
+    /// Runs with each heartbeat: measures each peer's apply rate, and resumes the replication to peers whose pause or read backoff is over.
+    /// </summary>
     public void ReleaseHeld(Leadership leadership)
     {
         foreach (PeerProgress peer in leadership.Peers)
@@ -90,6 +116,10 @@ internal sealed class StorageFeed(RaftState state, AppendSender sender)
         }
     }
 
+    /// <summary>
+    /// Validates a request to pause a peer, and carries it out. A duration of zero resumes the peer, and a pause also stops a snapshot
+    /// transfer.
+    /// </summary>
     private PauseOutcome Pause(RaftInput.PauseReplication pause)
     {
         if (state.Leadership is not { } leadership)
@@ -123,9 +153,14 @@ internal sealed class StorageFeed(RaftState state, AppendSender sender)
         return PauseOutcome.Paused;
     }
 
+    /// <summary>
+    /// Handles a failed journal read for a peer. The read is repeated with the next heartbeat. After several failures the peer gets the
+    /// snapshot instead, if that covers its next entry; otherwise the storage counts as unreadable.
+    /// </summary>
     private void OnReadFailed(PeerProgress peer)
     {
-        if (++peer.Flow.FailedReads < MaxFailedReads)
+        peer.Flow.FailedReads++;
+        if (peer.Flow.FailedReads < MaxFailedReads)
         {
             peer.Flow.HoldReads(state.Now);
         }
@@ -140,7 +175,10 @@ internal sealed class StorageFeed(RaftState state, AppendSender sender)
         }
     }
 
-    /// <summary>The leader first tries to repair its storage. If the next attempt fails too, another voter should lead.</summary>
+    /// <summary>
+    /// Handles a peer that the leader can serve neither from its journal nor from its snapshot. It backs off, and asks for a new snapshot
+    /// to repair that. From the second time on it marks itself as impaired, so that another voter takes over.
+    /// </summary>
     private void OnUnreadable(PeerProgress peer)
     {
 #if RAFT_MUTANTS
@@ -155,7 +193,7 @@ internal sealed class StorageFeed(RaftState state, AppendSender sender)
         peer.Flow.HoldReads(state.Now + StorageRetry.Wait(state.Options.ElectionTimeoutMax, times));
         if (times > 0)
         {
-            // For longer than the longest wait: it lasts while reads fail, and keeps leadership from returning at once.
+            // The impairment outlasts the longest backoff, so it holds while reads fail, and keeps leadership from returning at once.
             state.Impair(StorageRetry.Incident(state.Options.ElectionTimeoutMax));
         }
 

@@ -1,22 +1,33 @@
 namespace RaftActors.Protocol;
 
 /// <summary>
-/// The one rule for who may take over from a leader. Transfers, priorities, balancing, shutdown and leaders that cannot serve all ask here.
+/// Decides which peers could take over from a leader, and which of them is best. Transfers, priorities, balancing, shutdown and leaders
+/// that cannot serve all use these rules.
 /// </summary>
 internal sealed class Succession(RaftState state)
 {
-    /// <summary>A full voter whose state machine runs and that is not shutting down, as far as the leader knows.</summary>
+    /// <summary>
+    /// True if the peer is a full voter whose state machine runs and that is not shutting down, as far as the leader knows.
+    /// </summary>
     public bool MayLead(PeerProgress peer) => IsElectable(peer) && peer.Flow.Fitness != Fitness.Stopped;
 
-    /// <summary>It would serve clients as soon as it led: it answers, and its state machine is as far as the leader's.</summary>
+    /// <summary>
+    /// True if the peer would serve clients as soon as it led: it may lead, is reachable, and its state machine keeps up with the leader's.
+    /// </summary>
     public bool CanServe(Leadership leadership, PeerProgress peer) => MayLead(peer) && state.IsHeard(peer) && KeepsUp(leadership, peer);
 
-    /// <summary>It can serve, and nothing is known against it. Only such a member gets leadership from a leader that works.</summary>
+    /// <summary>
+    /// True if the peer can serve, is replicating normally, and has reported no trouble. A leader that still works transfers leadership
+    /// only to such a peer.
+    /// </summary>
     public bool IsFit(Leadership leadership, PeerProgress peer) =>
         CanServe(leadership, peer)
         && peer is { State: PeerState.Replicating, Flow: { Fitness: Fitness.Fit, IsHeld: false, IsDiskFull: false } };
 
-    /// <summary>Its disk confirms appends about as quickly as those of the other voters, or within a heartbeat.</summary>
+    /// <summary>
+    /// True if the peer acknowledges appends within twice the time of the fastest voter plus a heartbeat interval, and its disk is not
+    /// clearly slower than the others'.
+    /// </summary>
     public bool IsPrompt(Leadership leadership, PeerProgress peer)
     {
         TimeSpan quickest = peer.InFlight.AnswerTime;
@@ -33,16 +44,18 @@ internal sealed class Succession(RaftState state)
     }
 
     /// <summary>
-    /// Its disk has not lately been clearly slower than another voter's. Its distance does not count. A member that has not led since its
-    /// start, or runs release 0.4.0 or earlier, does not report a slow disk itself.
+    /// True unless the peer's disk has recently been clearly slower than another voter's. Its network round trip does not count. The leader
+    /// has to judge that, because a member that has not led since its start, or runs release 0.4.0 or earlier, does not report a slow disk
+    /// itself.
     /// </summary>
     public bool HasFastDisk(Leadership leadership, PeerProgress peer)
     {
-        TimeSpan own = RecentAnswerTime(peer) - (peer.RoundTrip.Estimate ?? TimeSpan.Zero);
+        TimeSpan diskTime = RecentAnswerTime(peer) - (peer.RoundTrip.Estimate ?? TimeSpan.Zero);
         foreach (PeerProgress other in leadership.Peers)
         {
-            if (other != peer && IsElectable(other) && state.IsHeard(other) && RecentAnswerTime(other) is { Ticks: > 0 } time
-                && own >= OwnWrites.LimitFor(state.Options, time) + (state.Options.HeartbeatInterval / 4))
+            TimeSpan otherTime = RecentAnswerTime(other);
+            bool isComparable = other != peer && IsElectable(other) && state.IsHeard(other) && otherTime > TimeSpan.Zero;
+            if (isComparable && diskTime >= OwnWrites.LimitFor(state.Options, otherTime) + (state.Options.HeartbeatInterval / 4))
             {
                 return false;
             }
@@ -51,16 +64,16 @@ internal sealed class Succession(RaftState state)
         return true;
     }
 
-    /// <summary>The best of the peers that may lead; null when there is none.</summary>
-    /// <param name="leadership">This leader's.</param>
-    /// <param name="qualifies">A further condition.</param>
+    /// <summary>Returns the best successor by <see cref="Rank"/> among the peers that may lead; null if there is none.</summary>
+    /// <param name="leadership">This leader's state.</param>
+    /// <param name="qualifies">A further condition on the peer; null for none.</param>
     public PeerProgress? Best(Leadership leadership, Func<PeerProgress, bool>? qualifies = null)
     {
         PeerProgress? best = null;
         foreach (PeerProgress peer in leadership.Peers)
         {
-            if (MayLead(peer) && qualifies?.Invoke(peer) != false
-                && (best is null || Rank(leadership, peer).CompareTo(Rank(leadership, best)) > 0))
+            bool isCandidate = MayLead(peer) && (qualifies is null || qualifies(peer));
+            if (isCandidate && (best is null || Rank(leadership, peer).CompareTo(Rank(leadership, best)) > 0))
             {
                 best = peer;
             }
@@ -69,7 +82,7 @@ internal sealed class Succession(RaftState state)
         return best;
     }
 
-    /// <summary>Some peer may lead, and the voters that answer could elect it without this member's vote.</summary>
+    /// <summary>True if a reachable peer may lead, and the reachable voters could elect it without this member's vote.</summary>
     public bool IsReplaceable(Leadership leadership)
     {
         Dictionary<NodeId, bool> votes = [];
@@ -81,15 +94,24 @@ internal sealed class Succession(RaftState state)
         return Best(leadership, state.IsHeard) is not null && JointQuorum.Count(state.Membership, votes) == QuorumOutcome.Won;
     }
 
+    /// <summary>True if the peer is a full voter (neither a learner nor log-only) that has not lost its journal.</summary>
     public bool IsElectable(PeerProgress peer) =>
         state.Membership.Find(peer.Id) is { Kind: MemberKind.Voter } && !peer.IsAnotherIncarnation;
 
+    /// <summary>True if the peer has acknowledged the leader's last entry, so that no voter refuses it for an outdated log.</summary>
     public bool HasWholeLog(PeerProgress peer) => peer.Match == state.Log.Last.Index;
 
-    /// <summary>Zero if it has had nothing to store for long, since its disk may have recovered.</summary>
+    /// <summary>
+    /// Returns the peer's average time to acknowledge an append. It is zero if the last measurement is old, because its disk may have
+    /// recovered since.
+    /// </summary>
     private TimeSpan RecentAnswerTime(PeerProgress peer) =>
         state.Now - peer.InFlight.AnsweredAt < 5 * state.Options.ElectionTimeoutMax ? peer.InFlight.AnswerTime : TimeSpan.Zero;
 
+    /// <summary>
+    /// True if the peer's state machine keeps up: it had applied what the leader had applied one or two heartbeats before the answered
+    /// message.
+    /// </summary>
     private static bool KeepsUp(Leadership leadership, PeerProgress peer)
     {
 #if RAFT_MUTANTS
@@ -102,6 +124,10 @@ internal sealed class Succession(RaftState state)
         return peer.Flow.LastApplied >= leadership.Applied.Before(peer.Flow.LastToken);
     }
 
+    /// <summary>
+    /// Returns the key by which successors are compared; higher is better. In order of weight: it can serve, is reachable, is fitter, has
+    /// the longer log, has the higher priority, and was heard more recently.
+    /// </summary>
     private (bool, bool, int, long, int, long) Rank(Leadership leadership, PeerProgress peer) =>
     (
         CanServe(leadership, peer),

@@ -1,28 +1,33 @@
 namespace RaftActors.Protocol;
 
 /// <summary>
-/// What clients have proposed in this term and no quorum has yet, bounded by entries and bytes. Beyond the bound a leader
-/// refuses instead of collecting without end.
+/// Counts the entries that were proposed to this leader and are not committed yet. Above a limit on entries or bytes the leader refuses
+/// proposals, so that they do not pile up without end.
 /// </summary>
 internal sealed class UncommittedProposals
 {
     private readonly RaftOptions _options;
+
+    /// <summary>The last index and the size of each uncommitted batch of proposals, oldest first.</summary>
     private readonly Queue<(LogIndex Last, int Entries, long Bytes)> _batches = new();
 
     public UncommittedProposals(RaftOptions options) => _options = options;
 
-    /// <summary>Entries that wait.</summary>
+    /// <summary>The number of proposed entries that are not committed yet.</summary>
     public long Entries { get; private set; }
 
-    /// <summary>The bytes of their batches.</summary>
+    /// <summary>The encoded size of the uncommitted batches.</summary>
     public long Bytes { get; private set; }
 
-    /// <summary>True when a batch may be taken in. One that is larger than the bound may when nothing else waits.</summary>
+    /// <summary>
+    /// True if a batch of this size stays within the limits. A larger one is accepted too if nothing else is uncommitted, or it could never
+    /// be proposed.
+    /// </summary>
     public bool HasRoomFor(int entries, long bytes) =>
         _batches.Count == 0
         || (Entries + entries <= _options.MaxUncommittedEntries && Bytes + bytes <= _options.MaxUncommittedBytes);
 
-    /// <summary>A batch was taken in.</summary>
+    /// <summary>Counts a batch that the leader has just appended as uncommitted.</summary>
     public void Add(EntryBatch batch)
     {
         _batches.Enqueue((batch.LastIndex, batch.Count, batch.Encoded.Length));
@@ -30,7 +35,7 @@ internal sealed class UncommittedProposals
         Bytes += batch.Encoded.Length;
     }
 
-    /// <summary>Everything up to <paramref name="commit"/> no longer waits.</summary>
+    /// <summary>Stops counting the batches that are committed, now that the commit index has reached <paramref name="commit"/>.</summary>
     public void Committed(LogIndex commit)
     {
         while (_batches.TryPeek(out (LogIndex Last, int Entries, long Bytes) oldest) && oldest.Last <= commit)

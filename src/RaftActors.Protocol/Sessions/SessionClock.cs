@@ -3,18 +3,25 @@ using System.ComponentModel;
 namespace RaftActors.Protocol;
 
 /// <summary>
-/// The time of a log as one member reads it (thesis section 6.3, LogCabin's cluster time): what the log says, and while this member leads,
-/// what has passed by its own monotonic clock since. No wall clock is read, and between two leaders no time passes. So a session can only
-/// live longer than its timeout.
+/// The clock by which client sessions expire (thesis section 6.3, LogCabin's cluster time). It shows the latest time in the log, plus,
+/// while this member leads, the time that has passed since on its monotonic clock. No wall clock is read, and no time passes between two
+/// leaders, so a session never expires early.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class SessionClock
 {
+    /// <summary>The latest time from the log that this clock has adopted.</summary>
     private TimeSpan _known;
+
+    /// <summary>
+    /// The monotonic time from which a leader advances <see cref="_known"/>: when it adopted that time, or began to lead.
+    /// </summary>
     private TimeSpan _since;
+
+    /// <summary>True while this member leads. Only then does the clock advance by itself.</summary>
     private bool _leads;
 
-    /// <summary>The log's time now, in whole milliseconds.</summary>
+    /// <summary>Returns the current log time, in whole milliseconds. It advances with <paramref name="now"/> only on a leader.</summary>
     /// <param name="now">This member's monotonic clock.</param>
     public TimeSpan Read(TimeSpan now)
     {
@@ -22,7 +29,7 @@ public sealed class SessionClock
         return TimeSpan.FromTicks(ticks - (ticks % TimeSpan.TicksPerMillisecond));
     }
 
-    /// <summary>Records a time that the log contains.</summary>
+    /// <summary>Moves the clock forward to a time that was found in the log, unless it is ahead of that already.</summary>
     public void Learn(TimeSpan logTime, TimeSpan now)
     {
         if (logTime > Read(now))
@@ -32,7 +39,7 @@ public sealed class SessionClock
         }
     }
 
-    /// <summary>This member leads from now on: time advances from the last value that it knows.</summary>
+    /// <summary>Starts the clock when this member becomes the leader. It advances from the latest log time that the member knows.</summary>
     public void Lead(TimeSpan now)
     {
         if (!_leads)
@@ -42,6 +49,6 @@ public sealed class SessionClock
         }
     }
 
-    /// <summary>This member no longer leads: whatever it has read and not written is forgotten.</summary>
+    /// <summary>Stops the clock when this member no longer leads. It falls back to the latest log time that it has adopted.</summary>
     public void Follow() => _leads = false;
 }

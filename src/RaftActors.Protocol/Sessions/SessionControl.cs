@@ -33,25 +33,40 @@ public enum SessionOperation : byte
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record SessionControl(SessionOperation Operation, TimeSpan LogTime, ulong SessionId, SessionLimits? Limits)
 {
-    private const int Prefix = 12;
+    /// <summary>
+    /// The size in bytes of the fields that every operation has: version, operation, two reserved bytes and the log time.
+    /// </summary>
+    private const int PrefixSize = 12;
+
+    /// <summary>The version of the encoding, in the first byte. Later versions only append fields, so they are read too.</summary>
     private const byte FormatVersion = 1;
 
-    /// <summary>Opens a session.</summary>
+    /// <summary>Creates the entry data that opens a session with these limits.</summary>
     public static SessionControl Open(SessionLimits limits, TimeSpan logTime = default) => new(SessionOperation.Open, logTime, 0, limits);
 
-    /// <summary>Ends a session.</summary>
-    public static SessionControl Close(ulong sessionId, TimeSpan logTime = default) => new(SessionOperation.Close, logTime, sessionId, null);
+    /// <summary>Creates the entry data that ends a session.</summary>
+    public static SessionControl Close(ulong sessionId, TimeSpan logTime = default) =>
+        new(SessionOperation.Close, logTime, sessionId, null);
 
-    /// <summary>Keeps an idle session alive.</summary>
-    public static SessionControl KeepAlive(ulong sessionId, TimeSpan logTime = default) => new(SessionOperation.KeepAlive, logTime, sessionId, null);
+    /// <summary>Creates the entry data that counts as a use of an idle session, so that it does not expire.</summary>
+    public static SessionControl KeepAlive(ulong sessionId, TimeSpan logTime = default) =>
+        new(SessionOperation.KeepAlive, logTime, sessionId, null);
 
-    /// <summary>Advances the log's time.</summary>
+    /// <summary>
+    /// Creates the entry data that only advances the log's time, so that unused sessions expire on all members at the same index.
+    /// </summary>
     public static SessionControl Clock(TimeSpan logTime) => new(SessionOperation.Clock, logTime, 0, null);
 
-    /// <summary>The bytes.</summary>
+    /// <summary>Encodes this operation as the data of a log entry.</summary>
     public byte[] Encode()
     {
-        byte[] bytes = new byte[Prefix + (Operation switch { SessionOperation.Open => 20, SessionOperation.Clock => 0, _ => 8 })];
+        int operandBytes = Operation switch
+        {
+            SessionOperation.Open => 20,
+            SessionOperation.Clock => 0,
+            _ => 8,
+        };
+        byte[] bytes = new byte[PrefixSize + operandBytes];
         bytes[0] = FormatVersion;
         bytes[1] = (byte)Operation;
         Span<byte> at = bytes.AsSpan(4);
@@ -75,11 +90,14 @@ public sealed record SessionControl(SessionOperation Operation, TimeSpan LogTime
         return bytes;
     }
 
-    /// <summary>Reads one that came from a log or a peer.</summary>
+    /// <summary>
+    /// Decodes the data of a session entry from a log or a peer. Returns false if it is cut off, has an unknown operation, or has an
+    /// impossible time, session ID or limit. Additional bytes of later versions are ignored.
+    /// </summary>
     public static bool TryDecode(ReadOnlySpan<byte> bytes, [NotNullWhen(true)] out SessionControl? control)
     {
         control = null;
-        if (bytes.Length < Prefix || bytes[0] < FormatVersion)
+        if (bytes.Length < PrefixSize || bytes[0] < FormatVersion)
         {
             return false;
         }
@@ -90,7 +108,7 @@ public sealed record SessionControl(SessionOperation Operation, TimeSpan LogTime
             return false;
         }
 
-        ReadOnlySpan<byte> at = bytes[Prefix..];
+        ReadOnlySpan<byte> at = bytes[PrefixSize..];
         SessionOperation operation = (SessionOperation)bytes[1];
         switch (operation)
         {
@@ -102,8 +120,9 @@ public sealed record SessionControl(SessionOperation Operation, TimeSpan LogTime
                     BinaryPrimitives.ReadInt32LittleEndian(at[16..]));
                 control = limits.IsPossible ? Open(limits, logTime) : null;
                 break;
-            case SessionOperation.Close or SessionOperation.KeepAlive when at.Length >= 8 && BinaryPrimitives.ReadUInt64LittleEndian(at) is > 0 and var session:
-                control = new SessionControl(operation, logTime, session, null);
+            case SessionOperation.Close or SessionOperation.KeepAlive when at.Length >= 8:
+                ulong session = BinaryPrimitives.ReadUInt64LittleEndian(at);
+                control = session > 0 ? new SessionControl(operation, logTime, session, null) : null;
                 break;
             case SessionOperation.Clock:
                 control = Clock(logTime);
@@ -113,6 +132,9 @@ public sealed record SessionControl(SessionOperation Operation, TimeSpan LogTime
         return control is not null;
     }
 
+    /// <summary>
+    /// Converts decoded milliseconds to a time. Returns false if they are negative, or so many that adding to them could overflow.
+    /// </summary>
     internal static bool TryTime(long milliseconds, out TimeSpan time)
     {
         // Far beyond any real stream, and far from where adding to it overflows.

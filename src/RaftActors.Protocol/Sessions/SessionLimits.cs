@@ -10,17 +10,25 @@ namespace RaftActors.Protocol;
 /// <param name="MaxSessions">
 /// Sessions of the stream, this one included, above 0. While there are more, the least recently used one is evicted.
 /// </param>
-/// <param name="MaxResults">Commands that the session remembers, above 0: the highest serials. What is below and not among them is refused.</param>
-/// <param name="MaxResultBytes">Bytes of their results, together, 0 or above. Beyond that the results of the lowest serials are forgotten; that they were applied is not.</param>
+/// <param name="MaxResults">
+/// How many commands the session remembers, above 0: those with the highest serial numbers. A lower one that is not among them is refused.
+/// </param>
+/// <param name="MaxResultBytes">
+/// The total size of their results, 0 or above. Beyond it the results with the lowest serial numbers are dropped, but the session still
+/// knows that their commands were applied.
+/// </param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record SessionLimits(TimeSpan Timeout, int MaxSessions, int MaxResults, int MaxResultBytes)
 {
-    /// <summary>The longest possible timeout.</summary>
+    /// <summary>The highest allowed <see cref="Timeout"/> of a session.</summary>
     public static TimeSpan LongestTimeout { get; } = TimeSpan.FromDays(30);
 
-    /// <summary>The highest possible <see cref="MaxResults"/>.</summary>
+    /// <summary>The highest allowed <see cref="MaxResults"/> of a session.</summary>
     public const int MostResults = 65_536;
 
+    /// <summary>
+    /// True if all limits are in their allowed ranges, and the timeout is whole milliseconds. Decoded limits are checked with it.
+    /// </summary>
     internal bool IsPossible =>
         Timeout > TimeSpan.Zero && Timeout <= LongestTimeout && Timeout.Ticks % TimeSpan.TicksPerMillisecond == 0
         && MaxSessions > 0 && MaxResults is > 0 and <= MostResults && MaxResultBytes >= 0;

@@ -3,17 +3,29 @@ using System.Diagnostics.CodeAnalysis;
 
 namespace RaftActors.Protocol;
 
-// The table as a part of snapshots, version 1, little-endian, extend-only: version 1, reserved 3, log time in milliseconds 8, number of sessions 4; per session, in order of ids: id 8, timeout in
-// milliseconds 8, last used at (log time in milliseconds) 8, last use (index) 8, flags 1 (1 used since the log told the time), reserved 3, results at the most 4, bytes of them 4, floor 8,
-// number of results 4; per result, in order of serials: serial 8, term 8, index 8, flags 1 (1 forgotten), reserved 3, length 4, result. Equal tables give equal bytes.
+// The table's format in snapshots: version 1, little-endian, extend-only. Equal tables give equal bytes. The numbers are sizes in bytes.
+// Header: version 1, reserved 3, log time in milliseconds 8, number of sessions 4.
+// Each session, in order of IDs: ID 8, timeout in milliseconds 8, last used at (log time in milliseconds) 8, last use (index) 8, flags 1
+// (1: used since the log last recorded a time), reserved 3, maximum results 4, maximum bytes of results 4, floor 8, number of results 4.
+// Each of its results, in order of serials: serial 8, term 8, index 8, flags 1 (1: forgotten), reserved 3, length 4, result.
 public sealed partial class SessionTable
 {
+    /// <summary>The size in bytes of an encoded session, without its results.</summary>
     internal const int SessionBytes = 56;
+
+    /// <summary>The size in bytes of the fixed part of an encoded result, which precedes its data.</summary>
     internal const int ResultBytes = 32;
 
+    /// <summary>The version of the table's encoding, in its first byte. Any other version is refused.</summary>
     private const byte FormatVersion = 1;
+
+    /// <summary>The size in bytes of an encoded table's header: version, reserved bytes, log time and number of sessions.</summary>
     private const int HeaderBytes = 16;
+
+    /// <summary>The flag of an encoded session that was used since the log last recorded a time.</summary>
     private const byte FlagFresh = 1;
+
+    /// <summary>The flag of an encoded result whose command was applied, but whose data was dropped for lack of room.</summary>
     private const byte FlagForgotten = 1;
 
     /// <summary>
@@ -30,7 +42,7 @@ public sealed partial class SessionTable
         return EncodeAll();
     }
 
-    /// <summary>Writes a session without its results.</summary>
+    /// <summary>Encodes a session without its results into the first <see cref="SessionBytes"/> bytes of <paramref name="at"/>.</summary>
     internal static void Write(ClientSession session, Span<byte> at)
     {
         BinaryPrimitives.WriteUInt64LittleEndian(at, session.Id);
@@ -44,6 +56,10 @@ public sealed partial class SessionTable
         BinaryPrimitives.WriteInt32LittleEndian(at[52..], session.Results.Count);
     }
 
+    /// <summary>
+    /// Encodes a remembered result at the start of <paramref name="at"/>: <see cref="ResultBytes"/> bytes of fixed fields, and then its
+    /// data.
+    /// </summary>
     internal static void Write(RememberedResult result, Span<byte> at)
     {
         BinaryPrimitives.WriteUInt64LittleEndian(at, result.Serial);
@@ -54,7 +70,10 @@ public sealed partial class SessionTable
         result.Result.Span.CopyTo(at[ResultBytes..]);
     }
 
-    /// <summary>A table of sessions that were stored one by one, each followed by its results. Null if one is damaged.</summary>
+    /// <summary>
+    /// Rebuilds a table from sessions that a state on disk has stored one by one, each followed by its results. Returns null if one of them
+    /// is damaged.
+    /// </summary>
     internal static SessionTable? Assemble(TimeSpan logTime, (TimeSpan, TimeSpan) deadlines, IEnumerable<byte[]> sessions)
     {
         SessionTable table = new() { LogTime = logTime };
@@ -71,6 +90,10 @@ public sealed partial class SessionTable
         return table;
     }
 
+    /// <summary>
+    /// Encodes the header and all sessions with their results, in the order of IDs and serial numbers, so that equal tables give equal
+    /// bytes.
+    /// </summary>
     private byte[] EncodeAll()
     {
         long size = HeaderBytes;
@@ -102,19 +125,24 @@ public sealed partial class SessionTable
     /// <param name="bytes">What <see cref="Encode"/> wrote.</param>
     /// <param name="table">The table, when the bytes are one.</param>
     /// <param name="error">What is wrong, when they are not.</param>
-    public static bool TryDecode(ReadOnlySpan<byte> bytes, [NotNullWhen(true)] out SessionTable? table, [NotNullWhen(false)] out string? error)
+    public static bool TryDecode(
+        ReadOnlySpan<byte> bytes, [NotNullWhen(true)] out SessionTable? table, [NotNullWhen(false)] out string? error)
     {
         table = null;
         if (bytes.Length < HeaderBytes || bytes[0] != FormatVersion)
         {
-            error = bytes.Length < HeaderBytes ? $"a table of sessions of {bytes.Length} bytes" : $"a table of sessions of version {bytes[0]}; this version reads {FormatVersion}";
+            error = bytes.Length < HeaderBytes
+                ? $"a table of sessions of {bytes.Length} bytes"
+                : $"a table of sessions of version {bytes[0]}; this version reads {FormatVersion}";
             return false;
         }
 
         SessionTable read = new();
         int count = BinaryPrimitives.ReadInt32LittleEndian(bytes[12..]);
         ReadOnlySpan<byte> at = bytes[HeaderBytes..];
-        bool isPossible = SessionControl.TryTime(BinaryPrimitives.ReadInt64LittleEndian(bytes[4..]), out TimeSpan logTime) && count >= 0 && count <= at.Length / SessionBytes;
+        bool isPossible = SessionControl.TryTime(BinaryPrimitives.ReadInt64LittleEndian(bytes[4..]), out TimeSpan logTime)
+            && count >= 0
+            && count <= at.Length / SessionBytes;
         read.LogTime = logTime;
         for (int i = 0; isPossible && i < count; i++)
         {
@@ -132,6 +160,10 @@ public sealed partial class SessionTable
         return true;
     }
 
+    /// <summary>
+    /// Decodes one session with its results from the start of <paramref name="at"/>, adds it to this table, and advances the span past it.
+    /// Returns false if the bytes are cut off or invalid, or repeat an ID.
+    /// </summary>
     private bool TryReadSession(ref ReadOnlySpan<byte> at)
     {
         if (at.Length < SessionBytes
@@ -143,16 +175,24 @@ public sealed partial class SessionTable
 
         ulong id = BinaryPrimitives.ReadUInt64LittleEndian(at);
         long lastUse = BinaryPrimitives.ReadInt64LittleEndian(at[24..]);
-        SessionLimits limits = new(timeout, 1, BinaryPrimitives.ReadInt32LittleEndian(at[36..]), BinaryPrimitives.ReadInt32LittleEndian(at[40..]));
+        int maxResults = BinaryPrimitives.ReadInt32LittleEndian(at[36..]);
+        int maxResultBytes = BinaryPrimitives.ReadInt32LittleEndian(at[40..]);
+        SessionLimits limits = new(timeout, MaxSessions: 1, maxResults, maxResultBytes);
         ulong floor = BinaryPrimitives.ReadUInt64LittleEndian(at[44..]);
         int results = BinaryPrimitives.ReadInt32LittleEndian(at[52..]);
         bool isFresh = (at[32] & FlagFresh) != 0;
-        if (id == 0 || lastUse <= 0 || floor == 0 || !limits.IsPossible || results < 0 || results > limits.MaxResults || (_sessions.Count > 0 && _sessions.ContainsKey(id)))
+        bool areFieldsValid = id != 0 && lastUse > 0 && floor != 0 && limits.IsPossible && results >= 0 && results <= maxResults;
+        if (!areFieldsValid || _sessions.ContainsKey(id))
         {
             return false;
         }
 
-        ClientSession session = new(id, timeout, limits.MaxResults, limits.MaxResultBytes) { LastUse = new LogIndex(lastUse), ActiveAt = activeAt, Floor = floor };
+        ClientSession session = new(id, timeout, maxResults, maxResultBytes)
+        {
+            LastUse = new LogIndex(lastUse),
+            ActiveAt = activeAt,
+            Floor = floor,
+        };
         at = at[SessionBytes..];
         for (int i = 0; i < results; i++)
         {
@@ -166,12 +206,16 @@ public sealed partial class SessionTable
         _nextExpiry = Min(_nextExpiry, session.ExpiresAt);
         if (isFresh)
         {
-            Use(session, session.LastUse);
+            RecordUse(session, session.LastUse);
         }
 
         return true;
     }
 
+    /// <summary>
+    /// Decodes one result from the start of <paramref name="at"/>, adds it to the session, and advances the span past it. Returns false if
+    /// the bytes are cut off or invalid, or repeat a serial number.
+    /// </summary>
     private static bool TryReadResult(ClientSession session, ref ReadOnlySpan<byte> at)
     {
         if (at.Length < ResultBytes)
@@ -180,7 +224,8 @@ public sealed partial class SessionTable
         }
 
         ulong serial = BinaryPrimitives.ReadUInt64LittleEndian(at);
-        EntryId id = new(new Term(BinaryPrimitives.ReadInt64LittleEndian(at[8..])), new LogIndex(BinaryPrimitives.ReadInt64LittleEndian(at[16..])));
+        Term term = new(BinaryPrimitives.ReadInt64LittleEndian(at[8..]));
+        EntryId id = new(term, new LogIndex(BinaryPrimitives.ReadInt64LittleEndian(at[16..])));
         int length = BinaryPrimitives.ReadInt32LittleEndian(at[28..]);
         if (id.Term.Value <= 0 || id.Index.Value <= 0 || length < 0 || length > at.Length - ResultBytes
             || session.Results.TryGetValue(serial, out _))

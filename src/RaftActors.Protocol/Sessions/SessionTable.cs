@@ -3,8 +3,9 @@ using System.ComponentModel;
 namespace RaftActors.Protocol;
 
 /// <summary>
-/// The client sessions of a stream (thesis section 6.3): which commands are done, and with what result. A part of the replicated state like the user's: the same entries make the same table on
-/// every member, it is in every snapshot, and nothing but entries changes it. Not thread-safe.
+/// The client sessions of a stream, which make retried commands apply exactly once (thesis section 6.3). The table knows which commands
+/// were applied, and their results. It is replicated state: only entries change it, they give the same table on every member, and it is in
+/// every snapshot. Not thread-safe.
 /// </summary>
 /// <remarks>
 /// A session is opened by an entry, whose index is its id. It remembers the commands with its highest serials; a command with a lower
@@ -15,20 +16,35 @@ namespace RaftActors.Protocol;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed partial class SessionTable
 {
+    /// <summary>The open sessions by ID. They are sorted, so that every member visits and encodes them in the same order.</summary>
     private readonly SortedDictionary<ulong, ClientSession> _sessions = [];
+
+    /// <summary>
+    /// The sessions that were used since the log last recorded a time. The next recorded time becomes their time of last use.
+    /// </summary>
     private readonly List<ClientSession> _fresh = [];
+
+    /// <summary>
+    /// The earliest log time at which a session may expire; the maximum if there is no session. It can be too early, because it is not
+    /// updated when a session is used.
+    /// </summary>
     private TimeSpan _nextExpiry = TimeSpan.MaxValue;
+
+    /// <summary>
+    /// The log time at which the leader should record the time, so that the recent uses of sessions get a timestamp: a quarter of a
+    /// session's timeout after the time before its use. It is the maximum if there is no such use.
+    /// </summary>
     private TimeSpan _nextFresh = TimeSpan.MaxValue;
 
-    /// <summary>How many sessions are open.</summary>
+    /// <summary>The number of open sessions.</summary>
     public int Count => _sessions.Count;
 
-    /// <summary>The latest time in the log.</summary>
+    /// <summary>The latest time that a leader has written into the log. Sessions expire by it, so that all members agree.</summary>
     public TimeSpan LogTime { get; private set; }
 
     /// <summary>
-    /// When the leader should next write the time into the log, so that sessions are seen to be used or expire; null when there is no need.
-    /// Not earlier than a quarter of a timeout after the last.
+    /// The log time at which the leader should next write the time into the log, so that recent uses get a timestamp or unused sessions
+    /// expire; null if there is no need.
     /// </summary>
     public TimeSpan? NextClock
     {
@@ -39,27 +55,34 @@ public sealed partial class SessionTable
         }
     }
 
-    /// <summary>Results that all sessions remember together.</summary>
+    /// <summary>The number of results that all sessions together remember.</summary>
     public long RememberedResults => _sessions.Values.Sum(static s => (long)s.Results.Count);
 
-    /// <summary>Bytes of those.</summary>
+    /// <summary>The total size in bytes of the results that all sessions remember.</summary>
     public long RememberedBytes => _sessions.Values.Sum(static s => s.Bytes);
 
     /// <summary>
-    /// Gets each session that is opened, changed or removed, for a state on disk. It is added again only after its
-    /// <see cref="ClientSession.ChangedSerials"/> were reset.
+    /// The sessions that were opened, changed or removed since the table was last stored, so that a state on disk writes only those; null
+    /// if changes are not tracked. A session is added again only after its <see cref="ClientSession.ChangedSerials"/> were reset.
     /// </summary>
     internal List<ClientSession>? Changed { get; set; }
 
+    /// <summary>A local cache that gets the results which sessions have no room for; null if they are simply dropped.</summary>
     internal IResultOverflow? Overflow { get; set; }
 
-    /// <summary>What <see cref="NextClock"/> is made of. It depends on the history, and may be earlier than the sessions need.</summary>
+    /// <summary>
+    /// The two times that <see cref="NextClock"/> is the earlier of, for storing them with the table. They depend on the table's history,
+    /// and may be earlier than the sessions need.
+    /// </summary>
     internal (TimeSpan Expiry, TimeSpan Fresh) Deadlines => (_nextExpiry, _nextFresh);
 
-    /// <summary>Whether a session is open.</summary>
+    /// <summary>True if the session exists: it was opened, and has not been closed, evicted or expired.</summary>
     public bool IsOpen(ulong sessionId) => _sessions.ContainsKey(sessionId);
 
-    /// <summary>Decides about a committed command of a session, in the order of the log, before it is applied.</summary>
+    /// <summary>
+    /// Decides whether a committed command of a session is applied, or is a retry or has to be refused. Call it in log order, before the
+    /// command is applied. A new command is recorded at once, and <see cref="Complete"/> adds its result.
+    /// </summary>
     /// <param name="id">The entry.</param>
     /// <param name="sessionId">Its session, not 0.</param>
     /// <param name="serial">Its number within the session.</param>
@@ -70,7 +93,7 @@ public sealed partial class SessionTable
             return new SessionVerdict(SessionDecision.NoSession);
         }
 
-        Use(session, id.Index);
+        RecordUse(session, id.Index);
         if (session.Results.TryGetValue(serial, out RememberedResult? first))
         {
 #if RAFT_MUTANTS
@@ -82,28 +105,38 @@ public sealed partial class SessionTable
             return new SessionVerdict(SessionDecision.Duplicate, first);
         }
 
-        return serial < session.Floor
-            ? new SessionVerdict(SessionDecision.SerialTooOld)
-            : new SessionVerdict(SessionDecision.Apply, session.Add(serial, id, Overflow));
+        if (serial < session.Floor)
+        {
+            return new SessionVerdict(SessionDecision.SerialTooOld);
+        }
+
+        RememberedResult command = session.Add(serial, id, Overflow);
+        return new SessionVerdict(SessionDecision.Apply, command);
     }
 
-    /// <summary>A command has been applied. In the order of the log; later commands may have begun meanwhile.</summary>
+    /// <summary>
+    /// Stores the result of an applied command, with which its retries are answered. Call it in log order; later commands may have begun
+    /// meanwhile.
+    /// </summary>
     /// <param name="command">What <see cref="Begin"/> returned.</param>
     /// <param name="result">What the state machine replied; copied.</param>
     public void Complete(RememberedResult command, ReadOnlyMemory<byte> result)
     {
         ArgumentNullException.ThrowIfNull(command);
-        Track(command.Session);
-        command.Session.Keep(command, result, Overflow);
+        MarkChanged(command.Session);
+        command.Session.StoreResult(command, result, Overflow);
     }
 
-    /// <summary>Carries out a committed entry about sessions.</summary>
-    /// <param name="index">Its log index.</param>
-    /// <param name="control">What it says.</param>
+    /// <summary>
+    /// Applies a committed session entry: advances the log time, which may expire sessions, and then opens, closes or keeps alive a
+    /// session. The verdict is <see cref="SessionDecision.NoSession"/> if the named session does not exist.
+    /// </summary>
+    /// <param name="index">The entry's log index.</param>
+    /// <param name="control">The entry's decoded data.</param>
     public SessionVerdict Control(LogIndex index, SessionControl control)
     {
         ArgumentNullException.ThrowIfNull(control);
-        TellTime(control.LogTime);
+        AdvanceTime(control.LogTime);
         switch (control.Operation)
         {
             case SessionOperation.Open:
@@ -125,16 +158,20 @@ public sealed partial class SessionTable
                     return new SessionVerdict(SessionDecision.NoSession);
                 }
 
-                // The entry tells the time itself.
+                // This entry carries a time, so the use need not wait for the next one.
                 kept.LastUse = index;
                 kept.ActiveAt = LogTime;
-                Track(kept);
+                MarkChanged(kept);
                 break;
         }
 
         return new SessionVerdict(SessionDecision.Done);
     }
 
+    /// <summary>
+    /// Opens a session whose ID is the entry's <paramref name="index"/>. If the table is full, it first evicts the least recently used
+    /// sessions.
+    /// </summary>
     private void Open(LogIndex index, SessionLimits limits)
     {
         while (_sessions.Count >= limits.MaxSessions)
@@ -142,16 +179,24 @@ public sealed partial class SessionTable
             Remove(_sessions.Values.MinBy(static s => s.LastUse)!);
         }
 
-        ClientSession session = new((ulong)index.Value, limits.Timeout, limits.MaxResults, limits.MaxResultBytes) { LastUse = index, ActiveAt = LogTime };
+        ClientSession session = new((ulong)index.Value, limits.Timeout, limits.MaxResults, limits.MaxResultBytes)
+        {
+            LastUse = index,
+            ActiveAt = LogTime,
+        };
         _sessions.Add(session.Id, session);
-        Track(session);
+        MarkChanged(session);
         _nextExpiry = Min(_nextExpiry, session.ExpiresAt);
     }
 
-    private void Use(ClientSession session, LogIndex index)
+    /// <summary>
+    /// Records that the command at <paramref name="index"/> has used a session. Commands carry no time, so the session is queued to get the
+    /// next time in the log, which is requested within a quarter of its timeout.
+    /// </summary>
+    private void RecordUse(ClientSession session, LogIndex index)
     {
         session.LastUse = index;
-        Track(session);
+        MarkChanged(session);
         if (!session.IsFresh)
         {
             session.IsFresh = true;
@@ -160,7 +205,11 @@ public sealed partial class SessionTable
         }
     }
 
-    private void TellTime(TimeSpan time)
+    /// <summary>
+    /// Advances the log time to that of an entry. The sessions used since the previous time count as active now, and those whose timeout
+    /// has passed are removed.
+    /// </summary>
+    private void AdvanceTime(TimeSpan time)
     {
         // A new leader may know less than its predecessor wrote; time never goes back.
         LogTime = time > LogTime ? time : LogTime;
@@ -168,7 +217,7 @@ public sealed partial class SessionTable
         {
             session.IsFresh = false;
             session.ActiveAt = LogTime;
-            Track(session);
+            MarkChanged(session);
         }
 
         _fresh.Clear();
@@ -183,10 +232,14 @@ public sealed partial class SessionTable
             Drop(session);
         }
 
-        // Up to here it may have been too early, because uses only put expiry off.
+        // The old value may have been too early, because uses postpone a session's expiry without updating it.
         _nextExpiry = _sessions.Count == 0 ? TimeSpan.MaxValue : _sessions.Values.Min(static s => s.ExpiresAt);
     }
 
+    /// <summary>
+    /// Removes a session that is closed or evicted, also from those that wait for a timestamp. If it was the last one, no time has to be
+    /// written into the log any more.
+    /// </summary>
     private void Remove(ClientSession session)
     {
         Drop(session);
@@ -202,10 +255,11 @@ public sealed partial class SessionTable
         }
     }
 
+    /// <summary>Deletes a session from the table, tracks that change, and discards its results in the overflow cache.</summary>
     private void Drop(ClientSession session)
     {
         _sessions.Remove(session.Id);
-        Track(session);
+        MarkChanged(session);
         foreach (RememberedResult result in session.Results.Values)
         {
             if (result.IsForgotten)
@@ -215,18 +269,24 @@ public sealed partial class SessionTable
         }
     }
 
-    /// <summary>Begins to track changes, with everything counting as changed: the state moves into an empty store.</summary>
+    /// <summary>
+    /// Begins to track changes, with all sessions and results marked as changed, because the table is about to move into an empty store.
+    /// </summary>
     internal void TrackAll()
     {
         Changed = [];
         foreach (ClientSession session in _sessions.Values)
         {
-            Track(session);
+            MarkChanged(session);
             session.ChangedSerials!.UnionWith(session.Results.Keys);
         }
     }
 
-    private void Track(ClientSession session)
+    /// <summary>
+    /// Adds a session to <see cref="Changed"/>, if changes are tracked and it is not there yet, so that the next write to the store
+    /// includes it.
+    /// </summary>
+    private void MarkChanged(ClientSession session)
     {
         if (Changed is not null && session.ChangedSerials is null)
         {

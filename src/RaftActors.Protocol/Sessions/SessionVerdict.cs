@@ -2,28 +2,33 @@ using System.ComponentModel;
 
 namespace RaftActors.Protocol;
 
-/// <summary>What is to be done with an entry that has to do with a session.</summary>
+/// <summary>What the session table has decided about a committed entry that belongs to a session, or controls one.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public enum SessionDecision : byte
 {
-    /// <summary>Apply it, and pass its result to <see cref="SessionTable.Complete"/>.</summary>
+    /// <summary>The command is new. Apply it, and pass its result to <see cref="SessionTable.Complete"/>.</summary>
     Apply = 0,
 
-    /// <summary>It was applied before: answer what was answered then.</summary>
+    /// <summary>The command is a retry of one that was applied. Answer it with the first result, and do not apply it.</summary>
     Duplicate = 1,
 
-    /// <summary>There is no such session (any more). The entry must not be applied.</summary>
+    /// <summary>The session does not exist, or no longer does. The entry must not be applied.</summary>
     NoSession = 2,
 
-    /// <summary>The serial lies below what the session remembers: whether it was applied before is not known any more. It must not be applied.</summary>
+    /// <summary>
+    /// The command's serial number is below those that the session remembers, so it may have been applied before. It must not be applied.
+    /// </summary>
     SerialTooOld = 3,
 
-    /// <summary>The entry was about the session itself, and is done.</summary>
+    /// <summary>The entry only controlled sessions, such as opening one, and the table has carried it out.</summary>
     Done = 4,
 }
 
-/// <summary>The decision about one entry, the same on every member.</summary>
+/// <summary>The session table's decision about one entry, which is the same on every member.</summary>
 /// <param name="Decision">What to do.</param>
-/// <param name="Result">For <see cref="SessionDecision.Apply"/> what is to be completed, for <see cref="SessionDecision.Duplicate"/> the first result.</param>
+/// <param name="Result">
+/// For <see cref="SessionDecision.Apply"/>, the record to pass to <see cref="SessionTable.Complete"/>. For
+/// <see cref="SessionDecision.Duplicate"/>, the record of the first execution. Null otherwise.
+/// </param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct SessionVerdict(SessionDecision Decision, RememberedResult? Result = null);

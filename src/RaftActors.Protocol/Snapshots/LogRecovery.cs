@@ -34,7 +34,7 @@ internal static class LogRecovery
             throw new MemberFencedException(fenced.Generation, fenced.By);
         }
 
-        state.StateIsAt(stateAt);
+        state.EndReplay(stateAt);
     }
 
     private static void ReplayInFrontOf(LogCompacted compacted, IReadOnlyList<RaftEvent> facts, int end, RaftState state)
@@ -66,7 +66,7 @@ internal static class LogRecovery
             }
         }
 
-        log.TruncateBehind(compacted.Last.Index);
+        log.TruncateAfter(compacted.Last.Index);
         Invariant.That(log.Last == compacted.Last, $"The log ended at {compacted.Last} when it was compacted; the journal holds entries up to {log.Last}: a part of it is missing.");
 
         // Of what was replaced later nothing is in the log: an entry with that index and that term is the same entry.

@@ -40,7 +40,8 @@ internal sealed class SnapshotTransfer
         }
 
         Invariant.That(
-            snapshot.Last.Index <= LogIndex.Min(_state.AppliedIndex, _state.MayBeSnapshotUpTo) && _state.Log.IdAt(snapshot.Last.Index) == snapshot.Last,
+            snapshot.Last.Index <= LogIndex.Min(_state.AppliedIndex, _state.MaxSnapshotIndex)
+                && _state.Log.IdAt(snapshot.Last.Index) == snapshot.Last,
             $"{snapshot} was taken, but this member has applied {_state.AppliedIndex}, and has {_state.Log.DurableIndex} on its disk.");
         LogIndex byCount = _state.Log.Gaps.Back(snapshot.Last.Index, _state.Options.ReservedEntries);
         long reserve = Math.Max(Math.Min(bytes, MaxRaisedReserve), _state.Options.ReservedBytes);
@@ -53,7 +54,7 @@ internal sealed class SnapshotTransfer
         LogIndex target = NeededAsFallback(CheaperThanSnapshot(NeededByPeers(LogIndex.Max(byCount, byBytes), bytes), bytes));
         foreach (LogIndex reader in taken.Readers ?? [])
         {
-            if (reader < target && reader >= _state.Log.Base.Index && _state.Log.BytesBehind(reader) <= taken.MaxReaderLag)
+            if (reader < target && reader >= _state.Log.Base.Index && _state.Log.BytesAfter(reader) <= taken.MaxReaderLag)
             {
                 target = reader;
             }
@@ -86,7 +87,7 @@ internal sealed class SnapshotTransfer
         foreach (PeerProgress peer in leadership.Peers)
         {
             if (peer is { IsLeaving: false, IsAnotherIncarnation: false, State: not PeerState.InstallingSnapshot }
-                && HasSpaceFor(peer) && peer.Match >= _state.Log.Base.Index && _state.Log.BytesBehind(peer.Match) <= bound)
+                && HasSpaceFor(peer) && peer.Match >= _state.Log.Base.Index && _state.Log.BytesAfter(peer.Match) <= bound)
             {
                 target = LogIndex.Min(target, peer.Match);
             }
@@ -114,19 +115,19 @@ internal sealed class SnapshotTransfer
         long bound = _state.Options.ReservedBytesForPeers == 0 ? 0 : Math.Max(_state.Options.ReservedBytesForPeers, snapshotBytes);
         foreach (PeerProgress peer in leadership.Peers)
         {
-            if (!peer.IsBehindSnapshot)
+            if (!peer.IsCatchingUpFromSnapshot)
             {
                 continue;
             }
 
-            LogIndex behind = peer.NeedsBehind;
+            LogIndex behind = peer.NeedsEntriesAfter;
             if (behind >= target && peer.State == PeerState.Replicating)
             {
-                peer.HasCaughtUp();
+                peer.MarkCaughtUp();
             }
 
             bool isThere = _state.Now - peer.LastHeard <= _state.Options.ElectionTimeoutMax && peer is { IsLeaving: false, IsAnotherIncarnation: false };
-            if (isThere && HasSpaceFor(peer) && behind >= _state.Log.Base.Index && _state.Log.BytesBehind(behind) <= bound)
+            if (isThere && HasSpaceFor(peer) && behind >= _state.Log.Base.Index && _state.Log.BytesAfter(behind) <= bound)
             {
                 needed = LogIndex.Min(needed, behind);
             }
@@ -186,7 +187,7 @@ internal sealed class SnapshotTransfer
             return false;
         }
 
-        peer.Heard(reply.Token, _state.Now);
+        peer.OnReply(reply.Token, _state.Now);
         if (reply.Installed)
         {
             _leader.OnInstalled(leadership, peer, reply);

@@ -1,26 +1,35 @@
 namespace RaftActors.Protocol;
 
-/// <summary>What the state machine was given and has not applied yet, bounded by entries and bytes.</summary>
+/// <summary>
+/// Counts the committed entries that were delivered to the state machine and are not applied yet, so that <see cref="RaftState"/> can bound
+/// them by number and by bytes. It does not hold the entries.
+/// </summary>
 internal sealed class ApplyQueue
 {
-    private readonly Queue<(LogIndex Last, long Entries, long Bytes)> _given = new();
+    /// <summary>One item for each delivery that is not fully applied, oldest first: its last index and its size.</summary>
+    private readonly Queue<(LogIndex Last, long Entries, long Bytes)> _deliveries = new();
+
     private readonly RaftOptions _options;
 
     public ApplyQueue(RaftOptions options) => _options = options;
 
-    /// <summary>How many entries.</summary>
+    /// <summary>The number of entries that were delivered to the state machine and are not applied yet.</summary>
     public long Entries { get; private set; }
 
-    /// <summary>The bytes of the batches that hold it.</summary>
+    /// <summary>The size in bytes of the batches that were delivered to the state machine and are not applied yet.</summary>
     public long Bytes { get; private set; }
 
-    /// <summary>How many bytes more may be given; batches are not cut, so the last one may exceed it.</summary>
+    /// <summary>How many more bytes may be delivered to the state machine. Batches are not cut, so the last one may exceed this.</summary>
     public long RoomForBytes => Math.Max(0, _options.MaxUnappliedBytes - Bytes);
 
-    /// <summary>How many entries more may be given.</summary>
+    /// <summary>
+    /// How many more entries may be delivered to the state machine; 0 if the limit on either entries or bytes is reached.
+    /// </summary>
     public long Room => RoomForBytes == 0 ? 0 : Math.Max(0, _options.MaxUnappliedEntries - Entries);
 
-    /// <summary>So many entries of these batches are given, up to <paramref name="last"/>.</summary>
+    /// <summary>
+    /// Records a delivery to the state machine: <paramref name="entries"/> entries of these batches, up to index <paramref name="last"/>.
+    /// </summary>
     public void Add(long entries, LogIndex last, IReadOnlyList<EntryBatch> batches)
     {
         long bytes = 0;
@@ -29,17 +38,19 @@ internal sealed class ApplyQueue
             bytes += batches[i].Encoded.Length;
         }
 
-        _given.Enqueue((last, entries, bytes));
+        _deliveries.Enqueue((last, entries, bytes));
         Entries += entries;
         Bytes += bytes;
     }
 
-    /// <summary>Everything up to <paramref name="index"/> is applied.</summary>
-    public void Applied(LogIndex index)
+    /// <summary>
+    /// Removes the deliveries that the state machine has applied completely, now that it has reached <paramref name="index"/>.
+    /// </summary>
+    public void OnApplied(LogIndex index)
     {
-        while (_given.TryPeek(out (LogIndex Last, long Entries, long Bytes) oldest) && oldest.Last <= index)
+        while (_deliveries.TryPeek(out (LogIndex Last, long Entries, long Bytes) oldest) && oldest.Last <= index)
         {
-            _given.Dequeue();
+            _deliveries.Dequeue();
             Entries -= oldest.Entries;
             Bytes -= oldest.Bytes;
         }

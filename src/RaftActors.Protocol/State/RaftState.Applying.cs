@@ -1,102 +1,140 @@
 namespace RaftActors.Protocol;
 
-// What the state machine is given, and how far it may be behind.
+// The delivery of committed entries to the state machine, and the limits on its backlog.
 internal sealed partial class RaftState
 {
-    // Reads from the journal that may wait for the state machine while it applies again what the journal held at the start.
+    /// <summary>
+    /// How far the journal is read ahead of a state machine that replays the log after a start, in reads of
+    /// <see cref="RaftOptions.MaxAppendBytes"/>. It keeps the state machine busy without loading the whole log into memory.
+    /// </summary>
     private const int ReadAheadAtStart = 4;
 
-    private LogIndex _recoveredLast;
+    /// <summary>
+    /// The last index that the log had when this member started. Replaying the entries up to here does not count as a backlog.
+    /// </summary>
+    private LogIndex _lastIndexAtStart;
+
+    /// <summary>True once the state machine has failed and applies nothing any more. The member still stores the log and votes.</summary>
     private bool _applyingEnded;
 
-    /// <summary>Reads of entries that are no longer in memory.</summary>
+    /// <summary>The pending reads of log entries that are no longer in memory, and have to come from the journal.</summary>
     public EntryReads Reads { get; }
 
-    /// <summary>What the state machine was given and has not applied.</summary>
+    /// <summary>Counts the entries and bytes that were delivered to the state machine and are not applied yet.</summary>
     public ApplyQueue Applying { get; }
 
     /// <summary>
-    /// So much is committed and not applied that this member takes in no more. Entries that the journal held at the start do not count: a member that applies them again
-    /// would be of no use to the stream meanwhile. Nor does a state machine that applies nothing any more, or never did: waiting for it would have no end.
+    /// True if the backlog of committed but unapplied entries has reached its limit, so that this member accepts no more entries.
     /// </summary>
-    public bool IsApplyQueueFull =>
-        (Unapplied >= Options.MaxUnappliedEntries
-            || (Applying.Bytes >= Options.MaxUnappliedBytes && CommitIndex > HandedOver && HandedOver > _recoveredLast)
-            || (MayBeAhead && Log.BytesBetween(Log.DurableIndex, CommitIndex) >= Options.MaxUnappliedBytes))
-        && !_applyingEnded
-        && Membership.Find(Self) is not { Kind: MemberKind.LogOnly };
+    /// <remarks>
+    /// Entries that the journal held at the start do not count, or a member that replays them would be useless to the stream meanwhile. A
+    /// member whose state machine has failed, or that has none, is never full, because waiting for it would not end.
+    /// </remarks>
+    public bool IsApplyQueueFull => IsBacklogAtLimit && !_applyingEnded && Membership.Find(Self) is not { Kind: MemberKind.LogOnly };
 
     /// <summary>
-    /// A leader that was told to wait may continue. A state machine that has stopped with a backlog never works it off, and its member
-    /// still has to store the log, which may bring the decision to skip the entry.
+    /// True if a limit on the backlog is reached: by unapplied entries, by delivered bytes while more new entries wait, or by the committed
+    /// bytes that a leader which applies ahead of its disk has not stored yet.
+    /// </summary>
+    private bool IsBacklogAtLimit =>
+        UnappliedEntries >= Options.MaxUnappliedEntries
+        || (Applying.Bytes >= Options.MaxUnappliedBytes && CommitIndex > DeliveredIndex && DeliveredIndex > _lastIndexAtStart)
+        || (MayApplyAheadOfDisk && Log.BytesBetween(Log.DurableIndex, CommitIndex) >= Options.MaxUnappliedBytes);
+
+    /// <summary>
+    /// True if the backlog has shrunk to half its limits, so that a busy follower accepts entries again. Also true if the state machine has
+    /// failed: it will never work its backlog off, and the member still has to store the log, which may bring the decision to skip the
+    /// failing entry.
     /// </summary>
     public bool IsApplyQueueHalfEmpty =>
         _applyingEnded
         || (!IsApplyQueueFull
-            && Unapplied <= Options.MaxUnappliedEntries / 2
-            && (Applying.Bytes <= Options.MaxUnappliedBytes / 2 || CommitIndex == HandedOver));
+            && UnappliedEntries <= Options.MaxUnappliedEntries / 2
+            && (Applying.Bytes <= Options.MaxUnappliedBytes / 2 || CommitIndex == DeliveredIndex));
 
-    private long Unapplied => Log.Gaps.Count(LogIndex.Max(IsDoneUpTo, _recoveredLast), CommitIndex);
-
-    /// <summary>A leader may give its state machine what a quorum has on disk and its own disk has not yet (<see cref="RaftOptions.ApplyBeforeOwnDisk"/>, thesis section 10.2.1).</summary>
-    /// <remarks>Who only takes care, or is no longer wanted as a leader, serves nobody whom that would help.</remarks>
-    private bool MayBeAhead => Options.ApplyBeforeOwnDisk && Leadership is { TakesCare: false } && Membership.MayLead(Self);
-
-    /// <summary>What is applied, and of that, where it may be ahead of the disk, what is there too: a disk that stands still must not let a leader take in entries without end.</summary>
-    private LogIndex IsDoneUpTo => MayBeAhead ? LogIndex.Min(AppliedIndex, Log.DurableIndex) : AppliedIndex;
+    /// <summary>The number of committed entries in the state machine's backlog, without those that the log held at the start.</summary>
+    private long UnappliedEntries => Log.Gaps.Count(LogIndex.Max(BacklogBase, _lastIndexAtStart), CommitIndex);
 
     /// <summary>
-    /// How far a snapshot may go: what the state machine was given, and never more than this member's own disk has. A snapshot stands for a part of the log, so it waits for a log that it would be ahead of.
+    /// True if this leader may apply entries that a quorum has on disk before its own disk has them
+    /// (<see cref="RaftOptions.ApplyBeforeOwnDisk"/>, thesis section 10.2.1).
     /// </summary>
-    public LogIndex MayBeSnapshotUpTo
+    /// <remarks>A caretaker, or a leader that the membership no longer allows to lead, has no clients that would benefit.</remarks>
+    private bool MayApplyAheadOfDisk => Options.ApplyBeforeOwnDisk && Leadership is { IsCaretaker: false } && Membership.MayLead(Self);
+
+    /// <summary>
+    /// The index after which the backlog begins. It is the applied index, but no more than the durable index on a leader that applies ahead
+    /// of its disk. Otherwise a stalled disk would let that leader accept entries without limit.
+    /// </summary>
+    private LogIndex BacklogBase => MayApplyAheadOfDisk ? LogIndex.Min(AppliedIndex, Log.DurableIndex) : AppliedIndex;
+
+    /// <summary>
+    /// The highest index that a snapshot may cover: the entries must be delivered to the state machine, and be on this member's own disk. A
+    /// snapshot replaces a part of the log, so it must not be ahead of the log.
+    /// </summary>
+    public LogIndex MaxSnapshotIndex
     {
         get
         {
 #if RAFT_MUTANTS
             if (Mutants.Active == Mutant.SnapshotBeforeOwnDisk)
             {
-                return HandedOver;
+                return DeliveredIndex;
             }
 
 #endif
-            return LogIndex.Min(HandedOver, Log.DurableIndex);
+            return LogIndex.Min(DeliveredIndex, Log.DurableIndex);
         }
-    }
-
-    /// <summary>What a leader is told about the state machine. Members that apply nothing are as far as their disk.</summary>
-    public LogIndex ReportedApplied =>
-        _applyingEnded || Membership.Find(Self) is { Kind: MemberKind.LogOnly } ? Log.DurableIndex : AppliedIndex;
-
-    /// <summary>The state machine has been given everything that is committed, so it will have applied that in a moment.</summary>
-    public bool IsApplyingTheLast => HandedOver == CommitIndex && !_applyingEnded;
-
-    /// <summary>The state machine has failed: nothing waits for it any more.</summary>
-    public void EndApplying()
-    {
-        _applyingEnded = true;
-        HandOverCommitted();
-    }
-
-    /// <summary>Entries for the state machine have come from the journal, or could not be read: then they are asked for again.</summary>
-    public void OnReadForState(LogIndex first, IReadOnlyList<EntryBatch> batches)
-    {
-        // A snapshot may have taken the place of the log meanwhile.
-        LogIndex last = batches.Count > 0 ? LogIndex.Min(batches[^1].LastIndex, CommitIndex) : LogIndex.Zero;
-        if (_toRestore is null && !_applyingEnded && first == HandedOver.Next && last >= first)
-        {
-            HandOver(first, last, batches);
-        }
-
-        HandOverCommitted();
     }
 
     /// <summary>
-    /// Gives the shell what is committed and on this member's own disk. Raft would allow to apply sooner (a quorum has it on
-    /// disk), but then a state machine could be ahead of its own log after a crash. So only a leader does, and only when it is told to
-    /// (<see cref="RaftOptions.ApplyBeforeOwnDisk"/>).
+    /// The applied index that this follower reports to its leader. A member that applies nothing (log-only, or with a failed state machine)
+    /// reports its durable index instead, so that it does not appear to lag.
     /// </summary>
-    /// <remarks>No more than the state machine can take; the rest stays in the log, or on disk, until it has applied what it has.</remarks>
-    private void HandOverCommitted()
+    public LogIndex ReportedApplied =>
+        _applyingEnded || Membership.Find(Self) is { Kind: MemberKind.LogOnly } ? Log.DurableIndex : AppliedIndex;
+
+    /// <summary>
+    /// True if the state machine runs and has been given all committed entries, so that it will soon reach the commit index.
+    /// </summary>
+    public bool HasDeliveredAllCommitted => DeliveredIndex == CommitIndex && !_applyingEnded;
+
+    /// <summary>
+    /// Records that the state machine has failed. Its backlog then no longer holds up the delivery or acceptance of entries.
+    /// </summary>
+    public void EndApplying()
+    {
+        _applyingEnded = true;
+        DeliverCommitted();
+    }
+
+    /// <summary>
+    /// Delivers entries that were read from the journal to the state machine, if they are still the next ones that it needs, and continues
+    /// with the following ones. After a failed read, <paramref name="batches"/> is empty, and the entries are requested again.
+    /// </summary>
+    public void OnEntriesReadForStateMachine(LogIndex first, IReadOnlyList<EntryBatch> batches)
+    {
+        LogIndex last = batches.Count > 0 ? LogIndex.Min(batches[^1].LastIndex, CommitIndex) : LogIndex.Zero;
+
+        // A snapshot may have replaced the log during the read.
+        bool isStillNeeded = _toRestore is null && !_applyingEnded && first == DeliveredIndex.Next;
+        if (isStillNeeded && last >= first)
+        {
+            Deliver(first, last, batches);
+        }
+
+        DeliverCommitted();
+    }
+
+    /// <summary>
+    /// Delivers the next entries that are committed and on this member's own disk to the state machine, as far as its queue has room. A
+    /// snapshot that has replaced the log is restored first.
+    /// </summary>
+    /// <remarks>
+    /// Raft would allow applying as soon as a quorum has an entry, but after a crash the state machine could then be ahead of its own log.
+    /// So only a leader does that, and only with <see cref="RaftOptions.ApplyBeforeOwnDisk"/>.
+    /// </remarks>
+    private void DeliverCommitted()
     {
         if (_toRestore is { } restore)
         {
@@ -106,46 +144,59 @@ internal sealed partial class RaftState
             }
 
             _toRestore = null;
-            HandedOver = restore.Snapshot.Last.Index;
+            DeliveredIndex = restore.Snapshot.Last.Index;
             Effects.Add(new Effect.RestoreState(restore.Snapshot));
         }
 
-        LogIndex last = MayBeHandedOver();
-        if (last <= HandedOver)
+        LogIndex last = LastDeliverableIndex();
+        if (last <= DeliveredIndex)
         {
             return;
         }
 
         if (_applyingEnded)
         {
-            GiveUp(last);
+            DeliverWithoutApplying(last);
             return;
         }
 
-        LogIndex room = HandedOver + Applying.Room;
-        if (room == HandedOver)
+        LogIndex lastThatFits = DeliveredIndex + Applying.Room;
+        if (lastThatFits == DeliveredIndex)
         {
             return;
         }
 
-        LogIndex first = HandedOver.Next;
+        LogIndex first = DeliveredIndex.Next;
         if (first < Log.FirstInMemory)
         {
-            if (first <= _recoveredLast && Applying.Bytes >= ReadAheadAtStart * (long)Options.MaxAppendBytes)
-            {
-                // A start needs no more memory than what keeps the state machine busy. What it has applied leads to the next read.
-                return;
-            }
-
-            Reads.Ask(NodeId.None, first, LogIndex.Min(last, Log.FirstInMemory.Previous), Options.MaxAppendBytes);
+            RequestFromJournal(first, last);
             return;
         }
 
-        IReadOnlyList<EntryBatch> batches = Log.Covering(first, last, room, Applying.RoomForBytes);
-        HandOver(first, LogIndex.Min(last, batches[^1].LastIndex), batches);
+        IReadOnlyList<EntryBatch> batches = Log.Covering(first, last, lastThatFits, Applying.RoomForBytes);
+        Deliver(first, LogIndex.Min(last, batches[^1].LastIndex), batches);
     }
 
-    private LogIndex MayBeHandedOver()
+    /// <summary>
+    /// Requests committed entries that are no longer in memory from the journal, for the state machine. During the replay after a start it
+    /// reads only a little ahead, to save memory. The state machine's next progress report then triggers the next read.
+    /// </summary>
+    private void RequestFromJournal(LogIndex first, LogIndex last)
+    {
+        bool isReplaying = first <= _lastIndexAtStart;
+        if (isReplaying && Applying.Bytes >= ReadAheadAtStart * (long)Options.MaxAppendBytes)
+        {
+            return;
+        }
+
+        Reads.Request(NodeId.None, first, LogIndex.Min(last, Log.FirstInMemory.Previous), Options.MaxAppendBytes);
+    }
+
+    /// <summary>
+    /// Returns the highest index that may be delivered to the state machine: the commit index, but no more than this member's disk has,
+    /// unless it is a leader that may apply ahead of its disk.
+    /// </summary>
+    private LogIndex LastDeliverableIndex()
     {
 #if RAFT_MUTANTS
         if (Mutants.Active == Mutant.AppliesBeforeOwnDisk)
@@ -154,23 +205,29 @@ internal sealed partial class RaftState
         }
 
 #endif
-        return MayBeAhead ? CommitIndex : LogIndex.Min(CommitIndex, Log.DurableIndex);
+        return MayApplyAheadOfDisk ? CommitIndex : LogIndex.Min(CommitIndex, Log.DurableIndex);
     }
 
-    /// <summary>Nobody applies any more, but who waits for an entry has to be told that it is committed. Nobody waits for one that is no longer in memory.</summary>
-    private void GiveUp(LogIndex last)
+    /// <summary>
+    /// Reports entries as committed although the state machine has failed, so that the clients that wait for them get an answer. Entries
+    /// that are no longer in memory are left out, because no client waits for those.
+    /// </summary>
+    private void DeliverWithoutApplying(LogIndex last)
     {
-        LogIndex first = LogIndex.Max(HandedOver.Next, Log.FirstInMemory);
-        HandedOver = last;
+        LogIndex first = LogIndex.Max(DeliveredIndex.Next, Log.FirstInMemory);
+        DeliveredIndex = last;
         if (first <= last)
         {
             Effects.Add(new Effect.Commit(first, last, Log.Covering(first, last)));
         }
     }
 
-    private void HandOver(LogIndex first, LogIndex last, IReadOnlyList<EntryBatch> batches)
+    /// <summary>
+    /// Emits the effect that gives committed entries to the state machine, and counts them as its backlog until they are applied.
+    /// </summary>
+    private void Deliver(LogIndex first, LogIndex last, IReadOnlyList<EntryBatch> batches)
     {
-        HandedOver = last;
+        DeliveredIndex = last;
         Applying.Add(Log.Gaps.Count(first.Previous, last), last, batches);
         Effects.Add(new Effect.Commit(first, last, batches));
     }

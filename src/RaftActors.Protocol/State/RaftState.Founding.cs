@@ -6,23 +6,38 @@ internal sealed partial class RaftState
     /// <summary>The membership that this run was configured with; empty for a member that was told to join.</summary>
     public StreamMembership Configured { get; }
 
-    /// <summary>Null while the member is empty and has not heard enough from the listed nodes.</summary>
+    /// <summary>
+    /// The stored record of the members that the stream was founded with. It takes the place of the configured membership. Null while this
+    /// member is empty and has not heard enough from the listed nodes.
+    /// </summary>
     public Founding? Founding { get; private set; }
 
-    /// <summary>The member has no founding record yet: it may ask for pre-votes, which bind nobody, and do nothing else.</summary>
+    /// <summary>
+    /// True while this member has yet to store its founding record. It may ask for pre-votes, which bind nobody, and do nothing else.
+    /// </summary>
     public bool IsUnfounded => Options.StoresFounding && Founding is null;
 
     /// <summary>The stream's identity, or else the one that an uncommitted entry of this log proposes.</summary>
     public StreamIdentity LogIdentity => Identity.IsGiven ? Identity : Memberships.Identified.Identity;
 
-    /// <summary>A campaign would cast a real vote at once, before there is a founding record.</summary>
+    /// <summary>
+    /// True if this member has no founding record, and a campaign would cast a real vote at once, because there is no pre-vote or no other
+    /// voter. It must not campaign then.
+    /// </summary>
     private bool WouldVoteUnfounded => IsUnfounded && (!Options.PreVote || Membership.Voters.Length == 1);
 
-    /// <summary>A compaction that repeats everything which the deleted prefix of the journal may have said.</summary>
+    /// <summary>
+    /// Creates the journal event for a log compaction. It repeats the term, vote, incarnations and founding record, because the events
+    /// before it will be deleted.
+    /// </summary>
     public LogCompacted Compaction(SnapshotInfo snapshot, EntryId logBase, EntryId last) =>
         new(snapshot, logBase, last, TermState) { Incarnation = Incarnations.Own, Met = Incarnations.All, Founding = Founding };
 
-    private void Adopt(Founding? founding)
+    /// <summary>
+    /// Takes a founding record from a journal event, and makes its members the initial membership in place of the configured ones. So a
+    /// changed member list in the settings cannot change who votes. Does nothing if there is no record, or founding records are not in use.
+    /// </summary>
+    private void AdoptFounding(Founding? founding)
     {
         if (founding is null || !Options.StoresFounding)
         {
@@ -41,7 +56,10 @@ internal sealed partial class RaftState
         Memberships.ReplaceInitial(Options.Membership);
     }
 
-    /// <summary>An identity proves a committed entry, so members that know it elect nobody with an empty log.</summary>
+    /// <summary>
+    /// Records that index 1 is committed if the stream's identity is known, since an identity proves a committed entry. This member then
+    /// votes for no candidate with an empty log.
+    /// </summary>
     private void NoteFirstCommit()
     {
         if (Options.StoresFounding && Identity.IsGiven)

@@ -1,16 +1,35 @@
 namespace RaftActors.Protocol;
 
 /// <summary>
-/// The facts of one member (Raft paper, figure 2) and the only ways in which they change. What is durable changes by
-/// <see cref="Persist"/> alone; role and leader change through <see cref="RoleTransitions"/>.
+/// The state of one member (Raft paper, figure 2), and the only operations that change it. <see cref="RaftCore"/> owns it and shares it
+/// with its components. Durable state changes only through <see cref="Persist"/>; role and leader change through
+/// <see cref="RoleTransitions"/>.
 /// </summary>
 internal sealed partial class RaftState
 {
+    /// <summary>The sequence number of the newest journal write that was requested in this run, whether it is confirmed or not.</summary>
     private JournalMark _lastMark;
+
+    /// <summary>
+    /// The highest commit index that a <see cref="Protocol.TermState"/> event has recorded. After a restart, the commit index starts no
+    /// lower.
+    /// </summary>
     private LogIndex _recoveredCommit;
+
+    /// <summary>
+    /// Set only while a compaction is replayed at the start: the membership entries that the journal holds before it. Empty otherwise.
+    /// </summary>
     private IReadOnlyList<EntryBatch> _recoveredMemberships = [];
+
+    /// <summary>
+    /// A snapshot that has replaced the log, and the journal write that records this. Once that write is durable, the state machine is told
+    /// to restore the snapshot. No entries are delivered until then. Null if no restore is pending.
+    /// </summary>
     private (JournalMark Mark, SnapshotInfo Snapshot)? _toRestore;
 
+    /// <summary>
+    /// Creates the state of a member with an empty log. <see cref="Recover(RaftEvent)"/> then replays the journal into it.
+    /// </summary>
     public RaftState(RaftOptions options)
     {
         Options = options;
@@ -25,126 +44,176 @@ internal sealed partial class RaftState
         Clock = new ElectionClock(options, Timers, new SeededRandom(options.RandomSeed ^ options.Self.Value));
     }
 
+    /// <summary>The options in force. Tuning and the stored founding membership replace them while the member runs.</summary>
     public RaftOptions Options { get; private set; }
 
+    /// <summary>This member's ID.</summary>
     public NodeId Self => Options.Self;
 
-    /// <summary>What the current step asks the shell to do.</summary>
+    /// <summary>
+    /// The effects that the current step has produced so far, in order. <see cref="Begin"/> clears the list for the next step.
+    /// </summary>
     public List<Effect> Effects { get; } = [];
 
+    /// <summary>Holds votes and acknowledgements back until the journal has confirmed the writes that they depend on.</summary>
     public DurableOutbox Outbox { get; } = new();
 
+    /// <summary>Starts and stops the core's timers through effects, and recognizes stale ticks.</summary>
     public Timers Timers { get; }
 
+    /// <summary>The randomized election timeout of a follower, and the timeout of a candidate's vote round.</summary>
     public ElectionClock Clock { get; }
 
-    /// <summary>Whether this member rests.</summary>
+    /// <summary>Whether this member is quiesced: its stream is idle, so heartbeats and timers are stopped.</summary>
     public Quiescence Quiescence { get; }
 
+    /// <summary>This member's Raft log, including entries that are not durable yet.</summary>
     public RaftLog Log { get; }
 
-    /// <summary>Every membership that the log holds.</summary>
+    /// <summary>The memberships that the log holds, by index, so that a truncation can return to an earlier one.</summary>
     public MembershipHistory Memberships { get; }
 
-    /// <summary>Which incarnations are known; see <see cref="Introductions"/>.</summary>
+    /// <summary>
+    /// The incarnation IDs of this member and of the peers that it has met. A changed ID shows that a member has lost its journal.
+    /// </summary>
     public KnownIncarnations Incarnations { get; } = new();
 
-    /// <summary>Whether this member lost its journal.</summary>
+    /// <summary>What peers have reported about this member having lost its journal.</summary>
     public JournalLoss Loss { get; }
 
     /// <summary>The membership in force: the last one in the log, committed or not.</summary>
     public StreamMembership Membership => Memberships.Current;
 
-    /// <summary>The time that the current input came with.</summary>
+    /// <summary>The monotonic time of the current step. The core reads no clock itself.</summary>
     public TimeSpan Now { get; private set; }
 
+    /// <summary>The latest term that this member has entered (Raft paper, figure 2: currentTerm). It may not be durable yet.</summary>
     public Term Term { get; private set; }
 
-    /// <summary>The term that this member would campaign in.</summary>
-    public Term NextTerm =>
-        Options.EpochTerm > Term && (Epochs.IsDue(Term, Log.Last) || (Options.FoundsInEpoch && Log.Last == EntryId.Zero))
-            ? Options.EpochTerm
-            : Term.Next;
+    /// <summary>
+    /// The term that this member would campaign in. That is the current term plus one, unless the member has to begin a new epoch, as after
+    /// a restore. It then jumps to a term derived from the date, above all terms of the lost history (<see cref="Epochs"/>).
+    /// </summary>
+    public Term NextTerm
+    {
+        get
+        {
+            bool beginsEpoch = Epochs.IsDue(Term, Log.Last) || (Options.FoundsInEpoch && Log.Last == EntryId.Zero);
+            return beginsEpoch && Options.EpochTerm > Term ? Options.EpochTerm : Term.Next;
+        }
+    }
 
+    /// <summary>The candidate that this member has voted for in the current term; <see cref="NodeId.None"/> if it has not voted.</summary>
     public NodeId VotedFor { get; private set; }
 
-    /// <summary>Which history this member belongs to (<see cref="ForcedRecovery"/>).</summary>
+    /// <summary>The generation of the stream that this member belongs to. Each <see cref="ForcedRecovery"/> begins a new one.</summary>
     public Generation Generation { get; private set; }
 
-    /// <summary>The term in which that history began.</summary>
+    /// <summary>
+    /// The term in which the current <see cref="Generation"/> began. The member neither votes nor campaigns until its log has reached that
+    /// term.
+    /// </summary>
     public Term Since { get; private set; }
 
-    /// <summary>Which stream this member belongs to; nothing until that is certain. Never changes then.</summary>
+    /// <summary>
+    /// The stream's random identity, which tells it from streams of other clusters. It is unset until this member knows it for certain, and
+    /// never changes afterwards.
+    /// </summary>
     public StreamIdentity Identity { get; private set; }
 
-    /// <summary>Who has fenced this member off from which generation; null while it takes part.</summary>
+    /// <summary>
+    /// Set when a forced recovery has excluded this member for good: the new generation, and the peer that reported it. Null while the
+    /// member takes part.
+    /// </summary>
     public (Generation Generation, NodeId By)? FencedBy { get; private set; }
 
-    /// <summary>The term, the vote and the generation as they stand.</summary>
+    /// <summary>
+    /// The current term, vote, generation and identity as a journal event. Callers change it by <c>with</c>, and persist it.
+    /// </summary>
     public TermState TermState => new(Term, VotedFor) { Generation = Generation, Since = Since, Identity = Identity };
 
+    /// <summary>This member's current Raft role. <see cref="RoleTransitions"/> sets it.</summary>
     public Role Role { get; set; }
 
+    /// <summary>The leader of the current term, which may be this member; <see cref="NodeId.None"/> if none is known.</summary>
     public NodeId Leader { get; set; }
 
-    /// <summary>When the leader of this term was last heard; says nothing while none is known.</summary>
+    /// <summary>
+    /// When the current leader was last heard. A follower refuses votes for a while after that. Meaningless while no leader is known.
+    /// </summary>
     public TimeSpan LeaderHeardAt { get; set; }
 
-    /// <summary>When any leader was last heard, or this run began: a leader's lease counts on it, whatever term this member has entered since.</summary>
+    /// <summary>
+    /// When a leader of any term was last heard, or else when this run began. That leader's lease relies on this member not voting for a
+    /// minimum election timeout afterwards, so a new term does not reset it.
+    /// </summary>
     public TimeSpan LeaderContactAt { get; set; }
 
-    /// <summary>The round of votes or pre-votes; null outside of one.</summary>
+    /// <summary>The answers in the current round of votes or pre-votes; null unless this member is a candidate or pre-candidate.</summary>
     public VoteTally? Tally { get; set; }
 
-    /// <summary>What only a leader has; null for everybody else.</summary>
+    /// <summary>The state that only a leader has, such as the progress of its peers; null if this member does not lead.</summary>
     public Leadership? Leadership { get; set; }
 
     /// <summary>The highest index known to be committed.</summary>
     public LogIndex CommitIndex { get; private set; }
 
     /// <summary>
-    /// What a leader has said to be committed, whether this member has it or not. Nobody who lacks it can be elected: where the votes say otherwise, a disk among the voters has forgotten what it acknowledged.
+    /// The highest commit index that a leader has announced, even if this member's log is shorter. The member votes for no candidate whose
+    /// log ends before it. Such a candidate could win only if a voter's disk had lost entries that it acknowledged.
     /// </summary>
     public LogIndex KnownCommitted { get; private set; }
 
-    /// <summary>The highest index handed to the shell as committed. Not behind what is on this member's own disk, except for a leader that may be ahead (<see cref="RaftOptions.ApplyBeforeOwnDisk"/>).</summary>
-    public LogIndex HandedOver { get; private set; }
+    /// <summary>
+    /// The highest committed index that was delivered to the runtime for the state machine. It does not exceed this member's durable index,
+    /// except on a leader with <see cref="RaftOptions.ApplyBeforeOwnDisk"/>.
+    /// </summary>
+    public LogIndex DeliveredIndex { get; private set; }
 
-    /// <summary>What the state machine has applied.</summary>
+    /// <summary>The last index that the state machine has reported as applied (Raft paper, figure 2: lastApplied).</summary>
     public LogIndex AppliedIndex { get; private set; }
 
     /// <summary>
-    /// The last index at which this log is known to match the leader of the current term. A leader never takes back what it
-    /// has sent, so this cannot be truncated within the term; acknowledgements never claim more.
+    /// The last index at which this log is known to match that of the current term's leader; reset in each new term. A leader never takes
+    /// back what it has sent, so these entries cannot be truncated within the term. Acknowledgements never claim more.
     /// </summary>
     public LogIndex MatchedThisTerm { get; private set; }
 
     /// <summary>The newest snapshot on this member's disk; null when there is none.</summary>
     public SnapshotInfo? Snapshot { get; private set; }
 
-    /// <summary>The newest write asked for.</summary>
+    /// <summary>The sequence number of the newest journal write that was requested, whether it is confirmed or not.</summary>
     public JournalMark LastMark => _lastMark;
 
-    /// <summary>The write that holds the current term and vote.</summary>
+    /// <summary>The journal write that holds the current term and vote. No vote or acknowledgement is sent before it is durable.</summary>
     public JournalMark TermMark { get; private set; }
 
-    /// <summary>Up to where a snapshot stands for the log, and the state machine does not need it either.</summary>
+    /// <summary>
+    /// The highest index up to which the log may be compacted: a snapshot covers these entries, and the state machine has applied them.
+    /// </summary>
     public LogIndex MayForgetUpTo => LogIndex.Min(Snapshot?.Last.Index ?? LogIndex.Zero, AppliedIndex);
 
     public bool IsLeader => Role == Role.Leader;
 
     /// <summary>
-    /// This member was started to join a stream and has heard nothing of it yet. It may be a former member that has lost its journal, and
-    /// with it the memory of its votes: it gives none before a leader has taken it in.
+    /// True while this member must neither vote nor campaign, because it is not an established member yet. It may be a former member that
+    /// has lost its journal, and with it the record of its votes, so it casts none before a leader has added it.
     /// </summary>
-    /// <remarks>The same for a member that follows a forced recovery, until it has what that began with.</remarks>
-    public bool IsJoining => Membership.Members.IsEmpty || Log.Last.Term < Since || Loss.Applies || IsBeforeItsTenure
+    /// <remarks>
+    /// The cases are, in order: it knows no membership; its log has not reached the start of a forced recovery; peers report that it lost
+    /// its journal; its log has not reached the entry that added it; it would vote before the stream's founding is stored.
+    /// </remarks>
+    public bool IsJoining =>
+        Membership.Members.IsEmpty
+        || Log.Last.Term < Since
+        || Loss.Applies
+        || IsBeforeItsTenure
         || WouldVoteUnfounded;
 
     /// <summary>
-    /// The log has not come to the entry that took this member in, or it is not known yet which one that is. On the way there the log may
-    /// name it as a voter of a former tenure, whose votes and acknowledgements it has lost with its journal: until then it neither votes
-    /// nor stands for election.
+    /// True while the log has not reached the entry that added this member, or the member does not know yet which entry that is. Earlier
+    /// entries may name it as a voter of a former tenure (period of membership), whose votes and acknowledgements it has lost with its
+    /// journal. So it neither votes nor campaigns until then.
     /// </summary>
     /// <remarks>
     /// A member is added again only when its removal is committed. So a log that has come to the entry, or has one of a later term, holds
@@ -170,47 +239,61 @@ internal sealed partial class RaftState
         }
     }
 
-    /// <summary>The stream went on without this member, as a member of it has said. Forgotten when a leader turns up.</summary>
+    /// <summary>
+    /// True after a peer has answered a vote request by saying that this member was removed from the stream. The member then stops
+    /// campaigning. The flag is cleared when a leader contacts it.
+    /// </summary>
     public bool WasRemoved { get; set; }
 
-    /// <summary>Learners have no vote, and a log-only member serves no clients; but see <see cref="IsLogOnlyVoter"/>.</summary>
+    /// <summary>
+    /// True if the membership allows this member to lead, which takes a full voter. Learners have no vote, and a log-only member serves no
+    /// clients (but see <see cref="IsLogOnlyVoter"/>).
+    /// </summary>
     /// <remarks>
-    /// Who loses that right keeps it until the entry that says so is committed: it may be the only one whose log is long enough to bring the others to it (thesis
-    /// section 4.2.2, "a server that is not part of its own latest configuration should still start new elections").
+    /// A member that loses this right keeps it until that membership entry is committed, because it may be the only one whose log is long
+    /// enough to replicate the entry (thesis section 4.2.2, "a server that is not part of its own latest configuration should still start
+    /// new elections").
     /// </remarks>
     public bool MayCampaign =>
         Membership.MayLead(Self)
         || (Memberships.CurrentIndex > CommitIndex && Memberships.At(Memberships.CurrentIndex.Previous).Membership.MayLead(Self));
 
     /// <summary>
-    /// A log-only member with a vote. It may hold what no electable voter has (the leader crashed before its own disk had it), and then it refuses them all its vote. So when nobody has led for long,
-    /// it may lead as a caretaker, for as long as it takes to bring one of them up to date (braft: a witness that is elected hands over at once).
+    /// True if this member is a witness: it votes and stores the log, but has no state machine. It may hold entries that no full voter has,
+    /// if the leader crashed before its own disk had them, and then it refuses all of them its vote. So after a long time without a leader
+    /// it may lead as a caretaker, until a full voter is up to date (as in braft, where an elected witness transfers leadership).
     /// </summary>
     public bool IsLogOnlyVoter => !MayCampaign && Membership.IsVoter(Self) && Membership.Find(Self) is { Kind: MemberKind.LogOnly };
 
-    /// <summary>When this member last led; a caretaker that handed over lets the others try before it stands again.</summary>
+    /// <summary>
+    /// When this member last stopped leading. A caretaker waits several election timeouts from then before it campaigns again, so that the
+    /// other voters can try first.
+    /// </summary>
     public TimeSpan LedUntil { get; set; } = TimeSpan.MinValue;
 
-    /// <summary>Other options from now on; only such as nobody was promised anything about.</summary>
+    /// <summary>
+    /// Changes options of the running member. <see cref="RaftTuning"/> offers only those that no guarantee to a peer or client depends on.
+    /// </summary>
     public void Tune(RaftTuning tuning)
     {
         Options = tuning.ApplyTo(Options);
         Clock.Options = Options;
     }
 
-    /// <summary>The peer has answered this leader within the shortest election timeout.</summary>
+    /// <summary>True if this leader has heard from the peer within the minimum election timeout, so that it counts as reachable.</summary>
     public bool IsHeard(PeerProgress peer) => Now - peer.LastHeard < Options.ElectionTimeoutMin;
 
-    /// <summary>Begins a step.</summary>
+    /// <summary>Begins a step: discards the effects of the previous one, and advances <see cref="Now"/>, which never goes back.</summary>
     public void Begin(TimeSpan now)
     {
         Effects.Clear();
         Now = now > Now ? now : Now;
     }
 
+    /// <summary>Adds an effect to those that the current step returns to the runtime.</summary>
     public void Emit(Effect effect) => Effects.Add(effect);
 
-    /// <summary>Nothing is due any more.</summary>
+    /// <summary>Stops all timers of the core, for a member that ceases to take part.</summary>
     public void StopTimers()
     {
         Clock.Stop();
@@ -220,15 +303,21 @@ internal sealed partial class RaftState
         }
     }
 
-    /// <summary>Sends what claims nothing about the disk.</summary>
+    /// <summary>Sends a message at once. The constraint admits only messages that claim nothing about this member's disk.</summary>
     public void Send<T>(NodeId to, T message)
         where T : PeerMessage, IMayLeaveAtOnce => Effects.Add(Effect.Send.AtOnce(to, message));
 
-    /// <summary>Sends what must not leave before the write <paramref name="needs"/> and the current term are on disk.</summary>
+    /// <summary>
+    /// Sends a vote or an acknowledgement as soon as both the journal write <paramref name="needs"/> and the current term and vote are
+    /// durable, so that a crash cannot take back what the message claims.
+    /// </summary>
     public void Promise<T>(JournalMark needs, NodeId to, T message)
         where T : PeerMessage, IPromise => Outbox.Hold(needs > TermMark ? needs : TermMark, to, message, Effects);
 
-    /// <summary>Asks for a write and lets it take effect. Effects that rely on it wait in the outbox for its mark.</summary>
+    /// <summary>
+    /// Asks the runtime to write an event to the journal, and applies the event to this state at once. Messages that depend on the write
+    /// wait in the <see cref="Outbox"/> until the journal confirms it.
+    /// </summary>
     public void Persist(RaftEvent fact)
     {
         _lastMark = _lastMark.Next;
@@ -241,10 +330,10 @@ internal sealed partial class RaftState
         Apply(fact, _lastMark);
     }
 
-    /// <summary>Replays one event of the journal, through the same method as live operation.</summary>
+    /// <summary>Replays one event of the journal at the start. It is applied like a new event, but counts as durable already.</summary>
     public void Recover(RaftEvent fact) => Apply(fact, JournalMark.Zero);
 
-    /// <summary>Replays a compaction, with the memberships that stand in the log in front of it.</summary>
+    /// <summary>Replays a compaction at the start, together with the membership entries that the journal holds before it.</summary>
     public void Recover(LogCompacted compacted, IReadOnlyList<EntryBatch> memberships)
     {
         _recoveredMemberships = memberships;
@@ -252,54 +341,70 @@ internal sealed partial class RaftState
         _recoveredMemberships = [];
     }
 
-    /// <summary>After recovery: how far the state machine is restored. Everything up to the newest snapshot is known to be committed.</summary>
-    public void StateIsAt(LogIndex? index)
+    /// <summary>
+    /// Ends the replay of the journal: sets the applied and commit indexes from the index that the state machine was restored to.
+    /// Everything up to there, and up to the newest snapshot, is known to be committed.
+    /// </summary>
+    /// <param name="index">The state machine's applied index; null if it is that of the newest snapshot.</param>
+    public void EndReplay(LogIndex? index)
     {
         LogIndex snapshot = Snapshot?.Last.Index ?? LogIndex.Zero;
-        HandedOver = index ?? snapshot;
+        DeliveredIndex = index ?? snapshot;
         Invariant.That(
-            HandedOver >= Log.Base.Index && HandedOver <= Log.Last.Index,
-            $"The state machine is restored to index {HandedOver}, but the log holds the entries after {Log.Base} up to {Log.Last}.");
-        AppliedIndex = HandedOver;
-        _recoveredLast = Log.Last.Index;
-        CommitIndex = LogIndex.Max(LogIndex.Max(snapshot, HandedOver), _recoveredCommit);
+            DeliveredIndex >= Log.Base.Index && DeliveredIndex <= Log.Last.Index,
+            $"The state machine is restored to index {DeliveredIndex}, but the log holds the entries after {Log.Base} up to {Log.Last}.");
+        AppliedIndex = DeliveredIndex;
+        _lastIndexAtStart = Log.Last.Index;
+        CommitIndex = LogIndex.Max(LogIndex.Max(snapshot, DeliveredIndex), _recoveredCommit);
     }
 
-    /// <summary>The member starts: what is known to be committed is handed over.</summary>
+    /// <summary>
+    /// Called when the member starts: adopts the stream's identity if its entry is committed, and delivers the entries that are known to be
+    /// committed to the state machine.
+    /// </summary>
     public void BeginToApply()
     {
         NoteFirstCommit();
         AdoptIdentity();
-        HandOverCommitted();
+        DeliverCommitted();
     }
 
-    /// <summary>This member belongs to that stream, as the log says or a member of it: from now on it hears no other. On disk, so that it holds after a restart, when nothing is known to be committed.</summary>
-    public void BelongTo(StreamIdentity identity)
+    /// <summary>
+    /// Adopts the stream's identity, learned from the log or from a member. From now on, messages with another identity are rejected. The
+    /// identity is persisted, because after a restart the entry that holds it is not known to be committed.
+    /// </summary>
+    public void PersistIdentity(StreamIdentity identity)
     {
         Persist(TermState with { Identity = identity });
         NoteFirstCommit();
         Effects.Add(new Effect.StreamIdentified(identity));
     }
 
-    /// <summary>The journal has confirmed all writes up to <paramref name="mark"/>.</summary>
+    /// <summary>
+    /// Records that the journal has confirmed all writes up to <paramref name="mark"/>. Releases the messages that waited for them,
+    /// delivers committed entries to the state machine, and evicts entries that nobody needs from memory.
+    /// </summary>
     public void ConfirmDurable(JournalMark mark)
     {
         Invariant.That(mark <= _lastMark, "The journal confirmed a write that nobody asked for.");
         Log.ConfirmDurable(mark);
         Outbox.Release(mark, Effects);
-        HandOverCommitted();
-        Log.ForgetBefore(NeededInMemory());
+        DeliverCommitted();
+        Log.EvictBefore(FirstIndexNeededInMemory());
     }
 
-    /// <summary>The first index that the state machine or a live peer has not got yet. Who is silent may be so for long: it reads from the journal what it lacks then.</summary>
-    private LogIndex NeededInMemory()
+    /// <summary>
+    /// Returns the first index that the state machine or a reachable peer still needs. Silent peers do not count, because they may stay
+    /// away for long. Their entries are read from the journal when they return.
+    /// </summary>
+    private LogIndex FirstIndexNeededInMemory()
     {
-        LogIndex needed = HandedOver.Next;
+        LogIndex needed = DeliveredIndex.Next;
         if (Leadership is { } leadership)
         {
             foreach (PeerProgress peer in leadership.Peers)
             {
-                if (Now - peer.LastHeard < Options.ElectionTimeoutMin)
+                if (IsHeard(peer))
                 {
                     needed = LogIndex.Min(needed, peer.Match.Next);
                 }
@@ -309,13 +414,18 @@ internal sealed partial class RaftState
         return needed;
     }
 
-    /// <summary>The leader says how far it has committed.</summary>
+    /// <summary>Raises <see cref="KnownCommitted"/> to a commit index that was announced, whether this log has reached it or not.</summary>
     public void HeardOfCommit(LogIndex commit) => KnownCommitted = LogIndex.Max(KnownCommitted, commit);
 
-    /// <summary>The log matches the current leader's up to <paramref name="index"/>.</summary>
+    /// <summary>
+    /// Records that this log matches the current leader's up to <paramref name="index"/>. The matched index never falls within a term.
+    /// </summary>
     public void MatchedUpTo(LogIndex index) => MatchedThisTerm = LogIndex.Max(MatchedThisTerm, index);
 
-    /// <summary>More is known to be committed (Raft paper section 5.3); never less.</summary>
+    /// <summary>
+    /// Raises the commit index (Raft paper section 5.3), and delivers the newly committed entries to the state machine. A lower index is
+    /// ignored, and one in a gap of the log is rounded down to the entry before the gap.
+    /// </summary>
     public void AdvanceCommit(LogIndex commit)
     {
         Invariant.That(commit <= Log.Last.Index, "An index beyond the end of the log was treated as committed.");
@@ -327,60 +437,47 @@ internal sealed partial class RaftState
 
         CommitIndex = commit;
         AdoptIdentity();
-        HandOverCommitted();
+        DeliverCommitted();
     }
 
-    /// <summary>The identity that the log gives the stream counts when it is committed: before, another leader may give it another one.</summary>
+    /// <summary>
+    /// Adopts the stream identity that a log entry holds, once that entry is committed. Until then another leader could replace the entry
+    /// and choose a different identity.
+    /// </summary>
     private void AdoptIdentity()
     {
-        if (Options.Identifies && !Identity.IsGiven && Memberships.Identified is { Identity.IsGiven: true } given && given.At <= CommitIndex)
+        bool lacksIdentity = Options.Identifies && !Identity.IsGiven;
+        if (lacksIdentity && Memberships.Identified is { Identity.IsGiven: true } given && given.At <= CommitIndex)
         {
-            BelongTo(given.Identity);
+            PersistIdentity(given.Identity);
         }
     }
 
-    /// <summary>The state machine reports how far it is.</summary>
+    /// <summary>
+    /// Records that the state machine has applied everything up to <paramref name="index"/>, and delivers more committed entries to it if
+    /// that has made room.
+    /// </summary>
     public void ReportApplied(LogIndex index)
     {
         Invariant.That(
-            index >= AppliedIndex && index <= HandedOver,
-            $"The state machine reports index {index} as applied; it was at {AppliedIndex} and was given entries up to {HandedOver}.");
+            index >= AppliedIndex && index <= DeliveredIndex,
+            $"The state machine reports index {index} as applied; it was at {AppliedIndex} and was given entries up to {DeliveredIndex}.");
         AppliedIndex = index;
-        Applying.Applied(index);
-        HandOverCommitted();
+        Applying.OnApplied(index);
+        DeliverCommitted();
     }
 
+    /// <summary>
+    /// Applies a journal event to the state in memory. Both new events and those replayed at the start pass through here.
+    /// </summary>
+    /// <param name="fact">The event.</param>
+    /// <param name="mark">The write that makes the event durable; <see cref="JournalMark.Zero"/> for an event that is replayed.</param>
     private void Apply(RaftEvent fact, JournalMark mark)
     {
         switch (fact)
         {
             case TermState state:
-                Invariant.That(state.Term >= Term, $"Term {state.Term} would follow term {Term}.");
-                Invariant.That(
-                    state.Term > Term || VotedFor.IsNone || VotedFor == state.VotedFor,
-                    $"In term {Term} the vote of {VotedFor} would become one for {state.VotedFor}.");
-                Invariant.That(state.Generation >= Generation, $"Generation {state.Generation} would follow generation {Generation}.");
-                if (state.Term > Term || state.Generation > Generation)
-                {
-                    MatchedThisTerm = LogIndex.Zero;
-                }
-
-                // A vote that is on disk stays there when something else is written down beside it.
-                bool saysMore = state.Term != Term || state.VotedFor != VotedFor || state.Generation != Generation;
-
-                if (state.Generation > Generation)
-                {
-                    // A forced recovery gives up what the survivors lack.
-                    KnownCommitted = LogIndex.Zero;
-                }
-
-                Term = state.Term;
-                VotedFor = state.VotedFor;
-                Generation = state.Generation;
-                Since = state.Since;
-                Identity = state.Identity.IsGiven ? state.Identity : Identity;
-                _recoveredCommit = LogIndex.Max(_recoveredCommit, state.Committed);
-                TermMark = saysMore ? mark : TermMark;
+                ApplyTermState(state, mark);
                 break;
 
             case RecoveryForced forced:
@@ -391,7 +488,7 @@ internal sealed partial class RaftState
 
             case IncarnationTaken taken:
                 Incarnations.Apply(taken, mark);
-                Adopt(taken.Founding);
+                AdoptFounding(taken.Founding);
                 break;
 
             case MemberMet met:
@@ -403,26 +500,19 @@ internal sealed partial class RaftState
                 break;
 
             case EntriesAppended appended:
-                Invariant.That(appended.Batch.Term <= Term, $"Entries of term {appended.Batch.Term} would be appended in term {Term}.");
-                Invariant.That(
-                    appended.Batch.FirstIndex > CommitIndex && appended.Batch.FirstIndex > MatchedThisTerm,
-                    $"Entries from {appended.Batch.FirstIndex} on would go; up to {LogIndex.Max(CommitIndex, MatchedThisTerm)} they are committed or acknowledged.");
-                Log.Append(appended.Batch, mark);
-                if (Memberships.OnAppended(appended.Batch) && mark != JournalMark.Zero)
-                {
-                    Effects.Add(new Effect.MembershipChanged(Membership, Memberships.CurrentIndex));
-                }
-
+                ApplyAppend(appended.Batch, mark);
                 break;
 
             case EntriesOnDisk stored:
-                Invariant.That(stored.Term <= Term && stored.First > CommitIndex, $"Entries of term {stored.Term} from {stored.First} on would be replayed in term {Term}.");
+                Invariant.That(
+                    stored.Term <= Term && stored.First > CommitIndex,
+                    $"Entries of term {stored.Term} from {stored.First} on would be replayed in term {Term}.");
                 Log.AppendStored(stored);
                 Memberships.ForgetFrom(stored.First);
                 break;
 
             case LogCompacted compacted:
-                Apply(compacted, mark);
+                ApplyCompaction(compacted, mark);
                 break;
 
             default:
@@ -430,53 +520,132 @@ internal sealed partial class RaftState
         }
     }
 
-    private void Apply(LogCompacted compacted, JournalMark mark)
+    /// <summary>
+    /// Takes the term, vote and generation from a journal event. Asserts that neither term nor generation goes back, and that a vote does
+    /// not change within its term.
+    /// </summary>
+    private void ApplyTermState(TermState state, JournalMark mark)
     {
+        Invariant.That(state.Term >= Term, $"Term {state.Term} would follow term {Term}.");
         Invariant.That(
-            compacted.Base.Index <= compacted.Snapshot.Last.Index && compacted.Snapshot.Last.Index >= (Snapshot?.Last.Index ?? LogIndex.Zero),
-            $"A log with {Snapshot} would be compacted to {compacted.Base} with {compacted.Snapshot}.");
-        if (mark == JournalMark.Zero)
+            state.Term > Term || VotedFor.IsNone || VotedFor == state.VotedFor,
+            $"In term {Term} the vote of {VotedFor} would become one for {state.VotedFor}.");
+        Invariant.That(state.Generation >= Generation, $"Generation {state.Generation} would follow generation {Generation}.");
+        if (state.Term > Term || state.Generation > Generation)
         {
-            // Recovery: this event stands for all before it.
-            Term = compacted.State.Term;
-            VotedFor = compacted.State.VotedFor;
-            Generation = compacted.State.Generation;
-            Since = compacted.State.Since;
-            Identity = compacted.State.Identity;
-            Incarnations.Restore(compacted);
-            Adopt(compacted.Founding);
+            MatchedThisTerm = LogIndex.Zero;
         }
 
-        bool isReplaced = compacted.Base.Index > Log.Last.Index || !Log.Matches(compacted.Base);
-        if (!isReplaced)
+        // Replies need not wait for a write that only repeats the term and vote, for example to store the identity.
+        if (state.Term != Term || state.VotedFor != VotedFor || state.Generation != Generation)
         {
-            Log.CompactTo(compacted.Base);
+            TermMark = mark;
+        }
+
+        if (state.Generation > Generation)
+        {
+            // A forced recovery gives up the committed entries that the survivors lack.
+            KnownCommitted = LogIndex.Zero;
+        }
+
+        Term = state.Term;
+        VotedFor = state.VotedFor;
+        Generation = state.Generation;
+        Since = state.Since;
+        Identity = state.Identity.IsGiven ? state.Identity : Identity;
+        _recoveredCommit = LogIndex.Max(_recoveredCommit, state.Committed);
+    }
+
+    /// <summary>
+    /// Appends a batch to the log in memory, replacing any entries from its first index on. Asserts that none of those is committed or
+    /// acknowledged. Unless the journal is being replayed, a resulting change of the membership is reported to the runtime.
+    /// </summary>
+    private void ApplyAppend(EntryBatch batch, JournalMark mark)
+    {
+        Invariant.That(batch.Term <= Term, $"Entries of term {batch.Term} would be appended in term {Term}.");
+        LogIndex lastKept = LogIndex.Max(CommitIndex, MatchedThisTerm);
+        Invariant.That(
+            batch.FirstIndex > lastKept,
+            $"Entries from {batch.FirstIndex} on would go; up to {lastKept} they are committed or acknowledged.");
+        Log.Append(batch, mark);
+        bool hasMembershipChanged = Memberships.OnAppended(batch);
+        if (hasMembershipChanged && mark != JournalMark.Zero)
+        {
+            Effects.Add(new Effect.MembershipChanged(Membership, Memberships.CurrentIndex));
+        }
+    }
+
+    /// <summary>
+    /// Applies a compaction. If the log holds the new base entry, only the prefix up to it is dropped. If not, as with a snapshot from the
+    /// leader, the snapshot replaces the whole log.
+    /// </summary>
+    private void ApplyCompaction(LogCompacted compacted, JournalMark mark)
+    {
+        LogIndex snapshotIndex = compacted.Snapshot.Last.Index;
+        Invariant.That(
+            compacted.Base.Index <= snapshotIndex && snapshotIndex >= (Snapshot?.Last.Index ?? LogIndex.Zero),
+            $"A log with {Snapshot} would be compacted to {compacted.Base} with {compacted.Snapshot}.");
+        bool isReplay = mark == JournalMark.Zero;
+        if (isReplay)
+        {
+            RestoreFromCompaction(compacted);
+        }
+
+        bool replacesLog = compacted.Base.Index > Log.Last.Index || !Log.Matches(compacted.Base);
+        if (replacesLog)
+        {
+            ReplaceLogWithSnapshot(compacted, mark);
         }
         else
         {
-            LogIndex last = compacted.Snapshot.Last.Index;
-            Invariant.That(
-                compacted.Base == compacted.Snapshot.Last && last > CommitIndex && last > MatchedThisTerm,
-                $"{compacted.Snapshot} would replace a log that is committed or acknowledged up to {LogIndex.Max(CommitIndex, MatchedThisTerm)}.");
-            Log.Reset(compacted.Base, mark);
-            CommitIndex = last;
-            _toRestore = (mark, compacted.Snapshot);
+            Log.CompactTo(compacted.Base);
         }
 
         Snapshot = compacted.Snapshot;
-        if (mark == JournalMark.Zero || isReplaced)
+        if (isReplay || replacesLog)
         {
             Memberships.StartFrom(compacted.Snapshot, _recoveredMemberships);
         }
         else
         {
-            Memberships.ForgetBefore(compacted.Snapshot.Last.Index);
+            Memberships.ForgetBefore(snapshotIndex);
         }
 
         Incarnations.ForgetAllBut(Memberships, Self);
-        if (isReplaced && mark != JournalMark.Zero)
+        if (replacesLog && !isReplay)
         {
             Effects.Add(new Effect.MembershipChanged(Membership, Memberships.CurrentIndex));
         }
+    }
+
+    /// <summary>
+    /// Restores the term, vote, incarnations and founding record from a compaction that is replayed at the start. The event repeats them,
+    /// because the earlier events that held them may have been deleted.
+    /// </summary>
+    private void RestoreFromCompaction(LogCompacted compacted)
+    {
+        Term = compacted.State.Term;
+        VotedFor = compacted.State.VotedFor;
+        Generation = compacted.State.Generation;
+        Since = compacted.State.Since;
+        Identity = compacted.State.Identity;
+        Incarnations.Restore(compacted);
+        AdoptFounding(compacted.Founding);
+    }
+
+    /// <summary>
+    /// Discards the whole log in favor of a snapshot that is beyond everything committed or acknowledged here. The state machine restores
+    /// the snapshot once the write <paramref name="mark"/> is durable.
+    /// </summary>
+    private void ReplaceLogWithSnapshot(LogCompacted compacted, JournalMark mark)
+    {
+        LogIndex last = compacted.Snapshot.Last.Index;
+        LogIndex lastKept = LogIndex.Max(CommitIndex, MatchedThisTerm);
+        Invariant.That(
+            compacted.Base == compacted.Snapshot.Last && last > lastKept,
+            $"{compacted.Snapshot} would replace a log that is committed or acknowledged up to {lastKept}.");
+        Log.Reset(compacted.Base, mark);
+        CommitIndex = last;
+        _toRestore = (mark, compacted.Snapshot);
     }
 }

@@ -1,18 +1,29 @@
 namespace RaftActors.Protocol;
 
-/// <summary>Numbers the starts of the core's timers, so that a tick of an earlier start is known and ignored.</summary>
+/// <summary>
+/// Starts and stops the core's timers through effects; the runtime runs them. Each start gets a generation number, so that a late tick of
+/// an earlier start is recognized and ignored.
+/// </summary>
 internal sealed class Timers
 {
+    /// <summary>The effects of the current step, shared with <see cref="RaftState"/>. Starts and stops of timers are added to it.</summary>
     private readonly List<Effect> _effects;
+
+    /// <summary>The generation of the latest start of each running timer. A timer that has elapsed or was stopped has no item.</summary>
     private readonly Dictionary<RaftTimer, long> _running = [];
+
+    /// <summary>The generation number of the most recent start of any timer.</summary>
     private long _generation;
 
     public Timers(List<Effect> effects) => _effects = effects;
 
-    /// <summary>Starts or restarts a timer.</summary>
+    /// <summary>
+    /// Asks the runtime to start a timer. If the timer is running already, the tick of its earlier start will be ignored.
+    /// </summary>
     public void Start(RaftTimer timer, TimeSpan after)
     {
-        _running[timer] = ++_generation;
+        _generation++;
+        _running[timer] = _generation;
         _effects.Add(new Effect.StartTimer(timer, _generation, after));
     }
 
@@ -28,8 +39,9 @@ internal sealed class Timers
         }
     }
 
-    /// <summary>Takes a tick: true when it belongs to the latest start, which is thereby used up.</summary>
-    public bool Take(RaftTimer timer, long generation)
+    /// <summary>Accepts a tick if it belongs to the timer's latest start, and marks the timer as no longer running.</summary>
+    /// <returns>False for a stale tick of a timer that was stopped or restarted since; the caller ignores it.</returns>
+    public bool TryAcceptTick(RaftTimer timer, long generation)
     {
         if (!_running.TryGetValue(timer, out long current) || current != generation)
         {

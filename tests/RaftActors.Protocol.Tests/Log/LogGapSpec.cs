@@ -81,7 +81,7 @@ public sealed class LogGapSpec
         Assert.Equal([Far, new(10), new(5), default], ((long[])[10, 11, 16, 99]).Select(n => log.Gaps.Back(log.Last.Index, n)));
         Assert.Equal(new LogIndex(10), log.BoundaryUpTo(new LogIndex(300)));
         Assert.False(log.Matches(new EntryId(Gap.Term, Far.Previous)));
-        Assert.Equal(log.BytesBehind(new LogIndex(10)), log.BytesBehind(new LogIndex(300)));
+        Assert.Equal(log.BytesAfter(new LogIndex(10)), log.BytesAfter(new LogIndex(300)));
         Assert.InRange(log.FirstWithin(log.Last.Index, 200) - Far, 4, 6);
         Assert.Equal(entriesInMemory == 1 ? 1 : 21, log.EntriesInMemory);
     }

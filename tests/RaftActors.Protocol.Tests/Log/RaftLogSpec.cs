@@ -72,7 +72,7 @@ public sealed class RaftLogSpec
                 Assert.Equal(Mark(held.IndexOf(batch) + 1), _log.MarkOf(entry.Id.Index));
             }
 
-            Assert.Equal(held.SkipWhile(b => b != batch).Skip(1).Sum(b => (long)b.Encoded.Length), _log.BytesBehind(batch.LastIndex));
+            Assert.Equal(held.SkipWhile(b => b != batch).Skip(1).Sum(b => (long)b.Encoded.Length), _log.BytesAfter(batch.LastIndex));
         }
     }
 

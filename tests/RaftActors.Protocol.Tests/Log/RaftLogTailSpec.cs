@@ -34,19 +34,19 @@ public sealed class RaftLogTailSpec
             log.Append(Batch(1, i, "x"), new JournalMark(i));
         }
 
-        log.ForgetBefore(new LogIndex(10));
+        log.EvictBefore(new LogIndex(10));
         Assert.Equal(1, log.FirstInMemory.Value);
 
         log.ConfirmDurable(new JournalMark(8));
-        log.ForgetBefore(new LogIndex(4));
+        log.EvictBefore(new LogIndex(4));
         Assert.Equal(4, log.FirstInMemory.Value);
 
         // 6 batches are just twice the spare: not worth a move.
-        log.ForgetBefore(new LogIndex(9));
+        log.EvictBefore(new LogIndex(9));
         Assert.Equal(4, log.FirstInMemory.Value);
 
         log.Append(Batch(1, 10, "x"), new JournalMark(10));
-        log.ForgetBefore(new LogIndex(11));
+        log.EvictBefore(new LogIndex(11));
         Assert.Equal(8, log.FirstInMemory.Value);
         Assert.Equal(3 * size, log.BytesInMemory);
         Assert.Equal(8, log.DurableIndex.Value);
@@ -75,7 +75,7 @@ public sealed class RaftLogTailSpec
                         break;
                     case 1:
                         Both(log => log.ConfirmDurable(mark));
-                        tail.ForgetBefore(new LogIndex((long)(random.Next() % (ulong)(whole.Last.Index.Value + 2))));
+                        tail.EvictBefore(new LogIndex((long)(random.Next() % (ulong)(whole.Last.Index.Value + 2))));
                         committed = LogIndex.Max(committed, new LogIndex((long)(random.Next() % (ulong)(whole.DurableIndex.Value + 1))));
                         break;
                     case 2 when committed > whole.Base.Index:
@@ -173,6 +173,6 @@ public sealed class RaftLogTailSpec
             }
         }
 
-        Assert.Equal(whole.BytesBehind(tail.FirstInMemory.Previous), tail.BytesInMemory);
+        Assert.Equal(whole.BytesAfter(tail.FirstInMemory.Previous), tail.BytesInMemory);
     }
 }
