@@ -12,10 +12,20 @@ namespace RaftActors.Features;
 /// </summary>
 internal sealed class FeatureCore
 {
+    /// <summary>
+    /// What the member's features share: the Raft core to read, the stream's rules, the list of features and the queue of their effects.
+    /// </summary>
     private readonly FeatureContext _member;
+
+    /// <summary>
+    /// The feature that knows which entries the log says to skip. Kept in a field because it is asked for each run of committed entries.
+    /// </summary>
     private readonly SkippedEntries _skips;
+
+    /// <summary>The feature that limits how far callers may be answered. Kept in a field because it is asked after each message.</summary>
     private readonly AnswerLimiter _answers;
 
+    /// <summary>Creates all features of one member, in the order of <see cref="FeatureRegistry"/>.</summary>
     public FeatureCore(FeatureContext member)
     {
         _member = member;
@@ -25,24 +35,46 @@ internal sealed class FeatureCore
         Admission = new CommandAdmission(member);
     }
 
-    /// <summary>Decides about clients' commands. They are too many to be inputs one by one.</summary>
+    /// <summary>
+    /// Decides whether clients' commands may enter the log. The host calls it directly, because commands are too many to be inputs one by
+    /// one.
+    /// </summary>
     public CommandAdmission Admission { get; }
 
-    /// <summary>A decision has to be carried out as soon as it is committed, so the host reports <see cref="CommitAdvanced"/>.</summary>
+    /// <summary>
+    /// True while a feature has to act as soon as more is committed, to carry out a skip or to release answers. Only then does the host
+    /// report <see cref="CommitAdvanced"/>.
+    /// </summary>
     public bool AwaitsCommit => _skips.AwaitsCommit || _answers.AwaitsCommit;
 
     /// <summary>
-    /// A command has thrown, or a timer's still may. The decision takes a quorum, and may need the leader that wrote the
-    /// entry, so a graceful stop waits.
+    /// True while a command has thrown and is not decided yet, or a fired timer's command is unapplied and so still may throw. The decision
+    /// takes a quorum, and may need the leader that wrote the entry, so a graceful stop waits for it.
     /// </summary>
-    public bool AwaitsOutcomes => Get<FailureJudge>().HoldsCommands || (_member.Failure is null
-        && _member.Raft.AppliedIndex < LogIndex.Min(Get<TimerFiring>().FiredUpTo, _member.Raft.LastEntry.Index));
+    public bool AwaitsOutcomes
+    {
+        get
+        {
+            if (Get<FailureJudge>().HoldsCommands)
+            {
+                return true;
+            }
 
-    /// <summary>For queries; it must not be changed from outside.</summary>
+            LogIndex lastFired = LogIndex.Min(Get<TimerFiring>().FiredUpTo, _member.Raft.LastEntry.Index);
+            return _member.Failure is null && _member.Raft.AppliedIndex < lastFired;
+        }
+    }
+
+    /// <summary>
+    /// Returns the member's feature of this type, so that the host can read it. Features are changed only through <see cref="Step"/>.
+    /// </summary>
     public T Get<T>()
         where T : Feature => _member.Get<T>();
 
-    /// <summary>The features see each input in the order of <see cref="FeatureRegistry"/>; of a logged batch, only its rules.</summary>
+    /// <summary>
+    /// Gives one input to all features, which queue their effects for <see cref="TakeEffect"/>. A timer's tick goes only to that timer. A
+    /// logged batch reaches the features only if it adds rules, so an ordinary write costs them nothing.
+    /// </summary>
     public void Step(Conditions conditions, IFeatureInput input)
     {
         _member.Conditions = conditions;
@@ -62,12 +94,21 @@ internal sealed class FeatureCore
         _member.RestartIfDue();
     }
 
-    /// <summary>False while committed entries have to wait. Otherwise the result names those that must not be applied, if any.</summary>
+    /// <summary>
+    /// Decides whether a run of committed entries may go to the state machine now; false while it has to wait. On success,
+    /// <paramref name="skipped"/> names the entries in it that must not be applied, or is null if there are none.
+    /// </summary>
     public bool MayApply(EntryRun run, out SkippedEntry[]? skipped) => _skips.TryAdmit(run, out skipped);
 
-    /// <summary>The host carries out all effects, in order, after each call.</summary>
+    /// <summary>
+    /// Removes and returns the oldest effect that the features have queued; null if none is left. The host carries out all of them, in
+    /// order, after each call.
+    /// </summary>
     public FeatureEffect? TakeEffect() => _member.TakeEffect();
 
+    /// <summary>
+    /// Updates the shared context for an input, and then gives the input to each feature, in the order of <see cref="FeatureRegistry"/>.
+    /// </summary>
     private void Broadcast(IFeatureInput input)
     {
         _member.Observe(input);

@@ -5,17 +5,28 @@ using RaftActors.Internal.Network.Frames;
 
 namespace RaftActors.Internal.Members.Node;
 
-/// <summary>The queries that block other members. Their repetitions wait, or one that never ends would hang every member in turn.</summary>
+/// <summary>
+/// Remembers the queries that block other members, so that their repetitions wait here. Otherwise a query that never ends would hang every
+/// member in turn, as its client retries. Runs in the node's actor.
+/// </summary>
 internal sealed class BlockedPeers(INode node, MachineView machine)
 {
+    /// <summary>For each blocked peer: the query that blocks it, and when its notice expires unless it is repeated.</summary>
     private readonly Dictionary<NodeId, (BlockingQuery Query, TimeSpan Until)> _peers = [];
 
+    /// <summary>True if no peer is known to be blocked by a query.</summary>
     public bool IsEmpty => _peers.Count == 0;
 
+    /// <summary>True if this peer has reported that a query blocks it, and that notice still counts.</summary>
     public bool Contains(NodeId peer) => _peers.ContainsKey(peer);
 
+    /// <summary>Stops counting a peer as blocked.</summary>
     public void Forget(NodeId peer) => _peers.Remove(peer);
 
+    /// <summary>
+    /// Records a peer's notice that a query blocks it, or that none does any more. The notice expires after a second, or after ten if the
+    /// query's caller has gone.
+    /// </summary>
     public void Take(MemberBlocked notice)
     {
         Forget(notice.Member);
@@ -27,6 +38,7 @@ internal sealed class BlockedPeers(INode node, MachineView machine)
         }
     }
 
+    /// <summary>Forgets the peers whose notices have expired, because they were not repeated in time. Called by each sweep.</summary>
     public void Expire()
     {
         foreach ((NodeId peer, (_, TimeSpan until)) in _peers)
@@ -38,7 +50,10 @@ internal sealed class BlockedPeers(INode node, MachineView machine)
         }
     }
 
-    /// <summary>Why the read must not start yet; null if it may.</summary>
+    /// <summary>
+    /// Explains why a typed query must not start here yet: the same query blocks another member, or queries of its type block two. Null if
+    /// it may start.
+    /// </summary>
     public string? WhyNot(PendingRead read)
     {
         if (IsEmpty || read.IsBarrier || machine.Typed is not { } typed)
@@ -48,10 +63,16 @@ internal sealed class BlockedPeers(INode node, MachineView machine)
 
         // With a state on disk, one blocked member proves nothing about the query: its disk may have stalled.
         BlockingQuery query = BlockingQuery.Of(read.Request.Span);
-        return typed.Store is null && _peers.Values.Any(peer => peer.Query.Content == query.Content)
-                ? "the query was not started, because the same query still blocks another member"
-            : _peers.Values.Count(peer => peer.Query.Type == query.Type) >= 2
-                ? "the query was not started, because queries of its type still block two other members"
-            : null;
+        if (typed.Store is null && _peers.Values.Any(peer => peer.Query.Content == query.Content))
+        {
+            return "the query was not started, because the same query still blocks another member";
+        }
+
+        if (_peers.Values.Count(peer => peer.Query.Type == query.Type) >= 2)
+        {
+            return "the query was not started, because queries of its type still block two other members";
+        }
+
+        return null;
     }
 }

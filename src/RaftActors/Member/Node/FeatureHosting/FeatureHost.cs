@@ -21,44 +21,87 @@ using RaftActors.Internal.Members.Snapshots;
 
 namespace RaftActors.Internal.Members.Node.FeatureHosting;
 
-/// <summary>The node's one seam to the <see cref="FeatureCore"/>: it passes inputs in, and carries the effects out.</summary>
+/// <summary>
+/// Connects a node to its <see cref="FeatureCore"/>, the second deterministic core: it passes inputs in, and carries the effects out. Runs
+/// in the node's actor.
+/// </summary>
 internal sealed class FeatureHost(INode node, NodeEnvironment environment, MachineView machine, FeaturePorts ports)
 {
+    /// <summary>
+    /// The stream's rules in this member's log, such as the version and schema in effect. They are collected during recovery already,
+    /// before the features' core exists.
+    /// </summary>
     private readonly RuleEntries _rules = new();
+
+    /// <summary>The operators' requests that a feature has been given and has not answered, each with its waiting caller.</summary>
     private readonly Dictionary<FeatureRequest, IPendingFeatureRequest> _requests = [];
+
+    /// <summary>The state machine's reports that arrived during recovery. <see cref="Start"/> gives them to the features.</summary>
     private readonly List<IFeatureInput> _beforeStart = [];
+
+    /// <summary>The features' core; null until <see cref="Start"/>.</summary>
     private FeatureCore? _core;
+
+    /// <summary>Publishes this member's build for the finalizer of deployments; null until <see cref="Start"/>.</summary>
     private BuildPublisher? _publisher;
-    private LogIndex _committed;
-    private LogRules? _warnedUnder;
+
+    /// <summary>The commit index at the last <see cref="CommitAdvanced"/>, so that each advance is reported once.</summary>
+    private LogIndex _reportedCommit;
+
+    /// <summary>The rules for which <see cref="WarnOfOmissionsIfRulesChanged"/> last ran; null before the first time.</summary>
+    private LogRules? _checkedRules;
+
+    /// <summary>
+    /// True while <see cref="RunEffects"/> runs. A nested call then leaves its effects to that loop, which keeps their order.
+    /// </summary>
     private bool _isRunningEffects;
 
-    /// <summary>Why the node has to restart with a new state machine; null when it need not.</summary>
+    /// <summary>
+    /// Why a feature needs the node to restart with a new state machine; null if none does. The node checks it after each message.
+    /// </summary>
     public string? RestartReason { get; private set; }
 
-    /// <summary>The log skips an entry that the state machine was already given.</summary>
+    /// <summary>
+    /// True while the log has an uncommitted decision to skip an entry that the state machine was already given. A local result may then
+    /// turn out to be void.
+    /// </summary>
     public bool HasLateSkip => Core.Get<Features.Skips.SkippedEntries>().AwaitsCommit;
 
+    /// <summary>The state machine's version in the rules that this member has applied.</summary>
     public int EffectiveVersion => _rules.Applied.Version;
 
+    /// <summary>Decides whether clients' commands may enter the log. Available once the node has started.</summary>
     public CommandAdmission Admission => Core.Admission;
 
+    /// <summary>
+    /// The current values of what changes without an input, such as the time. They go to the features with each input. The member counts as
+    /// read-only if an operator has said so, it is stopping, or the disks are full.
+    /// </summary>
     public Conditions Conditions => new(
         node.Now,
         environment.Clock.Date.UtcTicks,
-        node.Link.Status.IsReadOnly || node.Link.Gate.IsStopping || node.Core is { LacksDiskSpace: true },
-        node.Link.Status.IsOnDisk);
+        IsReadOnly: node.Link.Status.IsReadOnly || node.Link.Gate.IsStopping || node.Core is { LacksDiskSpace: true },
+        IsOnDisk: node.Link.Status.IsOnDisk);
 
-    /// <inheritdoc cref="FeatureCore.AwaitsOutcomes"/>
+    /// <summary>
+    /// True while a graceful stop should wait, because a command has thrown and is not decided yet, or a fired timer's command still may
+    /// throw. False before the start.
+    /// </summary>
     public bool AwaitsOutcomes => _core is { AwaitsOutcomes: true };
 
-    /// <summary>The log raises the version beyond what is applied, to a build that may keep its state on disk.</summary>
+    /// <summary>
+    /// True if the rules at the end of the log raise the version beyond the applied one, to a build that may keep its state on disk.
+    /// </summary>
     public bool HasMovedToDisk => _rules.AtEnd is { Schema.IsEmpty: false } last && last.Version > _rules.Applied.Version
         && !WrongKindOfStateException.IsBuildInMemory(last.Version, last.Schema);
 
+    /// <summary>The features' core. Throws if the node has not started yet.</summary>
     private FeatureCore Core => _core ?? throw new InvalidOperationException("The node has not started.");
 
-    /// <summary>Sees every message that the node receives while it starts.</summary>
+    /// <summary>
+    /// Collects what the features will need from the messages that the node receives during recovery: the state machine's description and
+    /// reports, and the rules in the replayed journal.
+    /// </summary>
     public void OnStarting(object message)
     {
         switch (message)
@@ -79,7 +122,11 @@ internal sealed class FeatureHost(INode node, NodeEnvironment environment, Machi
         }
     }
 
-    /// <summary>The Raft core exists, and has not taken its first step.</summary>
+    /// <summary>
+    /// Creates the features' core, connects it to the node's other parts, and gives it what was collected during recovery. Called when the
+    /// Raft core exists, before its first step.
+    /// </summary>
+    /// <param name="stored">The result of an earlier state comparison, as recovery has found it.</param>
     public void Start(VerdictRecovered stored)
     {
         OwnBuild build = BuildPublisher.BuildOf(node.Link.Definition, machine.Traits, environment.Catalogs, ports.Builds);
@@ -102,25 +149,35 @@ internal sealed class FeatureHost(INode node, NodeEnvironment environment, Machi
         ports.Held.Positions.OnLoaded();
     }
 
-    /// <summary>The member stops, and has answered its requests. False until its last checkpoint is stored, or given up.</summary>
+    /// <summary>
+    /// Tells the features that the member is stopping, after it has answered its requests. Returns false while the stop has to wait for the
+    /// member's last checkpoint to be stored or given up.
+    /// </summary>
     public bool TryFinish()
     {
         Step(new Stopping());
         return !Core.Get<Checkpoints>().DelaysStop;
     }
 
+    /// <summary>Gives the features an input, and carries out the resulting effects.</summary>
     public void Step(IFeatureInput input)
     {
         Core.Step(Conditions, input);
         RunEffects();
     }
 
+    /// <summary>
+    /// Gives an operator's request to the features, and remembers its caller until a feature answers or the request ends.
+    /// </summary>
     public void Take(IPendingFeatureRequest pending)
     {
         _requests.Add(pending.Request, pending);
         Step(pending.Request);
     }
 
+    /// <summary>
+    /// Tells the features, and the positions of named readers, that a snapshot was loaded, captured or recorded. Other reports are ignored.
+    /// </summary>
     public void OnSnapshotReport(ISnapshotReport report)
     {
         if (report is StateRestored)
@@ -134,33 +191,26 @@ internal sealed class FeatureHost(INode node, NodeEnvironment environment, Machi
         }
         else if (report is PruningBegun pruning)
         {
-            // Not earlier: the restart after a rebuild would stop the snapshot actor before it has deleted the state that was replaced.
+            // The features learn of the snapshot only now. Otherwise the restart after a rebuild would stop the snapshot actor before it
+            // has deleted the state that was replaced.
             Step(new SnapshotRecorded(pruning.Newest));
         }
     }
 
-    /// <summary>The running node has handled a message. Called for each, so it usually costs only a few comparisons.</summary>
+    /// <summary>
+    /// Tells the features of changes that have no message of their own: requests that have ended, an advanced commit index, and news about
+    /// this member's build. Called after each message of the running node, so it usually costs only a few comparisons.
+    /// </summary>
     public void AfterMessage()
     {
-        while (_requests.Count > 0 && _requests.Values.FirstOrDefault(static pending => pending.IsAnswered) is { } ended)
+        ReportEndedRequests();
+        if (Core.AwaitsCommit && _reportedCommit != node.Core.CommitIndex)
         {
-            _requests.Remove(ended.Request);
-            Step(new RequestEnded(ended.Request));
-        }
-
-        if (Core.AwaitsCommit && _committed != node.Core.CommitIndex)
-        {
-            _committed = node.Core.CommitIndex;
+            _reportedCommit = node.Core.CommitIndex;
             Core.Step(Conditions, new CommitAdvanced());
         }
 
-        // A log that lacks the current term may end in the rules of an old deployment.
-        if (!ReferenceEquals(_warnedUnder, _rules.AtEnd) && machine.Codec is { } codec && !node.Core.Leader.IsNone
-            && node.Core.LastEntry.Term == node.Core.Term)
-        {
-            OmissionWarning.Write(node, codec, codec.FormUnder(_warnedUnder = _rules.AtEnd));
-        }
-
+        WarnOfOmissionsIfRulesChanged();
         RunEffects();
         if (_publisher!.Review() is { } news)
         {
@@ -168,9 +218,21 @@ internal sealed class FeatureHost(INode node, NodeEnvironment environment, Machi
         }
     }
 
-    public ApplyRun? Admit(ApplyRun run) =>
-        !Core.MayApply(run.ToEntryRun(), out SkippedEntry[]? skipped) ? null : skipped is null ? run : run with { Skipped = skipped };
+    /// <summary>
+    /// Checks a run of committed entries before it goes to the state machine. Returns the run, with its skipped entries marked if it has
+    /// any, or null while it has to wait.
+    /// </summary>
+    public ApplyRun? Admit(ApplyRun run)
+    {
+        if (!Core.MayApply(run.ToEntryRun(), out SkippedEntry[]? skipped))
+        {
+            return null;
+        }
 
+        return skipped is null ? run : run with { Skipped = skipped };
+    }
+
+    /// <summary>Adds what the features know to a member's status, such as its build, and how far its state is verified.</summary>
     public StreamStatus Complete(StreamStatus status) => _publisher!.Complete(status) with
     {
         HoldsNode = node.Link.Status.HoldsNode,
@@ -178,7 +240,41 @@ internal sealed class FeatureHost(INode node, NodeEnvironment environment, Machi
         DecidedIndex = machine.Traits.IsTyped ? _rules.DecidedUpTo : node.Core.CommitIndex,
     };
 
-    // An effect may lead to further inputs. Their effects queue up after those that are still waiting.
+    /// <summary>
+    /// Forgets the requests that were answered outside of the features, as by a timeout, and tells the features that nobody waits for them.
+    /// </summary>
+    private void ReportEndedRequests()
+    {
+        while (_requests.Count > 0 && _requests.Values.FirstOrDefault(static pending => pending.IsAnswered) is { } ended)
+        {
+            _requests.Remove(ended.Request);
+            Step(new RequestEnded(ended.Request));
+        }
+    }
+
+    /// <summary>
+    /// Warns if this build's values lose something when they are written for the finalized build. Runs once for each new set of rules at
+    /// the end of the log, and only for a typed state machine.
+    /// </summary>
+    private void WarnOfOmissionsIfRulesChanged()
+    {
+        if (ReferenceEquals(_checkedRules, _rules.AtEnd) || machine.Codec is not { } codec)
+        {
+            return;
+        }
+
+        // A log that lacks the current term may end in the rules of an old deployment.
+        if (!node.Core.Leader.IsNone && node.Core.LastEntry.Term == node.Core.Term)
+        {
+            _checkedRules = _rules.AtEnd;
+            OmissionWarning.Write(node, codec, codec.FormUnder(_checkedRules));
+        }
+    }
+
+    /// <summary>
+    /// Carries out the features' queued effects in order. An effect may cause further inputs, whose effects queue up behind those that are
+    /// still waiting.
+    /// </summary>
     private void RunEffects()
     {
         if (_isRunningEffects)
@@ -195,12 +291,17 @@ internal sealed class FeatureHost(INode node, NodeEnvironment environment, Machi
         _isRunningEffects = false;
     }
 
+    /// <summary>
+    /// Carries out one effect that any feature may have, such as sending, a timer or an append. The others go to
+    /// <see cref="RunFeatureSpecific"/>.
+    /// </summary>
     private void Run(FeatureEffect effect)
     {
         switch (effect)
         {
             case FeatureEffect.Send send:
-                (send.To == node.Link.Self ? ports.Self : ports.Channels.Actors.GetValueOrDefault(send.To))?.Tell(send.Envelope);
+                IActorRef? recipient = send.To == node.Link.Self ? ports.Self : ports.Channels.Actors.GetValueOrDefault(send.To);
+                recipient?.Tell(send.Envelope);
                 break;
             case FeatureEffect.StartTimer start:
                 node.Timers.StartSingleTimer(start.Elapsed.Timer, start.Elapsed, start.Delay);
@@ -236,13 +337,16 @@ internal sealed class FeatureHost(INode node, NodeEnvironment environment, Machi
                 FeatureLogLines.Write(node.Log, line, node.Link.Id, node.Link.Self);
                 break;
             default:
-                RunSpecial(effect);
+                RunFeatureSpecific(effect);
                 break;
         }
     }
 
-    /// <summary>The effects of the few features that need IO of their own.</summary>
-    private void RunSpecial(FeatureEffect effect)
+    /// <summary>
+    /// Carries out an effect that belongs to a single feature, because it needs IO of its own or changes what the node reports about its
+    /// state. Throws for an unknown effect.
+    /// </summary>
+    private void RunFeatureSpecific(FeatureEffect effect)
     {
         IActorRef self = ports.Self;
         switch (effect)
@@ -254,7 +358,7 @@ internal sealed class FeatureHost(INode node, NodeEnvironment environment, Machi
                 _publisher!.Forward(tell);
                 break;
             case StoreVerdict store:
-                _ = StoreAsync(store.Verdict)
+                _ = StoreVerdictAsync(store.Verdict)
                     .PipeTo(self, self, () => new VerdictWritten(null), e => new VerdictWritten(e.GetBaseException().Message));
                 break;
             case DoubtState doubt:
@@ -268,7 +372,8 @@ internal sealed class FeatureHost(INode node, NodeEnvironment environment, Machi
                 ports.Applying.WhyUncompared = uncompared.Reason;
                 break;
             case ShowReplay replay:
-                (ports.Applying.WhyUnchecked, node.Link.Status.HoldsNode) = (replay.WhyUnchecked, replay.HoldsNode);
+                ports.Applying.WhyUnchecked = replay.WhyUnchecked;
+                node.Link.Status.HoldsNode = replay.HoldsNode;
                 node.Link.Status.HasReleasedNode = !replay.HoldsNode;
                 ports.Snapshots.OnReplayChecked();
                 break;
@@ -293,6 +398,10 @@ internal sealed class FeatureHost(INode node, NodeEnvironment environment, Machi
         }
     }
 
-    // Async, so that a store that cannot be created fails the task.
-    private async Task StoreAsync(StoredVerdict? verdict) => await ports.Storage.Value.StoreVerdictAsync(verdict).ConfigureAwait(false);
+    /// <summary>
+    /// Stores the result of a state comparison in the snapshot store, or deletes it for null. The method is async so that a store which
+    /// cannot be created fails the task, and does not throw in the node's actor.
+    /// </summary>
+    private async Task StoreVerdictAsync(StoredVerdict? verdict) =>
+        await ports.Storage.Value.StoreVerdictAsync(verdict).ConfigureAwait(false);
 }
