@@ -20,15 +20,12 @@ internal sealed class History
     /// <summary>The paths of the missing or damaged files that <see cref="TryExclude"/> has left out of the timelines.</summary>
     private readonly HashSet<string> _unusable = new(StringComparer.Ordinal);
 
-    /// <summary>The time of the earliest log file that any of the nodes still has.</summary>
-    private readonly long _firstTime;
-
     /// <summary>Builds the timelines of all streams from the folders of one cluster's nodes, whose headers have been read.</summary>
     public History(NodeFiles[] nodes)
     {
         Nodes = [.. nodes.OrderBy(static node => node.Started).ThenBy(static node => node.Name, StringComparer.Ordinal)];
         Started = Nodes[0].Started;
-        _firstTime = nodes.Min(static node => node.FirstTime);
+        FirstTime = nodes.Min(static node => node.FirstTime);
         Streams = BuildStreams();
         End = FindEnd();
     }
@@ -44,6 +41,9 @@ internal sealed class History
     /// moved it. Histories are ordered by it.
     /// </summary>
     public long Started { get; private set; }
+
+    /// <summary>The time of the earliest log file that any of the nodes still has.</summary>
+    public long FirstTime { get; }
 
     /// <summary>
     /// When the history ends: the time of its newest log file, or of a later whole backup that makes a stream restorable.
@@ -82,7 +82,7 @@ internal sealed class History
     /// </summary>
     public void StartAfterIfRecoveredFrom(History other)
     {
-        bool hasOutlived = Started <= other.End && other.End < _firstTime;
+        bool hasOutlived = Started <= other.End && other.End < FirstTime;
         IEnumerable<bool> isRecovered =
             from own in Streams.Select(static stream => stream[^1])
             join theirs in other.Streams.Select(static stream => stream[^1]) on own.Id equals theirs.Id
@@ -190,7 +190,7 @@ internal sealed class History
         long begin = tenants.Append(timeline).Min(static t => t.Begin);
 
         // A stream that the backups have found when they began is older than they can tell.
-        return begin <= _firstTime + InitialListingTime ? 0 : begin;
+        return begin <= FirstTime + InitialListingTime ? 0 : begin;
     }
 
     /// <summary>
