@@ -141,6 +141,21 @@ internal sealed class FolderIndex
     }
 
     /// <summary>
+    /// Where a forced recovery has split one cluster into two histories, drops the one that has no files from a moment which the other has:
+    /// the excluded nodes after their end, or the survivors before their first file. Start times cannot decide that, because an excluded
+    /// node may restart, and write again, after the recovery.
+    /// </summary>
+    private static History[] WithoutOtherSideOfRecovery(History[] histories, long moment)
+    {
+        History[] spanning = Array.FindAll(histories, history => history.FirstTime <= moment && moment <= history.End);
+        return Array.FindAll(histories, history => !IsEndedExcluded(history) && !IsLaterSurvivor(history));
+
+        bool IsEndedExcluded(History history) => history.End < moment && spanning.Any(other => other.IsRecoveredFrom(history));
+
+        bool IsLaterSurvivor(History history) => moment < history.FirstTime && spanning.Any(history.IsRecoveredFrom);
+    }
+
+    /// <summary>
     /// The histories that a target may mean. For the newest state, these are the latest one and all that it has not replaced. For a moment,
     /// they are the latest one that had started by then, and the earlier ones that had not ended.
     /// </summary>
@@ -158,6 +173,11 @@ internal sealed class FolderIndex
 
         long? moment = target.Until;
         History[] begun = [.. Histories.Where(history => moment is null || history.Started <= moment).DefaultIfEmpty(Histories[0])];
+        if (moment is not null)
+        {
+            begun = WithoutOtherSideOfRecovery(begun, moment.Value);
+        }
+
         History latest = begun[^1];
         if (moment is null || (target.MayBeAfterEnd && moment > latest.End))
         {

@@ -83,14 +83,23 @@ internal sealed class History
     public void StartAfterIfRecoveredFrom(History other)
     {
         bool hasOutlived = Started <= other.End && other.End < FirstTime;
+        if (hasOutlived && IsRecoveredFrom(other))
+        {
+            Started = other.End + 1;
+        }
+    }
+
+    /// <summary>
+    /// True if this history continues the other after a forced recovery: one of its streams has the same identity there, and a later
+    /// generation here. A cluster that was restored from a backup never does, because it gets new identities.
+    /// </summary>
+    public bool IsRecoveredFrom(History other)
+    {
         IEnumerable<bool> isRecovered =
             from own in Streams.Select(static stream => stream[^1])
             join theirs in other.Streams.Select(static stream => stream[^1]) on own.Id equals theirs.Id
             select own.Row.Key.Identity == theirs.Row.Key.Identity && own.Row.Key.Generation > theirs.Row.Key.Generation;
-        if (hasOutlived && isRecovered.Contains(true))
-        {
-            Started = other.End + 1;
-        }
+        return isRecovered.Contains(true);
     }
 
     /// <summary>Rebuilds the timelines without these damaged or missing files. Returns false if all were excluded already.</summary>

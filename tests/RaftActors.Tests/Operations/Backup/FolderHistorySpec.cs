@@ -59,6 +59,31 @@ public sealed class FolderHistorySpec : IDisposable
         Assert.Contains("--history", Assert.Throws<BackupException>(() => index.Choose(new())).Message, StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData(15, false, Lost)]
+    [InlineData(780, false, Survivor)]
+    [InlineData(780, true, Survivor)]
+    public async Task The_side_of_a_forced_recovery_that_has_the_moment_must_be_chosen(int second, bool mayBeAfterEnd, string expected)
+    {
+        FolderIndex index = await ReadSurvivorAsync(identity: 1, lostAt: 750);
+
+        Assert.Equal(expected, index.Choose(new() { Until = second * 1000L, MayBeAfterEnd = mayBeAfterEnd }).Name);
+    }
+
+    [Theory]
+    [InlineData(1, 750, 720)]
+    [InlineData(1, 900, 950)]
+    [InlineData(2, 750, 15)]
+    [InlineData(2, 750, 780)]
+    public async Task The_operator_must_choose_if_both_sides_or_neither_have_the_moment_or_they_are_two_clusters(
+        uint identity, int lostAt, int second)
+    {
+        FolderIndex index = await ReadSurvivorAsync(identity, lostAt);
+        RestoreTarget target = new() { Until = second * 1000L, MayBeAfterEnd = true };
+
+        Assert.Contains("Choose one", Assert.Throws<BackupException>(() => index.Choose(target)).Message, StringComparison.Ordinal);
+    }
+
     private static StreamRow Row(uint id, string name) => new() { Key = new(id, 1, 0), Chain = new(0, 0, null, 0), Name = name };
 
     private static string[] NamesAt(History history, int second) => [.. history.At(second * 1000L).Select(stream => stream.Label)];
