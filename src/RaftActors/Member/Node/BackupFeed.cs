@@ -1,3 +1,4 @@
+using RaftActors.Configuration;
 using RaftActors.Internal.Client.Published;
 using RaftActors.Internal.Members.Node.Apply;
 using RaftActors.Internal.Members.Node.FeatureHosting;
@@ -17,6 +18,9 @@ internal sealed class BackupFeed(INode node, RaftClock clock, MemberHealth healt
     /// answered the caller, and a restore to a moment between the two would lack an acknowledged write.
     /// </summary>
     private DateTimeOffset _messageDate;
+
+    /// <summary>How many milliseconds after its leader an up-to-date follower may learn of a commit: one election timeout.</summary>
+    public static int FollowerSlack(StreamSettings settings) => (int)settings.ElectionTimeoutMin.TotalMilliseconds;
 
     /// <summary>Records the date before the actor handles a message, as the time of any commit that the message causes.</summary>
     public void BeforeMessage() => _messageDate = node.Link.BackupTail is null ? default : clock.Date;
@@ -108,6 +112,6 @@ internal sealed class BackupFeed(INode node, RaftClock clock, MemberHealth healt
             return 0;
         }
 
-        return isUpToDate ? (int)node.Link.Settings.ElectionTimeoutMin.TotalMilliseconds : CommitMark.Unknown;
+        return isUpToDate ? FollowerSlack(node.Link.Settings) : CommitMark.Unknown;
     }
 }

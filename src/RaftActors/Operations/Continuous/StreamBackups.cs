@@ -8,6 +8,7 @@ using RaftActors.Internal.Diagnostics.LogLines;
 using RaftActors.Internal.Host;
 using RaftActors.Internal.Members;
 using RaftActors.Internal.Members.Log;
+using RaftActors.Internal.Members.Node;
 using RaftActors.Internal.Operations.BackupFolder;
 
 namespace RaftActors.Internal.Operations.Continuous;
@@ -537,7 +538,7 @@ internal sealed class StreamBackups(
             Incarnation = _position.Incarnation,
             Durable = _position.Durable.Value,
             Term = isInDoubt ? 0 : Term,
-            Slack = follows ? (int)stream.Link.Settings.ElectionTimeoutMin.TotalMilliseconds : 0,
+            Slack = follows ? BackupFeed.FollowerSlack(stream.Link.Settings) : 0,
             BehindSince = isBehind ? _tail.MarksOf(chain.End, chain.End + 1)[0].After : null,
             IsCopying = IsCopying,
         };
