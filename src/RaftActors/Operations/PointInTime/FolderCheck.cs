@@ -70,7 +70,7 @@ internal static class FolderCheck
     {
         try
         {
-            RestorePoint newest = new(history, new RestoreTarget());
+            RestorePoint newest = new(history, new RestoreTarget()) { IsForGapsOnly = true };
             await newest.FindAsync(onProgress, cancellation).ConfigureAwait(false);
 
             // The gap of a stream that runs is in the listing, and its next whole backup ends it.

@@ -76,7 +76,7 @@ internal sealed class NearestTimes(History history, RestoreTarget target, Cancel
     /// <summary>Plans a trial restore to a time, to learn its gaps; null if nothing at all can be restored to that time.</summary>
     private async Task<RestorePoint?> TryAsync(long time)
     {
-        RestorePoint point = new(history, target with { Until = time, Index = null }) { IsTrial = true };
+        RestorePoint point = new(history, target with { Until = time, Index = null }) { IsTrial = true, IsForGapsOnly = true };
         try
         {
             await point.FindAsync(null, cancellation).ConfigureAwait(false);

@@ -49,10 +49,14 @@ internal sealed class RestorePoint(History history, RestoreTarget target)
     public List<string> TooNew { get; } = [];
 
     /// <summary>
-    /// True if the point only tests a time for <see cref="Gaps"/>, for <see cref="NearestTimes"/>. It then reads less, and cannot be
-    /// written.
+    /// True if the point tests a time for <see cref="NearestTimes"/>. A refusal then does not search for nearest times of its own.
     /// </summary>
     public bool IsTrial { get; init; }
+
+    /// <summary>
+    /// True if only <see cref="Gaps"/> is wanted. The entries of a cut are then read only for catalogs, and the point cannot be written.
+    /// </summary>
+    public bool IsForGapsOnly { get; init; }
 
     /// <summary>True if the target is the newest state, rather than a moment or an index.</summary>
     private bool IsNewest => target is { Until: null, Index: null };
@@ -91,7 +95,7 @@ internal sealed class RestorePoint(History history, RestoreTarget target)
                 continue;
             }
 
-            if (!IsTrial || stream.Row.IsCatalog)
+            if (!IsForGapsOnly || stream.Row.IsCatalog)
             {
                 await cut.DescribeAsync($"{target.Until} {target.Index}", cancellation).ConfigureAwait(false);
             }
