@@ -9,6 +9,9 @@ namespace RaftActors.LifeCycle.Tests.Driver;
 /// <summary>The <see cref="Mistakes"/> at which all members of a stream have to stop, until the operator does what they say.</summary>
 internal sealed partial class FatalMistakes(Cluster cluster, Tool tool, Clients clients, BadCommands bad, Callers callers)
 {
+    /// <summary>Finds, in the reason that a member reports, the index of an entry that is held back because it kills the process.</summary>
+    public const string HeldPattern = @"died repeatedly while applying entry (?<1>\d+)";
+
     private const int MaxDeaths = 3;
 
     /// <summary>A command kills every process that applies it. From 60 on, one is killed from outside while the entry is held.</summary>
@@ -81,6 +84,6 @@ internal sealed partial class FatalMistakes(Cluster cluster, Tool tool, Clients 
         }
     }
 
-    [GeneratedRegex(@"died repeatedly while applying entry (\d+)")]
+    [GeneratedRegex(HeldPattern)]
     private static partial Regex HeldEntry();
 }

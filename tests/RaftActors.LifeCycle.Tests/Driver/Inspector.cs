@@ -142,14 +142,14 @@ internal sealed class Inspector(Cluster cluster, Clients clients, Outbox outbox)
     private Task WatchAsync() => Cluster.RetryAsync("a stream cannot be watched", async () =>
     {
         StreamModel[] streams = [.. cluster.Model.Streams];
-        string name = streams[cluster.Random.Next(streams.Length)].Name;
-        IAppStream stream = await cluster.AnyNode().Client.FindAsync(name) ?? throw new ViolationException("lost tenant", name);
+        StreamModel model = streams[cluster.Random.Next(streams.Length)];
+        IAppStream stream = await cluster.AnyNode().Client.FindAsync(model.Name) ?? throw new ViolationException("lost tenant", model.Name);
         using CancellationTokenSource limit = new(TimeSpan.FromSeconds(30));
         Task<(int Before, Booked Next)> watch = stream.WatchAsync(limit.Token);
         await EventLoop.DelayAsync(0.2);
-        await clients.WriteAsync(name);
+        await clients.WriteAsync(model.Name);
         (int before, Booked next) = await watch;
-        ViolationException.ThrowUnless(next.Place == before + 1, "subscription has a gap", () => $"{name}: {next} follows {before}");
+        model.VerifyNextEvent(before, next);
     });
 
     /// <summary>Returns the commands whose timers are still pending.</summary>

@@ -12,6 +12,9 @@ namespace RaftActors.LifeCycle.Tests.Driver;
 /// </summary>
 internal sealed partial class Mistakes(Cluster cluster, Tool tool, NodeChanges nodes, Clients clients, BadCommands bad, Callers callers)
 {
+    /// <summary>Finds, in the reason that a member reports, the index of an entry whose command hangs.</summary>
+    public const string HungPattern = @"entry (?<1>\d+) \(Hang\)";
+
     // Calls time out, and then fail for longer than a healthy node may let them.
     private const double Outage = 20;
 
@@ -204,6 +207,6 @@ internal sealed partial class Mistakes(Cluster cluster, Tool tool, NodeChanges n
         ThrowUnless(saysWhy, CallerModel.TooGood, () => $"{node} is {readiness} without naming '{cause}': {reason}");
     }));
 
-    [GeneratedRegex(@"entry (\d+) \(Hang\)")]
+    [GeneratedRegex(HungPattern)]
     private static partial Regex HungEntry();
 }

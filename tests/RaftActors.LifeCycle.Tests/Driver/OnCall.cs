@@ -38,7 +38,7 @@ internal sealed partial class OnCall(Cluster cluster)
     [GeneratedRegex(@"(?sm)^applying the entries (\d+) to (?![^\n]*This build has a bug).*because it may have been acknowledged")]
     private static partial Regex UndecidedEntry();
 
-    [GeneratedRegex(@"entry (?<1>\d+) \(Hang\)|died repeatedly while applying entry (?<1>\d+)")]
+    [GeneratedRegex($"{Mistakes.HungPattern}|{FatalMistakes.HeldPattern}")]
     private static partial Regex FatalEntry();
 
     [GeneratedRegex(@"\b(Fail|Hang) \{")]

@@ -95,14 +95,13 @@ internal sealed class PersistentActors(Cluster cluster)
     /// <summary>Runs a query of the journal to its end.</summary>
     public static async Task<IImmutableList<T>> RunAsync<T>(ServiceNode node, Func<RaftReadJournal, Source<T, NotUsed>> query)
     {
-        ActorSystem system = node.Get<ActorSystem>();
+        NodeProcess process = NodeProcess.Of(node);
         try
         {
-            RaftReadJournal journal = system.ReadJournalFor<RaftReadJournal>(RaftReadJournal.Identifier);
-            return await node.CallAsync(_ => query(journal).RunWith(Sink.Seq<T>(), system.Materializer()));
+            RaftReadJournal journal = process.System.ReadJournalFor<RaftReadJournal>(RaftReadJournal.Identifier);
+            return await node.CallAsync(_ => query(journal).RunWith(Sink.Seq<T>(), process.System.Materializer()));
         }
-        catch (Exception e) when (!node.IsRunning || node.Machine!.IsKilled || node.Get<ActorSystem>() != system
-            || CoordinatedShutdown.Get(system).ShutdownReason is not null)
+        catch (Exception e) when (process.IsEnding)
         {
             throw new RaftActorsException($"{node} has stopped: {e.Message}");
         }

@@ -97,8 +97,7 @@ internal sealed class Requests(Cluster cluster, Clients clients)
         }
 
         (int before, Booked next) = await watch;
-        ViolationException.ThrowUnless(
-            next.Place == before + 1 && next.Number != Book.Poison, "subscription has a gap", () => $"{model.Name}: {next} after {before}");
+        model.VerifyNextEvent(before, next);
     }));
 
     private Task CallAsync(Func<IAppStream, StreamModel, CancellationToken, Task> call) => cluster.AnyNode().CallAsync(async client =>

@@ -1,3 +1,4 @@
+using RaftActors.LifeCycle.Tests.Application;
 using static RaftActors.LifeCycle.Tests.Model.ViolationException;
 
 namespace RaftActors.LifeCycle.Tests.Model;
@@ -36,6 +37,10 @@ internal sealed class StreamModel(string name)
             _reminders.Add(number);
         }
     }
+
+    /// <summary>Checks the first event of a subscription that began when the list had <paramref name="count"/> numbers.</summary>
+    public void VerifyNextEvent(int count, Booked next) =>
+        ThrowUnless(next.Place == count + 1 && next.Number != Book.Poison, "subscription has a gap", () => $"{name}: {next} after {count}");
 
     public void Acknowledge(long number, int place)
     {
