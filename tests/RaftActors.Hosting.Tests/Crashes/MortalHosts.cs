@@ -1,6 +1,7 @@
 using Akka.Actor;
 using Akka.Hosting;
 using Microsoft.Extensions.DependencyInjection;
+using RaftActors.Determinism.Substitutes;
 using RaftActors.Tests.Shared;
 using RaftActors.Tests.Shared.Virtual;
 
@@ -17,10 +18,12 @@ internal sealed class MortalHosts : IAsyncDisposable
                 builder.Services.AddSingleton(host => new Hazard(call => Pass(host.GetRequiredService<ActorSystem>(), call), Version));
                 services?.Invoke(builder.Services);
             },
-            akka => streams(akka.WithActors((system, _) => Machine.RecordCrashes(system))))
+            streams)
         {
             Timeouts = InProcessCluster.ProductDefaults,
-            Settings = settings,
+
+            // Only a node that may use threads keeps a crash file.
+            Settings = $"{AkkaSettings.ThreadsKey} = on\n{settings}",
         };
 
     public VirtualHosts Hosts { get; }

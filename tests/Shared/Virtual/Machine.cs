@@ -2,7 +2,6 @@ using System.Text.Json;
 using Akka.Actor;
 using Akka.Configuration;
 using Akka.Dispatch;
-using RaftActors.Internal.Diagnostics.Crashes;
 
 namespace RaftActors.Tests.Shared.Virtual;
 
@@ -29,7 +28,6 @@ internal sealed class Machine
     private readonly List<IRunnable> _held = [];
     private readonly Drive? _drive;
     private bool _isKilled;
-    private Stream? _crashes;
 
     public Machine(MemoryNetwork network, MemoryDisk disk)
     {
@@ -112,14 +110,6 @@ internal sealed class Machine
 
     public static Machine Of(Config config) => All[config.GetInt(Key)];
 
-    /// <summary>Gives a node the crash file that it has in real time. To be called before its first stream starts.</summary>
-    public static void RecordCrashes(ActorSystem system)
-    {
-        Machine machine = Of(system);
-        Stream file = machine._crashes = machine.Disk.DetachCrashes();
-        RaftStreams.Get(system).Environment.Crashes = new NodeCrashes(system.Scheduler, _ => file, e => throw e);
-    }
-
     /// <summary>Gives an actor its turn on the event loop, as soon as the machine is not frozen.</summary>
     public void Run(IRunnable turn)
     {
@@ -147,11 +137,6 @@ internal sealed class Machine
         if (!_isKilled && Disk.States == States)
         {
             Disk.DetachStates();
-        }
-
-        if (Disk.Crashes == _crashes)
-        {
-            Disk.DetachCrashes();
         }
 
         (_isKilled, IsFrozen) = (true, false);

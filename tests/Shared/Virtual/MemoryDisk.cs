@@ -13,9 +13,6 @@ internal sealed class MemoryDisk
     /// <summary>If set, the node keeps the real write-ahead log and snapshot files there, and nothing in memory.</summary>
     public Drive? Drive { get; set; }
 
-    /// <summary>The file of <see cref="Machine.RecordCrashes"/>.</summary>
-    public MemoryStream Crashes { get; private set; } = new();
-
     /// <summary>The folder of each member that has a state on disk.</summary>
     public string[] StateFolders => Directory.Exists(States) ? Directory.GetDirectories(States) : [];
 
@@ -29,15 +26,6 @@ internal sealed class MemoryDisk
         }
 
         Drive.CopyFiles(States!, States = Path.Combine(Path.GetDirectoryName(States)!, Path.GetRandomFileName()));
-    }
-
-    /// <summary>The process that has the crash file open keeps it, and the disk gets a copy.</summary>
-    public MemoryStream DetachCrashes()
-    {
-        MemoryStream copy = new();
-        copy.Write(Crashes.ToArray());
-        copy.Position = 0;
-        return Crashes = copy;
     }
 
     internal sealed record Item(byte[] Bytes, int Serializer, string Manifest, string Writer);
