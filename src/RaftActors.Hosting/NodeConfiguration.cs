@@ -50,6 +50,14 @@ internal static class NodeConfiguration
             string why = UnknownKeys(section, options.GetType()).FirstOrDefault() ?? e.Message;
             throw new RaftConfigurationException((section as IConfigurationSection)?.Path ?? string.Empty, null, why, e);
         }
+
+        // In a trimmed program, the binder finds no properties. The package refuses a trimmed publish, but a project reference cannot.
+        string? nodeId = section[nameof(RaftNodeOptions.NodeId)];
+        if (options is RaftNodeOptions { NodeId: 0 } && uint.TryParse(nodeId, CultureInfo.InvariantCulture, out uint id) && id != 0)
+        {
+            throw new RaftConfigurationException(
+                nameof(RaftNodeOptions.NodeId), nodeId, "could not be read, because this program is trimmed. Remove PublishTrimmed");
+        }
     }
 
     /// <summary>What <see cref="RaftNodeOptions.Hocon"/> and the options that protect the port say.</summary>

@@ -1,4 +1,3 @@
-using System.Globalization;
 using Akka.Actor;
 using Akka.DependencyInjection;
 using Akka.Hosting;
@@ -42,17 +41,7 @@ public static class RaftHostingExtensions
     public static AkkaConfigurationBuilder WithRaft(this AkkaConfigurationBuilder builder, IConfiguration section)
     {
         ArgumentNullException.ThrowIfNull(section);
-        return builder.WithRaft(options =>
-        {
-            NodeConfiguration.Bind(section, options);
-
-            // The package refuses a trimmed publish, but a project reference cannot.
-            if (options.NodeId == 0 && uint.TryParse(section["NodeId"], CultureInfo.InvariantCulture, out uint id) && id != 0)
-            {
-                throw new RaftConfigurationException(
-                    nameof(options.NodeId), section["NodeId"], "could not be read, because this program is trimmed. Remove PublishTrimmed");
-            }
-        });
+        return builder.WithRaft(options => NodeConfiguration.Bind(section, options));
     }
 
     /// <summary>

@@ -100,6 +100,21 @@ public sealed class DefaultsSpec : IDisposable
         Assert.Equal((true, false, Root.File(".raft")), (options.WaitForAllFounders, options.AllowPlaintext, options.DataPath));
     }
 
+    [Fact]
+    public void Every_way_to_bind_the_settings_must_say_when_trimming_has_hidden_them()
+    {
+        IConfiguration section = new ConfigurationRoot([new HiddenFromBinder()]);
+        section["NodeId"] = "1";
+        Action[] ways =
+        [
+            () => new RaftNodeOptions().Bind(section, NewBuilder(Environments.Development).Environment),
+            () => section.BindRaftOptions(new RaftNodeOptions()),
+            () => new AkkaConfigurationBuilder(new ServiceCollection(), _name).WithRaft(section),
+        ];
+
+        Assert.All(ways, bind => Assert.Contains("this program is trimmed", Assert.Throws<RaftConfigurationException>(bind).Message));
+    }
+
     [Theory]
     [InlineData(true, false)]
     [InlineData(false, false)]
@@ -240,5 +255,11 @@ public sealed class DefaultsSpec : IDisposable
         check?.Invoke(host.Services.GetRequiredService<ActorSystem>());
         await host.StopAsync();
         return count;
+    }
+
+    /// <summary>Settings that can be read by their keys, but that the binder does not copy, as in a trimmed program.</summary>
+    private sealed class HiddenFromBinder : ConfigurationProvider
+    {
+        public override IEnumerable<string> GetChildKeys(IEnumerable<string> earlierKeys, string? parentPath) => [];
     }
 }
