@@ -17,13 +17,8 @@ internal static class ShardingTimeouts
     private static readonly Setting Updating = new($"{Section}.updating-state-timeout", AkkaDefault: "5 s");
 
     /// <summary>Replaces Akka's defaults, but no value that the application adds to the builder, earlier or later.</summary>
-    public static void Raise(AkkaConfigurationBuilder builder)
-    {
-        foreach (Setting setting in (Setting[])[Waiting, Updating])
-        {
-            new LateDefault(builder, setting.Path, setting.AkkaDefault, static _ => Raised).Add();
-        }
-    }
+    public static void Raise(AkkaConfigurationBuilder builder) =>
+        LateDefault.Add(builder, [Waiting.RaisedIn(builder), Updating.RaisedIn(builder)]);
 
     /// <summary>
     /// Warns once when a shard recovers its entities with Akka's default. Without Akka.Hosting that cannot be replaced, because sharding
@@ -37,7 +32,10 @@ internal static class ShardingTimeouts
         }
     }
 
-    private sealed record Setting(string Path, string AkkaDefault);
+    private sealed record Setting(string Path, string AkkaDefault)
+    {
+        public LateDefault RaisedIn(AkkaConfigurationBuilder builder) => new(builder, Path, AkkaDefault, static _ => Raised);
+    }
 
     /// <summary>An extension, so that it runs once in each actor system.</summary>
     private sealed class Check : IExtension
