@@ -31,7 +31,8 @@ internal sealed class ClusterActors(ExtendedActorSystem system, bool needsLeases
     /// <summary>The shard coordinators that run, or rather their supervisors.</summary>
     public IEnumerable<IActorRef> Coordinators => Below(system.SystemGuardian)
         .Where(a => a.Props.Type.FullName == Manager && a.Actor.Path.Name.EndsWith("Coordinator", StringComparison.Ordinal))
-        .SelectMany(a => ((ActorRefWithCell)a.Actor).Children.Where(child => child.Path.Name == AkkaSettings.SingletonNameOf(a.Props)));
+        .Select(a => AkkaSettings.FindSingleton(a.Props, ((ActorRefWithCell)a.Actor).Children))
+        .OfType<IActorRef>();
 
     /// <summary>Whether it is a shard region or the proxy of a singleton, which remember where they send their messages.</summary>
     public static bool IsRouter(IActorRef actor) => actor is ActorRefWithCell { Underlying.Props.Type.FullName: Region or SingletonProxy };

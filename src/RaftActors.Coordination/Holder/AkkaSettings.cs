@@ -9,8 +9,9 @@ internal static class AkkaSettings
     /// <summary>Empty if the actor has no role, and null if its settings cannot be found.</summary>
     public static string? RoleOf(Props props) => TryRead(props, "Role", out object? role) ? $"{role}" : null;
 
-    /// <summary>The name of a manager's singleton; null for any other actor.</summary>
-    public static string? SingletonNameOf(Props props) => TryRead(props, "SingletonName", out object? name) ? name as string : null;
+    /// <summary>Finds the singleton among a manager's children. Null if it does not run there, or if the actor is no manager.</summary>
+    public static IActorRef? FindSingleton(Props manager, IEnumerable<IActorRef> children) =>
+        TryRead(manager, "SingletonName", out object? name) ? children.FirstOrDefault(child => child.Path.Name.Equals(name)) : null;
 
     /// <summary>False if the settings cannot be found.</summary>
     public static bool LacksLease(Props props) => TryRead(props, "LeaseSettings", out object? lease) && lease is null;

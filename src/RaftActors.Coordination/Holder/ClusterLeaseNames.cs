@@ -40,7 +40,7 @@ internal static class ClusterLeaseNames
     public static Func<IActorRef?>? GuardedByCaller(ActorSystem system, string name) =>
         Caller(system, name) is null || RunningActor.Cell is not { } cell ? null
         : IsShard(system, name) ? () => cell.Self
-        : () => cell.GetChildren().FirstOrDefault(actor => actor.Path.Name == AkkaSettings.SingletonNameOf(cell.Props));
+        : () => AkkaSettings.FindSingleton(cell.Props, cell.GetChildren());
 
     /// <summary>Whatever cannot be found out is left out, which only makes the lease exclude more.</summary>
     public static string ScopeOfCaller(ActorSystem system, string name)
