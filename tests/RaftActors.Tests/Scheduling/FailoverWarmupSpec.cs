@@ -1,3 +1,4 @@
+using RaftActors.Internal.Client.Requests;
 using RaftActors.Internal.Host.Heartbeats;
 using RaftActors.Internal.Members.Election;
 using RaftActors.Internal.Members.Node;
@@ -15,10 +16,12 @@ public sealed class FailoverWarmupSpec
     public void It_must_cover_a_failover_from_the_evidence_to_the_repeated_proposal()
     {
         HashSet<Type?> covered = [.. FailoverWarmup.Methods().Select(method => method.DeclaringType)];
+
+        // The warm-up lists namespaces as strings. With a type from each of them here, a folder that moves fails this test.
         Type[] path =
         [
             typeof(CrashProbe), typeof(ReplicatorActor), typeof(HeartbeatActor), typeof(ElectionActor), typeof(RaftCore), typeof(NodeActor),
-            typeof(InDoubtProposals), typeof(OpenProposals),
+            typeof(InDoubtProposals), typeof(OpenProposals), typeof(RequestGate),
         ];
 
         Assert.All(path, type => Assert.Contains(type, covered));
