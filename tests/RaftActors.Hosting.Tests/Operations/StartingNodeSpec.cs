@@ -69,6 +69,25 @@ public sealed class StartingNodeSpec
         Assert.Contains("\"stream\":\"second\"", output);
     }
 
+    [Fact]
+    public async Task A_purge_by_ID_does_not_pass_over_a_node_that_has_not_started_that_stream()
+    {
+        await using VirtualHosts cluster = await FoundAsync(3);
+        Task start = await RestartHalfwayAsync(cluster);
+
+        (int code, string output) = await PurgeAsync("second");
+        Assert.True(code != 0, output);
+        Assert.Contains("stream second: the node is starting or stopping", output);
+        (code, output) = await PurgeAsync("first");
+        Assert.True(code == 0, output);
+
+        _mayGoOn.SetResult();
+        await start;
+
+        Task<(int Code, string Output)> PurgeAsync(string name) =>
+            RunAsync(cluster, "purge", "--stream", $"{cluster.Stream(2, name).Id}", "--confirm", "purge deleted data");
+    }
+
     private static Task<(int Code, string Output)> RunAsync(VirtualHosts cluster, params string[] words) =>
         cluster.RunToolAsync([.. words, "--node", cluster.Address(1), "--system", cluster.Name]);
 

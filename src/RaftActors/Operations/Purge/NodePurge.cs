@@ -107,6 +107,16 @@ internal sealed class NodePurge(RaftStreams node, NodePurge.Step step, string on
         }
     }
 
+    /// <summary>
+    /// Whether the purge may concern the stream or catalog with this name, which does not run now. The ID of such a stream is not known,
+    /// so an ID that matches no running stream may be that of any of them.
+    /// </summary>
+    private bool MayBeMeant(string absent)
+    {
+        bool isUnknownId = _members is [] && only.All(char.IsAsciiDigit);
+        return only is "" || only == absent || only.Split('/')[0] == absent || isUnknownId;
+    }
+
     private async Task<Finding[]> PurgeSharedAsync(string[] absentBefore)
     {
         ActorSystem system = node.ActorSystem;
@@ -114,7 +124,7 @@ internal sealed class NodePurge(RaftStreams node, NodePurge.Step step, string on
         JournalInventory? journal = JournalInventory.Of(system, node.Settings);
         List<Finding> found =
         [
-            .. absentBefore.Union(node.Environment.Absent.Names).Where(name => only is "" || only.Split('/')[0] == name || only == name)
+            .. absentBefore.Union(node.Environment.Absent.Names).Where(MayBeMeant)
                 .Select(name => new Finding($"stream {name}", $"{AbsentStreams.Cause}. Purge again when it runs")),
         ];
         if (!JournalInventory.IsWal(system.Settings.Config, plugin))
