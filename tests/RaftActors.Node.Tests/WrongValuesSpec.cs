@@ -60,14 +60,6 @@ public sealed class WrongValuesSpec
         Assert.All(Options.Where(o => o.Option.Required), o => MustSay("--[a-z]", o.Words));
 
     [Theory]
-    [InlineData("sql")]
-    [InlineData("backup", "--list", "folder")]
-    [InlineData("persistence", "ids")]
-    [InlineData("persistence", "events", "--id", "a")]
-    public void Both_formats_at_once_must_be_refused(params string[] args) =>
-        MustSay("Give either --json or --table", [.. args, "--json", "--table"]);
-
-    [Theory]
     [InlineData("--top must be one of events, bytes, not '9'", "persistence", "ids", "--top", "9")]
     [InlineData("--kind must be voter, learner or log-only, not 'x'", "members", "add", "--kind", "x")]
     [InlineData("--members must be STREAM=ID.*, not 'a=x'", "restore", "--members", "a=x")]

@@ -60,6 +60,7 @@ internal sealed class SqlCommand
             // SQL would take a misspelt option for a comment.
             string? problem = text?.StartsWith('-') == true && !text.Contains('\n', StringComparison.Ordinal) ? $"{text} is not an option."
                 : text is not null && result.GetResult(_file) is not null ? "Give the statements either as an argument or with --file."
+                : result.GetValue(_format.Json) && result.GetValue(_format.Table) ? "Give either --json or --table."
                 : names.Contains("") || names.Distinct().Count() < names.Length ? "--param must be NAME=TEXT, once for each name."
                 : key is not null && (StateRequest.DateOf(key) is null || result.GetResult(_confirm) is null)
                     ? "--retry takes the key that an earlier run has printed, with the same statements and --confirm."

@@ -5,14 +5,6 @@ namespace RaftActors.Node.Output;
 /// <summary>The options <c>--json</c> and <c>--table</c>. Without them, a terminal gets a table, and a pipe or a file gets JSON.</summary>
 internal sealed class FormatOptions
 {
-    public FormatOptions() => Table.Validators.Add(result =>
-    {
-        if (result.GetValue(Json) && result.GetValue(Table))
-        {
-            result.AddError("Give either --json or --table.");
-        }
-    });
-
     public Option<bool> Json { get; } = new("--json") { Description = "Print JSON on a terminal too." };
 
     public Option<bool> Table { get; } = new("--table") { Description = "Print a table into a pipe or a file too." };
