@@ -112,7 +112,7 @@ public sealed partial class Dcf
             ? completed.AppliedIndex
             : null;
 
-    /// <summary>The lowest index that any node of a stream has applied (DCF: <c>dcf_get_cluster_min_applied_idx</c>). Loggers apply nothing and do not count.</summary>
+    /// <summary>The lowest index that any node of a stream has applied (DCF: <c>dcf_get_cluster_min_applied_idx</c>). Loggers do not count.</summary>
     /// <param name="stream">The stream.</param>
     /// <param name="cancellationToken">Stops waiting.</param>
     /// <returns>Null when a node does not answer: the minimum is then unknown.</returns>

@@ -58,7 +58,7 @@ internal sealed class LeaderReplication
         _state.Leadership = leadership;
         if (_state.IsLogOnlyVoter)
         {
-            // A log-only member has no state to serve from. So it is transferring from the start, takes no proposals and holds no lease.
+            // A log-only member serves no clients. So it is transferring from the start, takes no proposals and holds no lease.
             leadership.Transfer = new PendingTransfer(0, NodeId.None, _state.Now, Leaves: true, IsCaretaker: true);
             leadership.Lease.End();
         }

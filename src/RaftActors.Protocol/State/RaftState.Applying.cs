@@ -28,7 +28,7 @@ internal sealed partial class RaftState
     /// </summary>
     /// <remarks>
     /// Entries that the journal held at the start do not count, or a member that replays them would be useless to the stream meanwhile. A
-    /// member whose state machine has failed, or that has none, is never full, because waiting for it would not end.
+    /// member whose state machine has failed is never full, because waiting for it would not end. Nor is a log-only one: nobody reads it.
     /// </remarks>
     public bool IsApplyQueueFull => IsBacklogAtLimit && !_applyingEnded && Membership.Find(Self) is not { Kind: MemberKind.LogOnly };
 
@@ -88,8 +88,8 @@ internal sealed partial class RaftState
     }
 
     /// <summary>
-    /// The applied index that this follower reports to its leader. A member that applies nothing (log-only, or with a failed state machine)
-    /// reports its durable index instead, so that it does not appear to lag.
+    /// The applied index that this follower reports to its leader. A member whose state nobody reads (it is log-only, or its state
+    /// machine has failed) reports its durable index instead, so that it does not appear to lag.
     /// </summary>
     public LogIndex ReportedApplied =>
         _applyingEnded || Membership.Find(Self) is { Kind: MemberKind.LogOnly } ? Log.DurableIndex : AppliedIndex;

@@ -259,7 +259,7 @@ internal sealed partial class RaftState
         || (Memberships.CurrentIndex > CommitIndex && Memberships.At(Memberships.CurrentIndex.Previous).Membership.MayLead(Self));
 
     /// <summary>
-    /// True if this member is a witness: it votes and stores the log, but has no state machine. It may hold entries that no full voter has,
+    /// True if this member is a witness: it votes and stores the log, but serves no clients. It may hold entries that no full voter has,
     /// if the leader crashed before its own disk had them, and then it refuses all of them its vote. So after a long time without a leader
     /// it may lead as a caretaker, until a full voter is up to date (as in braft, where an elected witness transfers leadership).
     /// </summary>

@@ -87,7 +87,8 @@ internal sealed class NarrowWindows(Cluster cluster)
     {
         private (int Choice, int Drawn) _latest = (-1, 0);
 
-        public string Name { get; } = $"{type.DeclaringType?.Name}.{type.Name}".TrimStart('.');
+        /// <summary>Without the compiler's number of an async method, which changes when a member is added above that method.</summary>
+        public string Name { get; } = $"{type.DeclaringType?.Name}.{type.Name.Split("d__")[0]}".TrimStart('.');
 
         /// <summary>The work of a dispatcher that is no message is a turn of a state machine.</summary>
         public bool IsOfProduct { get; } = type.IsAssignableTo(typeof(IRunnable))

@@ -26,7 +26,7 @@ public sealed record CommittedEntryFound(LogIndex Index, Term Term, EntryKind Ki
 /// <param name="CommitIndex">The highest index known to be committed.</param>
 public sealed record CommittedEntryNotYet(LogIndex CommitIndex) : CommittedEntryAnswer;
 
-/// <summary>The entry has been compacted away.</summary>
+/// <summary>Not returned: a compacted entry gives <see cref="CommittedEntryUnavailable"/> with that reason.</summary>
 /// <param name="FirstIndex">The first index that the log still holds.</param>
 public sealed record CommittedEntryCompacted(LogIndex FirstIndex) : CommittedEntryAnswer;
 

@@ -326,7 +326,7 @@ public sealed partial class RaftStreams : IExtension
         _members[(link.Id, link.Self)] = stream;
         _streams.TryAdd(link.Id, stream);
         ContinuousBackup?.Add(stream);
-        Environment.Absent.Remove(link.Definition.Name ?? $"{link.Id}");
+        Environment.Absent.Remove(link.Definition.Label);
     }
 
     /// <summary>Called by the supervisor alone.</summary>
@@ -334,7 +334,7 @@ public sealed partial class RaftStreams : IExtension
     {
         if (_stopping && link.Definition.IsDeclared)
         {
-            Environment.Absent.Add(link.Definition.Name ?? $"{link.Id}");
+            Environment.Absent.Add(link.Definition.Label);
         }
 
         _members.TryRemove((link.Id, link.Self), out _);

@@ -140,7 +140,7 @@ internal sealed class NodeSurvey(RaftStreams streams, NodeEnvironment environmen
 
         if (build.Membership.Find(link.Self) is { Kind: MemberKind.LogOnly } || build.Health == StreamHealth.Removed)
         {
-            // It applies nothing, so what it runs does not matter.
+            // A log-only or removed member serves no clients, so its build does not matter.
             return survey with { Trouble = "", HasStopped = false };
         }
 
