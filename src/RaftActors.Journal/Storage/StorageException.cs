@@ -3,14 +3,16 @@ namespace RaftActors.Journal.Storage;
 /// <summary>An operation on a file failed; <see cref="NoSpace"/> tells a full disk from everything else.</summary>
 internal sealed class StorageException : IOException
 {
+    /// <summary>Creates the exception for a failed system call, whose errno is <paramref name="error"/>.</summary>
     public StorageException(string operation, string path, int error)
         : base($"{operation} of {path} failed: {System.Runtime.InteropServices.Marshal.GetPInvokeErrorMessage(error)} (error {error}).") =>
-        // As the base library does it on Unix: so that others find the reason too.
+        // .NET keeps errno in HResult on Unix, so other code looks for the reason there.
         HResult = error;
 
+    /// <summary>True if the operation failed because the disk is full or a quota is used up.</summary>
     public bool NoSpace => HResult is NativeMethods.ErrorNoSpace or NativeMethods.ErrorQuotaLinux;
 
-    /// <summary>The system or the file system does not offer this operation; nothing was done.</summary>
+    /// <summary>True if the operating system or the file system does not support the operation, so that nothing was done.</summary>
     public bool NotOffered => HResult is NativeMethods.ErrorInvalid or NativeMethods.ErrorNotSupportedLinux;
 
     /// <summary>Whether the exception, of whatever type, says that the disk is full.</summary>

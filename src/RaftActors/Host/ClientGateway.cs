@@ -14,41 +14,76 @@ using RaftActors.Remoting;
 namespace RaftActors.Internal.Host;
 
 /// <summary>
-/// <c>/user/raft/clients</c>: hands the requests in a <see cref="RequestBatch"/> to the members on this node, and returns the answers that
-/// are ready together in one frame for each client process. It keeps nothing about a client but its open queries and fragments.
+/// The actor <c>/user/raft/clients</c>, which passes the requests in a remote client's <see cref="RequestBatch"/> to the members on this
+/// node. Answers that are ready together return in one frame for each client process. It keeps nothing about a client but its open queries
+/// and fragments.
 /// </summary>
 [LogCategory("RaftActors.Sessions")]
 internal sealed class ClientGateway : UntypedActor, IWithTimers
 {
+    /// <summary>The reason for refusing a request whose stream has no member on this node.</summary>
     private const string NotHere = "the stream does not run on the node that was asked";
+
+    /// <summary>
+    /// The reason for refusing a request or a large answer while fragment transfers use up their memory; see <see cref="FreeBytes"/>.
+    /// </summary>
     private const string Busy = "the node has too many bytes on their way to and from clients (max-unfinished-messages)";
 
+    /// <summary>The timer key and message that make this actor drop the fragment transfers which have stopped making progress.</summary>
     private static readonly object Sweep = new();
 
     private readonly RaftStreams _streams;
     private readonly NodeEnvironment _environment;
+
+    /// <summary>Limits how often a malformed batch is logged.</summary>
     private readonly RateLimitedLog _badFrames;
+
+    /// <summary>The answers and notices that members have produced on their threads, and that this actor has yet to send.</summary>
     private readonly Gathered<Reply> _replies;
+
+    /// <summary>
+    /// The largest payload that fits into one Akka.Remote frame, and so the largest result for a client that reads no fragments.
+    /// </summary>
     private readonly int _maxFrameBytes = PayloadLimits.FrameOf(Context.System);
-    private readonly int _room = FramePacker.RoomIn(Context.System);
+
+    /// <summary>
+    /// The most bytes that answers may share in one batch. A larger payload travels in fragments of this size, if the client reads those.
+    /// </summary>
+    private readonly int _maxBatchBytes = FramePacker.RoomIn(Context.System);
+
+    /// <summary>Collects the answers for <see cref="_frameRecipient"/>, and sends them as one batch when it is full or flushed.</summary>
     private readonly FramePacker<BatchedAnswer> _frame;
+
+    /// <summary>A reused buffer for the requests of the batch that is being handled. It is empty between messages.</summary>
     private readonly List<BatchedRequest> _requests = [];
 
-    // By token alone, which each client process counts from a random number of 62 bits.
+    /// <summary>
+    /// The open queries by token, so that they can be cancelled. The token alone serves as the key, because each client process counts from
+    /// a random number of 62 bits.
+    /// </summary>
     private readonly Dictionary<long, BatchedRead> _reads = [];
+
+    /// <summary>The fragment transfers of each client's link that has sent or received a large payload recently.</summary>
     private readonly Dictionary<(IActorRef Client, long Link), Transfers<AnswerBatch>> _transfers = [];
-    private IActorRef _client = ActorRefs.Nobody;
+
+    /// <summary>The client whose answers <see cref="_frame"/> is collecting.</summary>
+    private IActorRef _frameRecipient = ActorRefs.Nobody;
 
     private ClientGateway(RaftStreams streams, NodeEnvironment environment)
     {
-        (_streams, _environment) = (streams, environment);
+        _streams = streams;
+        _environment = environment;
         _badFrames = new RateLimitedLog(environment.Settings.Remoting.LogInterval);
         _replies = new Gathered<Reply>(Self);
-        _frame = new(_room, answers => _client.Tell(AnswerBatch.Of(CollectionsMarshal.AsSpan(answers)), null));
+        _frame = new(_maxBatchBytes, answers => _frameRecipient.Tell(AnswerBatch.Of(CollectionsMarshal.AsSpan(answers)), null));
     }
 
     public ITimerScheduler Timers { get; set; } = null!;
 
+    /// <summary>
+    /// How many more bytes the fragment transfers of all clients may keep in memory. It can be negative, because the result of an applied
+    /// command is never dropped.
+    /// </summary>
     private long FreeBytes =>
         ((long)_environment.Settings.Remoting.MaxMessageBytes * _environment.Settings.Remoting.MaxUnfinishedMessages)
         - _transfers.Values.Sum(static transfers => transfers.Bytes);
@@ -56,17 +91,22 @@ internal sealed class ClientGateway : UntypedActor, IWithTimers
     public static Props Props(RaftStreams streams, NodeEnvironment environment) =>
         ActorProps.Of(() => new ClientGateway(streams, environment)).WithDispatcher(HoconNames.Consensus);
 
+    /// <summary>Subscribes to lost connections, to cancel the queries and transfers of clients that are gone.</summary>
     protected override void PreStart() => Context.System.EventStream.Subscribe(Self, typeof(DisassociatedEvent));
 
+    /// <summary>
+    /// Handles batches of requests and the members' answers. When a client's connection is lost, its queries are cancelled and its
+    /// transfers dropped; a timer drops stalled transfers.
+    /// </summary>
     protected override void OnReceive(object message)
     {
         switch (message)
         {
             case RequestBatch batch:
-                Take(batch, Sender);
+                OnBatch(batch, Sender);
                 break;
             case Gathered<Reply> replies:
-                replies.Take(Send);
+                replies.Take(SendReplies);
                 break;
             case DisassociatedEvent lost:
                 foreach (BatchedRead read in _reads.Values.Where(read => read.Client.Path.Address == lost.RemoteAddress))
@@ -85,14 +125,19 @@ internal sealed class ClientGateway : UntypedActor, IWithTimers
         }
     }
 
-    private void Take(RequestBatch batch, IActorRef client)
+    /// <summary>
+    /// Decodes a client's batch and handles each request; their tokens are consecutive. A malformed batch is counted and logged, and
+    /// refused as a whole if its header is readable.
+    /// </summary>
+    private void OnBatch(RequestBatch batch, IActorRef client)
     {
         if (batch.TryRead(_requests, out long token, out string? error))
         {
             TimeSpan now = _environment.Clock.Now;
             foreach (ref readonly BatchedRequest request in CollectionsMarshal.AsSpan(_requests))
             {
-                Take(request, new Caller(_replies, client, token++, request.Link), now);
+                OnRequest(request, new Caller(_replies, client, token, request.Link), now);
+                token++;
             }
         }
         else
@@ -112,11 +157,15 @@ internal sealed class ClientGateway : UntypedActor, IWithTimers
         _requests.Clear();
     }
 
-    private void Take(in BatchedRequest request, Caller caller, TimeSpan now)
+    /// <summary>
+    /// Handles one item of a batch: a cancellation, the acknowledgement of a fragment, a fragment, or a request for a member. A client
+    /// whose large answers are backed up gets no new request admitted while the memory for transfers is exceeded.
+    /// </summary>
+    private void OnRequest(in BatchedRequest request, Caller caller, TimeSpan now)
     {
         if (request.Kind == BatchedKind.Cancel)
         {
-            KnownTransfers(caller)?.Forget(caller.Token);
+            FindTransfers(caller)?.Forget(caller.Token);
             if (_reads.TryGetValue(caller.Token, out BatchedRead? open) && open.Client.Equals(caller.Client))
             {
                 open.Answer(PendingRead.Cancelled);
@@ -124,13 +173,13 @@ internal sealed class ClientGateway : UntypedActor, IWithTimers
         }
         else if (request.Kind == BatchedKind.FragmentReceived)
         {
-            KnownTransfers(caller)?.OnAcknowledged(now);
+            FindTransfers(caller)?.OnAcknowledged(now);
         }
         else if (request.IsFragment)
         {
-            TakeFragment(request, caller, now);
+            OnFragment(request, caller, now);
         }
-        else if (KnownTransfers(caller) is { AreWaiting: true } && FreeBytes < 0)
+        else if (FindTransfers(caller) is { AreWaiting: true } && FreeBytes < 0)
         {
             // The result of an applied command is never dropped, so a client that does not fetch its results must not get more.
             caller.Answer(Overloaded(request));
@@ -141,12 +190,16 @@ internal sealed class ClientGateway : UntypedActor, IWithTimers
         }
     }
 
-    private void TakeFragment(in BatchedRequest request, Caller caller, TimeSpan now)
+    /// <summary>
+    /// Acknowledges a fragment of a large request and adds it to the others; the last one completes the request, which is then handled. The
+    /// first one is checked, so that a request that is too large or has no member is refused before it takes memory.
+    /// </summary>
+    private void OnFragment(in BatchedRequest request, Caller caller, TimeSpan now)
     {
         (caller with { Token = caller.Link }).Answer(BatchNotice.FragmentReceived);
         if (Fragments.LengthIfFirst(request.Data.Span) is { } length)
         {
-            // The rest of a refused request is then dropped like what follows a gap.
+            // If the first fragment is refused, the later ones are dropped like fragments after a gap.
             if (Admit(request, length, caller) is null)
             {
                 return;
@@ -159,32 +212,47 @@ internal sealed class ClientGateway : UntypedActor, IWithTimers
             }
         }
 
-        if (TransfersOf(caller).TryAdd(request.Data.Span, now, out byte[]? whole, out _) && whole is not null)
+        if (GetOrCreateTransfers(caller).TryAdd(request.Data.Span, now, out byte[]? whole, out _) && whole is not null)
         {
-            Take(request with { Data = whole, IsFragment = false }, caller, now);
+            OnRequest(request with { Data = whole, IsFragment = false }, caller, now);
         }
     }
 
+    /// <summary>Creates the retryable answer that the node is too busy, in the form for a query or for a write.</summary>
     private static object Overloaded(in BatchedRequest request) =>
         request.Kind == BatchedKind.Query ? new ReadFailed(Busy, NodeId.None, CanRetry: true) : new Overloaded(Busy);
 
-    /// <summary>The member that takes a request of this length. Otherwise null, and the caller is told why.</summary>
+    /// <summary>
+    /// Returns the local member that accepts this request with a payload of <paramref name="length"/> bytes. If there is none, or it
+    /// refuses, the caller is answered with the reason, and the result is null.
+    /// </summary>
     private StreamLink? Admit(in BatchedRequest request, int length, Caller caller)
     {
-        bool isQuery = request.Kind == BatchedKind.Query;
-        object? refusal = !_streams.TryGetStream(request.Stream, out RaftStream? stream)
-            ? isQuery ? new ReadFailed(NotHere, NodeId.None, true) : new ProposalRefused(RefusalCode.StreamNotFound, NotHere)
-            : request.Kind != BatchedKind.Command ? PendingRead.Refusal(length, stream.Link.MaxMessageBytes)
-            : ForeignProposal.Refusal(stream.Link, length, Term.Zero, request.Timeout, request.Session);
+        if (!_streams.TryGetStream(request.Stream, out RaftStream? stream))
+        {
+            bool isQuery = request.Kind == BatchedKind.Query;
+            caller.Answer(isQuery
+                ? new ReadFailed(NotHere, NodeId.None, CanRetry: true)
+                : new ProposalRefused(RefusalCode.StreamNotFound, NotHere));
+            return null;
+        }
+
+        object? refusal = request.Kind == BatchedKind.Command
+            ? ForeignProposal.Refusal(stream.Link, length, Term.Zero, request.Timeout, request.Session)
+            : PendingRead.Refusal(length, stream.Link.MaxMessageBytes);
         if (refusal is null)
         {
-            return stream!.Link;
+            return stream.Link;
         }
 
         caller.Answer(refusal);
         return null;
     }
 
+    /// <summary>
+    /// Passes an admitted query, session request or command to its member, with deadlines on this node's clock. A client without a link id
+    /// reads no fragments, so its result is limited to a frame.
+    /// </summary>
     private void Submit(in BatchedRequest request, StreamLink link, Caller caller, TimeSpan now)
     {
         TimeSpan deadline = now + request.Timeout;
@@ -192,12 +260,9 @@ internal sealed class ClientGateway : UntypedActor, IWithTimers
         int maxResultBytes = caller.Link == 0 ? _maxFrameBytes : int.MaxValue;
         if (request.Kind == BatchedKind.Query)
         {
-            link.Gate.Submit(_reads[caller.Token] = new BatchedRead(request, caller)
-            {
-                Deadline = deadline,
-                RunDeadline = runDeadline,
-                MaxResultBytes = maxResultBytes,
-            });
+            BatchedRead read = new(request, caller) { Deadline = deadline, RunDeadline = runDeadline, MaxResultBytes = maxResultBytes };
+            _reads[caller.Token] = read;
+            link.Gate.Submit(read);
         }
         else if (request.Kind == BatchedKind.OpenSession)
         {
@@ -217,15 +282,22 @@ internal sealed class ClientGateway : UntypedActor, IWithTimers
         }
     }
 
-    private void Send(List<Reply> replies)
+    /// <summary>
+    /// Sends the queued answers and notices, batched by client. An answer that is too large for a batch goes in fragments if its client
+    /// reads those. Answered queries are forgotten.
+    /// </summary>
+    private void SendReplies(List<Reply> replies)
     {
         bool isOneClient = replies.TrueForAll(reply => reply.Client.Equals(replies[0].Client));
-        foreach (Reply reply in isOneClient ? replies : replies.GroupBy(static reply => reply.Client).SelectMany(static group => group))
+        IEnumerable<Reply> byClient = isOneClient
+            ? replies
+            : replies.GroupBy(static reply => reply.Client).SelectMany(static group => group);
+        foreach (Reply reply in byClient)
         {
-            if (!reply.Client.Equals(_client))
+            if (!reply.Client.Equals(_frameRecipient))
             {
                 _frame.Flush();
-                _client = reply.Client;
+                _frameRecipient = reply.Client;
             }
 
             if (reply.Answer is ReadAnswer)
@@ -233,8 +305,9 @@ internal sealed class ClientGateway : UntypedActor, IWithTimers
                 _reads.Remove(reply.Caller.Token);
             }
 
-            bool isLarge = reply.Caller.Link != 0 && AnswerFragment.PayloadOf(reply.Answer).Length > _room;
-            if ((isLarge ? SendFragments(reply.Caller, reply.Answer) : reply.Answer) is { } small)
+            bool isLarge = reply.Caller.Link != 0 && AnswerFragment.PayloadOf(reply.Answer).Length > _maxBatchBytes;
+            object? small = isLarge ? SendFragments(reply.Caller, reply.Answer) : reply.Answer;
+            if (small is not null)
             {
                 BatchedAnswer answer = new(reply.Caller.Token, small);
                 _frame.Add(answer, AnswerBatch.SizeOf(answer));
@@ -244,7 +317,10 @@ internal sealed class ClientGateway : UntypedActor, IWithTimers
         _frame.Flush();
     }
 
-    /// <summary>Returns what the client is told at once, if anything.</summary>
+    /// <summary>
+    /// Starts sending a large answer in fragments. Returns what the client must be told at once: a notice if the answer waits behind
+    /// others, a retryable failure if there is no memory for a query's answer, and otherwise null.
+    /// </summary>
     private object? SendFragments(Caller caller, object answer)
     {
         ReadOnlyMemory<byte> payload = AnswerFragment.PayloadOf(answer);
@@ -253,7 +329,7 @@ internal sealed class ClientGateway : UntypedActor, IWithTimers
             return new ReadFailed(Busy, NodeId.None, CanRetry: true);
         }
 
-        Transfers<AnswerBatch> transfers = TransfersOf(caller);
+        Transfers<AnswerBatch> transfers = GetOrCreateTransfers(caller);
         bool waits = transfers.AreWaiting;
         transfers.Send(caller.Token, payload, keepsOrder: false, Wrap, _environment.Clock.Now);
         return waits ? BatchNotice.AnswerWaits : null;
@@ -261,20 +337,31 @@ internal sealed class ClientGateway : UntypedActor, IWithTimers
         AnswerBatch Wrap(byte[] body) => AnswerBatch.Of([new(caller.Link, new AnswerFragment(AnswerFragment.WithPayload(answer, body)))]);
     }
 
-    private Transfers<AnswerBatch>? KnownTransfers(Caller caller) =>
+    /// <summary>Returns the fragment transfers of this caller's link; null if it has none.</summary>
+    private Transfers<AnswerBatch>? FindTransfers(Caller caller) =>
         _transfers.Count == 0 ? null : _transfers.GetValueOrDefault((caller.Client, caller.Link));
 
-    private Transfers<AnswerBatch> TransfersOf(Caller caller)
+    /// <summary>
+    /// Returns the fragment transfers of this caller's link, and creates them if needed. The first link also starts the timer that drops
+    /// stalled ones.
+    /// </summary>
+    private Transfers<AnswerBatch> GetOrCreateTransfers(Caller caller)
     {
         if (_transfers.Count == 0)
         {
             Timers.StartPeriodicTimer(Sweep, Sweep, Transfers.LostAfter / 2);
         }
 
-        return CollectionsMarshal.GetValueRefOrAddDefault(_transfers, (caller.Client, caller.Link), out _)
-            ??= new(_environment.Settings.Remoting, _room, batch => caller.Client.Tell(batch, null));
+        ref Transfers<AnswerBatch>? transfers =
+            ref CollectionsMarshal.GetValueRefOrAddDefault(_transfers, (caller.Client, caller.Link), out _);
+        transfers ??= new(_environment.Settings.Remoting, _maxBatchBytes, batch => caller.Client.Tell(batch, null));
+        return transfers;
     }
 
+    /// <summary>
+    /// Drops the fragment transfers for which <paramref name="isLost"/> holds, which frees their memory. The sweep timer stops when none is
+    /// left.
+    /// </summary>
     private void ForgetTransfers(Func<IActorRef, Transfers<AnswerBatch>, bool> isLost)
     {
         foreach (((IActorRef Client, long) key, Transfers<AnswerBatch> transfers) in _transfers)
@@ -291,16 +378,23 @@ internal sealed class ClientGateway : UntypedActor, IWithTimers
         }
     }
 
+    /// <summary>An answer or a notice that waits to be sent to a caller.</summary>
     private readonly record struct Reply(Caller Caller, object Answer)
     {
         public IActorRef Client => Caller.Client;
     }
 
+    /// <summary>
+    /// The return address of one request: the client's actor, the request's token, and the id of the client's link, which is 0 if the
+    /// client reads no fragments.
+    /// </summary>
     private readonly record struct Caller(Gathered<Reply> Replies, IActorRef Client, long Token, long Link)
     {
+        /// <summary>Queues an answer or a notice for this caller, which the gateway sends with its next batch. Thread-safe.</summary>
         public void Answer(object answer) => Replies.Add(new(this, answer));
     }
 
+    /// <summary>A write from a client's batch. Its answer, and notices that it is still running, return through the gateway.</summary>
     private sealed class BatchedProposal(ReadOnlyMemory<byte> data, bool forward, Caller caller)
         : ForeignProposal(data, key: 0, Term.Zero, forward)
     {
@@ -309,6 +403,10 @@ internal sealed class ClientGateway : UntypedActor, IWithTimers
         protected override void Reply(ProposalAnswer answer) => caller.Answer(answer);
     }
 
+    /// <summary>
+    /// A query from a client's batch. Its answer returns through the gateway, and so do notices that it is still running, if the client has
+    /// asked for a run timeout.
+    /// </summary>
     private sealed class BatchedRead(in BatchedRequest request, Caller caller) : ForeignRead(request.Data, request.Consistency)
     {
         public IActorRef Client => caller.Client;

@@ -11,10 +11,22 @@ namespace RaftActors.Internal.Client.Published;
 internal sealed class LeaderTerm(StreamContext stream)
 {
     private readonly Lock _gate = new();
+
+    /// <summary>
+    /// The term in which the node's actor has reported that it leads; zero while it does not. Guarded by <see cref="_gate"/>.
+    /// </summary>
     private Term _elected;
+
+    /// <summary>
+    /// The term for which the state machine was told that it leads, after applying the entries of earlier terms; zero for none. Guarded by
+    /// <see cref="_gate"/>.
+    /// </summary>
     private Term _applied;
 
-    /// <summary>Zero while the member does not lead, or has not yet applied the entries of earlier terms.</summary>
+    /// <summary>
+    /// The term in which this member leads with an up-to-date state. Zero while it does not lead, or has not yet applied the entries of
+    /// earlier terms.
+    /// </summary>
     public Term Current
     {
         get
@@ -26,7 +38,9 @@ internal sealed class LeaderTerm(StreamContext stream)
         }
     }
 
-    /// <summary>Zero while the member does not lead, whatever its state machine does.</summary>
+    /// <summary>
+    /// The term in which this member is the elected leader, even if its state machine has not caught up; zero while it does not lead.
+    /// </summary>
     public Term Elected
     {
         get
@@ -38,12 +52,21 @@ internal sealed class LeaderTerm(StreamContext stream)
         }
     }
 
-    /// <summary>The term in which the node is the leader; zero for none.</summary>
+    /// <summary>
+    /// Records the term in which the node's actor leads, or zero when it does not, and publishes any change of <see cref="Current"/>.
+    /// </summary>
     public void SetElected(Term term, EventStream events) => Set(ref _elected, term, events);
 
-    /// <summary>The term for which the state machine was told to lead; zero for none.</summary>
+    /// <summary>
+    /// Records the term for which the state machine was told that it leads, or zero for none, and publishes any change of
+    /// <see cref="Current"/>.
+    /// </summary>
     public void SetApplied(Term term, EventStream events) => Set(ref _applied, term, events);
 
+    /// <summary>
+    /// Sets the elected or the applied term. If that changes <see cref="Current"/>, a <see cref="Changed"/> event is published, outside the
+    /// lock.
+    /// </summary>
     private void Set(ref Term part, Term term, EventStream events)
     {
         bool hasChanged;
@@ -60,6 +83,9 @@ internal sealed class LeaderTerm(StreamContext stream)
         }
     }
 
-    /// <summary>Published on the event stream. Two actors publish it, so read <see cref="Current"/> instead of counting events.</summary>
+    /// <summary>
+    /// Published on the event stream when <see cref="Current"/> has changed. Two actors publish it, in no fixed order, so read that
+    /// property instead of counting events.
+    /// </summary>
     internal sealed record Changed(StreamContext Stream, LeaderTerm Term) : INoSerializationVerificationNeeded;
 }

@@ -1,51 +1,64 @@
 namespace RaftActors.Internal.Client.Published;
 
-/// <summary>What outlives the actor that speaks with a peer: what the peer has sent already, and what waits for it.</summary>
+/// <summary>
+/// What a member remembers about one peer across restarts of the actor that talks to it: what the peer has sent already, and how many bytes
+/// are queued.
+/// </summary>
 internal sealed class PeerMemory(long maxQueueBytes)
 {
     private volatile Heartbeat? _alive;
     private volatile bool _readsNodeHeartbeats;
+
+    /// <summary>The ticks of <see cref="HeardAt"/>, as a number for volatile access.</summary>
     private long _heardAt;
 
-    /// <summary>The latest node heartbeat that has spoken for it, from a node that also does so while the stream is active.</summary>
+    /// <summary>
+    /// The latest heartbeat of the peer's node that has vouched for the peer, if that node also sends such heartbeats while the stream is
+    /// active; null before the first.
+    /// </summary>
     public Heartbeat? Alive
     {
         get => _alive;
         set => _alive = value;
     }
 
-    /// <summary>False until it has shown that it is newer than release 0.1.0.</summary>
+    /// <summary>True once the peer has shown that it is newer than release 0.1.0, and so understands heartbeats between nodes.</summary>
     public bool ReadsNodeHeartbeats
     {
         get => _readsNodeHeartbeats;
         set => _readsNodeHeartbeats = value;
     }
 
-    /// <summary>When the peer last spoke, from where it belongs; by the clock of the node.</summary>
+    /// <summary>When something last arrived from the peer at its expected address, on this node's clock.</summary>
     public TimeSpan HeardAt
     {
         get => TimeSpan.FromTicks(Volatile.Read(ref _heardAt));
         set => Volatile.Write(ref _heardAt, value.Ticks);
     }
 
-    /// <summary>Proposals that the peer has forwarded.</summary>
+    /// <summary>The tokens of the proposals that the peer has forwarded, to recognize duplicates.</summary>
     public TokenWindow Proposals { get; } = new();
 
-    /// <summary>Messages of its application.</summary>
+    /// <summary>The tokens of the messages that the peer's application has sent, to recognize duplicates.</summary>
     public TokenWindow Messages { get; } = new();
 
-    /// <summary>Messages to it that the transport does not have yet.</summary>
+    /// <summary>Limits the bytes of the application's messages to the peer that the transport has not taken yet.</summary>
     public ByteBudget Outgoing { get; private set; } = new(maxQueueBytes);
 
-    /// <summary>Messages from it that the application does not have yet.</summary>
+    /// <summary>Limits the bytes of the peer's messages that this node's application has not taken yet.</summary>
     public ByteBudget Incoming { get; private set; } = new(maxQueueBytes);
 
-    /// <summary>What waited in the actor that spoke with the peer is lost.</summary>
+    /// <summary>
+    /// Replaces <see cref="Outgoing"/> with an unused budget, because the messages that waited in the peer's actor are lost.
+    /// </summary>
     public void RenewOutgoing() => Outgoing = new ByteBudget(maxQueueBytes);
 
-    /// <summary>What waited for the application is lost.</summary>
+    /// <summary>
+    /// Replaces <see cref="Incoming"/> with an unused budget, because the messages that waited for the application are lost.
+    /// </summary>
     public void RenewIncoming() => Incoming = new ByteBudget(maxQueueBytes);
 
+    /// <summary>A heartbeat of the peer's node that has vouched for the peer.</summary>
     /// <param name="Term">The peer's term.</param>
     /// <param name="At">When it arrived, less the pauses of this process until then.</param>
     internal sealed record Heartbeat(Term Term, TimeSpan At);
@@ -54,11 +67,13 @@ internal sealed class PeerMemory(long maxQueueBytes)
 /// <summary>Counts bytes that wait, up to a bound. Thread-safe.</summary>
 internal sealed class ByteBudget(long limit)
 {
-    // What a message costs beside its bytes: many empty ones must not be free.
+    /// <summary>The bytes that each message is charged beyond its own, so that many empty ones are not free.</summary>
     private const int Overhead = 256;
 
+    /// <summary>The bytes that are reserved now, including each message's <see cref="Overhead"/>.</summary>
     private long _used;
 
+    /// <summary>Reserves space for a message of this size. Returns false, and reserves nothing, if that would exceed the limit.</summary>
     public bool TryReserve(int bytes)
     {
         if (Interlocked.Add(ref _used, bytes + Overhead) <= limit)
@@ -70,5 +85,6 @@ internal sealed class ByteBudget(long limit)
         return false;
     }
 
+    /// <summary>Frees the space of a message that no longer waits.</summary>
     public void Release(int bytes) => Interlocked.Add(ref _used, -(bytes + Overhead));
 }

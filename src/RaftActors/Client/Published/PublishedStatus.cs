@@ -5,29 +5,54 @@ using RaftActors.Remoting;
 
 namespace RaftActors.Internal.Client.Published;
 
-/// <summary>What a member's actors publish for other threads, and what has to outlive their restarts. Thread-safe.</summary>
+/// <summary>
+/// The facts that a member's actors publish for other threads, and those that have to outlive the actors' restarts. Thread-safe.
+/// </summary>
 internal sealed class PublishedStatus(StreamContext stream)
 {
+    /// <summary>What is remembered about each peer, created on first use by <see cref="Peer"/>.</summary>
     private readonly ConcurrentDictionary<NodeId, PeerMemory> _peers = new();
+
     private volatile KnownLeader? _leader;
     private RaftTuning _tuning = RaftTuning.None;
+
+    /// <summary>1 while the member <see cref="IsReadOnly"/>, otherwise 0. It is a number so that it can be exchanged atomically.</summary>
     private int _readOnly;
+
+    /// <summary>The UTC ticks of <see cref="LastPeerActivity"/>; 0 for null.</summary>
     private long _lastPeerActivity;
+
+    /// <summary>The value of <see cref="AppliedIndex"/>, as a number for volatile access.</summary>
     private long _applied;
+
+    /// <summary>The ticks of <see cref="SilentSince"/>; -1 for null.</summary>
     private long _silentSince = -1;
+
+    /// <summary>The ticks of <see cref="CommandThrewAt"/>; -1 for null.</summary>
     private long _commandThrewAt = -1;
+
+    /// <summary>The ticks of <see cref="FragmentAt"/>; -1 for null.</summary>
     private long _fragmentAt = -1;
+
+    /// <summary>The ticks of <see cref="RewindsUntil"/>; -1 for null.</summary>
     private long _rewindsUntil = -1;
+
+    /// <summary>The value of <see cref="FirstLedTerm"/>; 0 for null.</summary>
     private long _firstLedTerm;
 
-    /// <summary>Who leads, as far as this member knows; null before it has heard of anybody.</summary>
+    /// <summary>
+    /// The latest leader that this member knows of, with its term and since when; null before the member has heard of any.
+    /// </summary>
     public KnownLeader? Leader
     {
         get => _leader;
         set => _leader = value;
     }
 
-    /// <summary>For the lag of readers, which has to be known while their handlers hang.</summary>
+    /// <summary>
+    /// The index of the last entry that the state machine has reported as applied. It is published here so that the lag of readers can be
+    /// measured even while their handlers hang.
+    /// </summary>
     public LogIndex AppliedIndex
     {
         get => new(Volatile.Read(ref _applied));
@@ -35,8 +60,8 @@ internal sealed class PublishedStatus(StreamContext stream)
     }
 
     /// <summary>
-    /// Since when the node's actor owes a review of its health, as it does every <c>election-timeout-max</c>. Null while the stream is
-    /// quiesced and nobody has asked for its status.
+    /// When the node's actor last reviewed its health, which it does every <c>election-timeout-max</c>. An old value shows that the actor
+    /// is stuck. Null while the stream is quiesced; a request for its status then sets it.
     /// </summary>
     public TimeSpan? SilentSince
     {
@@ -44,13 +69,16 @@ internal sealed class PublishedStatus(StreamContext stream)
         set => Volatile.Write(ref _silentSince, value?.Ticks ?? -1);
     }
 
-    /// <summary>A typed command has been applied in this process, also in a replay, without an exception or a rejection.</summary>
+    /// <summary>True once a typed command has been applied in this process without an exception or a rejection, also in a replay.</summary>
     public bool HasAppliedCommand { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
 
     /// <summary>The state machine version of the applied entries. It is set before a read sees the state after its raise.</summary>
     public int EffectiveVersion { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
 
-    /// <summary>Its replay has yet to be checked since the stream was started, or has failed that check.</summary>
+    /// <summary>
+    /// True while this member keeps its whole node from being ready: the replay of its log since the stream's start has not been checked
+    /// yet, or has failed that check.
+    /// </summary>
     public bool HoldsNode { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
 
     /// <inheritdoc cref="StreamStatus.BackedUpIndex"/>
@@ -59,34 +87,47 @@ internal sealed class PublishedStatus(StreamContext stream)
     /// <summary>Why this node's code waits instead of migrating the database; null if it does not.</summary>
     public string? HeldMigration { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
 
-    /// <summary>The limit on the work of a command, if all commands are SQL, which a tool can apply without the application.</summary>
+    /// <summary>
+    /// The limit on SQLite's steps for one command, if all commands of the stream are plain SQL; otherwise null. Backups record it, so that
+    /// a tool can replay the commands without the application.
+    /// </summary>
     public long? MaxSqlSteps { get; set; }
 
     /// <inheritdoc cref="StreamStatus.SqliteVersion"/>
     public string? SqliteVersion { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
 
     /// <summary>
-    /// The state machine's latest stop was at an entry or for a divergence. A skip or a copy can repair that while the process runs.
+    /// True if the state machine's latest stop was caused by an entry or a divergence. Skipping the entry or copying another member's state
+    /// can repair that while the process runs.
     /// </summary>
     public bool IsStopRepairable { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
 
-    /// <summary>This process has opened a store that another version of SQLite had written.</summary>
+    /// <summary>True if this process has opened a store that another version of SQLite had written.</summary>
     public bool HasChangedSqlite { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
 
-    /// <summary>Set once this process has begun to replay restored entries with another SQLite than the one that applied them.</summary>
+    /// <summary>
+    /// The warning for operators once this process has begun to replay restored entries with another SQLite than the one that first applied
+    /// them; otherwise null.
+    /// </summary>
     public string? RestoreWarning { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
 
-    /// <summary>Its replay has been checked since the stream was started, so a restart of only this member keeps no node out.</summary>
+    /// <summary>
+    /// True once the member's replay has been checked since the stream was started. A later restart of only this member then does not keep
+    /// its node from being ready; see <see cref="HoldsNode"/>.
+    /// </summary>
     public bool HasReleasedNode { get; set; }
 
-    /// <summary>When a typed command last threw; null if none has.</summary>
+    /// <summary>When the handler of a typed command last threw, on the member's clock; null if none has.</summary>
     public TimeSpan? CommandThrewAt
     {
         get => Volatile.Read(ref _commandThrewAt) is >= 0 and var ticks ? new TimeSpan(ticks) : null;
         set => Volatile.Write(ref _commandThrewAt, value?.Ticks ?? -1);
     }
 
-    /// <summary>When the latest long undo has ended: <see cref="TimeSpan.MaxValue"/> while one runs, and null if there was none.</summary>
+    /// <summary>
+    /// When the latest long rewind of the state, which undoes a command, has ended: <see cref="TimeSpan.MaxValue"/> while one runs, and
+    /// null if there was none. Requests that waited behind it get more time.
+    /// </summary>
     public TimeSpan? RewindsUntil
     {
         get => Volatile.Read(ref _rewindsUntil) is >= 0 and var ticks ? new TimeSpan(ticks) : null;
@@ -100,69 +141,110 @@ internal sealed class PublishedStatus(StreamContext stream)
         set => Volatile.Write(ref _firstLedTerm, value?.Value ?? 0);
     }
 
-    /// <summary>When a fragment last came from a peer, or was acknowledged by one; null if none has.</summary>
+    /// <summary>
+    /// When a fragment of a large message last came from a peer, or was acknowledged by one; null if none has. It shows that a large
+    /// transfer is making progress.
+    /// </summary>
     public TimeSpan? FragmentAt
     {
         get => Volatile.Read(ref _fragmentAt) is >= 0 and var ticks ? new TimeSpan(ticks) : null;
         set => Volatile.Write(ref _fragmentAt, value?.Ticks ?? -1);
     }
 
-    /// <summary>The status that the member gave last.</summary>
+    /// <summary>
+    /// The status that the member last reported; null before the first. It stands in when the member does not answer in time.
+    /// </summary>
     public StreamStatus? Last { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
 
-    /// <summary>The stream lacks its quorum because a deployment adds or removes it. That holds until it, or its catalog, serves.</summary>
+    /// <summary>
+    /// True if the stream lacks its quorum only because a deployment is adding or removing it, so that its node may still count as ready.
+    /// It stays true until the stream, or its catalog, serves.
+    /// </summary>
     public bool AwaitsRollout { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
 
-    /// <summary>Null unless the member is empty, and this node or a listed one vetoes the founding.</summary>
+    /// <summary>
+    /// Why the stream must not be founded as a new one. Null unless the member is empty, and this node or a listed one vetoes the founding.
+    /// </summary>
     public FoundingVeto? Veto { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
 
-    /// <summary>The node has ended, so that the stream's file is imported before its next run.</summary>
+    /// <summary>
+    /// Set when the node's actor ends so that the stream's initial file is imported before the actor's next run. Cleared during that run's
+    /// start, or if the import fails.
+    /// </summary>
     public bool IsImportDue { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
 
-    /// <summary>What the running import does; null if there is none.</summary>
+    /// <summary>A description of what the running import is doing, for the member's status; null if none runs.</summary>
     public string? ImportProgress { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
 
-    /// <summary>Only for the node's actor.</summary>
+    /// <summary>
+    /// How the current migration has failed so far. It is kept here to outlive the member's restarts; only the node's actor uses it.
+    /// </summary>
     public MigrationHistory Migrations { get; } = new();
 
+    /// <summary>
+    /// Work outside the member's actors, such as durable readers, that makes the member's health degraded when it is stuck.
+    /// </summary>
     public WatchedWork Work { get; } = new();
 
-    /// <summary>The term in which this member leads and serves.</summary>
+    /// <summary>Tells other threads in which term this member leads, and whether its state machine has caught up in that term.</summary>
     public LeaderTerm Leading { get; } = new(stream);
 
-    /// <summary>What the frames of this member say about itself. Set by the node before it sends anything.</summary>
+    /// <summary>
+    /// The incarnation and generation with which this member identifies itself in its frames. The node's actor sets it before it sends
+    /// anything.
+    /// </summary>
     public FrameIdentity Identity { get; set; }
 
-    /// <summary>The state is on disk now. Set by the node as it starts, and after that only by a move.</summary>
+    /// <summary>
+    /// True if the state machine keeps its state in a store on disk. The node's actor sets it at its start; afterwards only a move of the
+    /// state between memory and disk changes it.
+    /// </summary>
     public bool IsOnDisk { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
 
-    /// <summary>This member takes in no writes while it leads.</summary>
+    /// <summary>True if this member was put into read-only mode, in which it refuses writes while it leads.</summary>
     public bool IsReadOnly => Volatile.Read(ref _readOnly) != 0;
 
-    /// <summary>The last time something of this stream came from a peer, by the calendar; null when nothing did.</summary>
+    /// <summary>The wall-clock time at which this stream last received something from a peer; null if it never has.</summary>
     public DateTimeOffset? LastPeerActivity =>
         Volatile.Read(ref _lastPeerActivity) is var ticks and not 0 ? new DateTimeOffset(ticks, TimeSpan.Zero) : null;
 
-    /// <summary>What was changed while the stream runs.</summary>
+    /// <summary>
+    /// The settings that were changed while the stream runs, merged into one; <see cref="RaftTuning.None"/> if there are none.
+    /// </summary>
     public RaftTuning Tuning => Volatile.Read(ref _tuning);
 
-    /// <summary>True when that changed the mode.</summary>
-    public bool SetReadOnly(bool isReadOnly) => Interlocked.Exchange(ref _readOnly, isReadOnly ? 1 : 0) != (isReadOnly ? 1 : 0);
+    /// <summary>Switches read-only mode on or off. Returns true if that has changed the mode.</summary>
+    public bool SetReadOnly(bool isReadOnly)
+    {
+        int mode = isReadOnly ? 1 : 0;
+        return Interlocked.Exchange(ref _readOnly, mode) != mode;
+    }
 
-    /// <summary>Changes come one after the other.</summary>
+    /// <summary>
+    /// Merges a change of settings into <see cref="Tuning"/>, over the earlier ones. It retries if another thread has changed them
+    /// meanwhile, so that no change is lost.
+    /// </summary>
     public void Tune(RaftTuning tuning)
     {
         RaftTuning before = Tuning;
-        while (Interlocked.CompareExchange(ref _tuning, tuning.After(before), before) is var found && !ReferenceEquals(found, before))
+        while (true)
         {
+            RaftTuning found = Interlocked.CompareExchange(ref _tuning, tuning.After(before), before);
+            if (ReferenceEquals(found, before))
+            {
+                return;
+            }
+
             before = found;
         }
     }
 
-    /// <summary>What is remembered of a peer while this stream runs, whatever becomes of its actors.</summary>
+    /// <summary>
+    /// Returns what is remembered about a peer for as long as this stream runs, across restarts of its actors. It is created on first use.
+    /// </summary>
     public PeerMemory Peer(NodeId id) =>
         _peers.GetOrAdd(id, static (_, limit) => new PeerMemory(limit), stream.Settings.UserMessageQueueBytes);
 
-    /// <summary>Something of this stream came from a peer.</summary>
+    /// <summary>Records that this stream has just received something from a peer; see <see cref="LastPeerActivity"/>.</summary>
     public void Touch(DateTimeOffset now) => Volatile.Write(ref _lastPeerActivity, now.UtcTicks);
 }

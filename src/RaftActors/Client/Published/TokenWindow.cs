@@ -1,25 +1,45 @@
 namespace RaftActors.Internal.Client.Published;
 
-/// <summary>Remembers the newest tokens of a peer, to recognize repetitions. Bounded. Thread-safe: an actor that ends may still be at work when its successor begins.</summary>
+/// <summary>
+/// Remembers a bounded number of the tokens that a peer has sent last, to recognize duplicates. It is thread-safe, because an actor that is
+/// stopping may still be at work when its successor starts.
+/// </summary>
 /// <remarks>
 /// A node has a window for each stream and peer, so it must stay small when it is full. Tokens are mostly consecutive, and take a bit each.
 /// </remarks>
 internal sealed class TokenWindow
 {
-    /// <summary>It remembers at least this many, and at most twice as many.</summary>
+    /// <summary>
+    /// The number of tokens in one generation. The window remembers at least this many of the newest, and at most twice as many.
+    /// </summary>
     public const int Capacity = 16_384;
 
     private const int BitsPerWord = 64;
 
     private readonly Lock _lock = new();
 
-    // Two generations of a sparse bitmap, by the number of the word. When the newer one is full, the older one is cleared and reused.
+    /// <summary>
+    /// The current generation of seen tokens, as a sparse bitmap: 64 tokens in each word, by the word's number. When it is full, it becomes
+    /// <see cref="_older"/>.
+    /// </summary>
     private Dictionary<ulong, ulong> _newer = [];
+
+    /// <summary>
+    /// The previous generation of seen tokens; null until the first one was full. It is cleared and reused when <see cref="_newer"/> is
+    /// full again.
+    /// </summary>
     private Dictionary<ulong, ulong>? _older;
+
+    /// <summary>How many tokens <see cref="_newer"/> holds.</summary>
     private int _tokensInNewer;
+
+    /// <summary>The highest token that was given to <see cref="Pass"/>; null before the first.</summary>
     private ulong? _floor;
 
-    /// <summary>True at and below the floor. A peer counts its tokens up from a random number, so one far away is of another run.</summary>
+    /// <summary>
+    /// True if the token is at or below the floor that <see cref="Pass"/> has set. A peer counts its tokens up from a random number, so one
+    /// far below the floor is from another start of that peer, and is not passed.
+    /// </summary>
     public bool IsPassed(ulong token)
     {
         lock (_lock)
@@ -28,7 +48,9 @@ internal sealed class TokenWindow
         }
     }
 
-    /// <summary>Raises the floor. Unlike the window, it never forgets.</summary>
+    /// <summary>
+    /// Raises the floor to this token, so that it and the earlier ones count as passed. Unlike the window, the floor never forgets.
+    /// </summary>
     public void Pass(ulong token)
     {
         lock (_lock)
@@ -37,22 +59,26 @@ internal sealed class TokenWindow
         }
     }
 
-    /// <summary>False when the token has been seen.</summary>
+    /// <summary>Records a token as seen. Returns false if the window holds it already, so that it is a duplicate.</summary>
     public bool Add(ulong token)
     {
         lock (_lock)
         {
-            (ulong word, ulong bit) = (token / BitsPerWord, 1UL << (int)(token % BitsPerWord));
+            ulong word = token / BitsPerWord;
+            ulong bit = 1UL << (int)(token % BitsPerWord);
             ulong bits = _newer.GetValueOrDefault(word);
-            if (((bits | (_older?.GetValueOrDefault(word) ?? 0)) & bit) != 0)
+            ulong olderBits = _older?.GetValueOrDefault(word) ?? 0;
+            if (((bits | olderBits) & bit) != 0)
             {
                 return false;
             }
 
             _newer[word] = bits | bit;
-            if (++_tokensInNewer == Capacity)
+            _tokensInNewer++;
+            if (_tokensInNewer == Capacity)
             {
-                (_older, _newer, _tokensInNewer) = (_newer, _older ?? [], 0);
+                (_older, _newer) = (_newer, _older ?? []);
+                _tokensInNewer = 0;
                 _newer.Clear();
             }
 

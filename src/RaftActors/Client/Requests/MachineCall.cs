@@ -13,22 +13,24 @@ internal readonly record struct MachineCall(MachineCallKind Kind, TimeSpan Durat
     /// <summary>A call that has run for this long is logged, and a member that stops or restarts no longer waits for it.</summary>
     public static readonly TimeSpan HungAfter = TimeSpan.FromSeconds(5);
 
-    /// <summary>Null unless it is a query.</summary>
+    /// <summary>The read that the call answers; null unless the call is a query.</summary>
     public PendingRead? Read { get; init; }
 
     /// <summary>
-    /// What to call a command that may take long, but has come to an end on one node already, such as <c>migration</c>; null for others.
-    /// The store's commit of its batch has it too.
+    /// The name, such as <c>migration</c>, of a command that may take long but is known to end, because it has ended on one node; null for
+    /// other calls. It is also set while the store commits that command's batch.
     /// </summary>
     public string? LongWork { get; init; }
 
-    /// <summary>It is a query whose answer nobody waits for any more.</summary>
+    /// <summary>True if the call is a query whose answer nobody waits for any more.</summary>
     public bool IsCallerGone => Read is { IsCallerGone: true };
 
     public bool IsHung => Duration >= HungAfter;
 
+    /// <summary>The type of the command or query in parentheses, to append to a message; empty if it is not known.</summary>
     private string TypeName => Type is null ? string.Empty : $" ({TypeNames.Display(Type)})";
 
+    /// <summary>Describes the call, as the subject of the sentence in <see cref="ToString"/>.</summary>
     private string Subject => Kind switch
     {
         MachineCallKind.Command when LongWork is not null => $"the {LongWork} in entry {Entry}",
@@ -43,7 +45,7 @@ internal readonly record struct MachineCall(MachineCallKind Kind, TimeSpan Durat
         _ => "a callback of the state machine",
     };
 
-    /// <summary>For logs and the status. It holds no data of the request.</summary>
+    /// <summary>Says which call has been running for how long, for logs and the status. The text holds no data of the request.</summary>
     public override string ToString() =>
         string.Create(CultureInfo.InvariantCulture, $"{Subject} has not returned for {Duration.TotalSeconds:0.#} s");
 }

@@ -6,9 +6,13 @@ using RaftActors.Internal.Network.Adapter;
 
 namespace RaftActors.Internal.Client.Requests;
 
-/// <summary>A member's context with its mutable parts, for the handles and actors that need those.</summary>
+/// <summary>
+/// What the handles and the actors of one member share: the stream's definition and settings, the gate for clients' requests, and the
+/// status that the member publishes.
+/// </summary>
 internal sealed class StreamLink : StreamContext
 {
+    /// <summary>Creates the shared state of a member that has not started yet, with its request gate and an empty status.</summary>
     public StreamLink(StreamDefinition definition, StreamSettings settings)
         : base(definition, settings)
     {
@@ -16,42 +20,71 @@ internal sealed class StreamLink : StreamContext
         Status = new PublishedStatus(this);
     }
 
-    /// <summary>Those of its node.</summary>
+    /// <summary>
+    /// The free disk space and file descriptors of this member's node, as last measured. All members on the node share the object.
+    /// </summary>
     public NodeResources Resources { get; init; } = new();
 
-    /// <summary>Null on a node without a backup folder.</summary>
+    /// <summary>The committed entries that the continuous backup has not saved yet; null on a node without a backup folder.</summary>
     public BackupTail? BackupTail { get; init; }
 
     /// <summary>
-    /// Finds out whether this node vetoes the founding of the stream. It neither blocks nor fails. Null for a member that never does.
+    /// A function that finds out whether this node vetoes founding the stream as a new, empty one; its result is null if not. It neither
+    /// blocks nor fails. The property is null for a member that never vetoes.
     /// </summary>
     public Func<Task<FoundingVeto?>>? FindVeto { get; init; }
 
     /// <summary>The node's folder of continuous backups; null if it has none.</summary>
     public string? BackupFolder { get; init; }
 
+    /// <summary>
+    /// Knows which peers Akka.Remote has quarantined, so that the member's health can name that as a cause; null if none is watched.
+    /// </summary>
     public QuarantineWatch? Quarantines { get; init; }
 
-    /// <summary>Called again and again once the member has had no leader for an election timeout.</summary>
+    /// <summary>
+    /// Called repeatedly once the member has had no leader for an election timeout, so that the node checks whether a deployment explains
+    /// that. Null if no such check applies to this stream.
+    /// </summary>
     public Action? OnLeaderless { get; init; }
 
-    /// <summary>A catalog's own entries are few and small, and deleting a stream needs them.</summary>
-    public DiskSpace DiskSpace => Resources.Space is not DiskSpace.Enough and var space && !Definition.IsCatalog ? space : DiskSpace.Enough;
+    /// <summary>
+    /// How much disk space is left for this member's writes. A catalog always sees enough: its entries are few and small, and deleting a
+    /// stream to free space needs them.
+    /// </summary>
+    public DiskSpace DiskSpace
+    {
+        get
+        {
+            DiskSpace ofNode = Resources.Space;
+            return Definition.IsCatalog ? DiskSpace.Enough : ofNode;
+        }
+    }
 
+    /// <summary>The entrance for clients' requests, which admits them and passes them to the member's actor.</summary>
     public RequestGate Gate { get; }
 
+    /// <summary>What the member's actors publish for other threads, such as the leader and the applied index.</summary>
     public PublishedStatus Status { get; }
 
-    /// <summary>That of the newest instance of the state machine.</summary>
+    /// <summary>Tracks which callback the newest instance of the state machine is running; null before the first instance.</summary>
     public CallbackWatch? Calls { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
 
-    /// <summary>The newest instance of a state machine on disk, for clients that read its store themselves.</summary>
+    /// <summary>
+    /// The newest instance of the state machine if its state is on disk, for clients that read its store directly; otherwise null.
+    /// </summary>
     public IStateOnDisk? OnDisk { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
 
-    /// <summary>Why such a client makes the member degraded; null if none does.</summary>
+    /// <summary>
+    /// Set by a client that uses the member's store directly, such as EF Core's, while it has a problem that makes the member's health
+    /// degraded. Null while there is none.
+    /// </summary>
     public string? ClientWarning { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
 
-    /// <summary>Sends the last requests of such a client, before a shutdown stops the member. It ends soon, and never fails.</summary>
+    /// <summary>
+    /// A function that the node awaits before a shutdown stops the member, so that a client such as EF Core's can send its last requests.
+    /// It ends soon and never fails. Null if no client needs it.
+    /// </summary>
     public Func<Task>? BeforeShutdown { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
 
     /// <summary>The call that the state machine is in; null while it is idle. Thread-safe.</summary>

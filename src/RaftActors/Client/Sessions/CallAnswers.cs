@@ -5,59 +5,91 @@ using RaftActors.Internal.Scheduling;
 namespace RaftActors.Internal.Client.Sessions;
 
 /// <summary>
-/// Continues the callers of one actor system whose calls have ended. Calls end one by one, on the threads of any member or connection; all
-/// that have ended by its turn share one piece of work. That runs on the consensus thread while the callers' code is fast, and otherwise on
-/// the thread pool. Thread-safe.
+/// Runs the continuations of one actor system's callers whose calls have ended. Calls end one by one, on the threads of any member or
+/// connection; all that end before the work starts share one work item. That runs on the consensus thread while the callers' code is fast,
+/// and otherwise on the thread pool. Thread-safe.
 /// </summary>
 internal sealed class CallAnswers : IExtension
 {
+    /// <summary>How long one caller's continuation may take on a consensus thread and still count as fast.</summary>
     private static readonly TimeSpan AllowanceOfEach = TimeSpan.FromMicroseconds(10);
 
     private readonly Lock _gate = new();
+
+    /// <summary>Remembers whether the callers' continuations have been fast enough to run on a consensus thread.</summary>
     private readonly Pace _pace = new(TimeProvider.System);
-    private Group? _open;
+
+    /// <summary>The group that is scheduled but has not started, so that further answers can join it; null if there is none.</summary>
+    private Group? _openGroup;
 
     public static CallAnswers Of(ActorSystem system) => system.WithExtension<CallAnswers, Provider>();
 
+    /// <summary>
+    /// Queues a call's final answer for delivery. The first answer of a group schedules that group: on this thread if it is a consensus
+    /// thread and callers have been fast, and otherwise on the thread pool.
+    /// </summary>
     public void Add(RetryableCall call, object answer)
     {
         Group? created = null;
         lock (_gate)
         {
-            (_open ??= created = new Group(this)).Answers.Add((call, answer));
+            if (_openGroup is null)
+            {
+                created = new Group(this);
+                _openGroup = created;
+            }
+
+            _openGroup.Answers.Add((call, answer));
         }
 
-        if (created is not null && !(_pace.IsQuick && WorkScheduler.TryRunHere(created)))
+        if (created is null)
+        {
+            return;
+        }
+
+        bool runsOnThisThread = _pace.IsQuick && WorkScheduler.TryRunHere(created);
+        if (!runsOnThisThread)
         {
             created.Offload();
         }
     }
 
+    /// <summary>One work item that delivers a number of answers, and so runs their callers' continuations.</summary>
     private sealed class Group(CallAnswers owner) : IGuest
     {
+        /// <summary>
+        /// The index of the next answer to deliver. It is incremented atomically, because several threads may deliver one group.
+        /// </summary>
         private int _next;
 
+        /// <summary>The calls of this group with their final answers. None is added once the group has started.</summary>
         public List<(RetryableCall Call, object Answer)> Answers { get; } = [];
 
         public Pace Pace => owner._pace;
 
+        /// <summary>How long the whole group may take on a consensus thread and still count as fast.</summary>
         public TimeSpan Allowance => Answers.Count * AllowanceOfEach;
 
+        /// <summary>Queues this group on the thread pool.</summary>
         public void Offload() => ThreadPool.UnsafeQueueUserWorkItem(this, preferLocal: false);
 
+        /// <summary>Lets the thread pool deliver the answers that no thread has taken yet.</summary>
         public void OffloadRemaining() => Offload();
 
-        /// <summary>On a consensus thread.</summary>
+        /// <summary>Delivers the group's answers on a consensus thread.</summary>
         public void Run()
         {
-            Close();
+            StopCollecting();
             AnswerRest();
         }
 
-        /// <summary>On the thread pool. Another thread takes over the rest if a caller's code blocks.</summary>
+        /// <summary>
+        /// Delivers the group's answers on the thread pool. If more than one is left, the group is first queued again, so that another
+        /// thread takes over the rest if a caller's code blocks.
+        /// </summary>
         public void Execute()
         {
-            Close();
+            StopCollecting();
             if (Volatile.Read(ref _next) + 1 < Answers.Count)
             {
                 Offload();
@@ -66,17 +98,22 @@ internal sealed class CallAnswers : IExtension
             AnswerRest();
         }
 
-        private void Close()
+        /// <summary>Ends the adding of answers to this group. Later answers start a new one.</summary>
+        private void StopCollecting()
         {
             lock (owner._gate)
             {
-                owner._open = owner._open == this ? null : owner._open;
+                if (owner._openGroup == this)
+                {
+                    owner._openGroup = null;
+                }
             }
         }
 
+        /// <summary>Delivers answers until none is left. Each is claimed atomically, so several threads may run this at once.</summary>
         private void AnswerRest()
         {
-            while (Interlocked.Increment(ref _next) - 1 is var i && i < Answers.Count)
+            for (int i = Interlocked.Increment(ref _next) - 1; i < Answers.Count; i = Interlocked.Increment(ref _next) - 1)
             {
                 Answers[i].Call.Answer(Answers[i].Answer);
             }

@@ -8,19 +8,26 @@ namespace RaftActors.Internal.Client.Sessions;
 /// <summary>Encodes the requests of a client in a form that the members can read, also during a deployment.</summary>
 internal sealed class ClientFormat(ObjectCodec codec, Type commands)
 {
+    /// <summary>
+    /// This build's schema for each pair of a request's declared and actual type, cached because deriving it needs reflection.
+    /// </summary>
     private static readonly ConcurrentDictionary<(Type Declared, Type Actual), BuildSchema> Schemas = new();
 
+    /// <summary>Describes the declared base type of commands, relative to which each command is encoded.</summary>
     private readonly Shape _commands = Shape.Of(commands);
 
+    /// <summary>Tracks whether the members still need the format of release 0.2.0, and converts commands to it.</summary>
     public LegacyClientFormat Legacy { get; } = new(codec.Values, Shape.Of(commands));
 
+    /// <summary>True if the message is a command of this client's type, or one that is wrapped with an idempotency key.</summary>
     public bool IsCommand(object message) => commands.IsInstanceOfType(message) || message is IdempotentCommand;
 
     public byte[] EncodeCommand(object command) => codec.EncodeCommand(command, _commands);
 
     /// <summary>
-    /// Repeats a refused request under the names of the finalized build, and a query then in the format of release 0.2.0. The member tells
-    /// its names each time, so this client keeps nothing that a deployment or a rollback could outdate.
+    /// Repeats a refused request under the type names of the member's finalized build, and a query after that in the format of release
+    /// 0.2.0. Returns the last answer. The member is asked for its schema each time, so that this client caches nothing that a deployment
+    /// or a rollback could outdate.
     /// </summary>
     public async Task<object> AskAgainAsync(
         ReadOnlyMemory<byte> request, object answer, Func<ReadOnlyMemory<byte>, Task<object>> repeat, Func<Query, Task<object>> ask)
@@ -55,7 +62,10 @@ internal sealed class ClientFormat(ObjectCodec codec, Type commands)
         }
     }
 
-    /// <summary>Null if the request has that form already.</summary>
+    /// <summary>
+    /// Encodes a request again under the names in the member's <paramref name="schema"/>. Returns null if the request has that form
+    /// already.
+    /// </summary>
     private byte[]? FinalizedFormOf(ReadOnlyMemory<byte> request, Shape declared, ReadCompleted? schema)
     {
         Type actual = ValueFormat.ShapeOf(FinalizedRequests.ValueIn(request).Span, declared, out _).Type;

@@ -7,20 +7,34 @@ using RaftActors.Internal.Scheduling;
 namespace RaftActors.Internal.Client.Sessions;
 
 /// <summary>
-/// Whether a client's stream serves it, wherever that runs. It goes by attempts, because a call may be retried for minutes, or be cancelled
-/// before it fails. A client that nobody watches sends no probes. Thread-safe.
+/// Tracks whether a client's stream serves it, wherever that stream runs. It counts attempts instead of calls, because a call may be
+/// retried for minutes, or be cancelled before it fails. A client that no health check reviews sends no probes. Thread-safe.
 /// </summary>
 internal sealed class ClientHealth(RaftClock clock)
 {
+    /// <summary>How long one probe may take. Probes that have failed for at least this long count as an outage.</summary>
     private static readonly TimeSpan ProbeTimeout = TimeSpan.FromSeconds(3);
+
+    /// <summary>The pause after each probe before the next.</summary>
     private static readonly TimeSpan ProbePause = TimeSpan.FromSeconds(1);
 
     private readonly CallOutcomes _outcomes = new(clock);
+
+    /// <summary>The latest probe, kept to tell its attempts from the callers' reads; null before the first.</summary>
     private volatile RetryableCall? _probe;
+
+    /// <summary>True once the client has stopped for good, which ends the probing.</summary>
     private volatile bool _hasEnded;
+
+    /// <summary>
+    /// When the latest outage ended, in ticks; 0 if there was none. Callers' failures before then are explained by it, and no longer count.
+    /// </summary>
     private long _recoveredAt;
+
+    /// <summary>True while <see cref="ProbeAsync"/> runs. It is set atomically, so that there is only one such loop.</summary>
     private bool _isProbing;
 
+    /// <summary>Records that an attempt has begun to wait for its answer. A long poll is left out, since it waits on purpose.</summary>
     public void OnSent(RetryableCall call)
     {
         if (call.Wait == TimeSpan.Zero)
@@ -29,14 +43,18 @@ internal sealed class ClientHealth(RaftClock clock)
         }
     }
 
-    /// <summary>An attempt has ended; without an answer if none came.</summary>
+    /// <summary>
+    /// Records the end of an attempt; <paramref name="answer"/> is null if none came. A query that is refused for good only triggers a
+    /// probe, since the query itself may be at fault. A successful session request does not end a streak of failed writes.
+    /// </summary>
     public void OnAnswer(RetryableCall call, object? answer)
     {
         FailureStreak streak = StreakOf(call);
         if (answer is ReadFailed { CanRetry: false } refusal)
         {
             streak.OnDismissed();
-            (call == _probe ? streak : _outcomes.Refusals).OnFailed(refusal.Reason);
+            FailureStreak blamed = call == _probe ? streak : _outcomes.Refusals;
+            blamed.OnFailed(refusal.Reason);
         }
         else if (answer is not (ProposalCommitted or ReadCompleted))
         {
@@ -52,10 +70,13 @@ internal sealed class ClientHealth(RaftClock clock)
         }
     }
 
-    /// <summary>The client has stopped for good.</summary>
+    /// <summary>Ends the probing, because the client has stopped for good.</summary>
     public void End() => _hasEnded = true;
 
-    /// <summary>Returns why its calls fail; null if they do not.</summary>
+    /// <summary>
+    /// Returns why this client's calls keep failing, for a health check; null if they do not. If calls have failed and no probe runs, it
+    /// starts probing through <paramref name="runner"/>.
+    /// </summary>
     public string? Review(RetryRunner runner)
     {
         if (_outcomes.NeedsProbe() && !Interlocked.Exchange(ref _isProbing, true))
@@ -67,9 +88,18 @@ internal sealed class ClientHealth(RaftClock clock)
             ?? _outcomes.WhyFailing(new TimeSpan(Volatile.Read(ref _recoveredAt)));
     }
 
-    private FailureStreak StreakOf(RetryableCall call) =>
-        !call.IsRead ? _outcomes.Writes : call == _probe ? _outcomes.Probes : _outcomes.Reads(call.Consistency);
+    /// <summary>Returns the streak that counts this call's attempts: that of writes, of probes, or of reads with its consistency.</summary>
+    private FailureStreak StreakOf(RetryableCall call)
+    {
+        if (!call.IsRead)
+        {
+            return _outcomes.Writes;
+        }
 
+        return call == _probe ? _outcomes.Probes : _outcomes.Reads(call.Consistency);
+    }
+
+    /// <summary>Records a successful attempt. Unless it was a stale read, it also ends an outage that the probes have found.</summary>
     private void OnServed(RetryableCall call, FailureStreak streak)
     {
         // The outage that explains the earlier failures is over. A write shows that too, to a client that cannot probe an old release.
@@ -82,12 +112,17 @@ internal sealed class ClientHealth(RaftClock clock)
         _outcomes.OnServed(streak);
     }
 
+    /// <summary>
+    /// Sends a query that runs none of the application's code, again and again with a pause, until the stream serves or the client has
+    /// stopped.
+    /// </summary>
     private async Task ProbeAsync(RetryRunner runner)
     {
         while (!_hasEnded && _outcomes.NeedsProbe())
         {
             AwaitedCall<ReadAnswer> probe = new(CallKind.Query, ObjectCodec.SchemaQuery) { Deadline = clock.Now + ProbeTimeout };
-            runner.Submit(_probe = probe);
+            _probe = probe;
+            runner.Submit(probe);
             await probe.WaitAsync(CancellationToken.None).ConfigureAwait(false);
             await Task.Delay(ProbePause).ConfigureAwait(false);
         }

@@ -7,44 +7,77 @@ using RaftActors.Remoting;
 
 namespace RaftActors.Internal.Client.Sessions;
 
-/// <summary>The way of a process's requests to one node, until the connection is lost. Part of the <see cref="ClientLinks"/>.</summary>
+/// <summary>
+/// Packs a client process's requests for one node into batches and fragments. It belongs to the <see cref="ClientLinks"/> actor, and lasts
+/// until the connection is lost.
+/// </summary>
 internal sealed class NodeLink
 {
-    // The field is mandatory, but means nothing for a request that has no answer.
+    /// <summary>
+    /// The timeout that is written into a cancellation or an acknowledgement. The field is mandatory, but means nothing for a request that
+    /// has no answer.
+    /// </summary>
     private static readonly TimeSpan AnyTimeout = TimeSpan.FromMilliseconds(1);
 
+    /// <summary>The actor on the node that takes batches of requests.</summary>
     private readonly ActorSelection _gateway;
-    private readonly IActorRef _self;
-    private readonly Func<RemoteAttempt, long> _open;
-    private readonly FramePacker<RemoteAttempt> _frame;
-    private readonly List<BatchedRequest> _requests = [];
-    private readonly int _room;
 
-    /// <param name="context">That of the links.</param>
-    /// <param name="node">The node.</param>
+    /// <summary>The <see cref="ClientLinks"/> actor. It is the sender of each batch, and so receives the answers.</summary>
+    private readonly IActorRef _self;
+
+    /// <summary>Gives an attempt the next token and records it as in flight. Returns the token.</summary>
+    private readonly Func<RemoteAttempt, long> _assignToken;
+
+    /// <summary>Collects the attempts of the next batch, and calls <see cref="SendBatch"/> when it is full or flushed.</summary>
+    private readonly FramePacker<RemoteAttempt> _frame;
+
+    /// <summary>A reused buffer for the requests of the batch that is being encoded.</summary>
+    private readonly List<BatchedRequest> _requests = [];
+
+    /// <summary>
+    /// The most bytes that requests may share in one batch. A larger payload travels in fragments of this size, if the node reads those.
+    /// </summary>
+    private readonly int _maxBatchBytes;
+
+    /// <summary>Creates the link to one node. Nothing is sent yet.</summary>
+    /// <param name="context">The context of the <see cref="ClientLinks"/> actor, which receives the answers.</param>
+    /// <param name="node">The address of the node that the requests go to.</param>
     /// <param name="settings">The limits of fragments.</param>
-    /// <param name="open">Gives an attempt the next token.</param>
-    public NodeLink(IActorContext context, Address node, RemotingSettings settings, Func<RemoteAttempt, long> open)
+    /// <param name="assignToken">Gives an attempt the next token.</param>
+    public NodeLink(IActorContext context, Address node, RemotingSettings settings, Func<RemoteAttempt, long> assignToken)
     {
-        (_self, _open, _room) = (context.Self, open, FramePacker.RoomIn(context.System));
+        _self = context.Self;
+        _assignToken = assignToken;
+        _maxBatchBytes = FramePacker.RoomIn(context.System);
         _gateway = context.ActorSelection($"{node}/user/raft/{RequestBatch.Recipient}");
-        _frame = new(_room - RequestBatch.HeaderSize, SendBatch);
-        Transfers = new(settings, _room, Transmit);
+        _frame = new(_maxBatchBytes - RequestBatch.HeaderSize, SendBatch);
+        Transfers = new(settings, _maxBatchBytes, Transmit);
         MaxFrameBytes = PayloadLimits.FrameOf(context.System);
     }
 
-    /// <summary>See <see cref="BatchedRequest.Link"/>.</summary>
+    /// <summary>
+    /// Identifies this link to the node, which keeps its fragment transfers by it. See <see cref="BatchedRequest.Link"/>.
+    /// </summary>
     public required long Id { get; init; }
 
+    /// <summary>
+    /// Finds out which requests the node reads. It is replaced for each new connection, because another release may run there now.
+    /// </summary>
     public required CapabilityProbe Probe { get; set; }
 
+    /// <summary>The large requests and answers that travel in fragments on this link.</summary>
     public Transfers<RequestBatch> Transfers { get; }
 
+    /// <summary>The largest payload that fits into one Akka.Remote frame, and so the limit for a node that reads no fragments.</summary>
     public int MaxFrameBytes { get; }
 
+    /// <summary>True if the node is known to support fragments, cancellations and long-running queries.</summary>
     private bool HasExtensions => Probe.Reads == NodeReads.Extensions;
 
-    /// <summary>For a node that reads batches. A small request leaves at the next <see cref="Flush"/>.</summary>
+    /// <summary>
+    /// Adds an attempt for a node that reads batches. A small request leaves with its batch, at the latest at the next <see cref="Flush"/>.
+    /// A large one is sent in fragments, after the requests before it. Fragments that have been stuck for long are given up first.
+    /// </summary>
     public void Add(RemoteAttempt attempt, TimeSpan now)
     {
         BatchedRequest request = ForWire(attempt);
@@ -53,14 +86,14 @@ internal sealed class NodeLink
             Transfers.Reset();
         }
 
-        if (request.Data.Length <= _room || !HasExtensions)
+        if (request.Data.Length <= _maxBatchBytes || !HasExtensions)
         {
             _frame.Add(attempt, RequestBatch.SizeOf(request));
             return;
         }
 
         Flush();
-        long token = _open(attempt);
+        long token = _assignToken(attempt);
         attempt.Transfers = Transfers;
 
         // Callers rely on the order of pipelined commands of ordinary size. Only those that no frame could carry let others pass.
@@ -69,12 +102,18 @@ internal sealed class NodeLink
         RequestBatch Wrap(byte[] body) => RequestBatch.Of(token, [request with { Data = body, IsFragment = true }]);
     }
 
+    /// <summary>Sends the requests that were added since the last batch, if there are any.</summary>
     public void Flush() => _frame.Flush();
 
+    /// <summary>Tells the node to stop the query or the transfer with this token, if it supports that.</summary>
     public void Cancel(long token) => Notify(BatchedKind.Cancel, token);
 
+    /// <summary>Tells the node that a fragment of an answer has arrived, so that it may send another.</summary>
     public void Acknowledge() => Notify(BatchedKind.FragmentReceived, Id);
 
+    /// <summary>
+    /// Sends a cancellation or an acknowledgement at once, in a batch of its own. A node without the extensions gets no cancellations.
+    /// </summary>
     private void Notify(BatchedKind kind, long token)
     {
         // A new probe may be under way, but only a node with the extensions sends fragments.
@@ -84,18 +123,28 @@ internal sealed class NodeLink
         }
     }
 
+    /// <summary>
+    /// Returns the attempt's request as this node can read it: with the link's id if it has the extensions, and otherwise without a run
+    /// timeout.
+    /// </summary>
     private BatchedRequest ForWire(RemoteAttempt attempt) =>
         HasExtensions ? attempt.Request with { Link = Id } : attempt.Request with { RunTimeout = TimeSpan.Zero };
 
+    /// <summary>
+    /// Gives the attempts consecutive tokens and sends them as one batch. If the batch has to wait behind fragments, the attempts follow
+    /// the progress of those, so that they do not time out meanwhile.
+    /// </summary>
     private void SendBatch(List<RemoteAttempt> attempts)
     {
         foreach (RemoteAttempt attempt in attempts)
         {
-            _open(attempt);
+            _assignToken(attempt);
             _requests.Add(ForWire(attempt));
         }
 
-        if (!Transfers.Send(RequestBatch.Of(attempts[0].Token!.Value, CollectionsMarshal.AsSpan(_requests))))
+        RequestBatch batch = RequestBatch.Of(attempts[0].Token!.Value, CollectionsMarshal.AsSpan(_requests));
+        bool hasLeft = Transfers.Send(batch);
+        if (!hasLeft)
         {
             attempts.ForEach(attempt => attempt.Transfers = Transfers);
         }
@@ -103,5 +152,6 @@ internal sealed class NodeLink
         _requests.Clear();
     }
 
+    /// <summary>Hands a batch to Akka.Remote at once.</summary>
     private void Transmit(RequestBatch batch) => _gateway.Tell(batch, _self);
 }

@@ -9,73 +9,122 @@ namespace RaftActors.Internal.Client.Sessions;
 
 /// <summary>
 /// An attempt on a member in another process. It travels in a batch of the <see cref="ClientLinks"/>, or as a message of its own, which
-/// every release reads. A member of an earlier build is then asked again, under the names that it knows.
+/// every release reads. If a member of an earlier build cannot read the request, it is repeated under the type names that this build knows.
 /// </summary>
 internal sealed class RemoteAttempt(StreamCaller caller, Gathered<RemoteAttempt> links, Attempt attempt, in BatchedRequest request)
     : IRemoteQuery
 {
     private readonly BatchedRequest _request = request;
 
-    // For a request that is repeated in another form: takes the answer in place of the engine.
+    /// <summary>
+    /// Set only on an attempt that <see cref="RepeatAsync"/> has created to repeat a request in another format. It receives the answer in
+    /// place of the engine.
+    /// </summary>
     private TaskCompletionSource<object?>? _repetition;
 
+    /// <summary>The request as it is written into a batch. It is returned by reference to avoid a copy.</summary>
     public ref readonly BatchedRequest Request => ref _request;
 
+    /// <summary>The address of the member that is asked.</summary>
     public Address Node => attempt.Member!;
 
     public bool IsRead => _request.Kind == BatchedKind.Query;
 
-    /// <summary>The member has an answer of its own when the time is up, which says more than silence.</summary>
+    /// <summary>
+    /// How long the client waits for an answer: the request's timeout plus a quarter. The margin lets the member's own timeout answer
+    /// arrive, which says more than silence.
+    /// </summary>
     public TimeSpan Limit => _request.Timeout + TimeSpan.FromTicks(_request.Timeout.Ticks / 4);
 
-    /// <summary>When its caller stops waiting.</summary>
+    /// <summary>When the caller stops waiting. <see cref="OnFragment"/> may extend it while a large answer is arriving.</summary>
     public TimeSpan CallDeadline { get; private set; } = attempt.Call.Deadline;
 
-    /// <summary>The call was cancelled, or has its answer.</summary>
+    /// <summary>True if the call was cancelled or already has its answer.</summary>
     public bool IsCallerGone => attempt.Call.IsAnswered;
 
-    /// <summary>The engine needs the end of a command's attempt even if the caller has gone.</summary>
+    /// <summary>
+    /// True if nobody needs this attempt's answer, so that it can be cancelled. For a write, the engine needs the attempt's end even if the
+    /// caller has gone, until its silence has been reported.
+    /// </summary>
     public bool IsUnwanted => (IsRead || IsOverdue) && IsCallerGone;
 
-    /// <summary>The engine has turned to another member.</summary>
+    /// <summary>
+    /// True if this is no longer the call's current attempt, for example because the engine has turned to another member.
+    /// </summary>
     public bool IsReplaced => attempt.Call.Attempt != attempt;
 
-    /// <summary>For the links: its token, once it has left in a batch.</summary>
-    public long? Token { get; set => (field, attempt.HasLeft) = (value, true); }
+    /// <summary>
+    /// The number by which <see cref="ClientLinks"/> matches the answer; null until the attempt is sent in a batch. Setting it also records
+    /// that the request may have reached the member.
+    /// </summary>
+    public long? Token
+    {
+        get;
+        set
+        {
+            field = value;
+            attempt.HasLeft = true;
+        }
+    }
 
-    /// <summary>For the links: its silence was reported, but its answer is still welcome.</summary>
+    /// <summary>
+    /// Set by <see cref="ClientLinks"/> once it has reported this attempt as timed out. A late answer is still passed on.
+    /// </summary>
     public bool IsOverdue { get; set; }
 
-    /// <summary>For the links: when its silence begins to count.</summary>
+    /// <summary>When <see cref="ClientLinks"/> next checks this attempt, and reports it as unanswered unless there was progress.</summary>
     public TimeSpan Deadline { get; set; }
 
-    /// <summary>For the links: it or its answer travels in these fragments or waits behind them, so their progress is no silence.</summary>
+    /// <summary>
+    /// The link's fragment transfers, if this request or its answer travels in fragments or waits behind some; otherwise null. While those
+    /// make progress, the attempt does not count as unanswered.
+    /// </summary>
     public Transfers<RequestBatch>? Transfers { get; set; }
 
+    /// <summary>
+    /// Queues this attempt for the <see cref="ClientLinks"/> actor. A query is also registered with its call, so that it is cancelled if
+    /// the call ends first.
+    /// </summary>
     public void Send()
     {
         attempt.Call.Remote = IsRead ? this : null;
         links.Add(this);
     }
 
-    /// <summary>The links look at it again, and find it unwanted.</summary>
+    /// <summary>
+    /// Cancels the query of a call that has ended, by queuing this attempt again: <see cref="ClientLinks"/> then finds that it
+    /// <see cref="IsUnwanted"/>.
+    /// </summary>
     public void Cancel() => links.Add(this);
 
-    /// <summary>The member says that the request is running.</summary>
+    /// <summary>
+    /// Extends <see cref="Deadline"/> because the member has reported that the request is still running: by one more timeout, at most to
+    /// the caller's deadline, plus the margin in <see cref="Limit"/>.
+    /// </summary>
     public void OnRunning(TimeSpan now)
     {
         attempt.Notices += IsRead ? 1 : 0;
-        Deadline = (now + _request.Timeout < CallDeadline ? now + _request.Timeout : CallDeadline) + Limit - _request.Timeout;
+        TimeSpan nextNoticeBy = now + _request.Timeout < CallDeadline ? now + _request.Timeout : CallDeadline;
+        Deadline = nextNoticeBy + Limit - _request.Timeout;
     }
 
-    /// <summary>A part of its answer has arrived.</summary>
+    /// <summary>
+    /// Records that a fragment of the answer has arrived. If the caller would only repeat the call after a timeout, its deadline is
+    /// extended, so that the transfer need not start over.
+    /// </summary>
     public void OnFragment(Transfers<RequestBatch> transfers, TimeSpan now)
     {
         Transfers = transfers;
-        CallDeadline = attempt.Call.IsRepeatedOnTimeout && now + Limit > CallDeadline ? now + Limit : CallDeadline;
+        if (attempt.Call.IsRepeatedOnTimeout && now + Limit > CallDeadline)
+        {
+            CallDeadline = now + Limit;
+        }
     }
 
-    /// <summary>The answer to its batch; null for silence.</summary>
+    /// <summary>
+    /// Ends this attempt with the member's answer, or with null if none came. A refusal that may mean "unreadable format" first leads to a
+    /// repetition in an earlier format.
+    /// </summary>
     public void End(object? answer)
     {
         if (attempt.Call.Remote == this && answer is not null)
@@ -94,45 +143,67 @@ internal sealed class RemoteAttempt(StreamCaller caller, Gathered<RemoteAttempt>
     }
 
     /// <summary>
-    /// The member runs an earlier release, and the request exceeds a frame. That is final only the second time: a member in this process
-    /// needs no frames, and the next one may have been upgraded.
+    /// Fails this attempt because the request exceeds a frame and the member's release reads no fragments. The failure is final only the
+    /// second time: a member in this process needs no frames, and the next remote one may have been upgraded.
     /// </summary>
     public void EndAsTooLarge(int limit)
     {
         string why = PayloadLimits.ExceedsFrame(IsRead ? "query" : "command", _request.Data.Length, limit);
         bool isFinal = attempt.Call.NeedsLocal;
         attempt.Call.NeedsLocal = true;
-        Report(IsRead
-            ? new ReadFailed(why, NodeId.None, CanRetry: !isFinal)
-            : new ProposalRefused(isFinal ? RefusalCode.EntryTooLarge : RefusalCode.StreamNotFound, why));
+        RefusalCode code = isFinal ? RefusalCode.EntryTooLarge : RefusalCode.StreamNotFound;
+        Report(IsRead ? new ReadFailed(why, NodeId.None, CanRetry: !isFinal) : new ProposalRefused(code, why));
     }
 
     /// <summary>
-    /// A request without effect, which every release reads. A node that is dialling this process back in vain answers nothing until it
-    /// sees that the connection is a client's.
+    /// Sends the node a request without effect, which every release reads, to show that this connection is a client's. A node that is
+    /// trying in vain to connect back to this process answers nothing until it sees that.
     /// </summary>
     public void Greet() => caller.SelectionOf(Node).Tell(new CancelProposal(0), ActorRefs.NoSender);
 
+    /// <summary>Sends the request as a message of its own with <c>Ask</c>, for a node whose release reads no batches.</summary>
     public void SendAlone()
     {
         attempt.HasLeft = true;
         _ = ContinueAsync(AskAsync(_request.Data));
     }
 
-    // An earlier build or release refuses a query that it cannot read like one that has thrown. Asking again is harmless in both cases.
-    private bool MayBeUnreadable(object? answer) =>
-        _repetition is null && !IsOverdue && !IsUnwanted && !attempt.HasRunLong && (_request.Kind, answer)
-        is (BatchedKind.Query, ReadFailed { CanRetry: false })
-        or (BatchedKind.Command, ProposalRefused { Code: RefusalCode.VersionNotEffective });
+    /// <summary>
+    /// True if the answer may mean that the member's earlier build or release cannot read the request, and a repetition in another format
+    /// is worth trying. Such a member refuses an unreadable query just like one that has thrown; asking again is harmless in both cases.
+    /// </summary>
+    private bool MayBeUnreadable(object? answer)
+    {
+        if (_repetition is not null || IsOverdue || IsUnwanted || attempt.HasRunLong)
+        {
+            return false;
+        }
 
+        return _request.Kind switch
+        {
+            BatchedKind.Query => answer is ReadFailed { CanRetry: false },
+            BatchedKind.Command => answer is ProposalRefused { Code: RefusalCode.VersionNotEffective },
+            _ => false,
+        };
+    }
+
+    /// <summary>
+    /// Passes the answer to the engine, or to the waiting <see cref="RepeatAsync"/> if this is a repetition. An answer of the wrong type
+    /// counts as none.
+    /// </summary>
     private void Report(object? answer)
     {
-        if (_repetition?.TrySetResult(answer) != true)
+        bool wasTakenAsRepetition = _repetition?.TrySetResult(answer) == true;
+        if (!wasTakenAsRepetition)
         {
             caller.Report(attempt, IsRead ? answer as ReadAnswer : answer as ProposalAnswer);
         }
     }
 
+    /// <summary>
+    /// Sends this request to the same member again with differently encoded <paramref name="data"/>, and returns the answer. Throws a
+    /// <see cref="TimeoutException"/> if none comes.
+    /// </summary>
     private async Task<object> RepeatAsync(ReadOnlyMemory<byte> data)
     {
         TaskCompletionSource<object?> answer = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -140,6 +211,10 @@ internal sealed class RemoteAttempt(StreamCaller caller, Gathered<RemoteAttempt>
         return await answer.Task.ConfigureAwait(false) ?? throw new TimeoutException();
     }
 
+    /// <summary>
+    /// Awaits the member's first answer, repeats the request in earlier formats if the member may be unable to read it, and reports the
+    /// last answer. Any exception is reported as no answer.
+    /// </summary>
     private async Task ContinueAsync(Task<object> first)
     {
         object? answer;
@@ -163,6 +238,10 @@ internal sealed class RemoteAttempt(StreamCaller caller, Gathered<RemoteAttempt>
         Report(answer);
     }
 
+    /// <summary>
+    /// Asks the member with the single message that corresponds to this batched request. The trace context, if any, is sent ahead in a
+    /// message of its own.
+    /// </summary>
     private async Task<object> AskAsync(ReadOnlyMemory<byte> data)
     {
         if (_request.IsTraced)
@@ -178,5 +257,6 @@ internal sealed class RemoteAttempt(StreamCaller caller, Gathered<RemoteAttempt>
         }).ConfigureAwait(false);
     }
 
+    /// <summary>Sends a message to the stream's actor on the member, and waits up to <see cref="Limit"/> for its answer.</summary>
     private Task<object> AskWithAsync(object message) => caller.SelectionOf(Node).Ask<object>(message, Limit);
 }

@@ -3,9 +3,12 @@ using RaftActors.Internal.Client.Requests;
 
 namespace RaftActors.Internal.Client.Sessions;
 
-/// <summary>The way to a <see cref="RetryActor"/>. Every request gets an answer, at once if the actor has stopped. Thread-safe.</summary>
+/// <summary>
+/// Sends requests to a <see cref="RetryActor"/> so that each gets an answer, at once if the actor has stopped. Thread-safe.
+/// </summary>
 internal sealed class RetryHandle
 {
+    /// <summary>The refusal that all requests get once the actor has stopped or could not start; null until then.</summary>
     private volatile ProposalRefused? _refusal;
 
     public IActorRef Actor { get; set; } = ActorRefs.Nobody;
@@ -26,6 +29,10 @@ internal sealed class RetryHandle
         return handle;
     }
 
+    /// <summary>
+    /// Sends a request to the actor, or fails it at once if the actor has stopped. The check is repeated after sending, so that no request
+    /// is left unanswered in a stopped mailbox.
+    /// </summary>
     public void Send(ClientRequest request)
     {
         if (_refusal is null && !request.IsAnswered)
@@ -40,6 +47,7 @@ internal sealed class RetryHandle
         }
     }
 
+    /// <summary>Sends a call to the actor, and returns the task of its final answer.</summary>
     public Task<TAnswer> SendAsync<TAnswer>(AwaitedCall<TAnswer> call, CancellationToken cancellationToken)
     {
         Task<TAnswer> answer = call.WaitAsync(cancellationToken);
@@ -47,6 +55,6 @@ internal sealed class RetryHandle
         return answer;
     }
 
-    /// <summary>Called by the actor when it stops, before its mailbox is emptied.</summary>
+    /// <summary>Makes the handle refuse all further requests. The actor calls this when it stops, before its mailbox is emptied.</summary>
     public void End(ProposalRefused why) => _refusal = why;
 }

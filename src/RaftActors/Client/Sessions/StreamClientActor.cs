@@ -13,27 +13,46 @@ namespace RaftActors.Internal.Client.Sessions;
 /// <summary>The actor of a <see cref="StreamCaller"/>. It also takes commands and queries as messages, and answers their senders.</summary>
 internal sealed class StreamClientActor : RetryActor
 {
-    // A caller outlives the restarts of its actor, because others may hold it.
+    /// <summary>
+    /// The caller of each client actor that creates its own. A caller outlives the restarts of its actor, because other code may hold it.
+    /// </summary>
     private static readonly ConditionalWeakTable<IActorRef, StreamCaller> Callers = [];
 
-    // The replicated journal's client is a system actor. Its reads run none of the application's code, and must outlast any failover.
-    private readonly bool _isApplications = Context.Self.Path.Elements is not ["system", ..];
+    /// <summary>
+    /// True if this is the application's client; false for a system actor, which is the replicated journal's client. That one's reads run
+    /// none of the application's code, and must outlast any failover.
+    /// </summary>
+    private readonly bool _isOfApplication = Context.Self.Path.Elements is not ["system", ..];
+
     private readonly StreamCaller _caller;
+
+    /// <summary>
+    /// The calls that came as messages and are encoded, but not submitted yet. They are submitted together, to form one batch.
+    /// </summary>
     private readonly Gathered<SenderCall> _arrived;
+
+    /// <summary>The finished calls with their answers, which this actor has yet to decode and send to their senders.</summary>
     private readonly Gathered<(SenderCall Call, object Answer)> _answers;
 
+    /// <summary>Creates the actor, and makes it the caller's timer.</summary>
     private StreamClientActor(StreamCaller caller)
         : base(handle: null)
     {
-        (_caller, _arrived, _answers) = (caller, new(Self), new(Self));
+        _caller = caller;
+        _arrived = new(Self);
+        _answers = new(Self);
         caller.Actor = Self;
     }
 
     protected override RetryRunner Runner => _caller;
 
+    /// <summary>The props of the one actor for an existing caller.</summary>
     public static Props Props(StreamCaller caller) => ActorProps.Of(() => new StreamClientActor(caller));
 
-    /// <summary>For any number of actors, each with a caller of its own.</summary>
+    /// <summary>
+    /// Props for any number of actors, each of which creates a caller of its own, keeps it across restarts, and registers it for health
+    /// checks.
+    /// </summary>
     public static Props Props(Func<StreamCaller> create) => ActorProps.Of(() =>
     {
         StreamClientActor actor = new(CallerOf(Context.Self) ?? create());
@@ -42,9 +61,15 @@ internal sealed class StreamClientActor : RetryActor
         return actor;
     });
 
-    /// <summary>Also after that actor has stopped. Null before it has started, and for any other actor.</summary>
+    /// <summary>
+    /// Returns the caller that a client actor has created, even after that actor has stopped. Null before it has started, and for any other
+    /// actor.
+    /// </summary>
     public static StreamCaller? CallerOf(IActorRef client) => Callers.TryGetValue(client, out StreamCaller? caller) ? caller : null;
 
+    /// <summary>
+    /// Fails all open and queued calls and answers their senders, then closes the sessions and ends the health checks of this client.
+    /// </summary>
     protected override void PostStop()
     {
         base.PostStop();
@@ -56,6 +81,9 @@ internal sealed class StreamClientActor : RetryActor
         Context.System.EventStream.Unsubscribe(Self);
     }
 
+    /// <summary>
+    /// Handles commands and queries that come as messages, their finished calls, requests for the caller, and lost connections to members.
+    /// </summary>
     protected override void Handle(object message)
     {
         switch (message)
@@ -73,7 +101,7 @@ internal sealed class StreamClientActor : RetryActor
                 _caller.Run((engine, now) => engine.OnUnreachable(lost.RemoteAddress, now));
                 break;
             case var _ when message is StreamQuery || _caller.Format.IsCommand(message):
-                Take(message);
+                EncodeAndQueue(message);
                 break;
             default:
                 Unhandled(message);
@@ -81,7 +109,11 @@ internal sealed class StreamClientActor : RetryActor
         }
     }
 
-    private void Take(object message)
+    /// <summary>
+    /// Encodes a command or query that came as a message, and queues a call whose result goes to its sender. If encoding fails, the sender
+    /// gets the exception at once.
+    /// </summary>
+    private void EncodeAndQueue(object message)
     {
         StreamQuery? query = message as StreamQuery;
         byte[] data;
@@ -91,20 +123,20 @@ internal sealed class StreamClientActor : RetryActor
         }
         catch (Exception e)
         {
-            // It concerns the sender alone, not the others who wait here.
+            // Only this sender's call fails. A restart of the actor would fail all open calls.
             Sender.Tell(new Status.Failure(e));
             return;
         }
 
         Activity? span = query is null ? RaftTrace.BeginCommand(_caller.Options.Stream) : null;
 
-        // With those that are in the mailbox already, so that they stay one batch on their way.
+        // The call is submitted together with those that are in the mailbox already, so that they travel as one batch.
         _arrived.Add(new SenderCall(query is null ? CallKind.Command : CallKind.Query, data, _answers)
         {
             Sender = Sender,
             Activity = span,
             Consistency = query?.Consistency ?? default,
-            RunsHandler = query is not null && _isApplications,
+            RunsHandler = query is not null && _isOfApplication,
             Deadline = _caller.Now + _caller.Options.Timeout,
             Span = span is { Recorded: true } ? span.Context : default,
         });
@@ -112,7 +144,10 @@ internal sealed class StreamClientActor : RetryActor
 
     private void Submit(List<SenderCall> calls) => calls.ForEach(_caller.Submit);
 
-    /// <summary>Each sender gets the result, or a failure that <c>Ask</c> throws, in the order in which the calls ended.</summary>
+    /// <summary>
+    /// Decodes the answers of finished calls and sends each to its sender, in the order in which the calls ended: the result,
+    /// <see cref="Done"/> for null, or a failure that <c>Ask</c> throws.
+    /// </summary>
     private void Reply(List<(SenderCall Call, object Answer)> answers)
     {
         foreach ((SenderCall call, object answer) in answers)
@@ -120,9 +155,10 @@ internal sealed class StreamClientActor : RetryActor
             object reply;
             try
             {
-                reply = (answer is ReadAnswer read
+                object? result = answer is ReadAnswer read
                     ? TypedAnswers.AnswerOf<object?>(_caller.Codec, read)
-                    : TypedAnswers.ResultOf<object?>(_caller.Codec, (ProposalAnswer)answer)) ?? Done.Instance;
+                    : TypedAnswers.ResultOf<object?>(_caller.Codec, (ProposalAnswer)answer);
+                reply = result ?? Done.Instance;
             }
             catch (Exception e)
             {
@@ -137,16 +173,20 @@ internal sealed class StreamClientActor : RetryActor
     /// <summary>Asks for the caller, which code in this process can use without the actor's mailbox.</summary>
     internal sealed record Describe : INoSerializationVerificationNeeded;
 
+    /// <summary>The answer to <see cref="Describe"/>.</summary>
     internal sealed record Description(StreamCaller Caller) : INoSerializationVerificationNeeded;
 
     /// <summary>A call that came as a message. The actor decodes its answer, because that runs the application's code.</summary>
     private sealed class SenderCall(CallKind kind, byte[] data, Gathered<(SenderCall Call, object Answer)> answers)
         : RetryableCall(kind, data)
     {
+        /// <summary>The sender of the command or query, which gets the result.</summary>
         public required IActorRef Sender { get; init; }
 
+        /// <summary>The command's trace span, which ends when the result is sent; null for a query, and if nothing is traced.</summary>
         public Activity? Activity { get; init; }
 
+        /// <summary>Queues the answer for the actor, which decodes it and replies to the sender.</summary>
         protected override void Deliver(object answer) => answers.Add((this, answer));
     }
 }

@@ -5,39 +5,59 @@ using RaftActors.Internal.Network.Frames;
 namespace RaftActors.Internal.Client.Sessions;
 
 /// <summary>
-/// One end of the large payloads between a client process and a node. They travel as <see cref="Fragments"/>, each
-/// in a batch of its own, and the other end acknowledges every fragment. Nothing is repeated here: a gap ends in silence.
+/// Sends and receives the large payloads at one end of the link between a client process and a node. They travel as
+/// <see cref="Fragments"/>, each in a batch of its own, and the other end acknowledges every fragment. Nothing is repeated here: after a
+/// lost fragment, the attempt times out.
 /// </summary>
 /// <param name="settings">The limits.</param>
 /// <param name="room">The bytes of a payload in one fragment.</param>
 /// <param name="transmit">Sends a batch.</param>
 internal sealed class Transfers<TBatch>(RemotingSettings settings, int room, Action<TBatch> transmit)
 {
+    /// <summary>The number of size classes among outgoing payloads, from which the limit on unfinished incoming ones follows.</summary>
     private const int SizeClasses = OutgoingFrames<TBatch>.SizeClasses;
 
-    // A payload that its sender has stopped stays until its call ends, and must not displace one that is still arriving.
+    /// <summary>
+    /// Reassembles incoming payloads. It has room for two for each size class: a payload that its sender has stopped stays until its call
+    /// ends, and must not displace one that is still arriving.
+    /// </summary>
     private readonly FragmentAssembler _incoming = new(settings.MaxMessageBytes, maxUnfinished: 2 * SizeClasses);
+
+    /// <summary>The tokens of the payloads that are being sent. Removing a token stops its remaining fragments.</summary>
     private readonly HashSet<long> _sending = [];
+
+    /// <summary>The total size of the payloads that are queued or being sent.</summary>
     private long _outgoingBytes;
 
-    /// <summary>When a fragment last arrived or was acknowledged, or began to be sent without any waiting before it.</summary>
+    /// <summary>
+    /// When the transfers last made progress: a fragment arrived or was acknowledged, or a payload was queued while none was waiting.
+    /// Timeouts count from then.
+    /// </summary>
     public TimeSpan ProgressAt { get; private set; }
 
+    /// <summary>True if outgoing fragments wait for room in the window.</summary>
     public bool AreWaiting => Outgoing.AreWaiting;
 
-    /// <summary>What it keeps in memory.</summary>
+    /// <summary>The bytes of outgoing and partly received payloads that this link keeps in memory.</summary>
     public long Bytes => _outgoingBytes + _incoming.Bytes;
 
-    // The window opens only where the progress has just been noted.
+    /// <summary>
+    /// The queue of outgoing batches and fragments with its congestion window, created on first use. <see cref="ProgressAt"/> serves as its
+    /// clock, because it is updated just before the window can open.
+    /// </summary>
     private OutgoingFrames<TBatch> Outgoing =>
         field ??= new(new FragmentWindow(1, settings.FragmentsInFlight), transmit, () => ProgressAt, SizeClasses);
 
-    /// <summary>Sends a batch without fragments, behind the payloads that keep their order. False if it has to wait for those.</summary>
+    /// <summary>
+    /// Sends an ordinary batch, after any payloads that must keep their order. Returns true if it has left at once, and false if it waits
+    /// for those.
+    /// </summary>
     public bool Send(TBatch batch) => Outgoing.Send(batch, FrameLane.Forward);
 
-    /// <param name="token">That of the request.</param>
+    /// <summary>Queues a large payload, whose fragments are created and sent as the window allows.</summary>
+    /// <param name="token">The token of the request that the payload belongs to.</param>
     /// <param name="payload">The command, query, result or answer.</param>
-    /// <param name="keepsOrder">No later batch may overtake it.</param>
+    /// <param name="keepsOrder">True if no later batch may overtake the payload.</param>
     /// <param name="wrap">Makes the batch for the body of one fragment.</param>
     /// <param name="now">The time.</param>
     public void Send(long token, ReadOnlyMemory<byte> payload, bool keepsOrder, Func<byte[], TBatch> wrap, TimeSpan now)
@@ -55,6 +75,7 @@ internal sealed class Transfers<TBatch>(RemotingSettings settings, int room, Act
         }
     }
 
+    /// <summary>Records that the other end has acknowledged a fragment, which may let further ones leave.</summary>
     public void OnAcknowledged(TimeSpan now)
     {
         ProgressAt = now;
@@ -68,23 +89,30 @@ internal sealed class Transfers<TBatch>(RemotingSettings settings, int room, Act
         return _incoming.TryAdd(body, out whole, out error);
     }
 
-    /// <summary>A fragment has arrived that nobody wants.</summary>
+    /// <summary>Records a fragment that has arrived but is not wanted. It still counts as progress for the payloads behind it.</summary>
     public void Skip(TimeSpan now) => ProgressAt = now;
 
+    /// <summary>Stops sending the remaining fragments of this request's payload.</summary>
     public void StopSending(long token) => _sending.Remove(token);
 
+    /// <summary>Stops sending this request's payload, and drops what has been received for it.</summary>
     public void Forget(long token)
     {
         _sending.Remove(token);
         _incoming.Drop((ulong)token);
     }
 
-    /// <summary>Gives up what waits to be sent, and opens the window again.</summary>
+    /// <summary>
+    /// Drops everything that waits to be sent and empties the window, because the outstanding acknowledgements will not come.
+    /// </summary>
     public void Reset() => Outgoing.Clear();
 }
 
+/// <summary>The constants of <see cref="Transfers{TBatch}"/>.</summary>
 internal static class Transfers
 {
-    /// <summary>Without progress for this long, fragments or their acknowledgements were lost, although no connection was.</summary>
+    /// <summary>
+    /// After this long without progress, fragments or their acknowledgements count as lost, even if the connection is still up.
+    /// </summary>
     public static readonly TimeSpan LostAfter = TimeSpan.FromSeconds(10);
 }

@@ -7,8 +7,8 @@ using RaftActors.Internal.Members.Snapshots;
 namespace RaftActors.Internal.Members.FsmCaller;
 
 /// <summary>
-/// Keeps one instance of a state machine from a call that kills the process again and again. It never drops anything: a kill from outside
-/// looks the same, so the call is only held.
+/// Keeps one instance of a state machine from repeating a call that kills the process at every start. It never drops an entry, because a
+/// kill from outside looks the same: the call is only held, which means that it is not made.
 /// </summary>
 /// <remarks>
 /// The first death shows only that the member was running. The next process marks each entry of the recovered log in the
@@ -17,41 +17,91 @@ namespace RaftActors.Internal.Members.FsmCaller;
 /// </remarks>
 internal sealed class CrashGuard(NodeCrashes node, StreamLink link)
 {
-    // Bounds the entries that are marked because a leader may have applied them before they reached its own log.
+    /// <summary>
+    /// How many entries beyond its recovered log a former leader may have applied before they reached its own disk. Those are watched too,
+    /// up to this bound.
+    /// </summary>
     private const int MaxAhead = 100_000;
 
+    /// <summary>The file in which this node's crash records survive the death of the process.</summary>
     private readonly CrashFile _file = node.FileOf(link.Self);
+
+    /// <summary>The context of the state machine's mailbox, for logging. Set by <see cref="Attach"/>.</summary>
     private CallerContext _context = null!;
+
+    /// <summary>
+    /// Computes the hash of the application's binaries, by which the record tells a new build from the one that died. Set by
+    /// <see cref="Attach"/>.
+    /// </summary>
     private Func<ulong> _build = null!;
+
+    /// <summary>This member's crash record; null until <see cref="Record"/> is first used.</summary>
     private CrashRecord? _record;
+
+    /// <summary>The turn that the current message holds or waits for among the node's suspected calls; null if it needs none.</summary>
     private SuspectTurns.Turn? _turn;
+
+    /// <summary>The last entry that the previous process can have been applying when it died. Set by <see cref="OnRecovered"/>.</summary>
     private EntryId _logEnd;
+
+    /// <summary>
+    /// True if the member started with an empty journal. An existing crash record is then about another log, and is deleted.
+    /// </summary>
     private bool _isLogNew;
 
-    // From then on the record may belong to the next instance, while a call of this one can still return.
+    /// <summary>
+    /// True once this instance is abandoned, and no longer changes marks. The record may then belong to the next instance, while a call of
+    /// this one can still return.
+    /// </summary>
     private volatile bool _hasEnded;
 
-    /// <summary>The preview of a skip has killed the process. For the node's actor, after the state machine has stopped.</summary>
+    /// <summary>
+    /// True if the process has died while it tried an entry for the preview of a skip. The node's actor reads this after the state machine
+    /// has stopped.
+    /// </summary>
     public bool HasDiedInTrial => _record?[WatchedCall.Trial].IsHeld == true;
 
-    /// <summary>The process has died while it hashed or saved the state. Hashing an earlier state would clear that suspicion.</summary>
+    /// <summary>
+    /// True if the process has died while it hashed or saved the state. Optional hashes are then left out, because hashing an earlier state
+    /// would clear that suspicion.
+    /// </summary>
     public bool SuspectsState => Record[WatchedCall.Hash].Deaths > 0 || Record[WatchedCall.Save].Deaths > 0;
 
-    /// <summary>Opened at its first use, after the log: a second process that is started on the same folder never gets this far.</summary>
+    /// <summary>
+    /// This member's crash record. It is opened at its first use, after the log, so that a second process that is started on the same
+    /// folder never touches it.
+    /// </summary>
     private CrashRecord Record => _record ??= Open();
 
-    /// <param name="context">That of the state machine's caller.</param>
+    /// <summary>Gives the guard what it needs from the state machine's mailbox, before the record is opened.</summary>
+    /// <param name="context">The context of the state machine's mailbox, for logging.</param>
     /// <param name="build">Hashes the binaries, once the state machine exists.</param>
-    public void Attach(CallerContext context, Func<ulong> build) => (_context, _build) = (context, build);
+    public void Attach(CallerContext context, Func<ulong> build)
+    {
+        _context = context;
+        _build = build;
+    }
 
-    /// <summary>From the node's actor, before it hands over the first entry.</summary>
-    public void OnRecovered(RaftCore core, bool isLogNew, bool appliesBeforeOwnDisk) => (_isLogNew, _logEnd) = (
-        isLogNew, appliesBeforeOwnDisk && core.VotedFor == link.Self ? new(core.Term, core.LastEntry.Index + MaxAhead) : core.LastEntry);
+    /// <summary>
+    /// Records where the recovered log ends, which bounds the entries that may have killed the previous process. The node's actor calls
+    /// this before it passes the first entry to the state machine.
+    /// </summary>
+    public void OnRecovered(RaftCore core, bool isLogNew, bool appliesBeforeOwnDisk)
+    {
+        _isLogNew = isLogNew;
+        bool mayHaveAppliedAhead = appliesBeforeOwnDisk && core.VotedFor == link.Self;
+        _logEnd = mayHaveAppliedAhead ? new EntryId(core.Term, core.LastEntry.Index + MaxAhead) : core.LastEntry;
+    }
 
-    /// <summary>What the message has to wait for. <see cref="EndTurn"/> follows when it has been handled.</summary>
+    /// <summary>
+    /// Returns the task that the mailbox must await before it handles this message. It is complete unless the message holds a call that may
+    /// have killed the previous process: a suspect's last try runs apart from such calls of other streams. <see cref="EndTurn"/> must
+    /// follow the handling.
+    /// </summary>
     public Task TakeTurnAsync(object message)
     {
-        if (_turn is null && (message is ApplyRuns ? Record : _record) is not null)
+        // Only entries may cause the record to be opened: they show that the log has been recovered.
+        if (_turn is null && (message is ApplyRuns || _record is not null))
         {
             bool isAlone = IsLastTry(message);
             _turn = isAlone || HasWatchedCommand(message) ? node.Turns.Enter(isAlone) : null;
@@ -60,6 +110,9 @@ internal sealed class CrashGuard(NodeCrashes node, StreamLink link)
         return _turn?.Begun.Task ?? Task.CompletedTask;
     }
 
+    /// <summary>
+    /// Releases the turn that <see cref="TakeTurnAsync"/> has taken, if any, so that suspected calls of other streams can run. Thread-safe.
+    /// </summary>
     public void EndTurn()
     {
         if (_turn is not null && Interlocked.Exchange(ref _turn, null) is { } turn)
@@ -68,17 +121,27 @@ internal sealed class CrashGuard(NodeCrashes node, StreamLink link)
         }
     }
 
-    /// <summary>Null if the entry may be applied, or is skipped anyway.</summary>
+    /// <summary>
+    /// Returns the exception to stop the state machine with, if this entry has killed the process too often. Null if the entry may be
+    /// applied, or is skipped anyway.
+    /// </summary>
     public CallHeldException? WhyHeld(ApplyRun run, LogIndex index)
     {
         EntryId entry = new(run.Batch.Term, index);
-        return MarkOf(entry) is { IsHeld: true } mark && mark.Suspect == entry
-            && run.Skipped?.Select(static skipped => skipped.Index).Contains(index) != true
-                ? new CallHeldException(mark, maySkip: !Covers(Record.Applied, entry))
-                : null;
+        if (MarkOf(entry) is not { IsHeld: true } mark || mark.Suspect != entry)
+        {
+            return null;
+        }
+
+        bool isSkipped = run.Skipped?.Select(static skipped => skipped.Index).Contains(index) == true;
+        return isSkipped ? null : new CallHeldException(mark, maySkip: !Covers(Record.Applied, entry));
     }
 
-    /// <summary>The index up to which these entries may share a call. A suspect has its own, and a replay ends with one.</summary>
+    /// <summary>
+    /// Returns the last index that may be applied in one call with <paramref name="from"/>; on a healthy node that is
+    /// <paramref name="to"/>. After a crash, a suspected entry gets a call of its own, and replayed entries share none with new ones, so
+    /// that the next crash can be attributed.
+    /// </summary>
     public LogIndex EndOfCall(EntryBatch batch, LogIndex from, LogIndex to, bool isTyped)
     {
         EntryId first = new(batch.Term, from);
@@ -87,13 +150,23 @@ internal sealed class CrashGuard(NodeCrashes node, StreamLink link)
             return to;
         }
 
-        to = IsReplay(first) ? LogIndex.Min(to, Record.AppliedByBuild.Index) : to;
-        return SuspectIn(batch, from) is not { } suspect ? to
-            : suspect == from || !isTyped ? from
-            : LogIndex.Min(to, suspect.Previous);
+        if (IsReplay(first))
+        {
+            to = LogIndex.Min(to, Record.AppliedByBuild.Index);
+        }
+
+        if (SuspectIn(batch, from) is not { } suspect)
+        {
+            return to;
+        }
+
+        return suspect == from || !isTyped ? from : LogIndex.Min(to, suspect.Previous);
     }
 
-    /// <summary>Marks each of the entries as the state machine reaches it, until the result is disposed. Null on a healthy node.</summary>
+    /// <summary>
+    /// Records each of these entries in the crash file as the state machine reaches it, until the result is disposed. Returns null if they
+    /// need no marks, as on a node that has not crashed.
+    /// </summary>
     public IDisposable? Watch(ApplyRun run, CommittedEntries entries, bool isTyped)
     {
         if (MarkOf(new EntryId(run.Batch.Term, run.From)) is not { } mark)
@@ -102,23 +175,33 @@ internal sealed class CrashGuard(NodeCrashes node, StreamLink link)
         }
 
         // A byte state machine may enumerate ahead, so each earlier entry of the suspect's batch takes its place in turn.
-        bool standsIn = !isTyped && mark.IsLastTry && SuspectIn(run.Batch, run.From) is not null;
-        MarkedCall call = new(this, mark, new EntryId(run.Batch.Term, entries.First), standsIn);
+        bool becomesSuspect = !isTyped && mark.IsLastTry && SuspectIn(run.Batch, run.From) is not null;
+        MarkedCall call = new(this, mark, new EntryId(run.Batch.Term, entries.First), becomesSuspect);
         entries.OnReached = call.MoveTo;
         return call;
     }
 
+    /// <summary>Records in the crash file that this entry is being tried for the preview of a skip, until the result is disposed.</summary>
     public IDisposable WatchTrial(EntryId entry) => new MarkedCall(this, Record[WatchedCall.Trial], entry);
 
-    /// <inheritdoc cref="Watch(WatchedCall, long)"/>
+    /// <summary>
+    /// Records in the crash file that the migration to this version runs, until the result is disposed. If this build has applied the
+    /// <paramref name="raise"/> entry before, it counts as a replay, and the result may be null. Throws if the call is held.
+    /// </summary>
     public IDisposable? WatchMigration(int version, EntryId raise) =>
         IsReplay(raise) ? Watch(WatchedCall.Replay, raise) : Watch(WatchedCall.Migration, version);
 
-    /// <summary>Marks a call until the result is disposed, which any thread may do.</summary>
+    /// <summary>
+    /// Records in the crash file that a call without an entry runs, until any thread disposes the result. <paramref name="number"/> tells
+    /// such calls apart, like a migration's version. Returns null if this kind of call needs no mark now.
+    /// </summary>
     /// <exception cref="CallHeldException">The call must not be made.</exception>
     public IDisposable? Watch(WatchedCall kind, long number = 1) => Watch(kind, new EntryId(Term.Zero, new LogIndex(number)));
 
-    /// <summary>Marks both parts of saving a snapshot.</summary>
+    /// <summary>
+    /// Runs <paramref name="save"/>, and records its two phases in the crash file: capturing the state, until it returns, and writing the
+    /// snapshot, until its task ends.
+    /// </summary>
     /// <exception cref="CallHeldException">The call must not be made.</exception>
     public Task WatchSave(Func<Task> save)
     {
@@ -131,21 +214,40 @@ internal sealed class CrashGuard(NodeCrashes node, StreamLink link)
         }
         finally
         {
-            _ = writing is null ? null : written.ContinueWith(_ => writing.Dispose(), TaskScheduler.Default);
+            if (writing is not null)
+            {
+                _ = written.ContinueWith(_ => writing.Dispose(), TaskScheduler.Default);
+            }
         }
 
         return written;
     }
 
-    /// <summary>Does no IO.</summary>
+    /// <summary>
+    /// Records that the entries up to <paramref name="last"/> were applied without a crash, and clears the suspicions that this disproves.
+    /// It does no IO: the record is written later, in the background.
+    /// </summary>
     public void OnApplied(EntryId last)
     {
         CrashRecord record = Record;
         lock (record.Gate)
         {
-            record.Applied = Covers(record.Applied, last) ? record.Applied : last;
-            record.AppliedByBuild = IsReplay(last) ? record.AppliedByBuild : last;
-            record.Deaths = IsWatched(last) && last != record.WatchedUpTo ? record.Deaths : 0;
+            if (!Covers(record.Applied, last))
+            {
+                record.Applied = last;
+            }
+
+            if (!IsReplay(last))
+            {
+                record.AppliedByBuild = last;
+            }
+
+            bool hasSurvivedWatchedEntries = !IsWatched(last) || last == record.WatchedUpTo;
+            if (hasSurvivedWatchedEntries)
+            {
+                record.Deaths = 0;
+            }
+
             foreach (WatchedCall kind in (ReadOnlySpan<WatchedCall>)[WatchedCall.Command, WatchedCall.Replay, WatchedCall.Trial])
             {
                 // The suspect was skipped, or a snapshot or a restore has replaced it.
@@ -159,46 +261,99 @@ internal sealed class CrashGuard(NodeCrashes node, StreamLink link)
         }
     }
 
-    /// <summary>The state machine's last call has returned.</summary>
+    /// <summary>
+    /// Records a clean end after the state machine's last call has returned, so that the next process counts no crash. If the stream was
+    /// stopped on purpose, its next start tries held calls once more.
+    /// </summary>
     public void End()
     {
         if (_record is { } record)
         {
-            Change(() => (record.IsRunning, record.MayTryAgain) = (false, link.Gate.IsStopping));
+            UpdateRecord(() =>
+            {
+                record.IsRunning = false;
+                record.MayTryAgain = link.Gate.IsStopping;
+            });
         }
 
         Abandon();
     }
 
-    /// <summary>Leaves the marks as they are: a call that does not return may be in <see cref="Environment.Exit"/>. Thread-safe.</summary>
+    /// <summary>
+    /// Detaches this instance from the record and releases its turn. The marks stay as they are, because a call that has not returned may
+    /// be in <see cref="Environment.Exit"/>. Thread-safe.
+    /// </summary>
     public void Abandon()
     {
         _hasEnded = true;
         EndTurn();
     }
 
-    // By both numbers, because a restore repeats indexes in later terms.
+    /// <summary>
+    /// True if <paramref name="entry"/> is at or before <paramref name="last"/> in both term and index. The index alone would not do,
+    /// because a restore repeats indexes in later terms.
+    /// </summary>
     private static bool Covers(EntryId last, EntryId entry) => entry.Term <= last.Term && entry.Index <= last.Index;
 
+    /// <summary>True if this build of the application has already applied the entry on this member.</summary>
     private bool IsReplay(EntryId entry) => Covers(Record.AppliedByBuild, entry);
 
-    private bool IsWatched(EntryId entry) => Record.Deaths > 0 && Covers(Record.WatchedUpTo ??= _logEnd, entry);
+    /// <summary>
+    /// True if the entry may have killed an earlier process: one has died, and the entry lies within the log that this one has recovered.
+    /// </summary>
+    private bool IsWatched(EntryId entry)
+    {
+        if (Record.Deaths <= 0)
+        {
+            return false;
+        }
 
+        Record.WatchedUpTo ??= _logEnd;
+        return Covers(Record.WatchedUpTo.Value, entry);
+    }
+
+    /// <summary>
+    /// True if calls of this kind are recorded in the crash file now: the process has died often enough to justify the cost, or one of them
+    /// is already suspected.
+    /// </summary>
     private bool IsMarking(CallMark mark) => Record.DeathsAtStart >= mark.UnmarkedDeaths || mark.Deaths > 0;
 
-    /// <summary>Null if the entry is applied without a mark.</summary>
-    private CallMark? MarkOf(EntryId entry) =>
-        IsWatched(entry) && Record[IsReplay(entry) ? WatchedCall.Replay : WatchedCall.Command] is var mark && IsMarking(mark) ? mark : null;
+    /// <summary>
+    /// Returns the mark in which applying this entry is recorded, that for replays or that for new commands; null if the entry needs none.
+    /// </summary>
+    private CallMark? MarkOf(EntryId entry)
+    {
+        if (!IsWatched(entry))
+        {
+            return null;
+        }
 
-    private LogIndex? SuspectIn(EntryBatch batch, LogIndex from) =>
-        MarkOf(new EntryId(batch.Term, from))?.Suspect is var (term, index) && term == batch.Term && index >= from
-        && index <= batch.LastIndex
-            ? index
-            : null;
+        CallMark mark = Record[IsReplay(entry) ? WatchedCall.Replay : WatchedCall.Command];
+        return IsMarking(mark) ? mark : null;
+    }
 
+    /// <summary>
+    /// Returns the index of the entry that is suspected of killing the process, if it is in this batch at or after <paramref name="from"/>;
+    /// otherwise null.
+    /// </summary>
+    private LogIndex? SuspectIn(EntryBatch batch, LogIndex from)
+    {
+        if (MarkOf(new EntryId(batch.Term, from))?.Suspect is not { } suspect)
+        {
+            return null;
+        }
+
+        bool isInBatch = suspect.Term == batch.Term && suspect.Index >= from && suspect.Index <= batch.LastIndex;
+        return isInBatch ? suspect.Index : null;
+    }
+
+    /// <summary>
+    /// True if the message applies entries that may have killed the previous process, and that are not just a replay for this build.
+    /// </summary>
     private bool HasWatchedCommand(object message) => Record.Deaths > 0 && message is ApplyRuns apply
         && apply.Runs.Any(run => IsWatched(new(run.Batch.Term, run.From)) && !IsReplay(new(run.Batch.Term, run.To)));
 
+    /// <summary>True if handling the message may make a suspected call that will be held if the process dies in it once more.</summary>
     private bool IsLastTry(object message) => message switch
     {
         CaptureSnapshot => Record[WatchedCall.Save].IsLastTry,
@@ -208,12 +363,20 @@ internal sealed class CrashGuard(NodeCrashes node, StreamLink link)
         _ => false,
     };
 
+    /// <summary>
+    /// Records in the crash file that this call runs, until the result is disposed; null if its kind needs no mark now. Throws a
+    /// <see cref="CallHeldException"/> if the call has killed the process too often.
+    /// </summary>
     private MarkedCall? Watch(WatchedCall kind, EntryId call) => Record[kind] switch
     {
         { IsHeld: true } mark when mark.Suspect == call => throw new CallHeldException(mark, maySkip: false),
         var mark => IsMarking(mark) ? new MarkedCall(this, mark, call) : null,
     };
 
+    /// <summary>
+    /// Loads this member's crash record, marks it as running under the current build, and logs each suspected call that is going to be
+    /// tried again.
+    /// </summary>
     private CrashRecord Open()
     {
         if (_isLogNew)
@@ -222,8 +385,9 @@ internal sealed class CrashGuard(NodeCrashes node, StreamLink link)
         }
 
         ulong build = _build();
-        CrashRecord record = _record = _file.RecordOf(link.Id);
-        Change(() => record.Begin(build));
+        CrashRecord record = _file.RecordOf(link.Id);
+        _record = record;
+        UpdateRecord(() => record.Begin(build));
         foreach (CallMark mark in record.Marks.Where(static mark => mark is { Deaths: > 0, IsHeld: false }))
         {
             CrashLogLines.TriesAgain(_context.Log, link.Id, link.Self, CallHeldException.Describe(mark));
@@ -232,7 +396,10 @@ internal sealed class CrashGuard(NodeCrashes node, StreamLink link)
         return record;
     }
 
-    private void Change(Action change)
+    /// <summary>
+    /// Changes the crash record under its lock, and then writes it to the file. Does nothing once this instance is abandoned.
+    /// </summary>
+    private void UpdateRecord(Action change)
     {
         lock (Record.Gate)
         {
@@ -247,31 +414,59 @@ internal sealed class CrashGuard(NodeCrashes node, StreamLink link)
         _file.Write(Record);
     }
 
-    /// <summary>A call that is marked as running. If it returns or throws, it has not killed the process.</summary>
+    /// <summary>
+    /// A call that is recorded as running in the crash file until this object is disposed. If it returns or throws, it has not killed the
+    /// process.
+    /// </summary>
     private sealed class MarkedCall : IDisposable
     {
         private readonly CrashGuard _guard;
+
+        /// <summary>The place in the crash record for calls of this kind.</summary>
         private readonly CallMark _mark;
+
+        /// <summary>
+        /// The call that was suspected when this one began, which <see cref="Dispose"/> restores; zero if there was none.
+        /// </summary>
         private readonly EntryId _suspect;
 
-        public MarkedCall(CrashGuard guard, CallMark mark, EntryId call, bool standsIn = false)
+        /// <summary>
+        /// Records the call as running. With <paramref name="becomesSuspect"/>, it takes the suspect's place meanwhile, so that a crash in
+        /// it counts as the suspect's last try.
+        /// </summary>
+        public MarkedCall(CrashGuard guard, CallMark mark, EntryId call, bool becomesSuspect = false)
         {
-            (_guard, _mark, _suspect) = (guard, mark, mark.Suspect);
-            guard.Change(() => (mark.Running, mark.Suspect) = (call, standsIn ? call : _suspect));
+            _guard = guard;
+            _mark = mark;
+            _suspect = mark.Suspect;
+            guard.UpdateRecord(() =>
+            {
+                mark.Running = call;
+                mark.Suspect = becomesSuspect ? call : _suspect;
+            });
         }
 
+        /// <summary>
+        /// Records that the running call has reached a later entry. Earlier entries are ignored, as is anything after the call's end.
+        /// </summary>
         public void MoveTo(LogIndex entry)
         {
             // The observer enumerates the same entries after the call.
             if (_mark.Running != EntryId.Zero && _mark.Running.Index < entry)
             {
-                _guard.Change(() => _mark.Running = _mark.Running with { Index = entry });
+                _guard.UpdateRecord(() => _mark.Running = _mark.Running with { Index = entry });
             }
         }
 
-        public void Dispose() => _guard.Change(() =>
+        /// <summary>
+        /// Records that the call has ended without killing the process. That clears the suspicion if it was the suspected entry, or if the
+        /// suspect is a call without an entry.
+        /// </summary>
+        public void Dispose() => _guard.UpdateRecord(() =>
         {
-            (EntryId returned, _mark.Running, _mark.Suspect) = (_mark.Running, EntryId.Zero, _suspect);
+            EntryId returned = _mark.Running;
+            _mark.Running = EntryId.Zero;
+            _mark.Suspect = _suspect;
             if (returned == _suspect || _suspect.Term == Term.Zero)
             {
                 _mark.ClearSuspect();

@@ -17,33 +17,50 @@ using RaftActors.Internal.Values;
 namespace RaftActors.Internal.Members.FsmCaller;
 
 /// <summary>
-/// The one seam to the replicated features: they see each applied run through <see cref="AppliedState"/>, and call the state machine
-/// through <see cref="IMachine"/>.
+/// Connects the state machine's mailbox to the replicated features, such as versions, timers and state comparison. The features see each
+/// applied run of entries through <see cref="AppliedState"/>, and call the state machine through <see cref="IMachine"/>.
 /// </summary>
 internal sealed class MachineFeatures(
     CallerContext context, GuardedMachine machine, Func<EntryRun, bool, TrialResult> tryEntry, Action<EndPause> endPause) : IMachine
 {
-    // Subtracted from the cost of the first hash, which includes JIT compilation and the analysis of types.
+    /// <summary>
+    /// The time that is subtracted from the measured cost of the first state hash, which includes JIT compilation and the analysis of
+    /// types.
+    /// </summary>
     private static readonly TimeSpan WarmUp = TimeSpan.FromSeconds(1);
 
+    /// <summary>
+    /// A reused buffer for the features' reports that go to the node's actor in one message. It is empty outside <see cref="Report"/>.
+    /// </summary>
     private readonly List<IFeatureInput> _reports = [];
+
+    /// <summary>True once this instance has begun to hash the state, so that <see cref="WarmUp"/> applies only to the first hash.</summary>
     private bool _hasHashed;
 
+    /// <summary>Postpones snapshots while the previous build may come back and could not load them.</summary>
     public SnapshotDeferral Deferral { get; } = new(context.Link, context.Log);
 
-    /// <summary>The features' side of the state. Set as soon as the state machine has been created.</summary>
+    /// <summary>
+    /// The features' part of the replicated state. <see cref="Start"/> sets it as soon as the state machine has been created.
+    /// </summary>
     public AppliedState State { get; private set; } = null!;
 
+    /// <summary>
+    /// The rules that the applied entries have put in force: the state machine version, the format of commands, and the skipped entries.
+    /// </summary>
     public LogRules Rules => State.Rules.Value;
 
+    /// <summary>Runs the application's migrations when the features ask for one. The owner sets it after construction.</summary>
     public MigrationRunner Migrations { get; set; } = null!;
 
     bool IMachine.HasFailed => machine.HasFailed;
 
+    /// <summary>A hash that identifies the application's code, which is reported along with state hashes.</summary>
     ulong IMachine.Code => HashReports.CodeOf(machine.Instance, State);
 
     LogIndex IMachine.AppliedIndex => machine.Applied;
 
+    /// <summary>Creates the features' <see cref="State"/> for the state machine, which must exist by now.</summary>
     public void Start() => State = new(
         this,
         MachineDescription.Of(machine.Instance),
@@ -51,14 +68,17 @@ internal sealed class MachineFeatures(
         machine.Typed?.Tables,
         machine.Replays);
 
-    /// <summary>Tells the node what has changed in the tables.</summary>
+    /// <summary>Tells the node's actor what has changed in the features' replicated tables, such as timers and readers.</summary>
     public void Publish()
     {
         State.Publish();
         Report();
     }
 
-    /// <summary>Carries out the features' effects. What they post goes to the node in one message.</summary>
+    /// <summary>
+    /// Carries out the effects that the features have queued: writes their log lines, and sends their reports to the node's actor in one
+    /// message.
+    /// </summary>
     public void Report()
     {
         while (State?.TakeEffect() is { } effect)
@@ -80,12 +100,21 @@ internal sealed class MachineFeatures(
         }
     }
 
+    /// <summary>Tries the application's migration before the entry that raises the version is in the log.</summary>
     void IMachine.BeginMigration(MigrationAttempt attempt) => Migrations.Begin(attempt);
 
+    /// <summary>Undoes a migration that was tried before its entry was in the log, unless that attempt has already ended.</summary>
     void IMachine.UndoMigration(MigrationAttempt attempt) => Migrations.Cancel(attempt);
 
+    /// <summary>
+    /// Migrates the state because an applied entry has raised the version, unless an attempt in advance has done so already.
+    /// </summary>
     void IMachine.OnVersionRaised(int previous, int current, EntryId entry) => Migrations.Raise(previous, current, entry);
 
+    /// <summary>
+    /// Puts new rules of the log in force: publishes their version, switches the codec to them, and retries a snapshot that waited for
+    /// them. Throws if they name a build with its state in memory while this one's is on disk.
+    /// </summary>
     void IMachine.Adopt(LogRules rules)
     {
         if (machine.Store is not null && WrongKindOfStateException.IsBuildInMemory(rules.Version, rules.Schema))
@@ -102,8 +131,12 @@ internal sealed class MachineFeatures(
         }
     }
 
+    /// <summary>Creates the exception that pauses the state machine until the application is upgraded.</summary>
     Exception IMachine.NeedsUpgrade(string reason) => new NewerVersionNeededException(reason);
 
+    /// <summary>
+    /// Stops the state machine at the features' request. The member's health becomes "catching up" for a rebuild, and otherwise "diverged".
+    /// </summary>
     void IMachine.Stop(StopCause cause, string reason)
     {
         // What the features have posted explains the stop, so it has to reach the node first.
@@ -112,15 +145,25 @@ internal sealed class MachineFeatures(
         machine.Stop(health, reason, new RaftActorsException(reason), stopCause: cause);
     }
 
+    /// <summary>
+    /// Ends the state machine's pause at a failed command, as the features have decided: it continues without the command, or stops at it.
+    /// </summary>
     void IMachine.EndPause(EndPause end) => endPause(end);
 
+    /// <summary>
+    /// Hashes the state at the applied index, for comparison with other members. Returns the report if the hash is ready at once. Otherwise
+    /// returns null, and the mailbox gets a <see cref="HashCompleted"/> when the background work ends. With <paramref name="isAtOnce"/>,
+    /// commands wait for the hash even if the state is large.
+    /// </summary>
     HashReport? IMachine.Hash(bool isAtOnce)
     {
         using CallbackWatch.Scope call = machine.Calls.During(isAtOnce ? MachineCallKind.Hash : MachineCallKind.Callback);
         using IDisposable? mark = context.Self.Crashes?.Watch(WatchedCall.Hash);
         DigestLayout layout = new();
         Func<ulong, TimeSpan, HashReport> reportOf = HashReports.Begin(machine.Instance, State, machine.Applied, layout);
-        (bool isFirst, _hasHashed, TimeSpan begin) = (!_hasHashed, true, context.Clock.Now);
+        bool isFirst = !_hasHashed;
+        _hasHashed = true;
+        TimeSpan begin = context.Clock.Now;
         Action<HashReport>? remember = machine.Replays.ChecksReplays ? machine.Replays.Mark.Begin() : null;
         Task<ulong> hash = StateDigest.OfAsync(machine.Instance, machine.Ending, isAtOnce, layout).AsTask();
         if (hash.IsCompletedSuccessfully)
@@ -154,8 +197,16 @@ internal sealed class MachineFeatures(
         }
     }
 
+    /// <summary>
+    /// Returns the entries that fire the timers due at <paramref name="now"/>, encoded so that the finalized build can read them.
+    /// <paramref name="whyWithheld"/> explains it if a due timer was left out.
+    /// </summary>
     List<byte[]> IMachine.CollectTimers(long now, out string? whyWithheld) =>
         FinalizedTimers.Collect(State.Tables!, machine.Typed!.Finalized, now, context.Link.Settings, out whyWithheld);
 
+    /// <summary>
+    /// Applies one entry on trial to a state machine that has failed, without answering anybody, to preview what skipping an entry would
+    /// do.
+    /// </summary>
     TrialResult IMachine.Try(EntryRun entry, bool wasBegun) => tryEntry(entry, wasBegun);
 }

@@ -7,35 +7,87 @@ using RaftActors.Internal.Members.FsmCaller.Stores;
 namespace RaftActors.Internal.Members.FsmCaller;
 
 /// <summary>
-/// Decides where the queries of an <see cref="IQueryStore"/> run. One that is expected to be short runs in turn with the commands. If it
-/// is long after all, it keeps its thread, and the mailbox continues on another. Any other query gets a thread of its own.
+/// Decides where the queries of an <see cref="IQueryStore"/> run. One that is expected to be short runs on the state machine's mailbox
+/// thread, between commands. If it turns out long, it keeps that thread, and the mailbox continues on another. Any other query gets a
+/// thread of its own and a read view of the store. The mailbox owns this object.
 /// </summary>
 internal sealed class StoreQueries(CallerContext context, GuardedMachine machine, StoredState stored)
 {
-    // Each long query takes a thread and two file descriptors. One that is already running cannot wait, so there is a reserve for those.
-    private const int MaxOfType = 4;
-    private const int MaxInMember = 8;
+    /// <summary>
+    /// The most queries of one type that a member starts on threads of their own. Each takes a thread and two file descriptors.
+    /// </summary>
+    private const int MaxPerQueryType = 4;
+
+    /// <summary>
+    /// The most queries that one member starts on threads of their own. Those that turn out long while they run cannot wait, and may raise
+    /// the number to twice this.
+    /// </summary>
+    private const int MaxPerMember = 8;
+
+    /// <summary>No query is started on a thread of its own while this many read views are open in the whole process.</summary>
     private const int MaxInProcess = 32;
+
+    /// <summary>
+    /// The hard limit on open read views in the process. What exceeds <see cref="MaxInProcess"/> is a reserve for queries that turn out
+    /// long while they run, since those cannot wait.
+    /// </summary>
     private const int MaxWithReserve = 48;
 
+    /// <summary>
+    /// How often waiting queries are checked again. It is also how long a new background query delays the start of the next one.
+    /// </summary>
     private static readonly TimeSpan RetryInterval = TimeSpan.FromMilliseconds(20);
+
+    /// <summary>
+    /// A query that must run on the mailbox's thread, and delays commands for longer than this, is logged once for its type.
+    /// </summary>
     private static readonly TimeSpan ReportAfter = TimeSpan.FromSeconds(1);
-    private static int _inProcess;
 
+    /// <summary>The number of read views that the queries of all streams in this process hold. It is changed atomically.</summary>
+    private static int _openViewsInProcess;
+
+    /// <summary>
+    /// The batches of reads that may run now, oldest first. The first one may be partly done; see <see cref="_nextInBatch"/>.
+    /// </summary>
     private readonly Queue<PendingRead[]> _due = [];
-    private readonly List<(PendingRead Read, QueryProfile Profile)> _waiting = [];
-    private readonly List<StoreQuery> _beside = [];
-    private int _next;
-    private StoreQuery? _spare;
-    private ITimer? _retry;
 
+    /// <summary>
+    /// The queries that have to wait for other long queries or for the store. <see cref="Retry"/> moves them back to <see cref="_due"/>.
+    /// </summary>
+    private readonly List<(PendingRead Read, QueryProfile Profile)> _waiting = [];
+
+    /// <summary>
+    /// The queries that run on threads of their own, concurrently with commands. Ended ones stay until the next <see cref="Retry"/>.
+    /// </summary>
+    private readonly List<StoreQuery> _background = [];
+
+    /// <summary>
+    /// The index of the next read in the first batch of <see cref="_due"/>. It is a field because another thread may have to continue that
+    /// batch.
+    /// </summary>
+    private int _nextInBatch;
+
+    /// <summary>
+    /// The object that short queries reuse, to avoid allocations. Null before the first query, and after a background query has kept it.
+    /// </summary>
+    private StoreQuery? _spare;
+
+    /// <summary>The timer that makes the mailbox check the waiting queries again; null while none is set.</summary>
+    private ITimer? _retryTimer;
+
+    /// <summary>True if queries may run on threads of their own; false in a simulation with virtual time.</summary>
     public bool HasThreads => machine.Typed!.MayUseThreads;
 
+    /// <summary>True if there are reads that <see cref="RunDue"/> has yet to run.</summary>
     public bool HasDue => _due.Count > 0;
 
+    /// <summary>The state machine's store, if it can run queries concurrently with commands; otherwise null.</summary>
     private IQueryStore? Store => machine.Store?.Queries;
 
-    /// <summary>Takes reads whose index is applied, if the store is of that kind. Any later state is as good for them.</summary>
+    /// <summary>
+    /// Queues reads whose read index has been applied; any later state serves them as well. Returns false, and leaves them to the caller,
+    /// if there is no <see cref="IQueryStore"/> or the state machine has failed.
+    /// </summary>
     public bool TryAdd(PendingRead[] reads)
     {
         if (Store is null || machine.HasFailed)
@@ -47,39 +99,47 @@ internal sealed class StoreQueries(CallerContext context, GuardedMachine machine
         return true;
     }
 
-    /// <summary>The last step of each message. False if this thread no longer runs the mailbox.</summary>
+    /// <summary>
+    /// Runs the queued reads and delivers their answers, unless the store is in the middle of a batch of commands. This is the last step of
+    /// handling each message. Returns false if a long query has kept this thread, so that another one runs the mailbox now.
+    /// </summary>
     public bool RunDue()
     {
         while (_due.TryPeek(out PendingRead[]? reads) && (machine.HasFailed || Store is { IsInBatch: false }))
         {
-            while (_next < reads.Length)
+            while (_nextInBatch < reads.Length)
             {
-                if (!Run(reads[_next++]))
+                PendingRead read = reads[_nextInBatch];
+                _nextInBatch++;
+                if (!Run(read))
                 {
                     return false;
                 }
             }
 
-            _next = 0;
+            _nextInBatch = 0;
             ClientAnswers.Deliver(_due.Dequeue(), context.Link.Gate.Clients);
             stored.Check();
         }
 
         if (_waiting.Count > 0)
         {
-            _retry ??= TimeProvider.System.CreateTimer(
+            _retryTimer ??= TimeProvider.System.CreateTimer(
                 static self => ((MachineMailbox)self!).Tell(new RetryQueries()), context.Self, RetryInterval, Timeout.InfiniteTimeSpan);
         }
 
         return true;
     }
 
-    /// <summary>A long query has ended, here or perhaps in another stream.</summary>
+    /// <summary>
+    /// Forgets the background queries that have ended, and queues the waiting ones that may run now or whose caller has gone. Called when a
+    /// long query has ended, and by a timer, since capacity may also be freed by other streams.
+    /// </summary>
     public void Retry()
     {
-        _retry?.Dispose();
-        _retry = null;
-        _beside.RemoveAll(static query => query.HasEnded);
+        _retryTimer?.Dispose();
+        _retryTimer = null;
+        _background.RemoveAll(static query => query.HasEnded);
         _waiting.RemoveAll(waiting =>
         {
             bool isDue = waiting.Read.IsCallerGone || !MustWait(waiting.Profile);
@@ -92,10 +152,17 @@ internal sealed class StoreQueries(CallerContext context, GuardedMachine machine
         });
     }
 
+    /// <summary>
+    /// Fails all queued, waiting and running reads, because the stream has stopped. The answers that the current batch already has are
+    /// delivered.
+    /// </summary>
     public void Abandon()
     {
-        _retry?.Dispose();
-        foreach (PendingRead read in _due.SelectMany(r => r).Concat(_waiting.Select(w => w.Read)).Concat(_beside.Select(q => q.Read)))
+        _retryTimer?.Dispose();
+        IEnumerable<PendingRead> open = _due.SelectMany(static reads => reads)
+            .Concat(_waiting.Select(static waiting => waiting.Read))
+            .Concat(_background.Select(static query => query.Read));
+        foreach (PendingRead read in open)
         {
             read.Abandon("the stream has stopped", RefusalCode.Stopping);
         }
@@ -106,13 +173,17 @@ internal sealed class StoreQueries(CallerContext context, GuardedMachine machine
         }
     }
 
-    /// <summary>Returns why not; null if the query has its view.</summary>
+    /// <summary>
+    /// Opens a read view of the store for a query, so that it can run concurrently with commands. Returns null on success, and otherwise
+    /// the reason: too many views, or no connection.
+    /// </summary>
     public string? TryOpenView(StoreQuery query)
     {
         string whyNot = "too many long queries are running";
         try
         {
-            if (Interlocked.Increment(ref _inProcess) <= MaxWithReserve && _beside.Count < 2 * MaxInMember)
+            int openViews = Interlocked.Increment(ref _openViewsInProcess);
+            if (openViews <= MaxWithReserve && _background.Count < 2 * MaxPerMember)
             {
                 query.View = Store!.OpenView(query);
                 return null;
@@ -123,26 +194,35 @@ internal sealed class StoreQueries(CallerContext context, GuardedMachine machine
             whyNot = $"no read connection could be opened: {e.FullMessage()}";
         }
 
-        Interlocked.Decrement(ref _inProcess);
+        Interlocked.Decrement(ref _openViewsInProcess);
         return whyNot;
     }
 
+    /// <summary>
+    /// Called when a query on the mailbox's thread has turned out long and has switched to a read view. The query keeps this thread, and
+    /// the mailbox continues on another.
+    /// </summary>
     public void OnMoved(StoreQuery query)
     {
-        SetAside(query);
+        MarkAsBackground(query);
         context.Self.ContinueElsewhere(new RetryQueries());
     }
 
+    /// <summary>Closes the query's read view, if it has one, and frees its place in the process's limit.</summary>
     private static void CloseView(StoreQuery query)
     {
         if (query.View is { } view)
         {
             view.Dispose();
             query.View = null;
-            Interlocked.Decrement(ref _inProcess);
+            Interlocked.Decrement(ref _openViewsInProcess);
         }
     }
 
+    /// <summary>
+    /// Runs one read, starts it on a thread of its own, or puts it on the waiting list. Reads that need no handler are answered directly.
+    /// Returns false if the query has kept this thread, so that another one runs the mailbox now.
+    /// </summary>
     private bool Run(PendingRead read)
     {
         if (machine.HasFailed || read.IsCallerGone || read.IsBarrier || read.Request.Span.SequenceEqual(ObjectCodec.SchemaQuery.Span))
@@ -175,35 +255,72 @@ internal sealed class StoreQueries(CallerContext context, GuardedMachine machine
 
         StoreQuery query = _spare ??= new StoreQuery(this, machine);
         query.Begin(read, profile);
-        return !read.TryStart() || (StartsBeside(profile) && HasCapacity(profile) && TryStartBeside(query, request!))
-            || RunInTurn(query, request!);
+        if (!read.TryStart())
+        {
+            return true;
+        }
+
+        if (PrefersOwnThread(profile) && HasCapacity(profile) && TryStartOnOwnThread(query, request!))
+        {
+            return true;
+        }
+
+        return RunOnMailboxThread(query, request!);
     }
 
-    private bool StartsBeside(QueryProfile profile) => !profile.IsExpectedShort && profile.WhyInTurn is null && HasThreads;
+    /// <summary>
+    /// True if a query of this type should start on a thread of its own: it is not known to be short, and is safe to run concurrently with
+    /// commands.
+    /// </summary>
+    private bool PrefersOwnThread(QueryProfile profile) => !profile.IsExpectedShort && profile.WhyInTurn is null && HasThreads;
 
+    /// <summary>
+    /// True if a query of this type must not start yet. It waits while a background query uses the same mutable fields. If it needs its own
+    /// thread, it also waits for a query that has only just started, and, if known to be long, for the store or for capacity.
+    /// </summary>
     private bool MustWait(QueryProfile profile)
     {
-        foreach (StoreQuery other in _beside)
+        foreach (StoreQuery other in _background)
         {
             // A burst of queries that turn out short takes one connection, whose descriptor SQLite keeps, and not one each.
-            if (profile.SharesFieldsWith(other.Profile) || (StartsBeside(profile) && other.Elapsed < RetryInterval))
+            if (profile.SharesFieldsWith(other.Profile) || (PrefersOwnThread(profile) && other.Elapsed < RetryInterval))
             {
                 return true;
             }
         }
 
-        // A query that is merely new, or was slowed down by a pause, does not wait for the reports of others.
-        return StartsBeside(profile) && (HasCapacity(profile)
-            ? profile.LastRun > QueryProfile.Long && !IsStoreReady()
-            : profile.LastRun > StoreQuery.RefuseAfter || CountOf(profile) > 0);
+        if (!PrefersOwnThread(profile))
+        {
+            return false;
+        }
+
+        if (HasCapacity(profile))
+        {
+            return profile.LastRun > QueryProfile.Long && !IsStoreReady();
+        }
+
+        // A query that is merely new, or was slowed down by a pause, does not wait for the long queries of other types.
+        return profile.LastRun > StoreQuery.RefuseAfter || CountInBackground(profile) > 0;
     }
 
-    private int CountOf(QueryProfile profile) => _beside.Count(query => query.Profile == profile);
+    /// <summary>Returns how many queries of this type run on threads of their own in this member.</summary>
+    private int CountInBackground(QueryProfile profile) => _background.Count(query => query.Profile == profile);
 
-    // Half of the capacity is for members that have no long query yet.
-    private bool HasCapacity(QueryProfile profile) => Volatile.Read(ref _inProcess) < MaxInProcess / (_beside.Count == 0 ? 1 : 2)
-        && _beside.Count < MaxInMember && CountOf(profile) < MaxOfType;
+    /// <summary>
+    /// True if the limits of the process, the member and the query's type allow another background query. Half of the process's limit is
+    /// kept for members that have none yet.
+    /// </summary>
+    private bool HasCapacity(QueryProfile profile)
+    {
+        int limitInProcess = _background.Count == 0 ? MaxInProcess : MaxInProcess / 2;
+        return Volatile.Read(ref _openViewsInProcess) < limitInProcess
+            && _background.Count < MaxPerMember
+            && CountInBackground(profile) < MaxPerQueryType;
+    }
 
+    /// <summary>
+    /// False while the store catches up on work that earlier read views have held up, so that a long query should not open another yet.
+    /// </summary>
     private bool IsStoreReady()
     {
         try
@@ -217,40 +334,48 @@ internal sealed class StoreQueries(CallerContext context, GuardedMachine machine
         }
     }
 
-    private bool TryStartBeside(StoreQuery query, object request)
+    /// <summary>
+    /// Opens a read view and runs the query on a new thread. Returns false if no view is available. If the thread cannot be started, the
+    /// query fails with a retryable error.
+    /// </summary>
+    private bool TryStartOnOwnThread(StoreQuery query, object request)
     {
         if (TryOpenView(query) is not null)
         {
             return false;
         }
 
-        SetAside(query);
+        MarkAsBackground(query);
         try
         {
-            new Thread(RunBeside) { IsBackground = true, Name = "raft-query" }.UnsafeStart();
+            new Thread(RunOnOwnThread) { IsBackground = true, Name = "raft-query" }.UnsafeStart();
         }
         catch (OutOfMemoryException)
         {
-            EndBeside(query, new ReadFailed("no thread could be started for the query", NodeId.None, CanRetry: true));
+            EndInBackground(query, new ReadFailed("no thread could be started for the query", NodeId.None, CanRetry: true));
         }
 
         return true;
 
-        void RunBeside()
+        void RunOnOwnThread()
         {
             query.View!.Enter();
-            EndBeside(query, query.Run(request));
+            EndInBackground(query, query.Run(request));
         }
     }
 
-    private bool RunInTurn(StoreQuery query, object request)
+    /// <summary>
+    /// Runs a query on this thread while commands wait, and answers it. Returns false if it turned out long and the mailbox has moved to
+    /// another thread meanwhile. A slow query that can never leave the mailbox's thread is logged once.
+    /// </summary>
+    private bool RunOnMailboxThread(StoreQuery query, object request)
     {
         IQueryStore store = Store!;
         store.BeginQuery(query);
         ReadAnswer answer = query.Run(request);
         if (query.IsBeside)
         {
-            EndBeside(query, answer);
+            EndInBackground(query, answer);
             return false;
         }
 
@@ -265,13 +390,21 @@ internal sealed class StoreQueries(CallerContext context, GuardedMachine machine
         return true;
     }
 
-    private void SetAside(StoreQuery query)
+    /// <summary>
+    /// Records that a query runs concurrently with the mailbox from now on. Its object is therefore not reused for the next query.
+    /// </summary>
+    private void MarkAsBackground(StoreQuery query)
     {
-        (query.IsBeside, _spare) = (true, null);
-        _beside.Add(query);
+        query.IsBeside = true;
+        _spare = null;
+        _background.Add(query);
     }
 
-    private void EndBeside(StoreQuery query, ReadAnswer answer)
+    /// <summary>
+    /// Finishes a background query, on its own thread: closes its view, tells the mailbox that waiting queries may run, and answers the
+    /// caller.
+    /// </summary>
+    private void EndInBackground(StoreQuery query, ReadAnswer answer)
     {
         CloseView(query);
         query.HasEnded = true;

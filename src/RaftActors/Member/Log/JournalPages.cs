@@ -5,35 +5,62 @@ using RaftActors.Persistence;
 namespace RaftActors.Internal.Members.Log;
 
 /// <summary>
-/// Cuts the replay of a journal into pages of few bytes. How large an event is shows only when it is there; so the number of events in a
-/// page follows from the sizes in the last one, and grows slowly. Only the write-ahead log can end a page by its size.
+/// Divides the replay of a journal into pages of limited size, to bound memory. An event's size is known only once it is read, so the
+/// number of events in a page follows from the sizes in the previous one, and grows gradually. Only the write-ahead log can end a page by
+/// its size.
 /// </summary>
-/// <param name="highest">The number of the last event.</param>
+/// <param name="highest">The sequence number of the journal's last event.</param>
 /// <param name="checkWriters">Whether events of two processes that wrote at the same time are an error.</param>
 internal sealed class JournalPages(long highest, bool checkWriters)
 {
+    /// <summary>The size in bytes that the events of one page should not exceed.</summary>
     private const int PageBytes = 4 << 20;
+
+    /// <summary>The most events in a page from a journal that cannot end a page by its size.</summary>
     private const int MaxEvents = 64;
+
+    /// <summary>The most events in a page from a journal that also ends the page at <see cref="PageBytes"/>.</summary>
     private const int MaxSizedEvents = 1024;
 
+    /// <summary>
+    /// The ids of the writers that a later one has followed. A further event from one of them shows that two processes wrote at once.
+    /// </summary>
     private readonly HashSet<string> _olderWriters = [];
-    private string? _writer;
-    private long _next = 1;
-    private long _end;
-    private int _events = 1;
-    private int _taken;
-    private long _largest;
 
-    /// <summary>The journal takes <see cref="ReadPage.MaxBytes"/>.</summary>
+    /// <summary>The id of the writer of the latest event that was read; null before the first.</summary>
+    private string? _writer;
+
+    /// <summary>The sequence number from which reading continues.</summary>
+    private long _next = 1;
+
+    /// <summary>The highest sequence number that the current page has asked for.</summary>
+    private long _end;
+
+    /// <summary>
+    /// How many events the next page asks for, if the journal cannot end a page by its size. It starts at 1, and at most doubles with each
+    /// page.
+    /// </summary>
+    private int _eventsPerPage = 1;
+
+    /// <summary>How many events of the current page have been read.</summary>
+    private int _eventsInPage;
+
+    /// <summary>The size of the largest event in the current page so far, from which the length of the next page is estimated.</summary>
+    private long _largestEventBytes;
+
+    /// <summary>True if the journal supports <see cref="ReadPage.MaxBytes"/>, and so ends each page by its size.</summary>
     public bool AreSized { get; init; }
 
     /// <summary>True when there is nothing left to read.</summary>
     public bool IsDone => _next > highest;
 
-    /// <summary>What an event takes in memory, where it is not compressed.</summary>
+    /// <summary>Returns the bytes that an event's entries take in memory, uncompressed; 0 for an event without entries.</summary>
     public static int SizeOf(IPersistentRepresentation stored) => (stored.Payload as JournaledEvent)?.Batch?.Encoded.Length ?? 0;
 
-    /// <summary>How long a journal may take for a page: what its section says about the time for one event.</summary>
+    /// <summary>
+    /// Returns how long a journal may take for a page: the <c>recovery-event-timeout</c> of its plugin, or Akka's fallback. An empty
+    /// <paramref name="plugin"/> means the default journal.
+    /// </summary>
     public static TimeSpan TimeoutOf(Config config, string plugin)
     {
         string name = plugin.Length > 0 ? plugin : config.GetString("akka.persistence.journal.plugin") ?? string.Empty;
@@ -42,24 +69,27 @@ internal sealed class JournalPages(long highest, bool checkWriters)
     }
 
     /// <summary>
-    /// The request for the next page. The first one looks for the first event that is left: what was in front of it is deleted.
+    /// Begins the next page and returns its request. The first page asks for the whole range, to find the first event that has not been
+    /// deleted.
     /// </summary>
     public ReadPage Next()
     {
-        _taken = 0;
-        _largest = 0;
-        _end = AreSized || (_events == 1 && _next == 1) ? highest : Math.Min(highest, _next + _events - 1);
-        return AreSized ? new ReadPage(_next, _end, MaxSizedEvents) { MaxBytes = PageBytes } : new ReadPage(_next, _end, _events);
+        _eventsInPage = 0;
+        _largestEventBytes = 0;
+        bool seeksFirstEvent = _eventsPerPage == 1 && _next == 1;
+        _end = AreSized || seeksFirstEvent ? highest : Math.Min(highest, _next + _eventsPerPage - 1);
+        return AreSized
+            ? new ReadPage(_next, _end, MaxSizedEvents) { MaxBytes = PageBytes }
+            : new ReadPage(_next, _end, _eventsPerPage);
     }
 
-    /// <summary>An event of the page is there.</summary>
-    /// <exception cref="InvalidOperationException">It was written by a process that had been followed by another: both have written at the
-    /// same time.</exception>
+    /// <summary>Records an event of the current page as read: its sequence number, the id of its writer, and its size.</summary>
+    /// <exception cref="InvalidOperationException">Its writer had been superseded by another: two processes wrote at once.</exception>
     public void Took(long sequenceNr, string writer, int bytes)
     {
-        _taken++;
+        _eventsInPage++;
         _next = sequenceNr + 1;
-        _largest = Math.Max(_largest, bytes);
+        _largestEventBytes = Math.Max(_largestEventBytes, bytes);
         if (writer == _writer)
         {
             return;
@@ -80,11 +110,16 @@ internal sealed class JournalPages(long highest, bool checkWriters)
         _writer = writer;
     }
 
-    /// <summary>The page is over.</summary>
+    /// <summary>Finishes the current page, and chooses the number of events for the next one from the largest event in this one.</summary>
     public void End()
     {
-        // Where nothing is left the numbers go on: an event behind a gap has to be found, and refused.
-        _next = _taken == 0 ? _end + 1 : _next;
-        _events = (int)Math.Clamp(PageBytes / Math.Max(1, _largest), 1, Math.Min(MaxEvents, _events * 2));
+        // After an empty page the search continues past it: an event after a gap has to be found, and refused.
+        if (_eventsInPage == 0)
+        {
+            _next = _end + 1;
+        }
+
+        long eventsThatFit = PageBytes / Math.Max(1, _largestEventBytes);
+        _eventsPerPage = (int)Math.Clamp(eventsThatFit, 1, Math.Min(MaxEvents, _eventsPerPage * 2));
     }
 }

@@ -5,23 +5,24 @@ using RaftActors.Configuration;
 namespace RaftActors.Internal.Network.Compression;
 
 /// <summary>
-/// The compressed form of an <see cref="EntryBatch"/>, version 2 of it: the same header, where the body length is that of the compressed
-/// body and the checksum that of the plain batch, then the entries as <see cref="PackedBytes"/>. Made once, by the leader; journals and
-/// followers get the same bytes.
+/// Compresses and decompresses an <see cref="EntryBatch"/>. The compressed form is version 2 of the batch format: the same header, with the
+/// length of the compressed body and the checksum of the plain batch, then the entries as <see cref="PackedBytes"/>. The leader compresses
+/// once; journals and followers get the same bytes.
 /// </summary>
 internal static class BatchPacking
 {
+    /// <summary>The first byte of a compressed batch. A plain batch begins with 1.</summary>
     public const byte Version = 2;
 
     /// <summary>
-    /// Gives a batch its compressed form when it has none yet and is worth it. The node's actor calls this before it gives the batch to
-    /// anybody, so that journal and peers see the same.
+    /// Attaches the compressed form to a batch, if it has none yet and compression pays. With compression off, an existing one is removed.
+    /// The node's actor calls this before it passes the batch on, so that the journal and the peers get the same bytes.
     /// </summary>
     public static void Pack(EntryBatch batch, StreamSettings settings)
     {
         if (settings.Compression == CompressionAlgorithm.Off)
         {
-            // What came compressed is not stored so: an earlier version can open the journal of a node that has this off.
+            // A batch that arrived compressed is stored plain, so that an earlier release can open the journal of such a node.
             batch.Packed = batch.Packed is null ? null : PackedBatch.None;
             return;
         }
@@ -45,18 +46,24 @@ internal static class BatchPacking
         batch.Packed = new PackedBatch(packed);
     }
 
-    /// <summary>What a peer or journal gets that can read both forms.</summary>
+    /// <summary>
+    /// Returns the batch's compressed bytes if it has any, and otherwise the plain ones; for a peer or journal that reads both forms.
+    /// </summary>
     public static ReadOnlyMemory<byte> Shortest(EntryBatch batch) => IsPacked(batch) ? batch.Packed!.Bytes : batch.Encoded;
 
+    /// <summary>True if the batch has a compressed form; false if compression was not tried or did not pay.</summary>
     public static bool IsPacked(EntryBatch batch) => batch.Packed is { Bytes.IsEmpty: false };
 
-    /// <summary>Reads a batch in either form.</summary>
+    /// <summary>
+    /// Decodes a plain or compressed batch; false if the bytes are not a valid one. A compressed batch keeps these bytes, so that it need
+    /// not be compressed again.
+    /// </summary>
     /// <param name="encoded">Exactly one batch.</param>
-    /// <param name="most">The most bytes that it may have once it is plain.</param>
+    /// <param name="maxPlainBytes">The most bytes that the batch may have when it is decompressed.</param>
     /// <param name="batch">The batch, when the bytes are one.</param>
     /// <param name="error">What is wrong, when they are not.</param>
     public static bool TryDecode(
-        ReadOnlyMemory<byte> encoded, int most, [NotNullWhen(true)] out EntryBatch? batch, [NotNullWhen(false)] out string? error)
+        ReadOnlyMemory<byte> encoded, int maxPlainBytes, [NotNullWhen(true)] out EntryBatch? batch, [NotNullWhen(false)] out string? error)
     {
         ReadOnlySpan<byte> packed = encoded.Span;
         if (packed.Length < EntryBatch.HeaderSize || packed[0] != Version)
@@ -71,7 +78,7 @@ internal static class BatchPacking
             return false;
         }
 
-        if (!PackedBytes.TryUnpack(packed[EntryBatch.HeaderSize..], most, EntryBatch.HeaderSize, out byte[]? plain, out error))
+        if (!PackedBytes.TryUnpack(packed[EntryBatch.HeaderSize..], maxPlainBytes, EntryBatch.HeaderSize, out byte[]? plain, out error))
         {
             return false;
         }

@@ -12,81 +12,118 @@ internal interface ITypedMachine
     /// <summary>The class that the application has registered.</summary>
     Type MachineType { get; }
 
-    /// <summary>The application's object that applies the log. A rewind sets one from <see cref="Create"/>.</summary>
+    /// <summary>
+    /// The application's object whose handlers apply the commands. A rewind replaces it with a new one from <see cref="Create"/>.
+    /// </summary>
     object Application { get; set; }
 
-    /// <summary>Its schema, and the forms that an earlier build reads. Only a move changes the reference.</summary>
+    /// <summary>
+    /// The state machine's schema, and the encodings that the finalized, possibly earlier, build can read. The reference changes only when
+    /// the state moves between memory and disk.
+    /// </summary>
     FinalizedCodec Finalized { get; }
 
-    /// <summary>It implements <c>StateHash</c>, or its state is one object.</summary>
+    /// <summary>True if the state can be hashed: the class implements <c>StateHash</c>, or its state is one object.</summary>
     bool CanDigest { get; }
 
-    /// <summary>Before a move, the class in memory.</summary>
+    /// <summary>
+    /// The class whose handlers apply commands now. That is <see cref="MachineType"/>, except before a move of the state to disk, when it
+    /// is the class for the state in memory.
+    /// </summary>
     Type TypeInUse { get; }
 
-    /// <summary>Its <c>StateHash</c>; null if it has none.</summary>
+    /// <summary>The application's <c>StateHash</c> method; null if it has none.</summary>
     MethodInfo? OwnHash { get; }
 
+    /// <summary>
+    /// A digest of how the commands since the last snapshot have ended. It checks a replay when state hashes cannot be compared.
+    /// </summary>
     OutcomeDigest Outcomes { get; }
 
-    /// <summary>The application or one of Akka's serializers writes the snapshots, so no schema describes them.</summary>
+    /// <summary>True if the application or one of Akka's serializers writes the snapshots, so that no schema describes them.</summary>
     bool HasOpaqueState { get; }
 
-    /// <summary>Its handlers or its store use the replicated time, so the leader stamps all commands. Thread-safe.</summary>
+    /// <summary>
+    /// True if the handlers or the store use the replicated time, so that the leader has to stamp all commands with it. Thread-safe.
+    /// </summary>
     bool IsTimed { get; }
 
-    /// <summary>False in virtual time.</summary>
+    /// <summary>True if work such as long queries may run on other threads; false in a simulation with virtual time.</summary>
     bool MayUseThreads { get; }
 
-    /// <summary>Timers, idempotency keys and readers. The reference never changes.</summary>
+    /// <summary>
+    /// The replicated tables that the runtime keeps beside the application's state: timers, idempotency keys and readers. The reference
+    /// never changes.
+    /// </summary>
     StreamTables Tables { get; }
 
-    /// <summary>Null while the state is in memory.</summary>
+    /// <summary>The store that holds the state on disk; null while the state is in memory.</summary>
     MemberStore? Store { get; }
 
-    /// <summary>Null unless the class is an <see cref="IMovedFrom{TInMemory}"/>. The reference never changes.</summary>
+    /// <summary>
+    /// Switches between the application's class in memory and its class on disk; null unless the class is an
+    /// <see cref="IMovedFrom{TInMemory}"/>. The reference never changes.
+    /// </summary>
     IMovable? Movable { get; }
 
-    /// <summary>How often a snapshot has replaced the state of an <see cref="ISnapshotOf{TState}"/>.</summary>
+    /// <summary>
+    /// How often a snapshot has replaced the state of an <see cref="ISnapshotOf{TState}"/>. A change shows that a hash which was computed
+    /// in the background is of a former state.
+    /// </summary>
     int Loads { get; }
 
-    /// <summary>Where the command has thrown whose entry is <see cref="CommittedEntries.FailedAt"/>.</summary>
+    /// <summary>The stage of applying in which the command at <see cref="CommittedEntries.FailedAt"/> has thrown.</summary>
     ApplyStage FailedIn { get; }
 
-    /// <summary>A command has ended without an exception or a rejection.</summary>
+    /// <summary>True once a command has been applied without an exception or a rejection.</summary>
     bool HasAppliedCommand { get; }
 
     /// <summary>Called when a command's handler has returned. Only the test kit sets it, and throws there to force an undo.</summary>
     Action<EntryId>? AfterHandler { get; set; }
 
-    /// <summary>For a state in memory.</summary>
+    /// <summary>Brings a state in memory back to an earlier applied index, to undo a command. Not for a state on disk.</summary>
     IRewindable Memory { get; }
 
-    /// <summary>From now on, a command that throws is undone in place if the application's object passes this test.</summary>
+    /// <summary>
+    /// Enables the cheap undo: from now on, a command that throws is undone in place by restoring the fields of the application's object,
+    /// if that object passes <paramref name="isImmutable"/>.
+    /// </summary>
     void UseFieldUndo(Func<object, bool> isImmutable);
 
-    /// <summary>Has the application's factory create an object of the class in use. Thread-safe.</summary>
+    /// <summary>Creates a new application object of <see cref="TypeInUse"/> with the application's factory. Thread-safe.</summary>
     object Create();
 
-    /// <summary>Prepares an object of that class to answer queries on another thread. Thread-safe.</summary>
+    /// <summary>Prepares another application object of <see cref="TypeInUse"/> to answer queries on another thread. Thread-safe.</summary>
     QueryTarget TargetFor(object application);
 
-    /// <summary>The same as <see cref="Skip"/> for a command that has thrown, and so was let through by the tables already.</summary>
+    /// <summary>
+    /// Leaves out a command that has thrown, like <see cref="Skip"/>, but for one that has already passed the checks of the timer and key
+    /// tables.
+    /// </summary>
     void Drop(in CommittedEntry entry, byte[] reply);
 
-    /// <summary>The log says to leave this entry out. Its timer must not fire again, and its idempotency key gets this reply.</summary>
+    /// <summary>
+    /// Records that an entry is left out, as the log demands: its timer does not fire again, and its idempotency key gets this reply.
+    /// </summary>
     void Skip(in CommittedEntry entry, byte[] reply);
 
     /// <summary>
-    /// The application's state hash, or else a digest of its snapshot. It is that of the state at the call, even if it completes later.
+    /// Computes the application's state hash, or a digest of its snapshot if it has no hash function. The result describes the state at the
+    /// time of the call, even if the task completes later.
     /// </summary>
     ValueTask<ulong> DigestAsync(CancellationToken cancellation, bool isAtOnce = false, DigestLayout? layout = null);
 
-    /// <summary>Null unless it is certain that the command has no handler, and would stop every member. Thread-safe.</summary>
+    /// <summary>
+    /// Returns the reason to refuse a command that certainly has no handler, and so would stop every member; otherwise null. Thread-safe.
+    /// </summary>
     string? WhyUnhandled(ReadOnlyMemory<byte> command);
 
+    /// <summary>Decodes a query's bytes into the object that its handler takes.</summary>
     object DecodeQuery(ReadOnlyMemory<byte> query);
 
-    /// <summary>Runs the handler and encodes its answer in that form. Apart from the handler, it is thread-safe.</summary>
+    /// <summary>
+    /// Runs the handler of a decoded query, and returns its answer, encoded in <paramref name="form"/> so that the finalized build can read
+    /// it. Apart from the handler, this is thread-safe.
+    /// </summary>
     byte[] Answer(object query, ReadOnlySpan<byte> encoded, FinalizedForm? form);
 }
