@@ -78,7 +78,7 @@ public sealed class UnwatchedWritesSpec : IDisposable
             proposal.ReleaseData();
             proposal.Commit(new LogIndex(i), new Term(1));
             Assert.True(outcome.IsCompletedSuccessfully && outcome.Result.IsCommitted);
-            proposal.LetGo();
+            proposal.OnReleasedByNode();
         }
 
         return GC.GetAllocatedBytesForCurrentThread() - before;

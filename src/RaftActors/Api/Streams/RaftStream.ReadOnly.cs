@@ -32,7 +32,7 @@ public sealed partial class RaftStream
         // The flag is set first, so the mode holds whatever becomes of the node. The request only shows when the node has seen it. It is
         // not counted among the open requests, because an operator may need this most when the stream is overloaded.
         PendingReadOnlyMode request = new(isReadOnly, _link.Status.SetReadOnly(isReadOnly));
-        _link.Gate.Hand(request);
+        _link.Gate.SendUncounted(request);
         return request.Task.WaitAsync(cancellationToken);
     }
 }

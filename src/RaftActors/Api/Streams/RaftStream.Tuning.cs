@@ -26,7 +26,7 @@ public sealed partial class RaftStream
         // As with the read-only mode: the switch comes first, and the request shows when the node has seen it.
         _link.Status.Tune(tuning);
         PendingTuning request = new();
-        _link.Gate.Hand(request);
+        _link.Gate.SendUncounted(request);
         return request.Task.WaitAsync(cancellationToken);
     }
 

@@ -161,7 +161,7 @@ public sealed partial class RaftStream : IStreamOperator
         };
 
         // Not counted among the open requests: the status of an overloaded stream must still be available.
-        _link.Gate.Hand(request);
+        _link.Gate.SendUncounted(request);
         return request;
     }
 

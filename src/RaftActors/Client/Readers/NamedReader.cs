@@ -18,7 +18,7 @@ internal sealed class NamedReader(RaftStream stream, ObjectCodec codec, string n
         }
 
         PendingReaderPosition request = new(name);
-        stream.Link.Gate.Hand(request);
+        stream.Link.Gate.SendUncounted(request);
         long stored = await request.Task.WaitAsync(cancellation).ConfigureAwait(false)
             ?? throw new RaftActorsException($"The position of reader '{name}' cannot be read: the member is stopping.");
         return stored < 0 ? null : new LogIndex(stored);

@@ -99,7 +99,7 @@ internal sealed class Subscription(RaftStream stream, LogIndex after, PageConten
         PendingCommandPage request = new(_position, waits: _isPositionChecked, content);
         CancellationTokenRegistration cancellation =
             cancellationToken.UnsafeRegister(static r => ((PendingCommandPage)r!).TimeOut(), request);
-        stream.Link.Gate.Hand(request);
+        stream.Link.Gate.SendUncounted(request);
         PendingCommandPage.Outcome outcome = await request.Task.ConfigureAwait(false);
         cancellation.Unregister();
         return outcome;

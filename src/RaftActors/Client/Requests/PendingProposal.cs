@@ -87,7 +87,7 @@ internal abstract class PendingProposal(ReadOnlyMemory<byte> data, ulong key, Te
     /// True if the proposal went straight into the log and was answered by the state machine, without waiting for a leader or using a
     /// session. Only its batch has held it then, so it may be reused.
     /// </summary>
-    public bool WentStraight => _isApplied && _state.StalledSince is null && !ConcernsSession;
+    public bool IsReusable => _isApplied && _state.StalledSince is null && !ConcernsSession;
 
     /// <summary>True if the proposal is a session's command, or a control entry that opens, keeps alive or closes a session.</summary>
     public bool ConcernsSession => Kind == EntryKind.Session || Session.Session != 0;
@@ -200,9 +200,9 @@ internal abstract class PendingProposal(ReadOnlyMemory<byte> data, ulong key, Te
     }
 
     /// <summary>
-    /// Called when the node no longer holds a proposal that <see cref="WentStraight"/>, so that a pooled one can be reused.
+    /// Called when the node no longer holds a proposal that <see cref="IsReusable"/>, so that a pooled one can be reused.
     /// </summary>
-    public virtual void LetGo()
+    public virtual void OnReleasedByNode()
     {
     }
 

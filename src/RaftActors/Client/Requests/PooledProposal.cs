@@ -134,7 +134,7 @@ internal sealed class PooledProposal(ProposalPool pool)
         _completion.OnCompleted(continuation, state, token, flags);
 
     /// <summary>Marks the node as done with this proposal. It returns to the pool once the client has taken its answer too.</summary>
-    public override void LetGo() => MarkDone(NodeDone);
+    public override void OnReleasedByNode() => MarkDone(NodeDone);
 
     /// <summary>Completes the client's await with this answer.</summary>
     protected override void Deliver(ProposalAnswer answer) => Complete(new ProposalOutcome(answer), MayContinueInline);

@@ -156,7 +156,7 @@ internal sealed class RequestGate(StreamContext context)
         }
         else if (TryCount(request))
         {
-            Hand(request);
+            SendUncounted(request);
         }
     }
 
@@ -202,7 +202,7 @@ internal sealed class RequestGate(StreamContext context)
     /// Sends a request to the <c>NodeActor</c>, or to the stream's own actor while there is none, without counting it against the limit. If
     /// the actor has stopped, the request is answered here.
     /// </summary>
-    public void Hand(ClientRequest request)
+    public void SendUncounted(ClientRequest request)
     {
         request.WatchedBy(Outcomes);
         if (_nodeRun is { Closed: false } run)

@@ -227,7 +227,7 @@ internal sealed class SessionActor : RetryActor
     {
         // Not counted against max-open-requests: the command already is.
         protected override void Send(Attempt attempt) =>
-            owner._link.Gate.Hand(LocalRequest(attempt, attempt.Call.Data, owner._link.Settings, Now));
+            owner._link.Gate.SendUncounted(LocalRequest(attempt, attempt.Call.Data, owner._link.Settings, Now));
 
         protected override void OnLocalAnswer(Attempt attempt, object answer) =>
             Actor.Tell(new AttemptEnded(attempt, answer), ActorRefs.NoSender);

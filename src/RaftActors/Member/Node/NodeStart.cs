@@ -281,7 +281,7 @@ internal sealed class NodeStart(
             Incarnation = environment.Randomness.Next() | 1,
             Identifies = true,
             StoresFounding = true,
-            BatchRoom = PeerBody.RoomOfAppend,
+            BatchRoom = PeerBody.AppendPrefixSize,
             FirstLeader = definition.FirstLeader,
             EpochTerm = Epochs.Begin(environment.Clock.Date, Term.Zero, definition.CatalogIndex),
             FoundsInEpoch = definition.StartsAtDate,

@@ -133,7 +133,7 @@ internal sealed class PeerChannel : MinimalActorRef
             AppendEntries append when IsSmall(append) =>
                 PeerBody.Encode(append, _link.Id, _link.Self, _peer, _link.Status.Identity, bypass.Peer.ReadsCompressed),
             AppendEntriesReply reply =>
-                PeerBody.EncodeTakesUnaddressed(reply, _link.Id, _link.Self, _peer, _link.Status.Identity, bypass.OwnRun),
+                PeerBody.EncodeWithAbilities(reply, _link.Id, _link.Self, _peer, _link.Status.Identity, bypass.OwnRun),
             _ => null,
         };
         if (frame is null || frame.Bytes.Length > _environment.MaxFrameBytes)
@@ -187,7 +187,8 @@ internal sealed class PeerChannel : MinimalActorRef
         }
 
         bool hasOtherAbilities = bypass.Peer.After(header).After(message, body.Span) != bypass.Peer;
-        bool isOfOtherRun = message is AppendEntriesReply { Accepted: true } && bypass.PeerRun != (header.Term, PeerBody.RunOf(body.Span));
+        bool isOfOtherRun = message is AppendEntriesReply { Accepted: true }
+            && bypass.PeerRun != (header.Term, PeerBody.SenderRunOf(body.Span));
         if (hasOtherAbilities || isOfOtherRun)
         {
             return false;

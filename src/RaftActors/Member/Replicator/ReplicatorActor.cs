@@ -268,7 +268,7 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
                 SendAppend(append.Append, _peerAbilities.TakesShared(append.IsCompressed) ? append.Frame : null);
                 break;
             case AppendEntriesReply reply:
-                Send(PeerBody.EncodeTakesUnaddressed(reply, _link.Id, _link.Self, _peer, Identity, _ownRun), FrameLane.Free);
+                Send(PeerBody.EncodeWithAbilities(reply, _link.Id, _link.Self, _peer, Identity, _ownRun), FrameLane.Free);
                 break;
             case ReplicaEnvelope envelope:
                 Send(ReplicaBody.Encode(envelope, _link.Id, _peer, Identity.OfStream), FrameLane.Free);
@@ -589,7 +589,7 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
 
         if (message is AppendEntriesReply { Accepted: true })
         {
-            (Term Term, int Run) peerRun = (header.Term, PeerBody.RunOf(body.Span));
+            (Term Term, int Run) peerRun = (header.Term, PeerBody.SenderRunOf(body.Span));
             if (peerRun != _peerRun)
             {
                 _peerRun = peerRun;

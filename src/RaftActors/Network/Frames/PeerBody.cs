@@ -15,7 +15,7 @@ internal static class PeerBody
     /// The bytes to leave free before a new batch, so that <see cref="EncodeInPlace"/> can build an append around it without a copy: the
     /// longest header, the append's fixed fields, and the batch's length.
     /// </summary>
-    public const int RoomOfAppend = PeerFrameHeader.MaxSize + AppendFieldsSize + sizeof(uint);
+    public const int AppendPrefixSize = PeerFrameHeader.MaxSize + AppendFieldsSize + sizeof(uint);
 
     /// <summary>The bytes of an append's body before its batches: token 8, previous term 8, commit index 8, and batch count 4.</summary>
     private const int AppendFieldsSize = 28;
@@ -173,7 +173,7 @@ internal static class PeerBody
     /// </returns>
     public static PeerFrame? EncodeInPlace(AppendEntries append, StreamId stream, NodeId from, FrameIdentity identity)
     {
-        if (append.Batches.Count != 1 || !append.Batches[0].TryTakeRoom(RoomOfAppend, out byte[]? frame))
+        if (append.Batches.Count != 1 || !append.Batches[0].TryTakeRoom(AppendPrefixSize, out byte[]? frame))
         {
             return null;
         }
@@ -189,9 +189,9 @@ internal static class PeerBody
 
     /// <summary>
     /// Encodes an append reply that, if it is an accepted one, also announces what this member supports: it takes appends without a
-    /// destination, and reads compressed data. <paramref name="run"/> identifies this start of the member; see <see cref="RunOf"/>.
+    /// destination, and reads compressed data. <paramref name="run"/> identifies this start of the member; see <see cref="SenderRunOf"/>.
     /// </summary>
-    public static PeerFrame EncodeTakesUnaddressed(
+    public static PeerFrame EncodeWithAbilities(
         AppendEntriesReply reply, StreamId stream, NodeId from, NodeId to, FrameIdentity identity, int run = 0) =>
         EncodeAppendReply(reply, stream, from, to, identity, takesUnaddressed: true, run);
 
@@ -199,7 +199,7 @@ internal static class PeerBody
     /// Reads the sender's run from the body of an accepted append reply: a positive number, in the upper half of the flags, that changes
     /// when the sender restarts. Releases up to 0.2.0, which do not read <see cref="PeerFrameType.Replica"/> frames, send 0.
     /// </summary>
-    public static int RunOf(ReadOnlySpan<byte> reply) => BinaryPrimitives.ReadInt32LittleEndian(reply[20..]);
+    public static int SenderRunOf(ReadOnlySpan<byte> reply) => BinaryPrimitives.ReadInt32LittleEndian(reply[20..]);
 
     /// <summary>
     /// Returns whether the sender of an accepted append reply takes appends without a destination, which lets the leader send one frame to

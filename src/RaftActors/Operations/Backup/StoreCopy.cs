@@ -63,7 +63,7 @@ internal sealed class StoreCopy : IDisposable
 
         // An unanswered request would delay the node's stop, and start a copy that nobody reads.
         CancellationTokenRegistration withdrawal = cancellation.Register(request.TimeOut);
-        stream.Link.Gate.Hand(request);
+        stream.Link.Gate.SendUncounted(request);
         SnapshotAnswer answer = await request.Task.ConfigureAwait(false);
         withdrawal.Unregister();
         cancellation.ThrowIfCancellationRequested();

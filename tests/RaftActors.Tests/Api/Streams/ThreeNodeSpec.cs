@@ -184,7 +184,7 @@ public sealed class ThreeNodeSpec
         using VirtualCluster cluster = new();
         VirtualNode leader = cluster.Leader();
         PeerTrafficCounts before = leader.Streams.Traffic;
-        EntryBatch batch = EntryBatch.Create(new Term(99), new LogIndex(1000), [new ProposedEntry(EntryKind.Normal, new byte[3])], PeerBody.RoomOfAppend);
+        EntryBatch batch = EntryBatch.Create(new Term(99), new LogIndex(1000), [new ProposedEntry(EntryKind.Normal, new byte[3])], PeerBody.AppendPrefixSize);
         AppendEntries append = new(new Term(99), 1, new EntryId(new Term(98), new LogIndex(999)), LogIndex.Zero, [batch]);
         leader.Streams.Supervisor.Tell(PeerBody.EncodeInPlace(append, new StreamId(999_999), cluster.Follower().Id, default)!);
         PeerTrafficCounts counts = cluster.Until(() => leader.Streams.Traffic, c => c.UnknownStreams > before.UnknownStreams);

@@ -203,7 +203,7 @@ public sealed class ReplicatorActorSpec : Akka.TestKit.Xunit2.TestKit
 
         // It has not said that it takes it; then it has; a later answer without it is one of an older version.
         Check(taken: false);
-        In(PeerBody.EncodeTakesUnaddressed(yes, new StreamId(5), Peer, Me, default));
+        In(PeerBody.EncodeWithAbilities(yes, new StreamId(5), Peer, Me, default));
         Check(taken: true);
         In(PeerBody.Encode(yes with { Accepted = false }, new StreamId(5), Peer, Me));
         Check(taken: true);
@@ -211,7 +211,7 @@ public sealed class ReplicatorActorSpec : Akka.TestKit.Xunit2.TestKit
         Check(taken: false);
 
         // Who comes back may be of another version too.
-        In(PeerBody.EncodeTakesUnaddressed(yes, new StreamId(5), Peer, Me, default));
+        In(PeerBody.EncodeWithAbilities(yes, new StreamId(5), Peer, Me, default));
         Check(taken: true);
         _replicator.Tell(PeerConnectionChange.Lost);
         _replicator.Tell(append);
@@ -245,7 +245,7 @@ public sealed class ReplicatorActorSpec : Akka.TestKit.Xunit2.TestKit
         // A peer of version 0.1.0 never says so.
         In(PeerBody.Encode(yes, new StreamId(5), Peer, Me));
         Check(compressed: false);
-        In(PeerBody.EncodeTakesUnaddressed(yes, new StreamId(5), Peer, Me, default));
+        In(PeerBody.EncodeWithAbilities(yes, new StreamId(5), Peer, Me, default));
         Check(compressed: true);
         _replicator.Tell(PeerConnectionChange.Lost);
         _replicator.Tell(PeerConnectionChange.Open);
@@ -293,7 +293,7 @@ public sealed class ReplicatorActorSpec : Akka.TestKit.Xunit2.TestKit
     public void Append_to_all_must_be_taken_from_the_peer_itself_only()
     {
         AppendEntries append = Append(1, 10);
-        append = append with { Batches = [EntryBatch.Create(new Term(1), new LogIndex(1), [new ProposedEntry(EntryKind.Normal, new byte[10])], PeerBody.RoomOfAppend)] };
+        append = append with { Batches = [EntryBatch.Create(new Term(1), new LogIndex(1), [new ProposedEntry(EntryKind.Normal, new byte[10])], PeerBody.AppendPrefixSize)] };
         PeerFrame frame = PeerBody.EncodeInPlace(append, new StreamId(5), Peer, default)!;
         _wire.Stranger = CreateTestProbe().Ref;
         _replicator.Tell(new InboundFrame(frame), _wire.Stranger);
@@ -305,7 +305,7 @@ public sealed class ReplicatorActorSpec : Akka.TestKit.Xunit2.TestKit
         Assert.Equal(append.Batches[0].Encoded.ToArray(), read.Batches[0].Encoded.ToArray());
 
         // The same frame says nothing to the channel of another peer.
-        append = append with { Batches = [EntryBatch.Create(new Term(1), new LogIndex(1), [new ProposedEntry(EntryKind.Normal, new byte[10])], PeerBody.RoomOfAppend)] };
+        append = append with { Batches = [EntryBatch.Create(new Term(1), new LogIndex(1), [new ProposedEntry(EntryKind.Normal, new byte[10])], PeerBody.AppendPrefixSize)] };
         In(PeerBody.EncodeInPlace(append, new StreamId(5), new NodeId(3), default)!);
         ExpectNoMsg(TimeSpan.Zero);
         Assert.Equal(2, _traffic.Read().BadFrames);

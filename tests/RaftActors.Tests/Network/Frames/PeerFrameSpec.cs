@@ -171,7 +171,7 @@ public sealed class PeerFrameSpec
             + "0800000000000000" + "0100000000000000" + "0300000000000000" + "01000000" + "32000000" + batch,
             Frozen(frame),
             ignoreCase: true);
-        Assert.True(frame.Bytes.Span[PeerBody.RoomOfAppend..].Overlaps(append.Batches[0].Encoded.Span, out int offset) && offset == 0);
+        Assert.True(frame.Bytes.Span[PeerBody.AppendPrefixSize..].Overlaps(append.Batches[0].Encoded.Span, out int offset) && offset == 0);
 
         // Sent once, it must not change any more: the next time each peer gets a frame of its own.
         Assert.Null(PeerBody.EncodeInPlace(append with { Token = 9 }, new StreamId(5), From, default));
@@ -235,14 +235,14 @@ public sealed class PeerFrameSpec
     public void Batches_without_the_right_room_must_be_sent_in_frames_of_their_own()
     {
         ProposedEntry[] entries = [new ProposedEntry(EntryKind.Normal, "ab"u8.ToArray())];
-        foreach (int room in (int[])[0, PeerBody.RoomOfAppend - 1, PeerBody.RoomOfAppend + 1])
+        foreach (int room in (int[])[0, PeerBody.AppendPrefixSize - 1, PeerBody.AppendPrefixSize + 1])
         {
             EntryBatch batch = EntryBatch.Create(new Term(2), new LogIndex(5), entries, room);
             Assert.Null(PeerBody.EncodeInPlace(new AppendEntries(new Term(2), 8, new EntryId(new Term(1), new LogIndex(4)), new LogIndex(3), [batch]), new StreamId(0), From, default));
         }
 
-        EntryBatch first = EntryBatch.Create(new Term(2), new LogIndex(5), entries, PeerBody.RoomOfAppend);
-        EntryBatch second = EntryBatch.Create(new Term(2), new LogIndex(6), entries, PeerBody.RoomOfAppend);
+        EntryBatch first = EntryBatch.Create(new Term(2), new LogIndex(5), entries, PeerBody.AppendPrefixSize);
+        EntryBatch second = EntryBatch.Create(new Term(2), new LogIndex(6), entries, PeerBody.AppendPrefixSize);
         AppendEntries two = new(new Term(2), 8, new EntryId(new Term(1), new LogIndex(4)), new LogIndex(3), [first, second]);
         Assert.Null(PeerBody.EncodeInPlace(two, new StreamId(0), From, default));
     }
@@ -251,7 +251,7 @@ public sealed class PeerFrameSpec
     public void Accepted_replies_must_say_that_appends_to_all_are_taken_and_refused_ones_must_not()
     {
         AppendEntriesReply busy = (AppendEntriesReply)Message("append-busy");
-        PeerFrame frame = PeerBody.EncodeTakesUnaddressed(busy, new StreamId(0), From, To, default);
+        PeerFrame frame = PeerBody.EncodeWithAbilities(busy, new StreamId(0), From, To, default);
         Assert.Equal("0400000000000000" + "0900000000000000" + "0b00000000000000", Convert.ToHexString(frame.Bytes.Span[39..]), ignoreCase: true);
         Assert.True(PeerFrameHeader.TryRead(frame.Bytes, out PeerFrameHeader header, out ReadOnlyMemory<byte> body, out _));
         Assert.True(PeerBody.TryDecode(header, body, out PeerMessage? read, out _));
@@ -260,7 +260,7 @@ public sealed class PeerFrameSpec
         Assert.False(PeerBody.TakesUnaddressed(PeerBody.Encode(busy, new StreamId(0), From, To).Bytes.Span[39..]));
 
         AppendEntriesReply refused = (AppendEntriesReply)Message("append-refused");
-        Assert.Equal(PeerBody.Encode(refused, new StreamId(0), From, To).Bytes.ToArray(), PeerBody.EncodeTakesUnaddressed(refused, new StreamId(0), From, To, default).Bytes.ToArray());
+        Assert.Equal(PeerBody.Encode(refused, new StreamId(0), From, To).Bytes.ToArray(), PeerBody.EncodeWithAbilities(refused, new StreamId(0), From, To, default).Bytes.ToArray());
     }
 
     [Fact]
@@ -381,7 +381,7 @@ public sealed class PeerFrameSpec
         8,
         new EntryId(new Term(1), new LogIndex(4)),
         new LogIndex(3),
-        [EntryBatch.Create(new Term(2), new LogIndex(5), [new ProposedEntry(EntryKind.Normal, "ab"u8.ToArray(), Key: 6)], PeerBody.RoomOfAppend)]);
+        [EntryBatch.Create(new Term(2), new LogIndex(5), [new ProposedEntry(EntryKind.Normal, "ab"u8.ToArray(), Key: 6)], PeerBody.AppendPrefixSize)]);
 
     private static void AssertSame(PeerMessage expected, PeerMessage actual)
     {

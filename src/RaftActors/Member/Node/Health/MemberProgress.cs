@@ -68,7 +68,7 @@ internal sealed class MemberProgress(INode node, JournalWrites writes, Func<Stal
 
         if (!isUnready && _probe is not { IsAnswered: false } && Outcomes?.NeedsProbe() == true && !IsLogOnly)
         {
-            node.Link.Gate.Hand(_probe = new Probe { Deadline = now + node.Link.Settings.ClientTimeout });
+            node.Link.Gate.SendUncounted(_probe = new Probe { Deadline = now + node.Link.Settings.ClientTimeout });
         }
 
         // A quiesced stream has no other timer, and must recover although nobody asks.

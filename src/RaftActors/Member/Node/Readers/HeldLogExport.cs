@@ -159,7 +159,7 @@ internal sealed class HeldLogExport(
         request.Deadline = clock.Now + link.Settings.ClientTimeout;
         using CancellationTokenSource limit = new(link.Settings.ClientTimeout);
         _ = limit.Token.Register(request.TimeOut);
-        link.Gate.Hand(request);
+        link.Gate.SendUncounted(request);
         T result = await answer.Task.ConfigureAwait(false);
         await WorkScheduler.LeaveActorThread();
         return result;

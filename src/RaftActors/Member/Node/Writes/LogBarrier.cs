@@ -36,7 +36,7 @@ internal sealed class LogBarrier(StreamLink link, TimeSpan deadline, Action onOv
     public static LogBarrier Begin(StreamLink link, TimeSpan deadline, Action onOver)
     {
         LogBarrier barrier = new(link, deadline, onOver);
-        link.Gate.Hand(new BarrierWrite(barrier) { Kind = EntryKind.Session, Deadline = deadline });
+        link.Gate.SendUncounted(new BarrierWrite(barrier) { Kind = EntryKind.Session, Deadline = deadline });
         return barrier;
     }
 
@@ -48,7 +48,7 @@ internal sealed class LogBarrier(StreamLink link, TimeSpan deadline, Action onOv
     {
         if (answer is ProposalRefused { Code: RefusalCode.SessionExpired })
         {
-            link.Gate.Hand(new BarrierRead(this) { Deadline = deadline });
+            link.Gate.SendUncounted(new BarrierRead(this) { Deadline = deadline });
         }
         else
         {

@@ -244,9 +244,9 @@ internal sealed class OpenProposals : IWaitingCallers
             _committed.Dequeue();
             if (ReferenceEquals(oldest, batch))
             {
-                if (Array.TrueForAll(batch, static p => p.WentStraight))
+                if (Array.TrueForAll(batch, static p => p.IsReusable))
                 {
-                    Array.ForEach(batch, static p => p.LetGo());
+                    Array.ForEach(batch, static p => p.OnReleasedByNode());
                 }
 
                 return;
