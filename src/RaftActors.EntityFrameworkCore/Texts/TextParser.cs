@@ -5,13 +5,22 @@ using RaftActors.Sqlite.Sql;
 
 namespace RaftActors.EntityFrameworkCore.Texts;
 
-/// <summary>Splits a command text into <see cref="TextPart"/>s. Statements for SQLite that follow each other stay one part.</summary>
+/// <summary>
+/// Splits a command's SQL text into <see cref="TextPart"/>s: the SQL that SQLite runs, and the pragmas, VACUUMs and transaction statements
+/// that the replicated connection carries out itself.
+/// </summary>
 internal static class TextParser
 {
-    // Enough for CREATE TABLE IF NOT EXISTS temp.name.
+    /// <summary>
+    /// How many tokens at the start of a statement are read to classify it. That is enough for <c>CREATE TABLE IF NOT EXISTS temp.name</c>.
+    /// </summary>
     private const int LeadingTokens = 7;
 
-    /// <exception cref="SqliteException">A statement for the connection is malformed.</exception>
+    /// <summary>
+    /// Splits an SQL text into its parts, in order. Consecutive statements that SQLite runs are joined into one part, except those that
+    /// read a pragma's table. A text that is one query or DML statement, the usual case, is not scanned further.
+    /// </summary>
+    /// <exception cref="SqliteException">A pragma, VACUUM or transaction statement is malformed.</exception>
     public static List<TextPart> Parse(string sql)
     {
         byte[] bytes = Encoding.UTF8.GetBytes(sql);
@@ -27,23 +36,27 @@ internal static class TextParser
         {
             ReadOnlySpan<byte> statement = rest[..SqlTokens.LengthOfStatement(rest)];
             rest = rest[statement.Length..];
-            switch (PartOf(statement))
+            switch (ParseStatement(statement))
             {
                 case SqlText { PragmaTables: [] } text:
                     run.Add(text);
                     break;
                 case { } other:
-                    EndRun(run, parts);
+                    FlushRun(run, parts);
                     parts.Add(other);
                     break;
             }
         }
 
-        EndRun(run, parts);
+        FlushRun(run, parts);
         return parts;
     }
 
-    private static void EndRun(List<SqlText> run, List<TextPart> parts)
+    /// <summary>
+    /// Joins the consecutive statements collected in <paramref name="run"/>, if any, into one part, adds that to the parts, and empties the
+    /// run.
+    /// </summary>
+    private static void FlushRun(List<SqlText> run, List<TextPart> parts)
     {
         if (run is not [])
         {
@@ -52,24 +65,29 @@ internal static class TextParser
         }
     }
 
-    /// <summary>Null for one that has only comments.</summary>
-    private static TextPart? PartOf(ReadOnlySpan<byte> statement)
+    /// <summary>Turns one statement into the part that its first keyword calls for; null if it has nothing but comments.</summary>
+    private static TextPart? ParseStatement(ReadOnlySpan<byte> statement)
     {
         string sql = Encoding.UTF8.GetString(statement);
         List<string> start = SqlTokens.Of(statement, LeadingTokens);
         return start.FirstOrDefault() switch
         {
             null => null,
-            "PRAGMA" => PragmaOf(TokensOf(statement), sql),
-            "VACUUM" => VacuumOf(statement),
-            "BEGIN" or "COMMIT" or "END" or "ROLLBACK" or "SAVEPOINT" or "RELEASE" => TransactionStatementOf(TokensOf(statement), sql),
+            "PRAGMA" => ParsePragma(TokensOf(statement), sql),
+            "VACUUM" => ParseVacuum(statement),
+            "BEGIN" or "COMMIT" or "END" or "ROLLBACK" or "SAVEPOINT" or "RELEASE" => ParseTransactionStatement(TokensOf(statement), sql),
             _ => SqlText.Of(sql, start),
         };
     }
 
+    /// <summary>The tokens of one statement, with its words in upper case and without its closing semicolon.</summary>
     private static string[] TokensOf(ReadOnlySpan<byte> statement) => [.. SqlTokens.Of(statement).TakeWhile(static token => token != ";")];
 
-    private static TextPart PragmaOf(string[] tokens, string sql)
+    /// <summary>
+    /// Parses <c>PRAGMA [schema.]name [= value | (value)]</c>. A pragma about the schema, the replica, the file's format or a field of its
+    /// header becomes SQL that SQLite runs. Any other becomes a <see cref="Pragma"/>, which the connection handles itself.
+    /// </summary>
+    private static TextPart ParsePragma(string[] tokens, string sql)
     {
         string schema = tokens is [_, var given, ".", ..] ? SqlTokens.NameOf(given) : "";
         if (schema is not ("" or "MAIN" or "TEMP"))
@@ -105,7 +123,11 @@ internal static class TextParser
             : throw SyntaxError(tokens, sql);
     }
 
-    private static Vacuum VacuumOf(ReadOnlySpan<byte> statement)
+    /// <summary>
+    /// Parses <c>VACUUM [schema] [INTO expression]</c>, and keeps the expression as it was written. Throws SQLite's syntax error for any
+    /// other form.
+    /// </summary>
+    private static Vacuum ParseVacuum(ReadOnlySpan<byte> statement)
     {
         string[] tokens = TokensOf(statement);
         string sql = Encoding.UTF8.GetString(statement);
@@ -120,7 +142,11 @@ internal static class TextParser
             : throw SyntaxError(tokens, sql);
     }
 
-    private static TransactionStatement TransactionStatementOf(string[] tokens, string sql)
+    /// <summary>
+    /// Parses a statement that begins or ends a transaction or a savepoint, in any of SQLite's spellings. The mode and the name of a
+    /// transaction are ignored. Throws SQLite's syntax error for any other form.
+    /// </summary>
+    private static TransactionStatement ParseTransactionStatement(string[] tokens, string sql)
     {
         ReadOnlySpan<string> rest = tokens.AsSpan(tokens is ["BEGIN", "DEFERRED" or "IMMEDIATE" or "EXCLUSIVE", ..] ? 2 : 1);
 
@@ -146,10 +172,14 @@ internal static class TextParser
             : throw SyntaxError(tokens, sql);
     }
 
+    /// <summary>Creates the error for a malformed statement in SQLite's wording, naming the statement's last token.</summary>
     private static SqliteException SyntaxError(string[] tokens, string sql) =>
         ResultCodes.ExceptionOf(ResultCodes.Error, $"near \"{AsWritten(SqlTokens.NameOf(tokens[^1]), sql)}\": syntax error");
 
-    // Tokens are in upper case, but an error has to show the caller's spelling.
+    /// <summary>
+    /// Returns a name as the caller has spelled it in the SQL, for errors and savepoints, since tokens are in upper case. Returns the name
+    /// unchanged if the SQL does not contain it.
+    /// </summary>
     private static string AsWritten(string name, string sql) =>
         sql.LastIndexOf(name, StringComparison.OrdinalIgnoreCase) is >= 0 and var at ? sql.Substring(at, name.Length) : name;
 }

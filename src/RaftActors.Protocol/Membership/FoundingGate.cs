@@ -1,38 +1,76 @@
 namespace RaftActors.Protocol;
 
 /// <summary>
-/// Lets a message reach the protocol only when this member's founding record is durable and the sender is known to share its history.
-/// Otherwise the message waits while the two exchange an <see cref="Introduction"/>. See docs/reference/membership.md.
+/// The first filter of a member's incoming messages. It keeps apart histories of a stream that were founded separately: a message reaches
+/// the protocol only when this member's founding record (the membership that its history began with) is durable, and the sender is known to
+/// share that history. Otherwise the message waits while the two exchange an <see cref="Introduction"/>. See
+/// docs/internals/state-checks.md, "Telling histories apart".
 /// </summary>
 /// <remarks>
 /// The stream's identity alone cannot do this: it exists only after the first commit, and a member without one adopts its peers'.
 /// </remarks>
 internal sealed class FoundingGate(RaftState state, Introductions introductions, RoleTransitions roles, ElectionLogic election)
 {
+    /// <summary>
+    /// The most entries in <see cref="_verified"/> and in <see cref="_held"/>. A full table is emptied, so that unknown senders cannot use
+    /// up memory.
+    /// </summary>
     private const int MaxPeers = 256;
 
+    /// <summary>
+    /// Collects the answers of the configured nodes while this member is empty, and decides whether it founds the stream or joins it.
+    /// </summary>
     private readonly FoundingSurvey _survey = new(state);
+
+    /// <summary>
+    /// The peers that are known to share this member's history, each with the incarnation ID and stream identity that it had then. A peer
+    /// whose messages carry other values has to be verified again.
+    /// </summary>
     private readonly Dictionary<NodeId, (ulong Incarnation, StreamIdentity Identity)> _verified = [];
 
-    // The latest message is enough, because the protocol repeats what it needs.
+    /// <summary>
+    /// The messages that wait until the founding record is durable or their sender is verified. For each sender it has the latest
+    /// introduction and the latest other message. That is enough, because the protocol repeats what it needs.
+    /// </summary>
     private readonly Dictionary<(NodeId From, bool IsIntroduction), RaftInput.Received> _held = [];
-    private Founding? _migrated;
-    private bool _mustAnnounce;
-    private bool _mayRelease;
 
+    /// <summary>
+    /// The founding record derived at recovery for a journal of an older release, which stored none; null if none is needed.
+    /// <see cref="Begin"/> stores it.
+    /// </summary>
+    private Founding? _migratedFounding;
+
+    /// <summary>True from when a new founding record is written until it is durable and the peers have been told of it.</summary>
+    private bool _mustAnnounce;
+
+    /// <summary>
+    /// True if a founding record was written or a peer was verified since the held messages were last tried, so that some of them may pass
+    /// now.
+    /// </summary>
+    private bool _mayReleaseHeld;
+
+    /// <summary>The nodes that were found to hold a separately founded history of this stream.</summary>
     public HistoryConflicts Conflicts { get; } = new(state);
 
-    /// <summary>What an empty member with a member list waits for; null for any other.</summary>
+    /// <summary>
+    /// Explains to an operator what this empty member waits for before it founds the stream. Null if it has its founding record, or has no
+    /// configured members because it is to join.
+    /// </summary>
     public string? WhyNotFounded => state.IsUnfounded && !state.Configured.Members.IsEmpty ? _survey.WhyWaiting : null;
 
-    /// <summary>The journal has been replayed.</summary>
-    /// <exception cref="ArgumentException">It contradicts the configuration.</exception>
-    public void OnRecovered() => _migrated = state.Options.StoresFounding ? FoundingMigration.Check(state) : null;
+    /// <summary>
+    /// Checks the replayed journal against the configuration, and derives a founding record if an older release has stored none.
+    /// </summary>
+    /// <exception cref="ArgumentException">The journal contradicts the configuration.</exception>
+    public void OnRecovered() => _migratedFounding = state.Options.StoresFounding ? FoundingMigration.Check(state) : null;
 
-    /// <summary>The member starts: stores a record that needs nobody's answer.</summary>
+    /// <summary>
+    /// Called when the member starts. Stores its incarnation ID, and its founding record if that needs no other node's answer: after a
+    /// migration, or if it is the only configured member.
+    /// </summary>
     public void Begin()
     {
-        Founding? founding = _migrated ?? (state.IsUnfounded ? _survey.Conclude() : null);
+        Founding? founding = _migratedFounding ?? (state.IsUnfounded ? _survey.Conclude() : null);
         introductions.Begin(founding);
         if (founding is not null)
         {
@@ -40,39 +78,51 @@ internal sealed class FoundingGate(RaftState state, Introductions introductions,
         }
     }
 
-    /// <summary>Listed nodes that are no members may be about to found the stream again, or have done so: they should know.</summary>
+    /// <summary>
+    /// At the start, introduces this member to the configured nodes that are not in its current membership. They may be about to found the
+    /// stream a second time, or have done so, and should learn that it exists.
+    /// </summary>
     public void Greet()
     {
         if (state.Options.StoresFounding && state.Founding is not null)
         {
-            Ask(state.Configured.Peers(state.Self).Where(id => state.Membership.Find(id) is null));
+            AskEach(state.Configured.Peers(state.Self).Where(id => state.Membership.Find(id) is null));
         }
     }
 
-    /// <summary>An election timer has run out, or an operator asks for an election.</summary>
+    /// <summary>
+    /// Repeats the open questions when an election timer elapses, or an operator asks for an election (<paramref name="isUrged"/>). An
+    /// empty member asks the configured nodes again, and founds the stream if enough of them agree. Members with a conflicting history are
+    /// asked again too, since the conflict may have ended.
+    /// </summary>
     public void OnElectionDue(bool isUrged = false)
     {
         if (state.IsUnfounded)
         {
             _survey.IsUrged |= isUrged;
-            Ask(state.Configured.Peers(state.Self));
-            Store(_survey.Conclude());
+            AskEach(state.Configured.Peers(state.Self));
+            StoreFounding(_survey.Conclude());
         }
 
-        Ask(Conflicts.Nodes.Where(id => state.Membership.Find(id) is not null));
+        AskEach(Conflicts.Nodes.Where(id => state.Membership.Find(id) is not null));
     }
 
-    /// <summary>After a message or a confirmed write: goes on with what waited for it.</summary>
+    /// <summary>
+    /// Runs after each step of the core. If a new founding record is durable or a peer was verified, it passes the held messages to
+    /// <paramref name="receive"/> again, introductions first. A new record is also announced to all peers, and may start the stream's first
+    /// election.
+    /// </summary>
     public void Continue(Action<RaftInput.Received> receive)
     {
-        if (!_mayRelease || !introductions.MaySpeak)
+        if (!_mayReleaseHeld || !introductions.MaySpeak)
         {
             return;
         }
 
-        bool isNew = _mustAnnounce;
-        (_mayRelease, _mustAnnounce) = (false, false);
-        if (isNew)
+        bool hasNewRecord = _mustAnnounce;
+        _mayReleaseHeld = false;
+        _mustAnnounce = false;
+        if (hasNewRecord)
         {
             introductions.AskAllAgain();
         }
@@ -86,13 +136,17 @@ internal sealed class FoundingGate(RaftState state, Introductions introductions,
         }
 
         bool isSoleVoter = state.Membership.Voters.Length == 1 && !state.Options.ManualElection;
-        if (isNew && state.Term == Term.Zero && (_survey.IsUrged || isSoleVoter || state.Options.FirstLeader == state.Self))
+        bool campaignsAtOnce = _survey.IsUrged || isSoleVoter || state.Options.FirstLeader == state.Self;
+        if (hasNewRecord && state.Term == Term.Zero && campaignsAtOnce)
         {
             election.OnCampaignRequested();
         }
     }
 
-    /// <summary>True when the message may be processed now.</summary>
+    /// <summary>
+    /// Returns true if the message may go on to the protocol now. Otherwise the gate has dealt with it: held it until the sender is
+    /// verified, used it to decide about the founding, or refused it as one of another history.
+    /// </summary>
     public bool Admits(RaftInput.Received received)
     {
         if (!state.Options.StoresFounding)
@@ -108,7 +162,7 @@ internal sealed class FoundingGate(RaftState state, Introductions introductions,
 
         if (state.Founding is null)
         {
-            Survey(received);
+            HandleWhileUnfounded(received);
             return false;
         }
 
@@ -122,19 +176,32 @@ internal sealed class FoundingGate(RaftState state, Introductions introductions,
         if (state.Identity.IsAnotherThan(received.Identity))
         {
             // A sender without an incarnation cannot be told from the member whose id it uses: StreamGuard drops its message.
-            return received.Incarnation == 0 || Refuse(received, $"identity {received.Identity}; this one has {state.Identity}");
+            if (received.Incarnation == 0)
+            {
+                return true;
+            }
+
+            Refuse(received, $"identity {received.Identity}; this one has {state.Identity}");
+            return false;
         }
 
-        return received.Message is Introduction introduction ? Compare(received, introduction) : IsVerified(received);
+        return received.Message is Introduction introduction
+            ? AdmitsIntroduction(received, introduction)
+            : AdmitsProtocolMessage(received);
     }
 
+    /// <summary>True for the messages of a leader or candidate, which could change this member's term, vote or log.</summary>
     private static bool IsRequest(PeerMessage message) => message is AppendEntries or InstallSnapshot or RequestVote or TimeoutNow;
 
-    private bool IsVerified(RaftInput.Received received)
+    /// <summary>
+    /// Decides whether a message other than an introduction may pass, by whether its sender is known to share this member's history. If
+    /// that is not known yet, the message is usually held, and the sender is asked to introduce itself.
+    /// </summary>
+    private bool AdmitsProtocolMessage(RaftInput.Received received)
     {
         if (state.Identity.IsGiven && received.Identity == StreamIdentity.None)
         {
-            // Who answers has verified this member. Who wants to lead it must first accept its identity.
+            // A peer that replies has already verified this member. A peer that wants to lead it must first accept its identity.
             if (IsRequest(received.Message))
             {
                 introductions.Ask(received.From);
@@ -149,14 +216,16 @@ internal sealed class FoundingGate(RaftState state, Introductions introductions,
             return true;
         }
 
-        if (received.Identity == StreamIdentity.Unknown || IsAcquainted(received))
+        if (received.Identity == StreamIdentity.Unknown || IsKnownIncarnation(received))
         {
-            return Verify(received);
+            MarkVerified(received);
+            return true;
         }
 
-        // Older releases answer no introduction from another generation.
-        if (received.Generation != state.Generation && !state.LogIdentity.IsAnotherThan(received.Identity) && !Conflicts.Has(received.From)
-            && (state.Identity.IsGiven || !state.Founding!.IsExact || received.Message is RecoveryNotice))
+        // Older releases answer no introduction from another generation, so such a message could wait for ever.
+        bool mayShareHistory = !state.LogIdentity.IsAnotherThan(received.Identity) && !Conflicts.Has(received.From);
+        bool mayPassUnverified = state.Identity.IsGiven || !state.Founding!.IsExact || received.Message is RecoveryNotice;
+        if (received.Generation != state.Generation && mayShareHistory && mayPassUnverified)
         {
             return true;
         }
@@ -166,16 +235,30 @@ internal sealed class FoundingGate(RaftState state, Introductions introductions,
         return false;
     }
 
-    private bool IsAcquainted(RaftInput.Received received) =>
+    /// <summary>
+    /// True if the sender has this stream's identity and the incarnation ID that this member has stored for it. It then uses the same disk
+    /// as before, so the histories need no comparison.
+    /// </summary>
+    private bool IsKnownIncarnation(RaftInput.Received received) =>
         received.Identity.IsGiven && received.Identity == state.LogIdentity
         && state.Incarnations.Find(received.From, state.Membership.JoinedAt(received.From))?.Incarnation == received.Incarnation;
 
-    private bool Compare(RaftInput.Received received, Introduction peer)
+    /// <summary>
+    /// Compares the history that an introduction describes with this member's, and marks the sender as verified or as a conflict. Returns
+    /// true if the introduction may be believed. An empty sender only gets an answer.
+    /// </summary>
+    private bool AdmitsIntroduction(RaftInput.Received received, Introduction peer)
     {
         if (peer.Membership is null)
         {
             // An older release cannot say more. Its identity is adopted only if it counts this node as a member.
-            return (!received.Identity.IsGiven || state.LogIdentity == received.Identity || TreatsAsMember(received)) && Verify(received);
+            bool isTrusted = !received.Identity.IsGiven || state.LogIdentity == received.Identity || TreatsAsMember(received);
+            if (isTrusted)
+            {
+                MarkVerified(received);
+            }
+
+            return isTrusted;
         }
 
         if (peer.Founding is null)
@@ -186,9 +269,10 @@ internal sealed class FoundingGate(RaftState state, Introductions introductions,
         }
 
         HistoryComparison comparison = new(state, received, peer);
-        if (!IsAcquainted(received) && comparison.WhyApart() is { } evidence)
+        if (!IsKnownIncarnation(received) && comparison.WhyApart() is { } evidence)
         {
-            return Refuse(received, evidence);
+            Refuse(received, evidence);
+            return false;
         }
 
         if (received.Generation != state.Generation)
@@ -198,15 +282,25 @@ internal sealed class FoundingGate(RaftState state, Introductions introductions,
 
         // Nodes on new disks may yet found the stream again. They hear of their loss, but cannot lead a member that has a first entry.
         bool mayFoundAgain = !state.Identity.IsGiven && state.LogIdentity.IsGiven && !peer.LogIdentity.IsGiven && comparison.IsPeerReplaced;
-        return mayFoundAgain || Verify(received);
+        if (!mayFoundAgain)
+        {
+            MarkVerified(received);
+        }
+
+        return true;
     }
 
-    private void Survey(RaftInput.Received received)
+    /// <summary>
+    /// Handles a message while this member has no founding record. What the message tells about its sender goes to the
+    /// <see cref="FoundingSurvey"/>, and the record is stored if that decides whether this member founds or joins. Until then, an
+    /// introduction is answered, and any other message is held while its sender is asked.
+    /// </summary>
+    private void HandleWhileUnfounded(RaftInput.Received received)
     {
         (NodeId from, PeerMessage message) = received;
         if (!state.Configured.Members.IsEmpty && state.Configured.Find(from) is null)
         {
-            // It may be the cluster that had this address before.
+            // A sender that is not listed may belong to the cluster that had this node's address before.
             return;
         }
 
@@ -230,7 +324,7 @@ internal sealed class FoundingGate(RaftState state, Introductions introductions,
         if (founding is not null)
         {
             Hold(received);
-            Store(founding);
+            StoreFounding(founding);
         }
         else if (message is Introduction)
         {
@@ -243,15 +337,24 @@ internal sealed class FoundingGate(RaftState state, Introductions introductions,
         }
     }
 
+    /// <summary>
+    /// True if the message, or the one held from its sender, shows that the sender counts this node as a member of its stream. A peer of an
+    /// older release sends no membership, so this is the only evidence.
+    /// </summary>
     private bool TreatsAsMember(RaftInput.Received received) => received.Message switch
     {
-        Introduction peer => peer.Asks || peer.Known.Any(m => m.Member == state.Self)
+        Introduction peer => peer.Asks
+            || peer.Known.Any(m => m.Member == state.Self)
             || (_held.TryGetValue((received.From, false), out RaftInput.Received? earlier) && TreatsAsMember(earlier)),
         RequestVoteReply reply => reply.Granted,
         var other => IsRequest(other),
     };
 
-    private void Store(Founding? founding)
+    /// <summary>
+    /// Writes the founding record to the journal; does nothing for null, which means that the survey has not decided yet. A candidate steps
+    /// down if the record shows that the stream's voters are not the configured ones.
+    /// </summary>
+    private void StoreFounding(Founding? founding)
     {
         if (founding is null)
         {
@@ -265,10 +368,15 @@ internal sealed class FoundingGate(RaftState state, Introductions introductions,
             roles.BecomeFollower(state.Term, NodeId.None, NodeId.None, "the stream exists with other members");
         }
 
-        (_mayRelease, _mustAnnounce) = (true, true);
+        _mayReleaseHeld = true;
+        _mustAnnounce = true;
     }
 
-    private bool Verify(RaftInput.Received received)
+    /// <summary>
+    /// Records that the sender, with the incarnation ID and identity in this message, shares this member's history. Its conflict ends, and
+    /// its held messages are tried again at the end of the step.
+    /// </summary>
+    private void MarkVerified(RaftInput.Received received)
     {
         if (_verified.Count >= MaxPeers)
         {
@@ -278,16 +386,18 @@ internal sealed class FoundingGate(RaftState state, Introductions introductions,
         _verified[received.From] = (received.Incarnation, received.Identity);
         if (_held.TryGetValue((received.From, false), out var held) && (held.Incarnation, held.Identity) != _verified[received.From])
         {
-            // Its sender has changed since, so no answer will ever verify it.
+            // The sender's incarnation or identity has changed since the held message, so no answer will ever verify that message.
             _held.Remove((received.From, false));
         }
 
         Conflicts.Resolve(received.From);
-        _mayRelease = true;
-        return true;
+        _mayReleaseHeld = true;
     }
 
-    private bool Refuse(RaftInput.Received received, string evidence)
+    /// <summary>
+    /// Records that the sender holds another history of the stream, with the evidence for the operator, and drops its held message.
+    /// </summary>
+    private void Refuse(RaftInput.Received received, string evidence)
     {
         _verified.Remove(received.From);
         _held.Remove((received.From, false));
@@ -299,10 +409,11 @@ internal sealed class FoundingGate(RaftState state, Introductions introductions,
         {
             introductions.Ask(received.From);
         }
-
-        return false;
     }
 
+    /// <summary>
+    /// Keeps a message until it may be processed. It replaces the sender's earlier held message of the same kind (introduction or other).
+    /// </summary>
     private void Hold(RaftInput.Received received)
     {
         if (_held.Count >= MaxPeers)
@@ -313,7 +424,8 @@ internal sealed class FoundingGate(RaftState state, Introductions introductions,
         _held[(received.From, received.Message is Introduction)] = received;
     }
 
-    private void Ask(IEnumerable<NodeId> peers)
+    /// <summary>Asks each of these nodes to introduce itself.</summary>
+    private void AskEach(IEnumerable<NodeId> peers)
     {
         foreach (NodeId peer in peers)
         {

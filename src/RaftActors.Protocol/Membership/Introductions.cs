@@ -3,49 +3,88 @@ using System.Collections.Immutable;
 namespace RaftActors.Protocol;
 
 /// <summary>
-/// Keeps a member that lost its journal from taking part as if nothing had happened: it has forgotten its votes and what it acknowledged. Each member draws a number when it begins with an empty
-/// journal, its incarnation, and says it with everything; the others remember the first one that they meet and refuse promises of any other, until the member is removed and added again.
+/// Keeps a member that has lost its journal, and with it its votes and acknowledgements, from taking part as if nothing had happened. Each
+/// member generates an incarnation ID when it starts with an empty journal, and sends it with every message. The others store the first ID
+/// that they see, and refuse votes and acknowledgements with any other, until the member is removed and added again.
 /// </summary>
 /// <remarks>
-/// What is remembered belongs to one tenure of a member (<see cref="StreamMembership.JoinedAt"/>), so that a change of the membership that
-/// is rolled back does not make anybody forget, and one that was slept through does not make anybody insist. In a first tenure nothing
-/// older can arrive, so the first word counts. In a later one a message of the former tenure may still be on its way: then the member is
-/// asked, and its answer counts.
+/// A recorded ID belongs to one tenure of a member: its period of membership since the entry that added it
+/// (<see cref="StreamMembership.JoinedAt"/>). So no ID is forgotten when a membership change is rolled back, and a member that has missed a
+/// change does not insist on an outdated ID. In a founder's first tenure no older message can arrive, so the first message counts. In a
+/// later tenure a message of the former one may still be on its way, so the member is asked, and only its answer counts.
 /// </remarks>
 internal sealed class Introductions
 {
+    /// <summary>
+    /// The most messages in <see cref="_held"/>; further ones are dropped, and the protocol repeats them. It also bounds the open questions
+    /// to nodes that are not members.
+    /// </summary>
     private const int MaxHeld = 64;
 
     private readonly RaftState _state;
     private readonly LeaderReplication _leader;
     private readonly DiskHealing _healing;
-    private readonly Dictionary<NodeId, (EntryId Joined, ulong Context, TimeSpan At)> _asked = [];
-    private readonly Dictionary<NodeId, ulong> _told = [];
+
+    /// <summary>
+    /// For each node that was asked to introduce itself and whose answer is not recorded yet: the entry that had added it then, the
+    /// question's number, which the answer must repeat, and when the question was last sent.
+    /// </summary>
+    private readonly Dictionary<NodeId, (EntryId Joined, ulong Context, TimeSpan At)> _openQuestions = [];
+
+    /// <summary>
+    /// For each peer, the refused incarnation ID that was reported last, so that a refusal is not reported with every message.
+    /// </summary>
+    private readonly Dictionary<NodeId, ulong> _reportedRefusals = [];
+
+    /// <summary>
+    /// Votes and acknowledgements that wait until their sender's incarnation ID is on this member's disk, oldest first. If they counted
+    /// earlier, a crash could make this member forget whose disk it has relied on.
+    /// </summary>
     private readonly Queue<RaftInput.Received> _held = new();
-    private ulong _context;
-    private bool _saysLost;
+
+    /// <summary>
+    /// The number of the latest question, which its answer must repeat. It starts at a value drawn from the member's random seed, and rises
+    /// with each new question.
+    /// </summary>
+    private ulong _lastContext;
+
+    /// <summary>True once this member has reported, in this run, that it has lost its journal.</summary>
+    private bool _hasReportedLoss;
 
     public Introductions(RaftState state, LeaderReplication leader, DiskHealing healing)
     {
         _state = state;
         _leader = leader;
         _healing = healing;
-        _context = new SeededRandom((state.Options.RandomSeed * 0x9E3779B97F4A7C15) ^ state.Self.Value).Next() | 1;
+        _lastContext = new SeededRandom((state.Options.RandomSeed * 0x9E3779B97F4A7C15) ^ state.Self.Value).Next() | 1;
     }
 
+    /// <summary>What happens to a message after its sender's incarnation ID has been checked.</summary>
     private enum Verdict
     {
+        /// <summary>The message is processed now.</summary>
         Admitted,
+
+        /// <summary>The message waits until its sender's incarnation ID is known and durable.</summary>
         Held,
+
+        /// <summary>The message is dropped.</summary>
         Refused,
     }
 
+    /// <summary>The incarnation IDs that this member has stored: its own, and those of its peers.</summary>
     private KnownIncarnations Known => _state.Incarnations;
 
-    /// <summary>This member waits to be healed, and the leader may have met only its new disk.</summary>
+    /// <summary>
+    /// True while this member is refused for a lost journal and waits to be healed automatically. Its introductions then carry its former
+    /// incarnation ID, because the leader may know only the new one, and would see nothing to heal.
+    /// </summary>
     private bool ReportsLoss => _state.Options.HealsEmptyDisks && _state.Loss.IsRefused;
 
-    /// <summary>The member starts: without an incarnation it takes one.</summary>
+    /// <summary>
+    /// Called when the member starts. Stores an incarnation ID if the journal has none yet, together with the founding record, if one is
+    /// given.
+    /// </summary>
     /// <param name="founding">A founding record to store with it; null for none.</param>
     public void Begin(Founding? founding)
     {
@@ -65,14 +104,19 @@ internal sealed class Introductions
         }
     }
 
-    /// <summary>True when this member may speak: nobody may hear of an incarnation that a crash could take back.</summary>
+    /// <summary>
+    /// True once this member's own incarnation ID and founding record are durable. It sends nothing before, because no peer may learn an ID
+    /// that a crash could take back.
+    /// </summary>
     public bool MaySpeak => Known.OwnMark <= _state.Outbox.Durable;
 
-    /// <summary>Looks who speaks.</summary>
-    /// <returns>True when the message may be looked at now.</returns>
+    /// <summary>
+    /// Checks the incarnation ID of a message's sender, and keeps the message for <see cref="Release"/> if it has to wait.
+    /// </summary>
+    /// <returns>True if the message may be processed now; false if it was held or refused.</returns>
     public bool Admits(RaftInput.Received received)
     {
-        Verdict verdict = Judge(received);
+        Verdict verdict = CheckIncarnation(received);
         if (verdict == Verdict.Held && _held.Count < MaxHeld)
         {
             _held.Enqueue(received);
@@ -81,8 +125,10 @@ internal sealed class Introductions
         return verdict == Verdict.Admitted;
     }
 
-    /// <summary>The disk has confirmed something: what waited for that is judged again.</summary>
-    /// <param name="handle">Gets what may be looked at now.</param>
+    /// <summary>
+    /// Checks the held messages again after a journal write has become durable, which may have stored their sender's incarnation ID.
+    /// </summary>
+    /// <param name="handle">Processes each message that is admitted now.</param>
     public void Release(Action<RaftInput.Received> handle)
     {
         for (int i = _held.Count; i > 0; i--)
@@ -95,44 +141,28 @@ internal sealed class Introductions
         }
     }
 
-    /// <summary>A member introduces itself and others.</summary>
+    /// <summary>
+    /// Processes an introduction: records the incarnation IDs of its sender and of the members that it lists, learns what the sender knows
+    /// about this member, and answers if it was asked to.
+    /// </summary>
     public void OnIntroduction(RaftInput.Received received, Introduction message)
     {
-        NodeId from = received.From;
         StreamMembership membership = _state.Membership;
-        if (received.Incarnation != 0 && !message.Asks && membership.Find(from) is not null
-            && _asked.TryGetValue(from, out (EntryId Joined, ulong Context, TimeSpan At) asked)
-            && asked.Context == message.Context && asked.Joined == membership.JoinedAt(from))
+        if (received.Incarnation != 0 && !message.Asks && membership.Find(received.From) is not null)
         {
-            _asked.Remove(from);
-            Meet(from, asked.Joined, received.Incarnation);
-            if (asked.Joined != EntryId.Zero)
-            {
-                // It wants to know from which entry on it belongs to the stream.
-                Say(from, 0, asks: false);
-            }
+            OnAnswer(received, message, membership.JoinedAt(received.From));
         }
 
         foreach (MemberMet met in message.Known)
         {
-            if (met.Member == _state.Self && Known.Own != 0 && met.Incarnation == Known.Own)
+            if (met.Member == _state.Self)
             {
-                if (Known.OwnTenure is not { } tenure || met.Joined.IsBehind(tenure))
-                {
-                    _state.Persist(met);
-                }
-
-                continue;
+                OnOwnIncarnationReported(received.From, met);
             }
-
-            if (met.Member != _state.Self && membership.Find(met.Member) is not null && membership.JoinedAt(met.Member) == met.Joined)
+            else if (membership.Find(met.Member) is not null && membership.JoinedAt(met.Member) == met.Joined)
             {
-                Meet(met.Member, met.Joined, met.Incarnation);
+                RecordIncarnation(met.Member, met.Joined, met.Incarnation);
                 CorrectIfReportedLost(received, met);
-            }
-            else if (met.Member == _state.Self && Known.Own != 0)
-            {
-                HearOfLoss(from, met);
             }
         }
 
@@ -144,21 +174,27 @@ internal sealed class Introductions
     {
         if (received.Message is Introduction { Asks: true } question)
         {
-            Say(received.From, question.Context, asks: false);
+            SendIntroduction(received.From, question.Context, asks: false);
         }
     }
 
-    /// <summary>This member has news, so it does not wait for the answers to its earlier questions.</summary>
+    /// <summary>
+    /// Sends a new question to every member and configured node at once, without waiting for earlier answers. It is called when this member
+    /// has a new founding record, which the questions carry.
+    /// </summary>
     public void AskAllAgain()
     {
-        _asked.Clear();
+        _openQuestions.Clear();
         foreach (NodeId peer in _state.Membership.Peers(_state.Self).Union(_state.Configured.Peers(_state.Self)))
         {
             Ask(peer);
         }
     }
 
-    /// <summary>Now and then: asks those that are not known yet, so that everybody is before it matters.</summary>
+    /// <summary>
+    /// Asks the members whose incarnation ID is not known yet to introduce themselves, so that all IDs are known before a disk is lost. All
+    /// members are asked while this one lacks its own tenure or the stream's identity. It runs at the start and at each election timeout.
+    /// </summary>
     public void AskStrangers()
     {
         if (Known.Own == 0 || !MaySpeak)
@@ -168,7 +204,7 @@ internal sealed class Introductions
 
         foreach (NodeId peer in _state.Membership.Peers(_state.Self))
         {
-            if (Known.Find(peer, _state.Membership.JoinedAt(peer)) is null || WaitsForItsTenure || WaitsForItsStream)
+            if (Known.Find(peer, _state.Membership.JoinedAt(peer)) is null || AwaitsOwnTenure || AwaitsStreamIdentity)
             {
                 Ask(peer);
             }
@@ -176,24 +212,41 @@ internal sealed class Introductions
     }
 
     /// <summary>
-    /// The entry that gives a vote to a member that joined says in which incarnation it was met. So it learns its tenure from its own log
-    /// too, also when those who could tell it have left the stream.
+    /// Lets a member that has joined learn from its own log which entry has added it (its tenure). The entry that makes it a voter names
+    /// its incarnation ID, so this works even if all peers that could tell it have left the stream.
     /// </summary>
     public void ReadOwnTenure()
     {
-        if (Known.Own != 0 && WaitsForItsTenure && _state.Membership.TenureOf(_state.Self) is var tenure && tenure.Incarnation == Known.Own)
+        if (Known.Own == 0 || !AwaitsOwnTenure)
+        {
+            return;
+        }
+
+        MemberTenure tenure = _state.Membership.TenureOf(_state.Self);
+        if (tenure.Incarnation == Known.Own)
         {
             _state.Persist(new MemberMet(_state.Self, tenure.Joined, Known.Own));
         }
     }
 
-    /// <summary>A member that joined has to be told from which entry on it belongs to the stream, and what was said once may be lost.</summary>
-    private bool WaitsForItsTenure => Known.OwnTenure is null && _state.Options.Membership.Members.IsEmpty;
+    /// <summary>
+    /// True while this member, which was started to join, does not know which entry has added it. It keeps asking its peers, because a
+    /// single message that tells it may be lost.
+    /// </summary>
+    private bool AwaitsOwnTenure => Known.OwnTenure is null && _state.Options.Membership.Members.IsEmpty;
 
-    /// <summary>A leader that is not known yet is heard when a member that is known has told the identity of the stream.</summary>
-    private bool WaitsForItsStream => _state.Options.Identifies && !_state.Identity.IsGiven && _state.Leader.IsNone;
+    /// <summary>
+    /// True while this member knows neither the stream's identity nor a leader. It keeps asking its peers, because it accepts an unknown
+    /// leader only after a known member has told it the identity.
+    /// </summary>
+    private bool AwaitsStreamIdentity => _state.Options.Identifies && !_state.Identity.IsGiven && _state.Leader.IsNone;
 
-    private Verdict Judge(RaftInput.Received received)
+    /// <summary>
+    /// Decides about a message by its sender's incarnation ID. A vote or acknowledgement counts only if that ID is the one that is durably
+    /// recorded for the sender: it is held while the record is missing, and refused if the ID differs, since the sender has then lost its
+    /// journal.
+    /// </summary>
+    private Verdict CheckIncarnation(RaftInput.Received received)
     {
         NodeId from = received.From;
         StreamMembership membership = _state.Membership;
@@ -208,7 +261,7 @@ internal sealed class Introductions
 
         if (ReportsLoss && received.Incarnation != 0 && received.Message is AppendEntries)
         {
-            // The question carries the report.
+            // The question tells the leader this member's former incarnation ID.
             Ask(from);
         }
 
@@ -234,7 +287,7 @@ internal sealed class Introductions
                 return isPromise ? Verdict.Held : Verdict.Admitted;
             }
 
-            Meet(from, joined, received.Incarnation);
+            RecordIncarnation(from, joined, received.Incarnation);
             known = (received.Incarnation, _state.LastMark);
         }
 
@@ -242,29 +295,76 @@ internal sealed class Introductions
         {
             if (_state.Leadership?.Find(from) is { IsAnotherIncarnation: true } back)
             {
-                (back.IsAnotherIncarnation, back.OtherDisk) = (false, null);
+                back.IsAnotherIncarnation = false;
+                back.OtherDisk = null;
             }
 
             return isPromise && known.Mark > _state.Outbox.Durable ? Verdict.Held : Verdict.Admitted;
         }
 
-        // Who leads was elected by others: this member may have slept through its return. The same for a candidate whose log knows of a
-        // later tenure than this one's.
-        bool mayBeBack = received.Message switch
+        // The sender has another ID than the recorded one. A leader was elected by others, so this member may have missed that it was
+        // removed and added again. The same holds for a candidate whose log has a later tenure of it than this member's log.
+        bool mayHaveRejoined = received.Message switch
         {
             RequestVote request => request.Joined.Index > joined.Index,
             ReadIndexRequest => false,
             _ => !isPromise,
         };
-        if (!mayBeBack)
+        if (!mayHaveRejoined)
         {
             Refuse(received, known.Incarnation);
         }
 
-        return mayBeBack ? Verdict.Admitted : Verdict.Refused;
+        return mayHaveRejoined ? Verdict.Admitted : Verdict.Refused;
     }
 
-    private void Meet(NodeId member, EntryId joined, ulong incarnation)
+    /// <summary>
+    /// Records the sender's incarnation ID if its introduction answers the open question for its current tenure, which began with the entry
+    /// <paramref name="joined"/>. Only such an answer cannot be a delayed message from an earlier disk.
+    /// </summary>
+    private void OnAnswer(RaftInput.Received received, Introduction answer, EntryId joined)
+    {
+        NodeId from = received.From;
+        if (!_openQuestions.TryGetValue(from, out var asked) || asked.Context != answer.Context || asked.Joined != joined)
+        {
+            return;
+        }
+
+        _openQuestions.Remove(from);
+        RecordIncarnation(from, joined, received.Incarnation);
+        if (joined != EntryId.Zero)
+        {
+            // A member that has joined needs to learn which entry has added it.
+            SendIntroduction(from, 0, asks: false);
+        }
+    }
+
+    /// <summary>
+    /// Handles the incarnation ID under which a peer knows this member. Its own ID tells the member which entry has added it. Another ID
+    /// means that it has taken part with a journal that is now lost.
+    /// </summary>
+    private void OnOwnIncarnationReported(NodeId from, MemberMet met)
+    {
+        if (Known.Own == 0)
+        {
+            return;
+        }
+
+        if (met.Incarnation != Known.Own)
+        {
+            OnOwnLossReported(from, met);
+        }
+        else if (Known.OwnTenure is not { } tenure || met.Joined.IsLaterThan(tenure))
+        {
+            _state.Persist(met);
+        }
+    }
+
+    /// <summary>
+    /// Stores a member's incarnation ID for the tenure that began with the entry <paramref name="joined"/>, unless one is stored already:
+    /// the first ID counts.
+    /// </summary>
+    private void RecordIncarnation(NodeId member, EntryId joined, ulong incarnation)
     {
         if (incarnation != 0 && Known.Find(member, joined) is null)
         {
@@ -275,39 +375,54 @@ internal sealed class Introductions
     }
 
     /// <summary>
-    /// A founder reports that others know it by another disk than this leader does. The leader adopts their record, so that it refuses the
-    /// present disk too, and heals it. Nobody can tell which disk came first, so members that do not heal keep their record.
+    /// On a leader: handles a founder's report that other members know it by another incarnation ID than this leader does. The leader
+    /// adopts their record, so that it refuses the founder's present disk too, and heals it. Nobody can tell which disk came first, so
+    /// members that do not heal keep their record.
     /// </summary>
     private void CorrectIfReportedLost(RaftInput.Received received, MemberMet former)
     {
-        if (_state.Leadership is { } leadership && _state.Options.HealsEmptyDisks
-            && former.Member == received.From && former.Joined == EntryId.Zero && former.Incarnation != received.Incarnation
-            && Known.Find(former.Member, former.Joined)?.Incarnation == received.Incarnation)
+        if (_state.Leadership is not { } leadership || !_state.Options.HealsEmptyDisks)
+        {
+            return;
+        }
+
+        bool reportsOwnLoss = former.Member == received.From && former.Joined == EntryId.Zero && former.Incarnation != received.Incarnation;
+        if (reportsOwnLoss && Known.Find(former.Member, former.Joined)?.Incarnation == received.Incarnation)
         {
             _state.Persist(former);
             _leader.Quiescence.OnActivity(leadership);
         }
     }
 
+    /// <summary>
+    /// Handles a message from a member whose incarnation ID is not the <paramref name="known"/> one, so that it has lost its journal. A
+    /// leader stops replicating to it and may begin to heal it. The refusal is reported once, and an introduction tells the sender of its
+    /// loss.
+    /// </summary>
     private void Refuse(RaftInput.Received received, ulong known)
     {
-        (NodeId from, ulong met) = (received.From, received.Incarnation);
+        NodeId from = received.From;
+        ulong met = received.Incarnation;
         if (_state.Leadership?.Find(from) is { } peer)
         {
             _leader.StopReplicating(peer);
             _healing.OnRefused(peer, received);
         }
 
-        if (_told.GetValueOrDefault(from) != met)
+        if (_reportedRefusals.GetValueOrDefault(from) != met)
         {
-            _told[from] = met;
+            _reportedRefusals[from] = met;
             _state.Emit(new Effect.IncarnationRefused(from, known, met));
         }
 
-        Say(from, 0, asks: false);
+        SendIntroduction(from, 0, asks: false);
     }
 
-    private void HearOfLoss(NodeId by, MemberMet known)
+    /// <summary>
+    /// Notes that a peer knows this member under another incarnation ID, which means that this member has lost its journal. If it is
+    /// refused for that, it reports the loss, once in each run.
+    /// </summary>
+    private void OnOwnLossReported(NodeId by, MemberMet known)
     {
 #if RAFT_MUTANTS
         if (Mutants.Active == Mutant.LostJournalsCount)
@@ -317,14 +432,14 @@ internal sealed class Introductions
 
 #endif
         _state.Loss.Hear(known);
-        if (!_saysLost && _state.Loss.IsRefused)
+        if (!_hasReportedLoss && _state.Loss.IsRefused)
         {
-            _saysLost = true;
+            _hasReportedLoss = true;
             _state.Emit(new Effect.JournalWasLost(by, known.Incarnation));
             if (ReportsLoss && !_state.Leader.IsNone && _state.Leader != _state.Self)
             {
                 // The leader of an idle stream sends no heartbeats, so it is told of the loss at once.
-                Say(_state.Leader, 0, asks: false);
+                SendIntroduction(_state.Leader, 0, asks: false);
             }
         }
     }
@@ -332,25 +447,34 @@ internal sealed class Introductions
     /// <summary>Asks a node to introduce itself, at most once in a heartbeat interval.</summary>
     public void Ask(NodeId peer)
     {
-        if (_asked.Count >= MaxHeld + _state.Membership.Members.Length)
+        if (_openQuestions.Count >= MaxHeld + _state.Membership.Members.Length)
         {
             // Nodes that are no members are asked too, and nothing else removes them.
-            _asked.Clear();
+            _openQuestions.Clear();
         }
 
         EntryId joined = _state.Membership.JoinedAt(peer);
-        bool isOpen = _asked.TryGetValue(peer, out (EntryId Joined, ulong Context, TimeSpan At) asked) && asked.Joined == joined;
+        bool isOpen = _openQuestions.TryGetValue(peer, out var asked) && asked.Joined == joined;
         if (isOpen && _state.Now - asked.At < _state.Options.HeartbeatInterval)
         {
             return;
         }
 
-        ulong context = isOpen ? asked.Context : ++_context;
-        _asked[peer] = (joined, context, _state.Now);
-        Say(peer, context, asks: true);
+        if (!isOpen)
+        {
+            _lastContext++;
+        }
+
+        ulong context = isOpen ? asked.Context : _lastContext;
+        _openQuestions[peer] = (joined, context, _state.Now);
+        SendIntroduction(peer, context, asks: true);
     }
 
-    private void Say(NodeId to, ulong context, bool asks)
+    /// <summary>
+    /// Sends a node an introduction with the incarnation IDs that this member knows, its membership and its founding record. The
+    /// <paramref name="context"/> is the number of the question that is asked or answered, or 0 for an unsolicited one.
+    /// </summary>
+    private void SendIntroduction(NodeId to, ulong context, bool asks)
     {
         StreamMembership membership = _state.Membership;
         ImmutableArray<MemberMet>.Builder known = ImmutableArray.CreateBuilder<MemberMet>();

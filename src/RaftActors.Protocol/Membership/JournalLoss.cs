@@ -11,17 +11,17 @@ internal sealed class JournalLoss(RaftState state)
 
     /// <summary>The loss applies, and this member is not yet catching up for a later tenure of its own.</summary>
     public bool IsRefused =>
-        Applies && !(state.Incarnations.OwnTenure is { } own && own.IsBehind(Former!.Joined) && own.IsBehind(state.Log.Last));
+        Applies && !(state.Incarnations.OwnTenure is { } own && own.IsLaterThan(Former!.Joined) && own.IsLaterThan(state.Log.Last));
 
     /// <summary>A peer knows this member by another incarnation ID.</summary>
     public void Hear(MemberMet known)
     {
-        if (IsPresentOrAhead(known.Joined) && (!Applies || known.Joined.IsBehind(Former!.Joined)))
+        if (IsPresentOrAhead(known.Joined) && (!Applies || known.Joined.IsLaterThan(Former!.Joined)))
         {
             Former = known;
         }
     }
 
-    private bool IsPresentOrAhead(EntryId tenure) => tenure.IsBehind(state.Log.Last)
+    private bool IsPresentOrAhead(EntryId tenure) => tenure.IsLaterThan(state.Log.Last)
         || (state.Membership.Find(state.Self) is not null && state.Membership.JoinedAt(state.Self) == tenure);
 }

@@ -75,7 +75,7 @@ internal sealed class KnownIncarnations
     // Nobody but this member itself is told its own number as one that belongs to a tenure, so the number tells.
     private void NoteOwn(MemberMet met)
     {
-        if (met.Incarnation == Own && (OwnTenure is not { } tenure || met.Joined.IsBehind(tenure)))
+        if (met.Incarnation == Own && (OwnTenure is not { } tenure || met.Joined.IsLaterThan(tenure)))
         {
             OwnTenure = met.Joined;
         }

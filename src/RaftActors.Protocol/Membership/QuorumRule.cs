@@ -7,31 +7,34 @@ namespace RaftActors.Protocol;
 /// counts by the same rule in each membership. Immutable, compared by value.
 /// </summary>
 /// <remarks>
-/// Sources: NuRaft's <c>custom_commit_quorum_size</c> and <c>custom_election_quorum_size</c>, DCF's <c>MAJORITY_GROUPS</c>. A smaller commit quorum is paid for with a larger election
-/// quorum: <c>commit + election</c> must be more than the voters, or a leader could be elected that lacks what is committed; <c>2 * election</c> must be more than the voters, or one term
-/// could have two leaders.
+/// Sources: NuRaft's <c>custom_commit_quorum_size</c> and <c>custom_election_quorum_size</c>, DCF's <c>MAJORITY_GROUPS</c>. A smaller
+/// commit quorum needs a larger election quorum: <c>commit + election</c> must exceed the number of voters, or a leader could be elected
+/// that lacks committed entries. <c>2 * election</c> must exceed it too, or one term could have two leaders.
 /// </remarks>
 public sealed record QuorumRule
 {
-    /// <summary>A majority commits, a majority elects, no group is required.</summary>
+    /// <summary>The default rule: a majority commits, a majority elects, and no group is required.</summary>
     public static QuorumRule Majority { get; } = new();
 
-    /// <summary>How many voters must have an entry on disk before it is committed, the leader included; 0 for a majority, else 1 to the number of voters.</summary>
+    /// <summary>
+    /// How many voters must have an entry on disk before it is committed, the leader included: 1 to the number of voters, or 0 for a
+    /// majority.
+    /// </summary>
     public int Commit { get; init; }
 
-    /// <summary>How many votes elect a leader; 0 for a majority, else 1 to the number of voters.</summary>
+    /// <summary>How many votes elect a leader: 1 to the number of voters, or 0 for a majority.</summary>
     public int Election { get; init; }
 
     /// <summary>
-    /// Groups (<see cref="Member.Group"/>), each of which must have an entry on the disk of one of its voters before it is committed; each once, above 0. Empty for none.
-    /// This makes commitment stricter, never looser. While a required group has no voter that answers, nothing is committed.
+    /// The groups (<see cref="Member.Group"/>) in each of which a voter must have an entry on disk before it is committed; empty for none.
+    /// Each is above 0 and appears once. They only make commits stricter: while no voter of a required group answers, nothing is committed.
     /// </summary>
     public ImmutableArray<int> RequiredGroups { get; init; } = [];
 
     /// <summary>True when nothing differs from a plain majority.</summary>
     public bool IsMajority => Commit == 0 && Election == 0 && RequiredGroups.IsEmpty;
 
-    /// <summary>How many of <paramref name="voters"/> voters commit (groups apart).</summary>
+    /// <summary>How many of <paramref name="voters"/> voters must have an entry to commit it, apart from the required groups.</summary>
     /// <param name="voters">The number of voters.</param>
     public int CommitSize(int voters) => Commit == 0 ? MajorityQuorum.SizeOf(voters) : Commit;
 
@@ -40,27 +43,31 @@ public sealed record QuorumRule
     public int ElectionSize(int voters) => Election == 0 ? MajorityQuorum.SizeOf(voters) : Election;
 
     /// <summary>
-    /// How many of <paramref name="voters"/> voters, the leader among them, prove by their answer that no other leader has been elected:
-    /// what reads, leases and the leader's own check rely on.
+    /// How many of <paramref name="voters"/> voters, the leader among them, must answer the leader to prove that no other has been elected.
+    /// Reads, leases and the leader's quorum check rely on that.
     /// </summary>
     /// <param name="voters">The number of voters.</param>
     /// <remarks>
-    /// It has to share a voter with every election quorum of this membership and of the one before or after it, by which others may still
-    /// (or already) count. A majority does: every election quorum holds a majority, and majorities of neighbouring memberships intersect.
-    /// So does a commit quorum, which is checked against both election quorums before a change (<see cref="MayFollow"/>). The smaller of
-    /// the two is enough. <c>voters - election + 1</c> would be enough within one membership, but not while a membership change is in
-    /// progress.
+    /// A read quorum has to share a voter with every election quorum of this membership and of the one before or after it, by which others
+    /// may still (or already) count. A majority does: every election quorum holds a majority, and majorities of neighbouring memberships
+    /// intersect. So does a commit quorum, which is checked against both election quorums before a change (<see cref="MayFollow"/>). The
+    /// smaller of the two is enough. <c>voters - election + 1</c> would be enough within one membership, but not while a membership change
+    /// is in progress.
     /// </remarks>
     public int ReadSize(int voters) => Math.Min(CommitSize(voters), MajorityQuorum.SizeOf(voters));
 
-    /// <summary>Why this rule does not fit these members; null if it does.</summary>
+    /// <summary>
+    /// Explains why this rule cannot be used with these members: a size is out of range, a required group is invalid or has no voter, or
+    /// the quorums need not intersect. Null if the rule is valid.
+    /// </summary>
     /// <param name="members">All members.</param>
     public string? WhyImpossible(ImmutableArray<Member> members)
     {
         int voters = members.Count(m => m.Kind != MemberKind.Learner);
         if (Commit < 0 || Election < 0 || Commit > voters || Election > voters)
         {
-            return $"a commit quorum of {Commit} and an election quorum of {Election} do not fit {voters} voters; allowed is 0 (a majority) or 1 to {voters}";
+            return $"a commit quorum of {Commit} and an election quorum of {Election} do not fit {voters} voters; "
+                + $"allowed is 0 (a majority) or 1 to {voters}";
         }
 
         for (int i = 0; i < RequiredGroups.Length; i++)
@@ -84,17 +91,13 @@ public sealed record QuorumRule
         }
 
 #endif
-        int commit = CommitSize(voters);
-        int election = ElectionSize(voters);
-        return voters == 0 ? null
-            : commit + election <= voters ? $"a commit quorum of {commit} and an election quorum of {election} of {voters} voters need not share a voter; their sum must be above {voters}"
-            : 2 * election <= voters ? $"an election quorum of {election} of {voters} voters would allow two leaders in one term; twice the election quorum must be above {voters}"
-            : null;
+        return voters == 0 ? null : WhyQuorumsMayNotIntersect(voters);
     }
 
     /// <summary>
-    /// Whether a leader may go from one membership to the next in a single step: every election quorum of either shares a voter with every commit quorum and every election quorum of the
-    /// other. Majorities that differ by one voter always do (thesis section 4.1); where this fails, a joint membership lies between (section 4.3).
+    /// True if a leader may change from one membership to the next in a single step: every election quorum of either shares a voter with
+    /// every commit quorum and every election quorum of the other. Majorities that differ by one voter always do (thesis section 4.1).
+    /// Otherwise the change needs a joint membership (section 4.3).
     /// </summary>
     internal static bool MayFollow(StreamMembership from, StreamMembership to)
     {
@@ -115,7 +118,8 @@ public sealed record QuorumRule
 
     /// <inheritdoc/>
     public bool Equals(QuorumRule? other) =>
-        other is not null && Commit == other.Commit && Election == other.Election && RequiredGroups.AsSpan().SequenceEqual(other.RequiredGroups.AsSpan());
+        other is not null && Commit == other.Commit && Election == other.Election
+        && RequiredGroups.AsSpan().SequenceEqual(other.RequiredGroups.AsSpan());
 
     /// <inheritdoc/>
     public override int GetHashCode() => HashCode.Combine(Commit, Election, RequiredGroups.Length);
@@ -127,5 +131,29 @@ public sealed record QuorumRule
         return RequiredGroups.IsEmpty ? text : $"{text} groups {string.Join(',', RequiredGroups)}";
     }
 
+    /// <summary>Formats a quorum size for <see cref="ToString"/>, where 0 stands for a majority.</summary>
     private static string Size(int size) => size == 0 ? "majority" : size.ToString(System.Globalization.CultureInfo.InvariantCulture);
+
+    /// <summary>
+    /// Explains how an election quorum of so many voters could miss a commit quorum or another election quorum, which would be unsafe.
+    /// Null if they always share a voter.
+    /// </summary>
+    private string? WhyQuorumsMayNotIntersect(int voters)
+    {
+        int commit = CommitSize(voters);
+        int election = ElectionSize(voters);
+        if (commit + election <= voters)
+        {
+            return $"a commit quorum of {commit} and an election quorum of {election} of {voters} voters need not share a voter; "
+                + $"their sum must be above {voters}";
+        }
+
+        if (2 * election <= voters)
+        {
+            return $"an election quorum of {election} of {voters} voters would allow two leaders in one term; "
+                + $"twice the election quorum must be above {voters}";
+        }
+
+        return null;
+    }
 }

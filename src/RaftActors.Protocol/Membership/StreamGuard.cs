@@ -7,20 +7,42 @@ namespace RaftActors.Protocol;
 /// </summary>
 internal sealed class StreamGuard(RaftState state, LeaderReplication leader)
 {
-    private const int MaxTold = 64;
+    /// <summary>
+    /// The most refused senders that are reported. Further ones are refused silently, which bounds the memory and the log.
+    /// </summary>
+    private const int MaxReported = 64;
 
-    private readonly HashSet<(NodeId From, StreamIdentity Met)> _told = [];
+    /// <summary>
+    /// The refused senders that have been reported, each with the stream identity that it sent, so that each is reported once.
+    /// </summary>
+    private readonly HashSet<(NodeId From, StreamIdentity Identity)> _reported = [];
 
-    /// <summary>What this member's frames say.</summary>
-    public StreamIdentity Spoken =>
-        !state.Options.Identifies ? StreamIdentity.Unknown : state.Identity.IsGiven ? state.Identity : StreamIdentity.None;
+    /// <summary>
+    /// The stream identity that this member puts into its outgoing frames: <see cref="StreamIdentity.None"/> while the stream has none yet,
+    /// and <see cref="StreamIdentity.Unknown"/> if identities are turned off.
+    /// </summary>
+    public StreamIdentity Spoken
+    {
+        get
+        {
+            if (!state.Options.Identifies)
+            {
+                return StreamIdentity.Unknown;
+            }
 
-    /// <summary>Looks for which stream a message was meant, before anything else is looked at.</summary>
-    /// <returns>True when it may be of this one.</returns>
+            return state.Identity.IsGiven ? state.Identity : StreamIdentity.None;
+        }
+    }
+
+    /// <summary>
+    /// Checks the stream identity in a message's frame, before the protocol sees its term. A member that has no identity yet adopts and
+    /// stores that of a sender that it trusts.
+    /// </summary>
+    /// <returns>True if the message may belong to this stream; false if it is dropped.</returns>
     public bool Admits(RaftInput.Received received)
     {
-        StreamIdentity met = received.Identity;
-        if (!state.Options.Identifies || met == StreamIdentity.Unknown)
+        StreamIdentity theirs = received.Identity;
+        if (!state.Options.Identifies || theirs == StreamIdentity.Unknown)
         {
             return true;
         }
@@ -32,17 +54,18 @@ internal sealed class StreamGuard(RaftState state, LeaderReplication leader)
         }
 
 #endif
-        if (state.Identity.IsAnotherThan(met) || (met.IsGiven && !state.Identity.IsGiven && !MayTell(received.From)))
+        bool offersIdentity = theirs.IsGiven && !state.Identity.IsGiven;
+        if (state.Identity.IsAnotherThan(theirs) || (offersIdentity && !MayAdoptIdentityFrom(received.From)))
         {
-            Refuse(received.From, met);
+            Refuse(received.From, theirs);
             return false;
         }
 
-        // Who joins belongs to the stream whose log it has begun to take.
+        // A joining member knows no other member. It belongs to the stream whose log it has begun to receive.
         bool isCertain = state.Membership.Find(received.From) is not null || state.Log.Last != EntryId.Zero;
-        if (met.IsGiven && !state.Identity.IsGiven && isCertain)
+        if (offersIdentity && isCertain)
         {
-            state.PersistIdentity(met);
+            state.PersistIdentity(theirs);
         }
 
         if (state.Leadership?.Find(received.From) is { } peer)
@@ -54,9 +77,10 @@ internal sealed class StreamGuard(RaftState state, LeaderReplication leader)
     }
 
     /// <summary>
-    /// At the end of every step of a leader: a stream that was stored without an identity gets one when every member is there and knows
-    /// what it is. Before, one of them could forget it with its next snapshot, and give the stream another one when it leads. Every member
-    /// must also have the present membership: one that is behind may not know this leader, and would not believe its identity.
+    /// Runs at the end of every step of a leader. If the stream was stored without an identity, it appends the entry that gives it one,
+    /// once every peer is known to support identities. An older peer could forget the identity with its next snapshot, and give the stream
+    /// another one when it leads. Every peer must also have the current membership: one that lags may not know this leader, and would not
+    /// accept the identity from it.
     /// </summary>
     public void Continue(Leadership leadership)
     {
@@ -79,23 +103,25 @@ internal sealed class StreamGuard(RaftState state, LeaderReplication leader)
     }
 
     /// <summary>
-    /// A member without an identity takes it from those that it knows. Anyone who is none of them may lead the stream by now, or quite
-    /// another one that had this member's address before: that is not known until a member has told. Who was started to join knows nobody,
-    /// and hears the one that takes it in.
+    /// True if this member, which has no stream identity yet, may accept one from the sender: only from a member that it knows. An unknown
+    /// sender may lead this stream by now, or another stream that had this member's address before, and only a known member can tell which.
+    /// A node that was started to join knows nobody, and accepts any sender.
     /// </summary>
-    private bool MayTell(NodeId from) => state.Options.Membership.Members.IsEmpty || state.Membership.Find(from) is not null;
+    private bool MayAdoptIdentityFrom(NodeId from) =>
+        state.Options.Membership.Members.IsEmpty || state.Membership.Find(from) is not null;
 
-    private void Refuse(NodeId from, StreamIdentity met)
+    /// <summary>Reports a sender whose message is dropped for its stream identity, once for each sender and identity.</summary>
+    private void Refuse(NodeId from, StreamIdentity theirs)
     {
-        if (_told.Count >= MaxTold || !_told.Add((from, met)))
+        if (_reported.Count >= MaxReported || !_reported.Add((from, theirs)))
         {
             return;
         }
 
-        state.Emit(new Effect.StrangerRefused(from, state.Identity, met));
+        state.Emit(new Effect.StrangerRefused(from, state.Identity, theirs));
         if (state.Identity.IsGiven)
         {
-            // So that the other side hears of it too; once, or two members would play ball.
+            // This frame's identity shows the sender the mismatch too. It is sent once, or the two would answer each other for ever.
             state.Send(from, new Introduction(state.Term, 0, Asks: false, []));
         }
     }

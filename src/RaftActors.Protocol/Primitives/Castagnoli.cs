@@ -6,68 +6,91 @@ using System.Runtime.InteropServices;
 namespace RaftActors;
 
 /// <summary>
-/// CRC-32C (Castagnoli) piece by piece, by the processor's instruction where there is one. A part of every project that needs it, so that the journal stays without a reference to the protocol.
+/// Computes CRC-32C (Castagnoli) incrementally, with the processor's instruction where there is one. This file is compiled into every
+/// project that needs it, so that the journal needs no reference to the protocol.
 /// </summary>
 internal static class Castagnoli
 {
+    /// <summary>The state of a checksum before its first byte.</summary>
     public const uint Start = 0xFFFFFFFF;
 
-    private const int Lane = 1024;
+    /// <summary>The length of each of the three parts that <see cref="AppendThreeLanes"/> sums in parallel.</summary>
+    private const int LaneBytes = 1024;
 
-    // What a state becomes behind Lane zeroes, byte by byte of the state.
-    private static readonly uint[] Zeroes = MakeZeroes();
+    /// <summary>
+    /// The table of <see cref="ShiftByLane"/>: for each of the four bytes of a state and each of its 256 values, what it contributes to the
+    /// state after <see cref="LaneBytes"/> zero bytes.
+    /// </summary>
+    private static readonly uint[] ShiftTable = BuildShiftTable();
 
     public static uint Compute(ReadOnlySpan<byte> bytes) => Finish(Append(Start, bytes));
 
+    /// <summary>
+    /// Adds bytes to a running checksum, and returns its new state. Begin with <see cref="Start"/>, and end with <see cref="Finish"/>.
+    /// </summary>
     public static uint Append(uint state, ReadOnlySpan<byte> bytes)
     {
-        while (bytes.Length >= 3 * Lane)
+        while (bytes.Length >= 3 * LaneBytes)
         {
-            state = AppendThree(state, bytes);
-            bytes = bytes[(3 * Lane)..];
+            state = AppendThreeLanes(state, bytes);
+            bytes = bytes[(3 * LaneBytes)..];
         }
 
-        return AppendOne(state, bytes);
+        return AppendSequentially(state, bytes);
     }
 
+    /// <summary>Turns the state of a running checksum into the final checksum.</summary>
     public static uint Finish(uint state) => ~state;
 
-    // The instruction gives its result three cycles after it began, but can begin every cycle: so three parts of a long run go side by side. The checksum is linear, so what the first part
-    // leaves only has to be moved over as many zeroes as the others are long.
+    /// <summary>
+    /// Adds the first three lanes of the bytes to a running checksum, by summing them in parallel. The CRC instruction takes three cycles,
+    /// but one can start in every cycle. The checksum is linear, so the results are combined by shifting each over as many zero bytes as
+    /// follow its lane.
+    /// </summary>
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
-    private static uint AppendThree(uint state, ReadOnlySpan<byte> bytes)
+    private static uint AppendThreeLanes(uint state, ReadOnlySpan<byte> bytes)
     {
-        ReadOnlySpan<ulong> a = MemoryMarshal.Cast<byte, ulong>(bytes[..Lane]);
-        ReadOnlySpan<ulong> b = MemoryMarshal.Cast<byte, ulong>(bytes.Slice(Lane, Lane));
-        ReadOnlySpan<ulong> c = MemoryMarshal.Cast<byte, ulong>(bytes.Slice(2 * Lane, Lane));
+        ReadOnlySpan<ulong> a = MemoryMarshal.Cast<byte, ulong>(bytes[..LaneBytes]);
+        ReadOnlySpan<ulong> b = MemoryMarshal.Cast<byte, ulong>(bytes.Slice(LaneBytes, LaneBytes));
+        ReadOnlySpan<ulong> c = MemoryMarshal.Cast<byte, ulong>(bytes.Slice(2 * LaneBytes, LaneBytes));
         uint first = state;
         uint second = 0;
         uint third = 0;
         for (int i = 0; i < a.Length && i < b.Length && i < c.Length; i++)
         {
-            first = BitOperations.Crc32C(first, Little(a[i]));
-            second = BitOperations.Crc32C(second, Little(b[i]));
-            third = BitOperations.Crc32C(third, Little(c[i]));
+            first = BitOperations.Crc32C(first, ToLittleEndian(a[i]));
+            second = BitOperations.Crc32C(second, ToLittleEndian(b[i]));
+            third = BitOperations.Crc32C(third, ToLittleEndian(c[i]));
         }
 
-        return OverLane(OverLane(first) ^ second) ^ third;
+        return ShiftByLane(ShiftByLane(first) ^ second) ^ third;
     }
 
-    private static uint OverLane(uint state) =>
-        Zeroes[state & 0xFF] ^ Zeroes[256 + ((state >> 8) & 0xFF)] ^ Zeroes[512 + ((state >> 16) & 0xFF)] ^ Zeroes[768 + (state >> 24)];
+    /// <summary>
+    /// Returns the state that a checksum would have after <see cref="LaneBytes"/> further zero bytes, by four table lookups.
+    /// </summary>
+    private static uint ShiftByLane(uint state) =>
+        ShiftTable[state & 0xFF]
+        ^ ShiftTable[256 + ((state >> 8) & 0xFF)]
+        ^ ShiftTable[512 + ((state >> 16) & 0xFF)]
+        ^ ShiftTable[768 + (state >> 24)];
 
-    private static uint[] MakeZeroes()
+    /// <summary>
+    /// Computes the <see cref="ShiftTable"/>. It shifts each single bit of a state over a lane of zero bytes, and derives the other entries
+    /// by XOR, since the checksum is linear.
+    /// </summary>
+    private static uint[] BuildShiftTable()
     {
         uint[] table = new uint[1024];
         for (int bit = 0; bit < 32; bit++)
         {
             uint state = 1u << bit;
-            for (int i = 0; i < Lane; i += sizeof(ulong))
+            for (int i = 0; i < LaneBytes; i += sizeof(ulong))
             {
                 state = BitOperations.Crc32C(state, 0ul);
             }
 
-            // Every value with this bit as its highest is the sum of this bit and of a value before.
+            // Every value with this bit as its highest is the XOR of this bit and a smaller value, whose entry is already there.
             int from = (bit / 8 * 256) + (1 << (bit % 8));
             for (int i = 0; i < 1 << (bit % 8); i++)
             {
@@ -78,16 +101,19 @@ internal static class Castagnoli
         return table;
     }
 
-    private static ulong Little(ulong word) => BitConverter.IsLittleEndian ? word : BinaryPrimitives.ReverseEndianness(word);
+    private static ulong ToLittleEndian(ulong word) => BitConverter.IsLittleEndian ? word : BinaryPrimitives.ReverseEndianness(word);
 
-    // At once as fast as it gets: a start runs it over the whole log before anything else is warm.
+    /// <summary>
+    /// Adds bytes to a running checksum, eight at a time. It is fully optimized from its first call, because a start runs it over the whole
+    /// log before tiered compilation has warmed up.
+    /// </summary>
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
-    private static uint AppendOne(uint state, ReadOnlySpan<byte> bytes)
+    private static uint AppendSequentially(uint state, ReadOnlySpan<byte> bytes)
     {
         ReadOnlySpan<ulong> words = MemoryMarshal.Cast<byte, ulong>(bytes);
         foreach (ulong word in words)
         {
-            state = BitOperations.Crc32C(state, Little(word));
+            state = BitOperations.Crc32C(state, ToLittleEndian(word));
         }
 
         foreach (byte b in bytes[(words.Length * sizeof(ulong))..])

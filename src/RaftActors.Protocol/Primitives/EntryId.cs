@@ -27,8 +27,11 @@ public readonly record struct EntryId(Term Term, LogIndex Index)
         return Term > other.Term || (Term == other.Term && Index >= other.Index);
     }
 
-    /// <summary>True when this entry was made later than <paramref name="other"/>: along a log, and from one leader to the next, terms and indexes of entries that were committed only rise.</summary>
-    internal bool IsBehind(EntryId other) => Term > other.Term || (Term == other.Term && Index > other.Index);
+    /// <summary>
+    /// True if this entry was created later than <paramref name="other"/>: in a higher term, or at a higher index of the same term. The
+    /// terms and indexes of committed entries only rise, along a log and from one leader to the next.
+    /// </summary>
+    internal bool IsLaterThan(EntryId other) => Term > other.Term || (Term == other.Term && Index > other.Index);
 
     /// <inheritdoc/>
     public override string ToString() => $"{Term}:{Index}";

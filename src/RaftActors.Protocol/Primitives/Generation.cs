@@ -14,10 +14,13 @@ public readonly record struct Generation(uint Number, NodeId Origin) : IComparab
     /// <summary>The history that the stream began with.</summary>
     public static Generation First => default;
 
-    /// <summary>Both parts in one number, which orders as they do.</summary>
+    /// <summary>
+    /// The generation as one number that sorts in the same order: <see cref="Number"/> in the upper 32 bits, <see cref="Origin"/> in the
+    /// lower.
+    /// </summary>
     public ulong Value => ((ulong)Number << 32) | Origin.Value;
 
-    /// <summary>The inverse of <see cref="Value"/>.</summary>
+    /// <summary>Unpacks a generation from its <see cref="Value"/>.</summary>
     /// <param name="value">The number.</param>
     public static Generation Of(ulong value) => new((uint)(value >> 32), new NodeId((uint)value));
 
@@ -30,10 +33,10 @@ public readonly record struct Generation(uint Number, NodeId Origin) : IComparab
     /// <summary>True when <paramref name="left"/> is newer.</summary>
     public static bool operator >(Generation left, Generation right) => left.Value > right.Value;
 
-    /// <summary>Not above.</summary>
+    /// <summary>True when <paramref name="left"/> is not newer.</summary>
     public static bool operator <=(Generation left, Generation right) => left.Value <= right.Value;
 
-    /// <summary>Not below.</summary>
+    /// <summary>True when <paramref name="left"/> is not older.</summary>
     public static bool operator >=(Generation left, Generation right) => left.Value >= right.Value;
 
     /// <inheritdoc/>

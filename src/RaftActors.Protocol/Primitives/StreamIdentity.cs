@@ -12,19 +12,19 @@ namespace RaftActors.Protocol;
 /// </param>
 public readonly record struct StreamIdentity(uint Value)
 {
-    /// <summary>The highest value that fits.</summary>
+    /// <summary>The highest identity, since only 24 bits are stored and sent.</summary>
     public const uint Highest = 0xFFFFFF;
 
     /// <summary>The sender is an older version without identities.</summary>
     public static StreamIdentity Unknown => default;
 
-    /// <summary>The stream has none yet.</summary>
+    /// <summary>The value of a sender that supports identities, but whose stream has none yet.</summary>
     public static StreamIdentity None => new(1);
 
-    /// <summary>True for a real one.</summary>
+    /// <summary>True for an actual identity; false for <see cref="Unknown"/> and <see cref="None"/>.</summary>
     public bool IsGiven => Value > 1;
 
-    /// <summary>Both are real, and they are not the same: two streams.</summary>
+    /// <summary>True if both are actual identities and differ, which proves that they belong to different streams.</summary>
     public bool IsAnotherThan(StreamIdentity other) => IsGiven && other.IsGiven && Value != other.Value;
 
     /// <summary>Generates an identity from random bits.</summary>

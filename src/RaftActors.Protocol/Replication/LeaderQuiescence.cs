@@ -5,9 +5,12 @@ namespace RaftActors.Protocol;
 /// </summary>
 internal sealed class LeaderQuiescence(RaftState state, AppendSender sender)
 {
+    /// <summary>How often the interval between heartbeats to the absent peers of a quiesced stream may double.</summary>
     private const int MaxDoublings = 4;
 
-    /// <summary>Somebody wants something of this leader, or a follower says what it did not say while all rested.</summary>
+    /// <summary>
+    /// Notes a request to this leader, or news from a follower. That restarts the idle time, and wakes the stream if it is quiesced.
+    /// </summary>
     public void OnActivity(Leadership leadership)
     {
         leadership.LastActivityAt = state.Now;
@@ -17,11 +20,17 @@ internal sealed class LeaderQuiescence(RaftState state, AppendSender sender)
         }
     }
 
-    /// <summary>False for somebody who was away already: transports say so whenever they have tried again.</summary>
+    /// <summary>
+    /// True if the leader has so far counted the peer as reachable. A transport reports an unreachable peer again after every attempt to
+    /// connect, and such a report must not wake the stream if the peer was already absent.
+    /// </summary>
     public bool IsThere(Leadership leadership, NodeId peer) =>
         state.Quiescence.IsOn ? state.Quiescence.IsWatched(peer) : leadership.Find(peer) is { } there && state.IsHeard(there);
 
-    /// <summary>A follower that rested is not heard any more: whether there is still a quorum, heartbeats will tell.</summary>
+    /// <summary>
+    /// Handles the report that a peer's node heartbeats have stopped. If the stream has quiesced with that peer, it wakes up, so that its
+    /// own heartbeats show whether the leader still has a quorum.
+    /// </summary>
     public void OnPeerSilent(Leadership leadership, NodeId peer)
     {
         leadership.LastActivityAt = state.Now;
@@ -32,45 +41,46 @@ internal sealed class LeaderQuiescence(RaftState state, AppendSender sender)
     }
 
     /// <summary>
-    /// Those that are away are asked now and then: one that comes back may not be one that stands for election, and so be heard. Where all of
-    /// them do, less and less often.
+    /// While the stream is quiesced, sends a heartbeat to each peer that was absent when it quiesced, and schedules the next round. A
+    /// returning peer that does not campaign, such as a learner, might otherwise go unnoticed. If all absent peers would campaign, the
+    /// interval doubles each time, up to a limit.
     /// </summary>
     public void AskAbsent(Leadership leadership)
     {
-        bool standByThemselves = !state.Options.ManualElection;
+        bool allWouldCampaign = !state.Options.ManualElection;
         foreach (PeerProgress peer in leadership.Peers)
         {
             if (!state.Quiescence.IsWatched(peer.Id))
             {
                 sender.SendHeartbeat(leadership, peer);
-                standByThemselves &= state.Membership.IsVoter(peer.Id);
+                allWouldCampaign &= state.Membership.IsVoter(peer.Id);
             }
         }
 
-        leadership.AbsentAsked = standByThemselves ? Math.Min(leadership.AbsentAsked + 1, MaxDoublings) : 0;
+        leadership.AbsentAsked = allWouldCampaign ? Math.Min(leadership.AbsentAsked + 1, MaxDoublings) : 0;
         state.Timers.Start(RaftTimer.Heartbeat, state.Options.ElectionTimeoutMax * (1 << leadership.AbsentAsked));
     }
 
     /// <summary>
-    /// With each heartbeat: lets the stream rest when nothing has happened for long enough, everybody who is there has everything and
-    /// knows how to rest, and they are a quorum.
+    /// Called when a heartbeat is due. Quiesces the stream if it has been idle for long enough, all reachable peers are caught up and
+    /// support quiescence, and they form a quorum with the leader. Those peers get a last heartbeat that tells them so.
     /// </summary>
-    /// <returns>True when it rests: there is no next heartbeat.</returns>
+    /// <returns>True if the stream has quiesced, so that the caller sends no heartbeat.</returns>
     public bool Quiesce(Leadership leadership)
     {
         bool isDue = state.Options.QuiesceAfter > TimeSpan.Zero && state.Now - leadership.LastActivityAt >= state.Options.QuiesceAfter;
-        if (!isDue || !IsAtRest(leadership))
+        if (!isDue || !IsLeaderIdle(leadership))
         {
             return false;
         }
 
         List<NodeId> ready = [];
 
-        // Those that a recovery has left out are told so with the heartbeats, too.
+        // Nodes that a forced recovery has excluded are told so with the heartbeats, so the timer must keep running for them too.
         bool isComplete = state.Membership.Recovery is not { Excluded.IsEmpty: false };
         foreach (PeerProgress peer in leadership.Peers)
         {
-            if (IsAtRest(peer))
+            if (IsReadyToQuiesce(peer))
             {
                 ready.Add(peer.Id);
             }
@@ -84,9 +94,7 @@ internal sealed class LeaderQuiescence(RaftState state, AppendSender sender)
             }
         }
 
-        bool isQuorum = JointQuorum.HighestReached(state.Membership, QuorumKind.Read, (state.Self, ready), static (at, id) =>
-            id == at.Self || at.ready.Contains(id) ? 1 : 0) > 0;
-        if (!isQuorum)
+        if (!IsReadQuorum(ready))
         {
             return false;
         }
@@ -111,6 +119,18 @@ internal sealed class LeaderQuiescence(RaftState state, AppendSender sender)
         return true;
     }
 
+    /// <summary>True if this leader and these peers together are a read quorum, of both sides if the membership is joint.</summary>
+    private bool IsReadQuorum(List<NodeId> peers) =>
+        JointQuorum.HighestReached(
+            state.Membership,
+            QuorumKind.Read,
+            (state.Self, Peers: peers),
+            static (group, id) => id == group.Self || group.Peers.Contains(id) ? 1 : 0) > 0;
+
+    /// <summary>
+    /// Wakes the quiesced stream: restarts the heartbeat and quorum check timers, and counts the peers that had quiesced as heard just now,
+    /// except for the <paramref name="silent"/> one, whose node heartbeats have stopped.
+    /// </summary>
     private void Resume(Leadership leadership, NodeId silent)
     {
         foreach (PeerProgress peer in leadership.Peers)
@@ -129,8 +149,12 @@ internal sealed class LeaderQuiescence(RaftState state, AppendSender sender)
         }
     }
 
-    /// <summary>Nothing is under way, and nothing will come of waiting. A leader with a lease needs the answers to its heartbeats for that.</summary>
-    private bool IsAtRest(Leadership leadership) =>
+    /// <summary>
+    /// True if nothing on the leader keeps the stream from quiescing: its whole log is durable, committed and applied, it is healthy, and
+    /// no read, transfer, membership change or deferred work is pending. A leader with lease reads never quiesces, because the answers to
+    /// its heartbeats renew the lease.
+    /// </summary>
+    private bool IsLeaderIdle(Leadership leadership) =>
         state.CommitIndex == state.Log.Last.Index
         && state.Log.DurableIndex == state.CommitIndex
         && state.AppliedIndex == state.CommitIndex
@@ -143,17 +167,24 @@ internal sealed class LeaderQuiescence(RaftState state, AppendSender sender)
         && !state.Membership.IsJoint
         && (!state.Options.Identifies || state.Identity.IsGiven)
         && !state.Timers.IsRunning(RaftTimer.Spared)
-        && !IsAnotherWanted(leadership);
+        && !IsPreferredLeaderReachable(leadership);
 
-    private bool IsAtRest(PeerProgress peer) =>
+    /// <summary>
+    /// True if the peer needs no more heartbeats: it is reachable, has the whole log, was sent the commit index, and has said that it may
+    /// quiesce.
+    /// </summary>
+    private bool IsReadyToQuiesce(PeerProgress peer) =>
         peer is { State: PeerState.Replicating, MayQuiesce: true, IsLeaving: false, IsAnotherIncarnation: false }
         && peer.Match == state.Log.Last.Index
         && peer.CommitSent == state.CommitIndex
         && !peer.Flow.IsPaused
         && state.IsHeard(peer);
 
-    /// <summary>A voter with a higher priority is there, and will take over.</summary>
-    private bool IsAnotherWanted(Leadership leadership)
+    /// <summary>
+    /// True if a reachable voter has a higher priority than this leader, and leadership is to be transferred to it. The stream stays awake
+    /// until then.
+    /// </summary>
+    private bool IsPreferredLeaderReachable(Leadership leadership)
     {
         if (state.Options.PrioritySwitchAfter == TimeSpan.Zero || state.Options.ManualElection)
         {

@@ -235,7 +235,7 @@ internal sealed partial class RaftState
                 return false;
             }
 
-            return Incarnations.OwnTenure is { } tenure ? tenure.IsBehind(Log.Last) : Options.Membership.Members.IsEmpty;
+            return Incarnations.OwnTenure is { } tenure ? tenure.IsLaterThan(Log.Last) : Options.Membership.Members.IsEmpty;
         }
     }
 

@@ -12,57 +12,128 @@ internal class WriteSession(
     Database db, Lock gate, ContentDigest digest, IRedoLog redo, long maxSteps, FailureLatch failure, CancellationToken closing)
     : Session(db, gate, maxSteps, failure, closing)
 {
+    /// <summary>
+    /// The savepoint that undoes the whole command. It is opened only at the command's first write or nested transaction.
+    /// </summary>
     private readonly Savepoint _command = new(db, "command");
+
+    /// <summary>The savepoint around each write after the command's first, which undoes only that statement if it fails.</summary>
     private readonly Savepoint _statement = new(db, "statement");
+
+    /// <summary>
+    /// The savepoint of a transaction that the handler begins within its command. It is opened once for each of <see cref="_openNested"/>.
+    /// </summary>
     private readonly Savepoint _nested = new(db, "nested");
+
+    /// <summary>The transactions that the handler has begun within this command and not ended yet, outermost first.</summary>
     private readonly List<NestedStart> _openNested = [];
-    private ContentDigest.Mark _start;
-    private long _redoStart;
-    private ulong _firstSeed;
-    private int? _thread;
+
+    /// <summary>The state of the content digest when the command began, to which an undo returns.</summary>
+    private ContentDigest.Mark _digestAtStart;
+
+    /// <summary>The length of the redo log when the command began, to which an undo truncates it.</summary>
+    private long _redoLengthAtStart;
+
+    /// <summary>
+    /// The seed of the random functions when the command began. If the seed differs at its end, the command has drawn a random number.
+    /// </summary>
+    private ulong _seedAtStart;
+
+    /// <summary>
+    /// The managed thread that began the latest command, which alone may use the connection until that ends; null before the first command.
+    /// </summary>
+    private int? _commandThreadId;
+
+    /// <summary>True once the current command has opened its savepoint, which then has to be released or rolled back at its end.</summary>
     private bool _hasWritten;
+
+    /// <summary>
+    /// True during the store's own command (<see cref="BeginOwnCommand"/>), which is never rolled back, and so writes without savepoints.
+    /// </summary>
     private bool _isNeverUndone;
+
+    /// <summary>True if the running version raise has turned foreign keys off, so that all of them are checked at its end.</summary>
     private bool _hasSuspendedForeignKeys;
+
+    /// <summary>
+    /// True if this command has run ANALYZE, or changed the schema of a database with statistics. The schema is then reloaded after such
+    /// statements and after an undo, so that all members choose the same query plans.
+    /// </summary>
     private bool _hasChangedPlans;
+
+    /// <summary>True if a statement of this command has tried to change the schema, even if that was rolled back.</summary>
     private bool _hasChangedSchema;
 
-    // The corruption that a full-text index has reported in this command.
+    /// <summary>
+    /// The corruption that a full-text index has reported in this command; null if none has. It aborts the command, even if the handler
+    /// catches it.
+    /// </summary>
     private SqliteException? _indexError;
+
+    /// <summary>
+    /// True if the handler has let the <see cref="FatalError"/> escape. The command has then already failed with it, and <see cref="End"/>
+    /// need not throw it again.
+    /// </summary>
     private bool _isFatalErrorUncaught;
 
-    /// <summary>Null unless the running raise is an attempt, which is not in the log yet.</summary>
+    /// <summary>
+    /// Tells whether the running version raise has been called off, which interrupts its SQL. Null unless that raise is a migration
+    /// attempt, which is not in the log yet.
+    /// </summary>
     public Func<bool>? IsRaiseCancelled { get; set; }
 
-    /// <summary>The last command or raise has drawn a random number.</summary>
+    /// <summary>True if the last command or version raise that ended has drawn a random number.</summary>
     public bool HasUsedRandomness { get; private set; }
 
-    /// <summary>Whether its writes may take any number of steps. Each command begins with false.</summary>
+    /// <summary>True if the current command is exempt from the limit on SQLite's steps. Each command begins with false.</summary>
     public bool IsUnlimited { get; set; }
 
-    /// <summary>A conflict with the resolution ROLLBACK has ended SQLite's transaction. The command can only be undone.</summary>
+    /// <summary>
+    /// True if a conflict with the resolution ROLLBACK has ended SQLite's transaction in this command. The command can then only be undone.
+    /// </summary>
     public bool HasRolledBack { get; private set; }
 
+    /// <summary>The running hash of the database's content, which follows this session's writes and rollbacks.</summary>
     public ContentDigest Digest => digest;
 
+    /// <summary>Switches the connection's options that statements depend on, such as the enforcement of foreign keys.</summary>
     protected OptionSwitch Options { get; } = new(db);
 
+    /// <summary>The bytes that SQL has produced, including the texts and blobs by which writes have made rows grow.</summary>
     protected override long ProducedBytes => base.ProducedBytes + digest.AddedBytes;
 
-    /// <summary>An error that other members may not meet at the same point, so that no result may depend on it.</summary>
+    /// <summary>
+    /// The error that aborts the command even if its handler catches it; null if there is none. Other members may not meet it at the same
+    /// point, so no result may depend on it.
+    /// </summary>
     protected Exception? FatalError => Interruption ?? _indexError;
 
-    /// <summary>A statement of this command has tried to change the schema or its statistics, even if that was rolled back.</summary>
+    /// <summary>
+    /// True if a statement of this command has tried to change the schema or its statistics, even if that was rolled back.
+    /// </summary>
     protected bool HasRunDefinition => _hasChangedSchema || _hasChangedPlans;
 
+    /// <summary>
+    /// Begins a command or version raise on the calling thread. It resets the state of the previous one, notes the point to which an undo
+    /// returns, and gives SQL functions the entry's time and random seed, so that all members compute the same values.
+    /// </summary>
     public void Begin(Phase phase, EntryId id, DateTimeOffset now)
     {
         EndUnitOfWork();
         CloseReaders();
-        (Phase, Now, NowOfThread, _thread, _hasWritten) = (phase, now, now, Environment.CurrentManagedThreadId, false);
-        (_indexError, _isFatalErrorUncaught, _hasChangedPlans, _isNeverUndone) = (null, false, false, false);
-        (_start, _redoStart) = (digest.MarkCommand(), redo.Length);
+        Phase = phase;
+        Now = now;
+        NowOfThread = now;
+        _commandThreadId = Environment.CurrentManagedThreadId;
+        _hasWritten = false;
+        _indexError = null;
+        _isFatalErrorUncaught = false;
+        _hasChangedPlans = false;
+        _isNeverUndone = false;
+        _digestAtStart = digest.MarkCommand();
+        _redoLengthAtStart = redo.Length;
         Functions.BeginCommand(id, now);
-        _firstSeed = Functions.Seed;
+        _seedAtStart = Functions.Seed;
         _hasChangedSchema = false;
         IsUnlimited = false;
         HasRolledBack = false;
@@ -79,6 +150,10 @@ internal class WriteSession(
         _isNeverUndone = true;
     }
 
+    /// <summary>
+    /// Ends the command or version raise, and keeps or undoes its writes. Even with <paramref name="keepChanges"/>, they are undone and the
+    /// method throws if the command has met a fatal error, left a transaction open, or violates a foreign key.
+    /// </summary>
     /// <exception cref="CommandAbortedException">The handler has caught an error that fails its command.</exception>
     public void End(bool keepChanges)
     {
@@ -87,11 +162,17 @@ internal class WriteSession(
         Exception? unfinished = keepChanges ? FindUnfinished() : null;
         _openNested.Clear();
         EndUnitOfWork();
-        Exception? fatal = HasRolledBack && !keepChanges ? null : FatalError ?? unfinished;
-        HasUsedRandomness = Functions.Seed != _firstSeed;
+
+        // A conflict that has rolled back the transaction is an ordinary rejection, unless the handler has caught it and continued.
+        bool isRejectedByConflict = HasRolledBack && !keepChanges;
+        Exception? fatal = isRejectedByConflict ? null : FatalError ?? unfinished;
+        HasUsedRandomness = Functions.Seed != _seedAtStart;
         FollowsSqlite = false;
-        (Phase, Now, NowOfThread, Interruption) = (Phase.Reading, null, null, null);
-        object? orphans = isRaise ? EndVersionRaise(keepChanges && fatal is null) : null;
+        Phase = Phase.Reading;
+        Now = null;
+        NowOfThread = null;
+        Interruption = null;
+        object? violatingTable = isRaise ? EndVersionRaise(keepChanges && fatal is null) : null;
         if (keepChanges && Database.HasDeferredViolations)
         {
             // Each kind of command checks this itself. One that has failed to must not make the commit of the whole batch fail.
@@ -103,7 +184,7 @@ internal class WriteSession(
             Options.ForgetDeferredViolations();
         }
 
-        if (!keepChanges || fatal is not null || orphans is not null)
+        if (!keepChanges || fatal is not null || violatingTable is not null)
         {
             Undo();
         }
@@ -112,9 +193,9 @@ internal class WriteSession(
             Database.Step(_command.Release);
         }
 
-        if (orphans is not null)
+        if (violatingTable is not null)
         {
-            throw new CommandAbortedException($"OnVersionRaised has left rows in the table {orphans} that violate a foreign key.");
+            throw new CommandAbortedException($"OnVersionRaised has left rows in the table {violatingTable} that violate a foreign key.");
         }
 
         digest.ComputeStale();
@@ -125,8 +206,9 @@ internal class WriteSession(
     }
 
     /// <summary>
-    /// Makes the planner know exactly what a new connection would read from the file. SQLite itself keeps statistics after their rollback,
-    /// and the size of a table after that has been emptied, so a member that has restarted would choose other plans.
+    /// Drops the cached statements and reloads the schema, so that the planner knows exactly what a new connection would read from the
+    /// file. SQLite itself keeps statistics after their rollback, and the size of a table after that has been emptied, so a member that has
+    /// restarted would choose other plans.
     /// </summary>
     public void ReloadSchema()
     {
@@ -140,16 +222,19 @@ internal class WriteSession(
         CheckAccess();
         if (!_hasWritten)
         {
-            Run(_command.Begin);
+            StepOrFail(_command.Begin);
             _hasWritten = true;
         }
 
-        Run(_nested.Begin);
+        StepOrFail(_nested.Begin);
         _openNested.Add(new NestedStart(digest.MarkStatement(), redo.Length));
         return _openNested[^1];
     }
 
-    /// <summary>Also ends those that began after it. It does nothing once the whole command is ended or certain to be undone.</summary>
+    /// <summary>
+    /// Commits or rolls back a transaction that <see cref="BeginNested"/> began, together with those begun after it. It does nothing once
+    /// the whole command has ended or is certain to be undone.
+    /// </summary>
     public virtual void EndNested(NestedStart start, bool keepChanges)
     {
         int index = _openNested.LastIndexOf(start);
@@ -161,7 +246,7 @@ internal class WriteSession(
         CheckAccess();
         for (int inner = _openNested.Count - 1; inner > index; inner--)
         {
-            Run(_nested.Release);
+            StepOrFail(_nested.Release);
         }
 
         _openNested.RemoveRange(index, _openNested.Count - index);
@@ -175,10 +260,10 @@ internal class WriteSession(
             }
         }
 
-        Run(_nested.Release);
+        StepOrFail(_nested.Release);
     }
 
-    /// <summary>The rest of the command runs under the rules of a version raise: it may change the schema, and has no step limit.</summary>
+    /// <summary>Runs the rest of the command under the rules of a version raise: it may change the schema, and has no step limit.</summary>
     public void AllowSchemaChanges() => Phase = Phase.VersionRaise;
 
     /// <summary>
@@ -186,19 +271,20 @@ internal class WriteSession(
     /// </summary>
     public void Adopt(in StatementContext context)
     {
-        (Now, Functions.State) = (context.Now, context.Functions);
+        Now = context.Now;
+        Functions.State = context.Functions;
         if (Phase == Phase.VersionRaise)
         {
             Options.Set(context.Options);
 
-            // Otherwise the draft has decided whether the commit may leave orphans.
+            // Otherwise the draft has decided whether the commit may leave rows that violate a foreign key.
             _hasSuspendedForeignKeys |= context.Options.HasFlag(SqlOptions.IgnoresForeignKeys) && !FollowsSqlite;
         }
     }
 
     /// <summary>
-    /// Runs <see cref="RowChange"/>s within a command. They have passed the checks, and include the effects of triggers and foreign keys,
-    /// so all those are off meanwhile.
+    /// Calls a function that writes <see cref="RowChange"/>s within a command, with checks, triggers and foreign keys turned off. The
+    /// changes have already passed those checks, and include the effects of triggers and foreign keys.
     /// </summary>
     public T WriteRows<T>(Func<T> write)
     {
@@ -219,12 +305,18 @@ internal class WriteSession(
     /// <summary>A random GUID that all members of that stream compute alike.</summary>
     public Guid NewGuid(StreamId stream) => Functions.NewGuid(stream);
 
-    /// <summary>The command has thrown this.</summary>
+    /// <summary>
+    /// Notes an exception that the command's handler has let escape. If it is the <see cref="FatalError"/>, <see cref="End"/> does not
+    /// throw it a second time.
+    /// </summary>
     public void OnUncaught(Exception exception) => _isFatalErrorUncaught |= exception == FatalError;
 
+    /// <summary>
+    /// Throws if the connection may not be used now. In particular, only the thread that applies a command may use it during that command.
+    /// </summary>
     public override void CheckAccess()
     {
-        if (Phase != Phase.Reading && _thread is { } thread && thread != Environment.CurrentManagedThreadId)
+        if (Phase != Phase.Reading && _commandThreadId is { } thread && thread != Environment.CurrentManagedThreadId)
         {
             throw new InvalidOperationException(
                 "The connection was used from another thread while a command is applied. Use it only within Apply and queries.");
@@ -233,6 +325,10 @@ internal class WriteSession(
         base.CheckAccess();
     }
 
+    /// <summary>
+    /// Prepares the session to run a statement. If that is a pragma that turns foreign keys on or off, the session switches them, and
+    /// remembers a suspension for the check at the end of the version raise.
+    /// </summary>
     public override void Start(Statement statement)
     {
         base.Start(statement);
@@ -243,7 +339,11 @@ internal class WriteSession(
         }
     }
 
-    /// <summary>Runs a statement to its end, so that its errors appear now, whatever becomes of the rows that it returns.</summary>
+    /// <summary>
+    /// Runs a writing statement atomically, and records it in the redo log. It runs to its end at once, so that its errors appear now,
+    /// whether or not the caller reads the <paramref name="rows"/> that it returns (null if there are none). A statement that fails is
+    /// rolled back.
+    /// </summary>
     /// <returns>The number of changed rows; -1 for a change of the schema or its statistics.</returns>
     public virtual int Write(Statement statement, out Queue<object[]>? rows)
     {
@@ -255,11 +355,10 @@ internal class WriteSession(
             _hasChangedPlans = true;
         }
 
-        // Without a savepoint, SQLite keeps part of a statement after some errors, and does not say which part.
-        Savepoint? savepoint = _isNeverUndone ? null : _hasWritten ? _statement : _command;
+        Savepoint? savepoint = SavepointForNextWrite();
         if (savepoint is not null)
         {
-            Run(savepoint.Begin);
+            StepOrFail(savepoint.Begin);
             _hasWritten = true;
         }
 
@@ -279,7 +378,8 @@ internal class WriteSession(
             rows = null;
             while (Read(statement) is { } row)
             {
-                (rows ??= new()).Enqueue(row);
+                rows ??= new();
+                rows.Enqueue(row);
             }
 
             if (digest.HasLargestRowid)
@@ -288,7 +388,7 @@ internal class WriteSession(
             }
 
             int changes = statement.ChangesPlans ? -1 : sqlite3_changes(Database.Handle);
-            Complete(statement, changes, reloads);
+            OnStatementSucceeded(statement, changes, reloads);
             redo.Add(statement, context with { UsesSqliteChanges = usesSqliteChanges });
             return changes;
         }
@@ -324,18 +424,23 @@ internal class WriteSession(
             Functions.UseOwnChanges();
             if (savepoint == _statement && Failure.First is null && Interruption is null)
             {
-                Run(savepoint.Release);
+                StepOrFail(savepoint.Release);
             }
         }
     }
 
+    /// <summary>
+    /// Decides what an error of a statement means: an ordinary error that all members meet alike, a reason to abort the command, or a
+    /// failure of this member's store.
+    /// </summary>
     public override void Classify(Exception error)
     {
         switch (error)
         {
             case SqliteException { SqliteErrorCode: ResultCodes.Full } when IsRaiseCancelled is not null && !digest.HasLargestRowid:
                 // All members run this attempt at once, and it can still be undone. As the store's failure it would stop them all.
-                throw Interruption ??= new CommandAbortedException("The disk is full.", error);
+                Interruption ??= new CommandAbortedException("The disk is full.", error);
+                throw Interruption;
             case SqliteException { SqliteErrorCode: ResultCodes.Constraint } conflict when !Database.IsInTransaction:
                 // Every member meets it alike. Undoing the command restores the earlier ones of its batch.
                 Interruption ??= Rejections.Marked(conflict);
@@ -358,10 +463,16 @@ internal class WriteSession(
         }
     }
 
-    // The runtime's records, and the indexes of virtual tables, depend on where each member's batches have ended.
+    /// <summary>
+    /// True for the tables of which ANALYZE may gather statistics: only the application's content. The runtime's records and the indexes of
+    /// virtual tables depend on where each member's batches have ended.
+    /// </summary>
     protected override bool IsAnalyzed(string table) => digest.IsContent(table);
 
-    // A faster member may finish in time, so this must be no rejection, and no error that a handler can ignore.
+    /// <summary>
+    /// Aborts the command when an SQL function has run out of time. A faster member may finish in time, so the timeout must be neither a
+    /// rejection nor an error that a handler can ignore.
+    /// </summary>
     protected override void OnTimeout(string message)
     {
         if (Phase != Phase.Reading)
@@ -370,42 +481,79 @@ internal class WriteSession(
         }
     }
 
-    protected override Exception? WhyStop() => Phase == Phase.Command && !IsUnlimited && Meter.Steps > MaxSteps
-        ? new CommandAbortedException(
-            $"The command's SQL was interrupted after {MaxSteps} steps. If it is not endless, split the command or raise MaxCommandSteps.")
-        : Phase == Phase.VersionRaise && IsRaiseCancelled?.Invoke() == true ? new CommandAbortedException("The migration was called off.")
-        : base.WhyStop();
+    /// <summary>
+    /// Returns the error that interrupts the running SQL; null lets it continue. Beside the reasons of any session, it stops a command that
+    /// exceeds the step limit, and a migration attempt that has been called off.
+    /// </summary>
+    protected override Exception? WhyStop()
+    {
+        if (Phase == Phase.Command && !IsUnlimited && Meter.Steps > MaxSteps)
+        {
+            return new CommandAbortedException(
+                $"The command's SQL was interrupted after {MaxSteps} steps. "
+                + "If it is not endless, split the command or raise MaxCommandSteps.");
+        }
+
+        if (Phase == Phase.VersionRaise && IsRaiseCancelled?.Invoke() == true)
+        {
+            return new CommandAbortedException("The migration was called off.");
+        }
+
+        return base.WhyStop();
+    }
 
     /// <summary>Runs the open readers to their end, because a rollback or a change of the schema or of an option aborts them.</summary>
     protected void BufferReaders() => Readers.ForEach(static reader => reader.Buffer());
 
     /// <summary>
-    /// For a session that has transactions in place of commands: keeps or undoes all writes since the last call. The caller has checked
-    /// that there is no <see cref="FatalError"/>, and that it has not <see cref="HasRunDefinition"/>.
+    /// For a draft, which has transactions in place of commands: keeps or undoes all writes since the last call. The caller has checked
+    /// that there is no <see cref="FatalError"/>, and that <see cref="HasRunDefinition"/> is false.
     /// </summary>
     protected void EndWrites(bool keepChanges)
     {
         _openNested.Clear();
         if (_hasWritten && !keepChanges)
         {
-            RollBack(_command, _start);
+            RollBack(_command, _digestAtStart);
         }
 
         if (_hasWritten)
         {
-            Run(_command.Release);
+            StepOrFail(_command.Release);
         }
 
         _hasWritten = false;
         redo.Truncate(0);
         digest.Rows?.Clear();
-        _start = digest.MarkCommand();
+        _digestAtStart = digest.MarkCommand();
     }
 
+    /// <summary>
+    /// The savepoint that makes the next write atomic; null in the store's own command, which is never undone. The first write of a command
+    /// uses the command's savepoint. Without one, SQLite keeps part of a statement after some errors, and does not say which part.
+    /// </summary>
+    private Savepoint? SavepointForNextWrite()
+    {
+        if (_isNeverUndone)
+        {
+            return null;
+        }
+
+        return _hasWritten ? _statement : _command;
+    }
+
+    /// <summary>
+    /// Returns the error for work that the handler has left unfinished at the end of its command: an open nested transaction, or whatever
+    /// its unit of work reports. Null if there is none.
+    /// </summary>
     private Exception? FindUnfinished() => _openNested.Count > 0
         ? new InvalidOperationException("The handler has left a transaction open. Commit it, or dispose it to roll it back.")
         : UnitOfWork?.FindUnfinished();
 
+    /// <summary>
+    /// Makes <c>changes()</c> use SQLite's own count for the next statement, which calls it from a trigger, a view or a table's definition.
+    /// Setting that count writes temporary rows, so the digest is paused. An error is a failure of the store.
+    /// </summary>
     private void UseSqliteChanges()
     {
         digest.IsPaused = true;
@@ -420,6 +568,10 @@ internal class WriteSession(
         }
     }
 
+    /// <summary>
+    /// Returns the refusal to throw in place of a failed statement's error, if plain SQLite would have kept part of that statement, which
+    /// this session always undoes whole; otherwise null. An error of the check itself is a failure of the store.
+    /// </summary>
     private SqliteException? FindPartialFailure(Statement statement, SqliteException error, long totalBefore)
     {
         try
@@ -433,12 +585,15 @@ internal class WriteSession(
         }
     }
 
+    /// <summary>
+    /// Rolls the database back to a savepoint, which stays open, and the content digest to the mark that was taken with it.
+    /// </summary>
     private void RollBack(Savepoint savepoint, ContentDigest.Mark mark)
     {
         // If the batch has changed the schema, a rollback aborts all readers, and batches differ between members.
         BufferReaders();
         Failure.ThrowIfSet();
-        Run(savepoint.RollBack);
+        StepOrFail(savepoint.RollBack);
         digest.RollBack(mark);
         ForgetIndexSettingsSince(mark);
     }
@@ -465,10 +620,14 @@ internal class WriteSession(
         }
     }
 
+    /// <summary>
+    /// Undoes the current command in the database, the digest and the redo log. If SQLite has already rolled back the whole transaction,
+    /// the batch's earlier commands are run again.
+    /// </summary>
     private void Undo()
     {
-        digest.RollBack(_start);
-        redo.Truncate(_redoStart);
+        digest.RollBack(_digestAtStart);
+        redo.Truncate(_redoLengthAtStart);
         if (!Database.IsInTransaction)
         {
             // Only the store's session has commands to undo. A draft, whose log is of another kind, has transactions instead.
@@ -478,7 +637,7 @@ internal class WriteSession(
         {
             Database.Step(_command.RollBack);
             Database.Step(_command.Release);
-            ForgetIndexSettingsSince(_start);
+            ForgetIndexSettingsSince(_digestAtStart);
             if (_hasChangedPlans)
             {
                 ReloadSchema();
@@ -486,7 +645,10 @@ internal class WriteSession(
         }
     }
 
-    /// <summary>Restores what the batch held before the interrupted command. The sums in memory still include it.</summary>
+    /// <summary>
+    /// Begins a new transaction and runs the batch's earlier statements again, each with its recorded time, random state and options, after
+    /// SQLite has rolled them back together with an interrupted command. The digest still includes them, so it is paused meanwhile.
+    /// </summary>
     private void RedoBatch(RedoLog batch)
     {
         ReloadSchema();
@@ -500,7 +662,8 @@ internal class WriteSession(
             {
                 Database.BindValues(statement, values);
                 Database.Step(_statement.Begin);
-                (ClockVfs.Now, Functions.State) = (context.Now, context.Functions);
+                ClockVfs.Now = context.Now;
+                Functions.State = context.Functions;
                 if (context.UsesSqliteChanges)
                 {
                     Functions.UseSqliteChanges();
@@ -529,7 +692,11 @@ internal class WriteSession(
         digest.IsPaused = false;
     }
 
-    private void Complete(Statement statement, int changes, bool reloads)
+    /// <summary>
+    /// Updates the session after a write has succeeded. A change of rows sets the count for <c>changes()</c>. A change of the schema or its
+    /// statistics (<paramref name="changes"/> is -1) drops the cached statements, reloads the schema if needed, and informs the digest.
+    /// </summary>
+    private void OnStatementSucceeded(Statement statement, int changes, bool reloads)
     {
         if (changes >= 0)
         {
@@ -557,22 +724,34 @@ internal class WriteSession(
         }
     }
 
-    /// <summary>Returns the name of a table that violates a foreign key, if there is one.</summary>
+    /// <summary>
+    /// Restores the connection's options after a version raise. If the raise is to be kept and has turned foreign keys off, it checks them
+    /// all, and returns the name of a table that violates one; otherwise null.
+    /// </summary>
     private object? EndVersionRaise(bool keepChanges)
     {
         Cache.Clear();
         Options.Set(SqlOptions.None);
-        object? orphans = keepChanges && _hasSuspendedForeignKeys
-            && Database.Query("SELECT \"table\" FROM pragma_foreign_key_check LIMIT 1") is [[var table]] ? table : null;
+        object? violatingTable = null;
+        if (keepChanges && _hasSuspendedForeignKeys
+            && Database.Query("SELECT \"table\" FROM pragma_foreign_key_check LIMIT 1") is [[var table]])
+        {
+            violatingTable = table;
+        }
+
         _hasSuspendedForeignKeys = false;
-        return orphans;
+        return violatingTable;
     }
 
-    private void Run(nint own)
+    /// <summary>
+    /// Runs one of the session's own prepared savepoint statements. An error is recorded as a failure of the store, since the state of the
+    /// transaction is then unknown.
+    /// </summary>
+    private void StepOrFail(nint statement)
     {
         try
         {
-            Database.Step(own);
+            Database.Step(statement);
         }
         catch (SqliteException e)
         {
@@ -581,20 +760,29 @@ internal class WriteSession(
         }
     }
 
-    /// <summary>Where a nested transaction began. Two at the same point are still different ones.</summary>
+    /// <summary>
+    /// The point at which a nested transaction began, to which its rollback returns. It is compared by reference, since two transactions
+    /// may begin at the same point.
+    /// </summary>
     public sealed class NestedStart(ContentDigest.Mark digest, long redoLength)
     {
+        /// <summary>The state of the content digest when the nested transaction began.</summary>
         public ContentDigest.Mark Digest => digest;
 
+        /// <summary>The length of the redo log when the nested transaction began.</summary>
         public long RedoLength => redoLength;
     }
 
+    /// <summary>The three prepared statements of a named savepoint. They are kept, because nearly every write uses them.</summary>
     private sealed class Savepoint(Database db, string name)
     {
+        /// <summary>The prepared statement that opens the savepoint.</summary>
         public nint Begin { get; } = db.Keep($"SAVEPOINT {name}");
 
+        /// <summary>The prepared statement that undoes the writes since the savepoint, which stays open.</summary>
         public nint RollBack { get; } = db.Keep($"ROLLBACK TO {name}");
 
+        /// <summary>The prepared statement that closes the savepoint, and keeps its writes in the surrounding transaction.</summary>
         public nint Release { get; } = db.Keep($"RELEASE {name}");
     }
 }

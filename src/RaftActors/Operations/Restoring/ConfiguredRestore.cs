@@ -22,32 +22,55 @@ namespace RaftActors.Internal.Operations.Restoring;
 internal sealed class ConfiguredRestore(ExtendedActorSystem system, NodeEnvironment environment, RestoreSettings restore)
     : IProgress<BackupProgress>
 {
-    private static readonly TimeSpan ReportEvery = TimeSpan.FromSeconds(10);
+    /// <summary>The least time between two log lines about the restore's progress.</summary>
+    private static readonly TimeSpan ReportInterval = TimeSpan.FromSeconds(10);
 
-    /// <summary>The operator's clock may be so far ahead of this node's.</summary>
+    /// <summary>
+    /// How far the operator's clock may be ahead of this node's. A moment that is further in the future is refused as a mistake.
+    /// </summary>
     private static readonly TimeSpan MaxClockError = TimeSpan.FromMinutes(1);
 
     private readonly ILoggingAdapter _log = Logging.GetLogger(system, typeof(ConfiguredRestore));
-    private readonly string _moment = Moments.Text(restore.Until);
-    private TimeSpan _reportedAt = environment.Clock.Now - ReportEvery;
+
+    /// <summary>The moment to restore, formatted for messages.</summary>
+    private readonly string _momentText = Moments.Text(restore.Until);
+
+    /// <summary>
+    /// When progress was last logged, on the node's clock. It starts one interval in the past, so that the first report is logged.
+    /// </summary>
+    private TimeSpan _reportedAt = environment.Clock.Now - ReportInterval;
 
     private RaftSettings Settings => environment.Settings;
 
-    private string StateDirectory => environment.StateDirectory is { Length: > 0 } folder ? folder : throw new RaftConfigurationException(
-        CopyMarker.DirectoryKey, null, $"must be set for {RestoreSettings.UntilKey}, so that the node remembers its restore");
+    /// <summary>
+    /// The folder in which the node records its restores. Throws if none is configured, because the node would then restore again at every
+    /// start.
+    /// </summary>
+    private string StateDirectory => environment.StateDirectory is { Length: > 0 } folder
+        ? folder
+        : throw new RaftConfigurationException(
+            CopyMarker.DirectoryKey, null, $"must be set for {RestoreSettings.UntilKey}, so that the node remembers its restore");
 
+    /// <summary>
+    /// This node's ID and the addresses of its cluster, as they are left in the backup folder after a restore. The receipt outlives the
+    /// node's disk, and keeps the same restore from being run again.
+    /// </summary>
     private RestoreReceipt Receipt => new(Settings.NodeId.Value, Settings.Nodes.ToDictionary(n => n.Key.Value, n => n.Value));
 
+    /// <summary>
+    /// Restores the node to the configured moment, unless there is a reason against it, which is logged. In both cases the moment is
+    /// recorded as done, so that the setting has no effect at later starts.
+    /// </summary>
     /// <exception cref="BackupException">The backups do not have the moment, or a folder cannot be used.</exception>
-    /// <exception cref="RaftConfigurationException">A setting does not allow it.</exception>
+    /// <exception cref="RaftConfigurationException">A setting does not allow the restore.</exception>
     public async Task RunAsync()
     {
         try
         {
             RestoreRecord record = await OwnThread.Run(() => RestoreRecord.Read(StateDirectory)).ConfigureAwait(false);
-            if (await OwnThread.Run(() => WhyNot(record)).ConfigureAwait(false) is { } reason)
+            if (await OwnThread.Run(() => WhyNotRestore(record)).ConfigureAwait(false) is { } reason)
             {
-                BackupLogLines.NotRestoredAgain(_log, Settings.NodeId, _moment, reason);
+                BackupLogLines.NotRestoredAgain(_log, Settings.NodeId, _momentText, reason);
             }
             else
             {
@@ -55,51 +78,85 @@ internal sealed class ConfiguredRestore(ExtendedActorSystem system, NodeEnvironm
                 await OwnThread.Run(WriteReceipt).ConfigureAwait(false);
             }
 
-            // Also without a restore: the reason against it may pass, and the node has data by then.
-            await (record.Done.Contains(restore.Until) ? Task.CompletedTask : OwnThread.Run(NoteDone)).ConfigureAwait(false);
+            // The moment counts as done even without a restore: the reason against it may pass, and the node has data by then.
+            await (record.Done.Contains(restore.Until) ? Task.CompletedTask : OwnThread.Run(RecordDone)).ConfigureAwait(false);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            throw new BackupException($"The restore to {_moment} failed: {e.Message.TrimEnd('.')}.", e);
+            throw new BackupException($"The restore to {_momentText} failed: {e.Message.TrimEnd('.')}.", e);
         }
     }
 
+    /// <summary>Logs how much of a stream the restore has written, at most once in each <see cref="ReportInterval"/>.</summary>
     public void Report(BackupProgress value) =>
         Report($"writing stream {value.Stream.Label}: {value.Bytes >> 20} of {value.Stream.Bytes >> 20} MiB");
 
+    /// <summary>
+    /// Logs a line about the restore's progress, unless it is null or the last one was logged less than <see cref="ReportInterval"/> ago.
+    /// </summary>
     private void Report(string? what)
     {
-        if (what is not null && environment.Clock.Now - _reportedAt >= ReportEvery)
+        if (what is not null && environment.Clock.Now - _reportedAt >= ReportInterval)
         {
             _reportedAt = environment.Clock.Now;
             BackupLogLines.RestoreProgress(_log, Settings.NodeId, what);
         }
     }
 
-    private string? WhyNot(RestoreRecord record) => record.Done.Contains(restore.Until) ? "that has been done"
-        : record.Begun == restore.Until ? null
-        : Settings.Join ? "it joins a running cluster"
-        : Settings.Backup is { } backup ? Receipt.WhyNotAgain(backup.Folder, restore.Until)
-        : null;
+    /// <summary>
+    /// Explains why this start must not restore the configured moment: it is done already, the node joins a running cluster, or a receipt
+    /// in the backup folder forbids it. Null if the restore is to run, which an interrupted one always is.
+    /// </summary>
+    private string? WhyNotRestore(RestoreRecord record)
+    {
+        if (record.Done.Contains(restore.Until))
+        {
+            return "that has been done";
+        }
 
+        if (record.Begun == restore.Until)
+        {
+            return null;
+        }
+
+        if (Settings.Join)
+        {
+            return "it joins a running cluster";
+        }
+
+        return Settings.Backup is { } backup ? Receipt.WhyNotAgain(backup.Folder, restore.Until) : null;
+    }
+
+    /// <summary>
+    /// Verifies the configured source, which is a backup file or a backup folder, and writes its state at the configured moment into this
+    /// node. Throws before anything is changed if the moment is in the future or the backups are incomplete.
+    /// </summary>
     private async Task RestoreAsync(RestoreRecord record)
     {
         DateTimeOffset now = environment.Clock.Date;
         if (restore.Until > (now + MaxClockError).ToUnixTimeMilliseconds())
         {
             throw new RaftConfigurationException(
-                RestoreSettings.UntilKey, _moment, $"is in the future: it is {Moments.Text(now.ToUnixTimeMilliseconds())} on this node");
+                RestoreSettings.UntilKey,
+                _momentText,
+                $"is in the future: it is {Moments.Text(now.ToUnixTimeMilliseconds())} on this node");
         }
 
         if (File.Exists(restore.From))
         {
             RestorePlan plan = await BackupFile.VerifyAsync([restore.From], null, CancellationToken.None).ConfigureAwait(false);
-            await WriteAsync(record, plan.WhyIncomplete() is { } gaps ? throw gaps : plan, [], restore.From).ConfigureAwait(false);
+            if (plan.WhyIncomplete() is { } gaps)
+            {
+                throw gaps;
+            }
+
+            await WriteAsync(record, plan, [], restore.From).ConfigureAwait(false);
             return;
         }
 
-        // A node's folder stands for its history.
-        string parent = Path.GetDirectoryName(restore.From) ?? "", name = Path.GetFileName(restore.From);
+        // If the source is one node's subfolder of a backup folder, it selects that node's history in the parent folder.
+        string parent = Path.GetDirectoryName(restore.From) ?? "";
+        string name = Path.GetFileName(restore.From);
         bool namesHistory = FolderLayout.IsNode(name);
         RestoreTarget target = new()
         {
@@ -112,16 +169,20 @@ internal sealed class ConfiguredRestore(ExtendedActorSystem system, NodeEnvironm
             .OpenAsync([namesHistory ? parent : restore.From], target, now, Report, CancellationToken.None).ConfigureAwait(false);
         await using (folder.ConfigureAwait(false))
         {
-            Check(folder);
+            ThrowIfUnsafe(folder);
             string source = $"history {folder.Point.History.Name} in {restore.From}";
             string what = folder.Point.Target.Until is null
                 ? $"the newest state of {source}, which ends at {Moments.Text(folder.Point.Moment)}. Nothing later is included"
-                : $"the state at {_moment}, from {source}";
+                : $"the state at {_momentText}, from {source}";
             await WriteAsync(record, folder.Plan, folder.Undone, what).ConfigureAwait(false);
         }
     }
 
-    private void Check(FolderRestore folder)
+    /// <summary>
+    /// Refuses a restore from a folder, before anything is changed, if the backups have gaps, if they end before the moment while this
+    /// node's data may be newer, or if the nodes of a cluster would each restore from their own files.
+    /// </summary>
+    private void ThrowIfUnsafe(FolderRestore folder)
     {
         if (folder.WhyGaps is { } gaps)
         {
@@ -131,7 +192,7 @@ internal sealed class ConfiguredRestore(ExtendedActorSystem system, NodeEnvironm
         if (folder.Point.Target.Until is null && FolderMemo.HasFailed(StateDirectory))
         {
             throw new BackupException(
-                $"The backups end before {_moment}, and this node's backups were failing when it stopped, so its data may be newer. "
+                $"The backups end before {_momentText}, and this node's backups were failing when it stopped, so its data may be newer. "
                 + "Nothing was changed. Start without this setting until the backups work again, or accept the loss with the time "
                 + $"{Moments.Text(folder.Point.Moment)}.");
         }
@@ -146,25 +207,29 @@ internal sealed class ConfiguredRestore(ExtendedActorSystem system, NodeEnvironm
         }
     }
 
+    /// <summary>
+    /// Writes a verified plan into this node's storage. First it moves the old data aside and records that the restore has begun, unless an
+    /// interrupted start has already done so. <paramref name="what"/> describes the restored state for the log.
+    /// </summary>
     private async Task WriteAsync(RestoreRecord record, RestorePlan plan, UndoneMigration[] undone, string what)
     {
         DeclaredMembers declared = system.Settings.Setup.Get<DeclaredMembers>().GetOrElse(new());
         RestoreOptions options = new()
         {
             // A rehearsal at other addresses, and a later restore of the same state, are other clusters.
-            Label = $"{_moment} {string.Join(' ', Settings.Nodes.OrderBy(node => node.Key).Select(node => node.Value))}",
+            Label = $"{_momentText} {string.Join(' ', Settings.Nodes.OrderBy(node => node.Key).Select(node => node.Value))}",
             StreamMembers = declared.Streams.Where(stream => plan.Streams.Any(held => held.Id == stream.Key)).ToDictionary(),
             Undone = undone,
             MayBeComplete = record.Begun == restore.Until,
         };
 
-        // It throws if the members are impossible, while the old data is still in place.
+        // The constructor throws if the members are impossible, while the old data is still in place.
         _ = new RestoredCluster(plan, Settings.NodeId, Settings, options);
-        string[] aside = options.MayBeComplete ? [] : await OwnThread.Run(Begin).ConfigureAwait(false);
+        string[] aside = options.MayBeComplete ? [] : await OwnThread.Run(MoveOldDataAside).ConfigureAwait(false);
         BackupLogLines.Restoring(_log, Settings.NodeId, aside is [] ? what : $"{what}. The old data is in {string.Join(", ", aside)}");
         await NodeRestore.RunAsync(system, () => Task.FromResult(plan), options, this, CancellationToken.None).ConfigureAwait(false);
 
-        string[] Begin()
+        string[] MoveOldDataAside()
         {
             string[] moved = OldData.MoveAside(system.Settings.Config, environment, restore.Until);
             new RestoreRecord { Done = record.Done, Begun = restore.Until }.Write(StateDirectory);
@@ -172,6 +237,9 @@ internal sealed class ConfiguredRestore(ExtendedActorSystem system, NodeEnvironm
         }
     }
 
+    /// <summary>
+    /// Leaves the <see cref="Receipt"/> of this restore in the node's backup folder, if it has one. A failure is only logged.
+    /// </summary>
     private void WriteReceipt()
     {
         try
@@ -188,7 +256,8 @@ internal sealed class ConfiguredRestore(ExtendedActorSystem system, NodeEnvironm
         }
     }
 
-    private void NoteDone()
+    /// <summary>Records in the state directory that the configured moment is done, so that no later start restores it again.</summary>
+    private void RecordDone()
     {
         RestoreRecord record = RestoreRecord.Read(StateDirectory);
         (record with { Done = [.. record.Done, restore.Until], Begun = null }).Write(StateDirectory);

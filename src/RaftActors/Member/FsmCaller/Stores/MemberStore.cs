@@ -6,50 +6,85 @@ using RaftActors.Internal.Diagnostics.Resources;
 namespace RaftActors.Internal.Members.FsmCaller.Stores;
 
 /// <summary>
-/// A state machine's <see cref="IStateStore"/> as the runtime uses it. Whatever the engine throws becomes a
-/// <see cref="StoreFailedException"/>. Only the caller of the state machine uses it.
+/// A state machine's <see cref="IStateStore"/> (its storage engine) and the member's folder for it, as the runtime uses them. Whatever the
+/// engine throws becomes a <see cref="StoreFailedException"/>. Only the actor that calls the state machine uses it.
 /// </summary>
 internal sealed class MemberStore(IStateOnDisk machine) : IRecordStore, IDisposable
 {
+    /// <summary>The open storage engine; null while no store is open.</summary>
     private IStateStore? _engine;
-    private StoreFolder? _folder;
-    private bool _isForeign;
-    private Volume? _disk;
-    private OpenFiles? _opening;
 
-    // Also set where a sync ends, beside the actor.
+    /// <summary>The member's folder, which holds the store and its lock; null until <see cref="TryOpen"/>.</summary>
+    private StoreFolder? _folder;
+
+    /// <summary>
+    /// True if the store in the folder does not belong to this member's journal. It may hold the only copy of another history, so it is set
+    /// aside instead of deleted when it is replaced.
+    /// </summary>
+    private bool _isForeign;
+
+    /// <summary>The volume of the state directory, whose free space is checked before an import; null until <see cref="Admit"/>.</summary>
+    private Volume? _disk;
+
+    /// <summary>The node's count of open files, while descriptors are set aside there for opening this store; otherwise null.</summary>
+    private OpenFiles? _descriptorClaim;
+
+    /// <summary>
+    /// The first error of the open engine, after which the store must not be used; null while it works. It is volatile, because a sync may
+    /// end and set it on another thread than the actor's.
+    /// </summary>
     private volatile Exception? _failure;
 
-    /// <summary>Opens the engine. A simulation, in which nothing may finish on another thread, puts a wrapper here.</summary>
+    /// <summary>
+    /// The function that opens the engine in a directory. A simulation, in which nothing may finish on another thread, replaces it with one
+    /// that wraps the engine.
+    /// </summary>
     public Func<string, IStateStore> OpenEngine { get; set; } = machine.OpenStore;
 
+    /// <summary>The state machine whose state is in this store.</summary>
     public IStateOnDisk Machine => machine;
 
-    /// <summary>Null while it works.</summary>
+    /// <summary>The store's failure, whether a call has met it or the engine reports it; null while the store works.</summary>
     public StoreFailedException? Failure => (_failure ?? _engine?.Failure) is { } cause ? new(cause) : null;
 
-    /// <summary>Null unless the engine offers that. A simulation's wrapper is passed by, because queries start no task.</summary>
+    /// <summary>
+    /// The engine as a store with interruptible queries; null if it is none, or is closed. A simulation's wrapper is bypassed, because
+    /// queries start no task.
+    /// </summary>
     public IQueryStore? Queries => (_engine is IStoreWrapper wrapper ? wrapper.Engine : _engine) as IQueryStore;
 
-    /// <inheritdoc cref="Queries"/>
+    /// <summary>The engine as a store that supports an operator's SQL; null if it is none, or is closed.</summary>
     public IOperatedStore? Operated => Queries as IOperatedStore;
 
+    /// <summary>The engine's hash of the application's data, without the runtime's records; 0 for an empty store.</summary>
     public ulong Digest => Engine.Digest;
 
-    /// <summary>Only with our own engine. Another one may need a transaction to end on the thread that began it.</summary>
-    public bool MayHoldBatch => Queries is { } queries && Call(queries, static (_, engine) => !engine.NeedsCommit);
+    /// <summary>
+    /// True if the open batch may stay uncommitted for later entries to join it. Only our own engine allows that, and only while it has no
+    /// upkeep that needs a commit. Another engine may need a transaction to end on the thread that began it.
+    /// </summary>
+    public bool MayHoldBatch => Queries is { } queries && CallEngine(queries, static (_, engine) => !engine.NeedsCommit);
 
+    /// <summary>Names the store and its folder, for messages.</summary>
     public string Description => _folder is null ? "the state store" : $"the state store in {_folder.Store}";
 
+    /// <summary>
+    /// The key of the runtime's record with the <see cref="StorePosition"/>, which says up to which entry the store is applied.
+    /// </summary>
     private static ReadOnlySpan<byte> PositionKey => [RecordKeys.Position];
 
+    /// <summary>The open storage engine; throws if no store is open.</summary>
     private IStateStore Engine => _engine ?? throw new InvalidOperationException("The state store is not open.");
 
-    /// <summary>Before <see cref="TryOpen"/>: has the disk watched, and claims file descriptors.</summary>
-    /// <exception cref="OutOfFilesException">Too few are left.</exception>
+    /// <summary>
+    /// Registers the store with its member before <see cref="TryOpen"/>: has the state directory's disk watched, publishes the state
+    /// machine's SQLite settings in the member's status, and at the first start sets file descriptors aside for opening the store.
+    /// </summary>
+    /// <exception cref="OutOfFilesException">Too few file descriptors are left.</exception>
     public void Admit(StreamLink member)
     {
-        member.Resources.Watch(_disk = member.Resources.States);
+        _disk = member.Resources.States;
+        member.Resources.Watch(_disk);
         (machine as IGeneratesKeys)?.Stream = member.Id;
         member.OnDisk = machine;
         member.Status.SqliteVersion = (machine as IStateInSqlite)?.SqliteVersion;
@@ -59,14 +94,20 @@ internal sealed class MemberStore(IStateOnDisk machine) : IRecordStore, IDisposa
         if (!member.Gate.HasRun)
         {
             OpenFiles files = member.Resources.Files;
-            _opening = files.TryBeginOpening(member.Definition.IsDeclared)
+            _descriptorClaim = files.TryBeginOpening(member.Definition.IsDeclared)
                 ? files
                 : throw new OutOfFilesException($"too many open files: {files}");
         }
     }
 
-    /// <summary>Locks the member's folder until <see cref="Close"/>, and opens its store if that belongs to this journal.</summary>
-    /// <returns>Null if the store cannot be used. It is then left as it is until there is a replacement.</returns>
+    /// <summary>
+    /// Locks the member's folder until <see cref="Close"/>, and opens the store in it, if that belongs to this journal and is not older
+    /// than the journal's snapshot.
+    /// </summary>
+    /// <returns>
+    /// The store's position; null if it cannot be used, with the reason in <paramref name="whyNot"/>. It is then left as it is until there
+    /// is a replacement.
+    /// </returns>
     public StorePosition? TryOpen(string folder, RaftCore journal, out string? whyNot)
     {
         _folder = new StoreFolder(folder);
@@ -83,12 +124,13 @@ internal sealed class MemberStore(IStateOnDisk machine) : IRecordStore, IDisposa
         }
 
         Open(_folder.Store);
-        StorePosition? found = Get(PositionKey) is { } bytes ? Call(bytes, static (_, b) => StorePosition.Decode(b)) : null;
+        StorePosition? found = Get(PositionKey) is { } bytes ? CallEngine(bytes, static (_, b) => StorePosition.Decode(b)) : null;
         whyNot = found is null && Digest != 0 ? "it holds data, but no applied index" : found?.WhyForeign(journal);
         if (whyNot is not null && found?.Applied == EntryId.Zero && Digest == 0)
         {
             // A member that has ended before its journal got its first record leaves such a store. There is nothing to keep.
-            (found, whyNot) = (null, null);
+            found = null;
+            whyNot = null;
         }
 
         _isForeign = whyNot is not null;
@@ -103,7 +145,10 @@ internal sealed class MemberStore(IStateOnDisk machine) : IRecordStore, IDisposa
         return null;
     }
 
-    /// <summary>Replaces the member's store with an export, or with an empty one. A store of another history is set aside.</summary>
+    /// <summary>
+    /// Replaces the member's store with an export, or with an empty one if the export is null, and makes it durable at the given position.
+    /// A store of another history is set aside, and <paramref name="onSetAside"/> is told where.
+    /// </summary>
     public async Task ReplaceAsync(StorePosition position, Stream? export, Action<string> onSetAside, CancellationToken cancellation)
     {
         Clear(onSetAside);
@@ -133,7 +178,10 @@ internal sealed class MemberStore(IStateOnDisk machine) : IRecordStore, IDisposa
         await MakeUsableAsync().ConfigureAwait(true);
     }
 
-    /// <summary>Replaces the member's store with an empty one, which no start uses before <see cref="MakeUsableAsync"/>.</summary>
+    /// <summary>
+    /// Replaces the member's store with an empty one and opens that. A restart ignores the new store until <see cref="MakeUsableAsync"/>
+    /// has completed, so a crash while it is filled leaves no half state in use.
+    /// </summary>
     public void OpenEmpty(Action<string> onSetAside)
     {
         try
@@ -148,13 +196,17 @@ internal sealed class MemberStore(IStateOnDisk machine) : IRecordStore, IDisposa
         Open(_folder!.Store);
     }
 
+    /// <summary>Syncs a newly filled store to disk, and only then marks it as one that a restart may use.</summary>
     public async Task MakeUsableAsync()
     {
         await SyncAsync().ConfigureAwait(true);
         _folder!.MarkUsable();
     }
 
-    /// <summary>Gives up what <see cref="OpenEmpty"/> has begun.</summary>
+    /// <summary>
+    /// Closes and deletes the unfinished store that <see cref="OpenEmpty"/> has begun. A store of another history that is still in the
+    /// folder is kept.
+    /// </summary>
     public void Discard()
     {
         Dispose();
@@ -164,7 +216,10 @@ internal sealed class MemberStore(IStateOnDisk machine) : IRecordStore, IDisposa
         }
     }
 
-    /// <summary>True if that failure is damage, and the next start will therefore not use the store.</summary>
+    /// <summary>
+    /// If the failure means that the store is damaged, marks the store so that the next start does not use it. Returns true if it was
+    /// marked; false for any other failure, or if the mark cannot be written.
+    /// </summary>
     public bool TryMarkDamaged(Exception? failure)
     {
         if (failure is not StoreFailedException { IsDamage: true, InnerException: { } damage })
@@ -186,7 +241,7 @@ internal sealed class MemberStore(IStateOnDisk machine) : IRecordStore, IDisposa
     /// <inheritdoc cref="StoreFolder.MeasureStore"/>
     public long Measure() => _folder!.MeasureStore();
 
-    /// <summary>Closes the engine, and lets others into the folder.</summary>
+    /// <summary>Closes the engine, gives back any file descriptors that were set aside, and unlocks the member's folder.</summary>
     public void Close()
     {
         EndOpening();
@@ -211,37 +266,58 @@ internal sealed class MemberStore(IStateOnDisk machine) : IRecordStore, IDisposa
         }
     }
 
+    /// <summary>Begins the engine's transaction for a batch of entries; throws if the store has failed.</summary>
     public void BeginBatch()
     {
         ThrowIfFailed();
-        Call(0, static (engine, _) => engine.BeginBatch());
+        CallEngine(0, static (engine, _) => engine.BeginBatch());
     }
 
+    /// <summary>Begins one command within the open batch, with its entry's ID and its replicated time in UTC ticks.</summary>
     public void BeginCommand(EntryId id, long time) =>
-        Call((id, time), static (engine, command) => engine.BeginCommand(command.id, new DateTimeOffset(command.time, TimeSpan.Zero)));
+        CallEngine((id, time), static (engine, entry) => engine.BeginCommand(entry.id, new DateTimeOffset(entry.time, TimeSpan.Zero)));
 
+    /// <summary>
+    /// Begins the migration to a new version of the state machine within the open batch, with its entry's ID and its replicated time in UTC
+    /// ticks.
+    /// </summary>
     public void BeginVersionRaise(EntryId id, long time) =>
-        Call((id, time), static (engine, raise) => engine.BeginVersionRaise(raise.id, new DateTimeOffset(raise.time, TimeSpan.Zero)));
+        CallEngine((id, time), static (engine, entry) => engine.BeginVersionRaise(entry.id, new DateTimeOffset(entry.time, TimeSpan.Zero)));
 
+    /// <summary>
+    /// Asks the engine whether an exception of a command is a rejection, such as a violated constraint. Returns its message, or null if it
+    /// is none.
+    /// </summary>
     public string? RejectionFor(Exception exception) => Engine.RejectionFor(exception);
 
-    /// <summary>Throws if the store has failed during the command, even if the state machine has caught that exception.</summary>
+    /// <summary>
+    /// Ends the current command, and keeps or undoes its writes. Throws if the store has failed during the command, even if the state
+    /// machine has caught that exception.
+    /// </summary>
     /// <exception cref="CommandAbortedException">The command is undone, and counts as one that has thrown.</exception>
     public void EndCommand(bool keepChanges)
     {
         ThrowIfFailed();
-        Call(keepChanges, static (engine, keep) => engine.EndCommand(keep));
+        CallEngine(keepChanges, static (engine, keep) => engine.EndCommand(keep));
     }
 
+    /// <summary>
+    /// Commits the open batch together with the position up to which it is applied, so that data and position always agree after a crash.
+    /// Only <see cref="SyncAsync"/> makes it durable.
+    /// </summary>
     public void CommitBatch(StorePosition position)
     {
         Span<byte> bytes = stackalloc byte[StorePosition.Size];
         position.Write(bytes);
         Put(PositionKey, bytes);
         ThrowIfFailed();
-        Call(0, static (engine, _) => engine.CommitBatch());
+        CallEngine(0, static (engine, _) => engine.CommitBatch());
     }
 
+    /// <summary>
+    /// Makes the committed batches durable. If that fails, the store has failed, and counts as damaged unless a resource such as disk space
+    /// ran out.
+    /// </summary>
     public async Task SyncAsync()
     {
         ThrowIfFailed();
@@ -260,28 +336,51 @@ internal sealed class MemberStore(IStateOnDisk machine) : IRecordStore, IDisposa
         }
     }
 
+    /// <summary>
+    /// Writes the store's content to a stream, in the form that <see cref="ImportAsync"/> reads. Errors are passed on as they are.
+    /// </summary>
     public Task ExportAsync(Stream destination, CancellationToken cancellation) => Engine.ExportAsync(destination, cancellation);
 
+    /// <summary>Fills the store from an export. Errors are passed on as they are.</summary>
     public Task ImportAsync(Stream source, CancellationToken cancellation) => Engine.ImportAsync(source, cancellation);
 
-    public byte[]? Get(ReadOnlySpan<byte> key) => Call(key, static (engine, k) => engine.Get(k));
+    /// <summary>Reads one of the runtime's own records from the store; null if the key has none.</summary>
+    public byte[]? Get(ReadOnlySpan<byte> key) => CallEngine(key, static (engine, k) => engine.Get(k));
 
+    /// <summary>Writes one of the runtime's own records, as part of the open batch.</summary>
     public void Put(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value) =>
-        Call(new SpanArguments(key, value), static (engine, record) => engine.Put(record.First, record.Second));
+        CallEngine(new SpanArguments(key, value), static (engine, record) => engine.Put(record.First, record.Second));
 
-    public void Delete(ReadOnlySpan<byte> key) => Call(key, static (engine, k) => engine.Delete(k));
+    /// <summary>Deletes one of the runtime's own records, as part of the open batch.</summary>
+    public void Delete(ReadOnlySpan<byte> key) => CallEngine(key, static (engine, k) => engine.Delete(k));
 
+    /// <summary>
+    /// Reads up to <paramref name="limit"/> of the runtime's own records in key order, from one key up to, but not including, another.
+    /// </summary>
     public IReadOnlyList<KeyValuePair<byte[], byte[]>> Scan(ReadOnlySpan<byte> from, ReadOnlySpan<byte> before, int limit) =>
-        Call(new SpanArguments(from, before, limit), static (engine, range) => engine.Scan(range.First, range.Second, range.Limit));
+        CallEngine(
+            new SpanArguments(from, before, limit), static (engine, range) => engine.Scan(range.First, range.Second, range.Limit));
 
+    /// <summary>
+    /// Records that a runtime record in the store cannot be decoded, which fails the store, and returns the exception to throw.
+    /// </summary>
     public Exception Damaged(InvalidDataException cause) => new StoreFailedException(_failure ??= cause);
 
+    /// <summary>
+    /// Closes the engine, if one is open, and forgets its failure. The folder stays locked, and a store may be opened again.
+    /// </summary>
     public void Dispose()
     {
-        (IStateStore? engine, _engine, _failure) = (_engine, null, null);
+        IStateStore? engine = _engine;
+        _engine = null;
+        _failure = null;
         engine?.Dispose();
     }
 
+    /// <summary>
+    /// Closes the engine and empties the member's folder for a new store. A store of another history is moved aside first, and <paramref
+    /// name="onSetAside"/> is told where.
+    /// </summary>
     private void Clear(Action<string> onSetAside)
     {
         Dispose();
@@ -294,7 +393,10 @@ internal sealed class MemberStore(IStateOnDisk machine) : IRecordStore, IDisposa
         _folder!.Clear();
     }
 
-    private void EndOpening() => Interlocked.Exchange(ref _opening, null)?.EndOpening();
+    /// <summary>
+    /// Gives back the file descriptors that <see cref="Admit"/> has set aside for opening the store. Further calls do nothing.
+    /// </summary>
+    private void EndOpening() => Interlocked.Exchange(ref _descriptorClaim, null)?.EndOpening();
 
     private void ThrowIfFailed()
     {
@@ -304,7 +406,11 @@ internal sealed class MemberStore(IStateOnDisk machine) : IRecordStore, IDisposa
         }
     }
 
-    private void Call<T>(T argument, Action<IStateStore, T> call)
+    /// <summary>
+    /// Calls the engine, and turns any exception into the store's failure, except a <see cref="CommandAbortedException"/>, which concerns
+    /// only the command. The argument is passed separately, so that callers need no closure.
+    /// </summary>
+    private void CallEngine<T>(T argument, Action<IStateStore, T> call)
         where T : allows ref struct
     {
         IStateStore engine = Engine;
@@ -318,7 +424,11 @@ internal sealed class MemberStore(IStateOnDisk machine) : IRecordStore, IDisposa
         }
     }
 
-    private TResult Call<T, TResult>(T argument, Func<IStateStore, T, TResult> call)
+    /// <summary>
+    /// Calls the engine for a result, and turns any exception into the store's failure. The argument is passed separately, so that callers
+    /// need no closure.
+    /// </summary>
+    private TResult CallEngine<T, TResult>(T argument, Func<IStateStore, T, TResult> call)
         where T : allows ref struct
     {
         IStateStore engine = Engine;

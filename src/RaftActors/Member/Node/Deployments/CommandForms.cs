@@ -7,41 +7,68 @@ using RaftActors.Internal.Values;
 
 namespace RaftActors.Internal.Members.Node.Deployments;
 
-/// <summary>Gives a proposal the form that the rules at the end of the log ask for, or returns the refusal if it has none.</summary>
+/// <summary>
+/// Rewrites typed commands before they enter the log, so that every member can read them during a rolling deployment: into the form of the
+/// finalized build, or into that of release 0.2.0. A command that has no such form is refused. Only the node's actor uses it.
+/// </summary>
 internal sealed class CommandForms(INode node, FinalizedCodec codec, Func<bool> trustsPeers)
 {
-    private LogRules _atEnd = LogRules.None;
-    private FinalizedForm? _form;
+    /// <summary>
+    /// The rules at the end of the log, under which the current batch of proposals would be applied. <see cref="Begin"/> sets them.
+    /// </summary>
+    private LogRules _rules = LogRules.None;
+
+    /// <summary>
+    /// The form in which the finalized build reads commands under <see cref="_rules"/>; null if this build may write them in its own form.
+    /// </summary>
+    private FinalizedForm? _finalizedForm;
+
+    /// <summary>The cached value of <see cref="TrustsPeers"/>; null until it is first needed in the current batch.</summary>
     private bool? _trustsPeers;
 
-    /// <summary>A member may run release 0.2.0.</summary>
-    public bool IsLegacy => _atEnd.Format == 0;
+    /// <summary>
+    /// True while the log's rules name no format, so that a member may still run release 0.2.0, and commands need that release's format.
+    /// </summary>
+    public bool IsLegacy => _rules.Format == 0;
 
+    /// <summary>
+    /// True if this leader can rely on its followers to have converted the commands that they forward. It is computed at most once for each
+    /// batch.
+    /// </summary>
     private bool TrustsPeers => _trustsPeers ??= trustsPeers();
 
-    /// <summary>Precedes each batch.</summary>
+    /// <summary>
+    /// Prepares for a batch of proposals, with the rules at the end of the log. The finalized form is looked up again only if those have
+    /// changed.
+    /// </summary>
     public void Begin(LogRules atEnd)
     {
-        if (!ReferenceEquals(atEnd, _atEnd))
+        if (!ReferenceEquals(atEnd, _rules))
         {
-            _form = codec.FormUnder(atEnd);
+            _finalizedForm = codec.FormUnder(atEnd);
         }
 
-        (_atEnd, _trustsPeers) = (atEnd, null);
+        _rules = atEnd;
+        _trustsPeers = null;
     }
 
+    /// <summary>
+    /// Replaces the proposal's command with the form that the finalized build reads, where that is needed. Returns null if the proposal may
+    /// proceed, or the refusal if the command has no such form, cannot be read here, or has become too large.
+    /// </summary>
     public ProposalRefused? ToFinalized(PendingProposal proposal)
     {
-        // A client in another process may be of any build.
-        bool isForeign = proposal is ForeignProposal || (proposal is PeerProposal && (_form is not null || !TrustsPeers));
-        if ((_form is null && !isForeign) || IsLegacy || RequiresLaterVersion(proposal.Data))
+        // A client in another process may be of any build, and so may a peer that forwards a command.
+        bool isForeign = proposal is ForeignProposal || (proposal is PeerProposal && (_finalizedForm is not null || !TrustsPeers));
+        bool mayNeedRewrite = _finalizedForm is not null || isForeign;
+        if (!mayNeedRewrite || IsLegacy || RequiresLaterVersion(proposal.Data))
         {
             return null;
         }
 
         try
         {
-            if (codec.Rewrite(proposal.Data, _form) is not { } rewritten)
+            if (codec.Rewrite(proposal.Data, _finalizedForm) is not { } rewritten)
             {
                 return null;
             }
@@ -55,13 +82,23 @@ internal sealed class CommandForms(INode node, FinalizedCodec codec, Func<bool> 
         }
         catch (Exception e) when (e is not OutOfMemoryException)
         {
-            // This member could not apply it. The others may, if they run the finalized build and this member an earlier one.
-            return !isForeign || (_form is { IsRecorded: true } && node.Core.Role != Role.Leader) ? null : new ProposalRefused(
+            // This member cannot read the command. The others may, if they run the finalized build and this member an earlier one.
+            bool othersMayReadIt = _finalizedForm is { IsRecorded: true } && node.Core.Role != Role.Leader;
+            if (!isForeign || othersMayReadIt)
+            {
+                return null;
+            }
+
+            return new ProposalRefused(
                 RefusalCode.VersionNotEffective,
                 $"member {node.Link.Self} cannot read the command; a newer one has to wait until its deployment is finalized. {e.Message}");
         }
     }
 
+    /// <summary>
+    /// Replaces the proposal's command with its form in release 0.2.0, which a member may still run. Returns null if the proposal may
+    /// proceed, or the refusal if the command has no such form or has become too large.
+    /// </summary>
     public ProposalRefused? ToLegacy(PendingProposal proposal)
     {
         try
@@ -78,7 +115,10 @@ internal sealed class CommandForms(INode node, FinalizedCodec codec, Func<bool> 
         }
     }
 
-    // The leader refuses it, unless the version has just become effective.
+    /// <summary>
+    /// True if the command needs a later version of the state machine than the effective one. It is then not rewritten, because the leader
+    /// refuses it, unless that version has just become effective.
+    /// </summary>
     private bool RequiresLaterVersion(ReadOnlyMemory<byte> proposal) =>
-        CommandVersion.Of((CommandEnvelope.TryRead(proposal)?.Command ?? proposal).Span) > _atEnd.Version;
+        CommandVersion.Of((CommandEnvelope.TryRead(proposal)?.Command ?? proposal).Span) > _rules.Version;
 }
