@@ -11,13 +11,13 @@ internal readonly record struct BackupPosition
 
     public required StreamMembership Membership { get; init; }
 
-    /// <summary>The entries up to here may be backed up.</summary>
+    /// <summary>The last index that may be backed up: the commit index, or the applied index for a typed state machine.</summary>
     public required LogIndex Last { get; init; }
 
-    /// <summary>The entries up to here are committed and on this member's disk.</summary>
+    /// <summary>The last index that is both committed and on this member's disk.</summary>
     public required LogIndex Durable { get; init; }
 
-    /// <summary>The log begins after this index.</summary>
+    /// <summary>The index after which the member's log begins. Earlier entries have been compacted.</summary>
     public required LogIndex Base { get; init; }
 
     public required bool HasSnapshot { get; init; }
@@ -28,6 +28,7 @@ internal readonly record struct BackupPosition
     /// <summary>After this time on the node's clock, a follower no longer knows whether its leader has committed more.</summary>
     public required TimeSpan KnownUntil { get; init; }
 
+    /// <summary>True if the member is the stream's leader.</summary>
     public required bool Leads { get; init; }
 
     public required bool IsTyped { get; init; }

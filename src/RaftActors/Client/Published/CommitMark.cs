@@ -6,12 +6,13 @@ namespace RaftActors.Internal.Client.Published;
 /// <param name="Slack">How many milliseconds earlier they may have been committed: 0 on their leader, or <see cref="Unknown"/>.</param>
 internal readonly record struct CommitMark(long Index, long Time, int Slack)
 {
+    /// <summary>The slack of entries that may have been committed at any earlier time, as after a restart or a change of leader.</summary>
     public const int Unknown = int.MaxValue;
 
     /// <summary>None of the entries was committed at or before this time; 0 if that is not known.</summary>
     public long After => Slack == Unknown ? 0 : Time - Slack - 1;
 
-    /// <summary>One mark for the entries of this one and the next.</summary>
+    /// <summary>Merges this mark with the next into one that has the later time, and enough slack to cover the entries of both.</summary>
     public CommitMark Join(CommitMark next) =>
         next with { Slack = (int)Math.Clamp(Slack + Math.Max(0, next.Time - Time), next.Slack, Unknown) };
 }
