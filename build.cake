@@ -159,18 +159,16 @@ Task("Format").Does(() => Dotnet(FormatWhitespace));
 // So many lines still have more than 140 characters. Write shorter ones, and lower this number when you have wrapped some.
 const int MaxLongLines = 2200;
 
-const int MaxTypeLines = 600;
+// Comments and empty lines do not count, so that explaining a type never pushes it over this limit.
+const int MaxTypeLines = 550;
 
 // These are still larger, and must not grow. Lower a number when you have moved something out, and add no type.
 var largeTypes = new Dictionary<string, int>
 {
-    ["RaftActors.Dcf.Dcf"] = 1277,
-    ["RaftActors.Journal.Wal.LogWriter"] = 827,
-    ["RaftActors.Protocol.RaftCore"] = 746,
-    ["RaftActors.Protocol.RaftState"] = 738,
-    ["RaftActors.RaftStream"] = 652,
-    ["RaftActors.TestKit.LocalCluster"] = 1363,
-    ["RaftActors.TestKit.Simulation.SimulatedMember"] = 1420,
+    ["RaftActors.Dcf.Dcf"] = 802,
+    ["RaftActors.Journal.Wal.LogWriter"] = 723,
+    ["RaftActors.TestKit.LocalCluster"] = 895,
+    ["RaftActors.TestKit.Simulation.SimulatedMember"] = 1141,
 };
 
 Task("Rules").Does(() =>
@@ -228,7 +226,7 @@ Task("Rules").Does(() =>
         var type = lines.Select(line => partialType.Match(line)).FirstOrDefault(match => match.Success) is { } part
             ? $"{lines.FirstOrDefault(line => line.StartsWith("namespace "))?[10..^1]}.{part.Groups["name"]}"
             : file;
-        sizes[type] = sizes.GetValueOrDefault(type) + lines.Length;
+        sizes[type] = sizes.GetValueOrDefault(type) + lines.Count(line => line.Trim() is not ("" or ['/', '/', ..]));
         for (var i = 0; i < lines.Length; i++)
         {
             if (unfinished.IsMatch(lines[i])) wrong.Add($"{file}:{i + 1}: {lines[i].Trim()}");
@@ -244,7 +242,7 @@ Task("Rules").Does(() =>
     foreach (var (type, size) in sizes)
     {
         var limit = largeTypes.GetValueOrDefault(type, MaxTypeLines);
-        if (size > limit) wrong.Add($"{type} has {size} lines, and may have {limit}. Split it into types: partial files count together");
+        if (size > limit) wrong.Add($"{type} has {size} lines of code, and may have {limit}. Split it into types: partial files count together");
     }
     if (longLines.Count > MaxLongLines) wrong.Add($"{longLines.Count} lines have more than 140 characters; {MaxLongLines} may. Wrap yours");
     if (wrong.Count > 0) throw new Exception("Repository rules are broken:\n  " + string.Join("\n  ", wrong));

@@ -1,6 +1,5 @@
 using System.Collections.Concurrent;
 using System.Reflection;
-using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 using RaftActors.Features.Comparison;
 using RaftActors.Features.Machines;
@@ -28,7 +27,6 @@ internal static class HashReports
     private static readonly ConcurrentDictionary<Type, ulong> Codes = new();
     private static readonly ConcurrentDictionary<Type, ulong> Sources = new();
     private static readonly ConcurrentDictionary<Type, ulong> Wordings = new();
-    private static readonly ConditionalWeakTable<BuildSchema, object> Schemas = [];
 
     /// <summary>Captures what belongs to the applied index. The returned function adds the hash and its cost, on any thread.</summary>
     public static Func<ulong, TimeSpan, HashReport> Begin(IStateMachine machine, AppliedState state, LogIndex index, DigestLayout layout)
@@ -38,7 +36,7 @@ internal static class HashReports
         MethodInfo? own = typed is null ? StateDigest.StateHashOf(type, typeof(IStateMachine)) : typed.OwnHash;
         ulong basis = own is not null ? Hash($"own {HashFunction.Of(type, own) ?? Codes.GetOrAdd(type, BinariesOf)}")
             : typed!.Store is not null ? Hash($"store")
-            : typed.CanDigest ? Hash($"state {(typed.Finalized.HasFinalizedState ? 0 : Schemas.GetValue(typed.Finalized.Schema, HashOf))}")
+            : typed.CanDigest ? Hash($"state {(typed.Finalized.HasFinalizedState ? 0 : HashOf(typed.Finalized.Schema))}")
             : Hash($"outcomes {SourceFormat} {typed.Outcomes.Results.Basis}");
 
         // A learner of another class is an application of its own, even if its state has the same type.
@@ -82,7 +80,7 @@ internal static class HashReports
     public static ulong CodeOf(IStateMachine machine, AppliedState state) =>
         Hash($"{Codes.GetOrAdd((machine as ITypedMachine)?.TypeInUse ?? machine.GetType(), BinariesOf)} {state.Traits.Version}");
 
-    private static object HashOf(BuildSchema schema) => Fnv.Hash(schema.Bytes.AsSpan());
+    private static ulong HashOf(BuildSchema schema) => Fnv.Hash(schema.Bytes.AsSpan());
 
     // The program may inject logic from an assembly that the class does not refer to.
     private static IEnumerable<Assembly> ProgramOf(Type machine) =>
