@@ -518,11 +518,11 @@ internal sealed class RaftSupervisor : UntypedActor
         /// </summary>
         public StreamLink Link { get; } = link;
 
-    /// <summary>
-    /// The member's id. It is copied from the link because every frame needs it, and with many streams, each reference that is followed is
-    /// a cache miss.
-    /// </summary>
-    public NodeId Self { get; } = link.Self;
+        /// <summary>
+        /// The member's id. It is copied from the link because every frame needs it, and with many streams, each reference that is followed is
+        /// a cache miss.
+        /// </summary>
+        public NodeId Self { get; } = link.Self;
 
         /// <summary>
         /// The member's published status, in which each frame records the contact with a peer. Copied from the link to save a cache miss.

@@ -80,7 +80,12 @@ internal sealed class CallbackWatch(StreamContext member, RaftClock clock, DiskS
         {
             lock (_lock)
             {
-                return _kind is not { } kind ? null : new MachineCall(kind, clock.Now - _since, _entries?.Reached ?? LogIndex.Zero, _type)
+                if (_kind is not { } kind)
+                {
+                    return null;
+                }
+
+                return new MachineCall(kind, clock.Now - _since, _entries?.Reached ?? LogIndex.Zero, _type)
                 {
                     Read = kind == MachineCallKind.Query ? _read : null,
                     LongWork = _longWork,
