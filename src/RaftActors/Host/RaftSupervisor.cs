@@ -519,8 +519,8 @@ internal sealed class RaftSupervisor : UntypedActor
         public StreamLink Link { get; } = link;
 
         /// <summary>
-        /// The member's id. It is copied from the link because every frame needs it, and with many streams, each reference that is followed is
-        /// a cache miss.
+        /// The member's id. It is copied from the link because every frame needs it, and with many streams, each reference that is
+        /// followed is a cache miss.
         /// </summary>
         public NodeId Self { get; } = link.Self;
 
