@@ -10,7 +10,9 @@ namespace RaftActors.Protocol;
 /// </remarks>
 internal sealed class AppliedHistory
 {
-    /// <summary>How many samples, one for each heartbeat, are kept.</summary>
+    /// <summary>
+    /// How many samples of the leader's applied index are kept, one for each heartbeat. They cover the age of a follower's reply.
+    /// </summary>
     private const int Length = 32;
 
     /// <summary>
@@ -18,7 +20,10 @@ internal sealed class AppliedHistory
     /// </summary>
     private readonly List<(ulong NextToken, LogIndex Applied)> _samples = [];
 
-    /// <summary>Records the leader's applied index at a heartbeat, and drops the oldest sample if the history is full.</summary>
+    /// <summary>
+    /// Records the leader's applied index at a heartbeat, with the token (sequence number) of its next message, so that followers' replies
+    /// can be compared with it later. Drops the oldest sample if the history is full.
+    /// </summary>
     public void Add(ulong nextToken, LogIndex applied)
     {
         if (_samples.Count == Length)
@@ -29,7 +34,10 @@ internal sealed class AppliedHistory
         _samples.Add((nextToken, applied));
     }
 
-    /// <summary>Replaces all samples by the current one, because the earlier heartbeats were too far apart to measure lag by.</summary>
+    /// <summary>
+    /// Replaces all samples of the leader's applied index by the current one. Called when the leader returns to frequent heartbeats,
+    /// because the earlier ones were too far apart to measure a follower's lag by.
+    /// </summary>
     public void Restart(ulong nextToken, LogIndex applied)
     {
         _samples.Clear();

@@ -8,11 +8,15 @@ namespace RaftActors.Protocol;
 internal sealed class ApplyComparison(RaftState state, Succession succession)
 {
     /// <summary>
-    /// While one slow entry holds up all members, the leader's grace period is this many times as long as the standstill so far.
+    /// While one slow entry holds up the state machines of all members, the leader's own gets a grace period before it counts as lagging.
+    /// That period is this many times as long as the standstill so far.
     /// </summary>
     private const int GraceFactor = 3;
 
-    /// <summary>The longest grace period for a leader's lagging state machine, in maximum election timeouts.</summary>
+    /// <summary>
+    /// The longest grace period, in maximum election timeouts, that a leader gets to catch up after an entry that was slow on all members.
+    /// Afterwards a lagging state machine makes it transfer leadership.
+    /// </summary>
     private const int MaxGraceInTimeouts = 30;
 
     /// <summary>
@@ -22,11 +26,14 @@ internal sealed class ApplyComparison(RaftState state, Succession succession)
 
     /// <summary>
     /// The highest index that any member has applied although more is committed, and since when it has not moved; null if some member has
-    /// applied everything.
+    /// applied everything. It detects an entry that is slow everywhere, which is not held against the leader.
     /// </summary>
     private (LogIndex Index, TimeSpan Since)? _standstill;
 
-    /// <summary>The earliest deadline for a new goal. It lies in the future after an entry that has taken all members long.</summary>
+    /// <summary>
+    /// The end of the leader's grace period: a deadline that is set for its state machine to catch up with another voter's is never
+    /// earlier. It lies in the future after an entry that has taken all members long.
+    /// </summary>
     private TimeSpan _graceUntil = TimeSpan.MinValue;
 
     /// <summary>

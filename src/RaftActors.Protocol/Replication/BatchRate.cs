@@ -10,10 +10,13 @@ internal sealed class BatchRate(TimeSpan start)
     /// <summary>The number of batches that were appended in the current measuring period.</summary>
     private long _batches;
 
-    /// <summary>The batches appended per second in the last complete period; 0 before the first one has ended.</summary>
+    /// <summary>
+    /// The batches that the leader appended per second between its last two heartbeats; 0 before the first. The leader delays entries for
+    /// slow peers only at a high rate, and reduces its heartbeats only at a low one.
+    /// </summary>
     public long PerSecond { get; private set; }
 
-    /// <summary>Counts a batch that the leader has appended.</summary>
+    /// <summary>Counts a batch that the leader has appended, for the rate that the next heartbeat computes.</summary>
     public void Add() => _batches++;
 
     /// <summary>Ends the measuring period, computes <see cref="PerSecond"/> from it, and begins the next one.</summary>

@@ -3,7 +3,10 @@ namespace RaftActors.Protocol;
 // Back-pressure: a follower whose state machine does not keep up, or whose disk is exhausted, takes no entries, and says so.
 internal sealed partial class FollowerReplication
 {
-    /// <summary>True from when the state machine's backlog reaches its limit until it has shrunk to half of it.</summary>
+    /// <summary>
+    /// True from when the backlog of committed but unapplied entries reaches its limit until it has shrunk to half of it. This follower
+    /// normally declines new entries meanwhile.
+    /// </summary>
     private bool _isBacklogFull;
 
     /// <summary>

@@ -71,7 +71,7 @@ internal sealed partial class FollowerReplication
 
     /// <summary>
     /// Recognizes the sender of an append or a snapshot as the leader of <paramref name="term"/>. This member becomes its follower if it is
-    /// not yet, wakes up if it was quiesced, and postpones its election timeout.
+    /// not yet, wakes up if it was quiesced (idle, with its timers stopped), and postpones its election timeout.
     /// </summary>
     public void AcceptLeader(NodeId from, Term term)
     {
@@ -140,8 +140,8 @@ internal sealed partial class FollowerReplication
     }
 
     /// <summary>
-    /// True if this follower is ready to quiesce: the option is set, its log ends where the message does, and all of it is committed and
-    /// applied.
+    /// True if this follower is ready to quiesce (stop its election timer while the stream is idle): the option is set, it is an
+    /// established member, its log ends where the message does, and all of it is committed and applied.
     /// </summary>
     private bool IsReadyToQuiesce(AppendEntries message) =>
         _state.Options.QuiesceAfter > TimeSpan.Zero

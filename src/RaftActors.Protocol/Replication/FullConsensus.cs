@@ -7,7 +7,8 @@ namespace RaftActors.Protocol;
 internal sealed class FullConsensus(RaftState state)
 {
     /// <summary>
-    /// Starts afresh after the options have changed: commits wait for every reachable peer, and for the leader's own disk.
+    /// Resets which members a commit waits for under full consensus, after the options have changed: every reachable peer, and the leader's
+    /// own disk.
     /// </summary>
     public void Reset(Leadership leadership)
     {
@@ -89,6 +90,6 @@ internal sealed class FullConsensus(RaftState state)
         }
     }
 
-    /// <summary>True if commits may wait for the peer: it was heard recently, and is being sent entries.</summary>
+    /// <summary>True if commits may wait for the peer under full consensus: it was heard recently, and is being sent entries.</summary>
     private bool IsReachable(PeerProgress peer) => peer.MayBeWaitedFor && state.IsHeard(peer);
 }

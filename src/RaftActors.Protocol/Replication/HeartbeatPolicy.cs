@@ -13,7 +13,10 @@ internal sealed class HeartbeatPolicy(RaftState state, AppendSender sender)
     /// </summary>
     private const int ManyBatches = 20;
 
-    /// <summary>Sends a round of heartbeats: to all peers, or only to those that need one if node heartbeats can be relied on.</summary>
+    /// <summary>
+    /// Sends a round of the leader's heartbeats. They go to all peers, or only to those that need one if node heartbeats (one for all
+    /// streams of a node) can be relied on to keep the followers from campaigning.
+    /// </summary>
     public void Send(Leadership leadership)
     {
         leadership.ReliesOnNodeHeartbeats = MayRelyOnNodeHeartbeats(leadership);
@@ -30,8 +33,9 @@ internal sealed class HeartbeatPolicy(RaftState state, AppendSender sender)
     }
 
     /// <summary>
-    /// Schedules the next round of heartbeats. While the leader relies on node heartbeats, the interval is a minimum election timeout. It
-    /// is half of that if a peer is absent, which has to hear this leader soon after its return, or it campaigns.
+    /// Schedules the next round of heartbeats. While the leader relies on node heartbeats (one for all streams of a node), the interval is
+    /// a minimum election timeout. It is half of that if a peer is absent, which has to hear this leader soon after its return, or it
+    /// campaigns.
     /// </summary>
     public void StartTimer(Leadership leadership)
     {
@@ -83,8 +87,9 @@ internal sealed class HeartbeatPolicy(RaftState state, AppendSender sender)
     }
 
     /// <summary>
-    /// True if a peer needs the leader's own heartbeat although node heartbeats are relied on. It does if its node is silent, something may
-    /// have been lost, reads wait for confirmation, or its answer would bring news, such as how far it has applied.
+    /// True if a peer needs the leader's own heartbeat although node heartbeats (one for all streams of a node) are relied on. It does if
+    /// its node is silent, something may have been lost, reads wait for confirmation, or its answer would bring news, such as how far it
+    /// has applied.
     /// </summary>
     private bool NeedsHeartbeat(Leadership leadership, PeerProgress peer)
     {

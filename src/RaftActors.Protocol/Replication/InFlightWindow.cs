@@ -6,7 +6,8 @@ namespace RaftActors.Protocol;
 internal sealed class InFlightWindow
 {
     /// <summary>
-    /// The smoothing of <see cref="AnswerTime"/>: each sample moves the average by the difference divided by this number.
+    /// The smoothing of the moving average of a peer's time to acknowledge an append: each sample moves the average by the difference
+    /// divided by this number.
     /// </summary>
     private const int SmoothingDivisor = 8;
 
@@ -19,6 +20,7 @@ internal sealed class InFlightWindow
     /// <summary>The appends in flight, oldest first: the last index, the bytes of entries and the send time of each.</summary>
     private readonly Queue<(LogIndex Last, long Bytes, TimeSpan At)> _sent = new();
 
+    /// <summary>Creates an empty window that limits the unacknowledged appends to one peer by their number and their bytes.</summary>
     public InFlightWindow(int maxCount, long maxBytes)
     {
         _maxCount = maxCount;
@@ -31,7 +33,9 @@ internal sealed class InFlightWindow
     /// <summary>The size in bytes of the entries in flight.</summary>
     public long Bytes { get; private set; }
 
-    /// <summary>When the oldest append in flight was sent; null if there is none.</summary>
+    /// <summary>
+    /// When the oldest unacknowledged append was sent; null if there is none. The leader uses it to notice an overdue answer.
+    /// </summary>
     public TimeSpan? OldestAt => _sent.TryPeek(out (LogIndex Last, long Bytes, TimeSpan At) oldest) ? oldest.At : null;
 
     /// <summary>
@@ -40,7 +44,9 @@ internal sealed class InFlightWindow
     /// </summary>
     public TimeSpan AnswerTime { get; private set; }
 
-    /// <summary>When an append was last acknowledged, which tells how recent <see cref="AnswerTime"/> is.</summary>
+    /// <summary>
+    /// When the peer last acknowledged an append. If that is long ago, its average answer time is too old to judge its disk by.
+    /// </summary>
     public TimeSpan AnsweredAt { get; private set; }
 
     /// <summary>

@@ -5,7 +5,9 @@ namespace RaftActors.Protocol;
 /// </summary>
 internal sealed class LeaderQuiescence(RaftState state, AppendSender sender)
 {
-    /// <summary>How often the interval between heartbeats to the absent peers of a quiesced stream may double.</summary>
+    /// <summary>
+    /// How many times the interval between heartbeats to the absent peers of a quiesced (idle) stream may double while they do not answer.
+    /// </summary>
     private const int MaxDoublings = 4;
 
     /// <summary>
@@ -28,8 +30,9 @@ internal sealed class LeaderQuiescence(RaftState state, AppendSender sender)
         state.Quiescence.IsOn ? state.Quiescence.IsWatched(peer) : leadership.Find(peer) is { } there && state.IsHeard(there);
 
     /// <summary>
-    /// Handles the report that a peer's node heartbeats have stopped. If the stream has quiesced with that peer, it wakes up, so that its
-    /// own heartbeats show whether the leader still has a quorum.
+    /// Handles the report that a peer's node heartbeats (one for all streams of a node) have stopped, which restarts the idle time. If the
+    /// stream has quiesced (stopped its own heartbeats) with that peer, it wakes up, so that its own heartbeats show whether the leader
+    /// still has a quorum.
     /// </summary>
     public void OnPeerSilent(Leadership leadership, NodeId peer)
     {
@@ -62,8 +65,9 @@ internal sealed class LeaderQuiescence(RaftState state, AppendSender sender)
     }
 
     /// <summary>
-    /// Called when a heartbeat is due. Quiesces the stream if it has been idle for long enough, all reachable peers are caught up and
-    /// support quiescence, and they form a quorum with the leader. Those peers get a last heartbeat that tells them so.
+    /// Called when a heartbeat is due. Quiesces the stream (stops its heartbeats and timers) if it has been idle for long enough, all
+    /// reachable peers are caught up and support quiescence, and they form a quorum with the leader. Those peers get a last heartbeat that
+    /// tells them so.
     /// </summary>
     /// <returns>True if the stream has quiesced, so that the caller sends no heartbeat.</returns>
     public bool Quiesce(Leadership leadership)
@@ -119,7 +123,10 @@ internal sealed class LeaderQuiescence(RaftState state, AppendSender sender)
         return true;
     }
 
-    /// <summary>True if this leader and these peers together are a read quorum, of both sides if the membership is joint.</summary>
+    /// <summary>
+    /// True if this leader and these peers together are a read quorum, of both sides if the membership is joint. An idle stream stops its
+    /// heartbeats only together with such a quorum.
+    /// </summary>
     private bool IsReadQuorum(List<NodeId> peers) =>
         JointQuorum.HighestReached(
             state.Membership,
@@ -181,8 +188,8 @@ internal sealed class LeaderQuiescence(RaftState state, AppendSender sender)
         && state.IsHeard(peer);
 
     /// <summary>
-    /// True if a reachable voter has a higher priority than this leader, and leadership is to be transferred to it. The stream stays awake
-    /// until then.
+    /// True if a reachable voter has a higher priority than this leader, and leadership is to be transferred to it. An idle stream keeps
+    /// its heartbeats until then. Always false if switching by priority is off, or elections are manual.
     /// </summary>
     private bool IsPreferredLeaderReachable(Leadership leadership)
     {

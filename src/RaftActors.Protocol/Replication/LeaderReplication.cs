@@ -24,6 +24,9 @@ internal sealed class LeaderReplication
     /// <summary>Delays commits until all healthy voters have the entries, if that option is set.</summary>
     private readonly FullConsensus _fullConsensus;
 
+    /// <summary>
+    /// Creates the leader's side of replication with its helpers, once for the member. What belongs to one term is in <c>Leadership</c>.
+    /// </summary>
     public LeaderReplication(RaftState state, RoleTransitions roles)
     {
         _state = state;
@@ -48,7 +51,8 @@ internal sealed class LeaderReplication
 
     /// <summary>
     /// Makes a candidate that has won the leader. It appends and replicates a no-op of the new term, whose commit also commits the entries
-    /// of earlier terms (Raft paper sections 5.4.2 and 8). That append is the first heartbeat too.
+    /// of earlier terms (Raft paper sections 5.4.2 and 8). That append is the first heartbeat too. A log-only voter, which serves no
+    /// clients, leads only to transfer leadership to a full voter.
     /// </summary>
     /// <param name="voteTime">How long the votes took. It sets how long the leader waits for its first acknowledgements.</param>
     public void BeginToLead(TimeSpan voteTime)
@@ -72,8 +76,8 @@ internal sealed class LeaderReplication
     }
 
     /// <summary>
-    /// Appends and replicates the no-op that begins this leader's term. In a new stream it carries the stream's identity, and in a new
-    /// epoch it follows a gap in the indexes.
+    /// Appends and replicates the no-op that begins this leader's term. In a new stream it carries the stream's random identity. After a
+    /// restore or forced recovery its index skips ahead, so that no index of the lost history is used again.
     /// </summary>
     private void AppendNoOp(Leadership leadership)
     {
@@ -97,7 +101,8 @@ internal sealed class LeaderReplication
     }
 
     /// <summary>
-    /// Appends and replicates a no-op that carries a new random identity, for an existing stream that was stored without one.
+    /// Appends and replicates a no-op that carries a new random identity, for an existing stream that was stored without one. The identity
+    /// tells the stream from those of other clusters.
     /// </summary>
     public void AppendIdentity(Leadership leadership)
     {
@@ -237,8 +242,9 @@ internal sealed class LeaderReplication
 
     /// <summary>
     /// Handles the leader's heartbeat timer. It sends the heartbeats that keep followers from campaigning (Raft paper section 5.2), unless
-    /// the stream can quiesce. It also does the periodic work: probes stalled peers again, updates rates, sends entries that were held
-    /// back, and refuses reads that have waited too long.
+    /// the stream is idle and can quiesce. It also does the periodic work: probes stalled peers again, updates rates, sends entries that
+    /// were held back, and refuses reads that have waited too long. A stream that is quiesced already only sends heartbeats to its absent
+    /// peers.
     /// </summary>
     public void OnHeartbeatDue()
     {
@@ -299,8 +305,9 @@ internal sealed class LeaderReplication
     }
 
     /// <summary>
-    /// Starts the timer for the next check that this leader reaches a quorum, unless it runs already. No timer is needed while the stream
-    /// is quiesced, or node heartbeats show a live quorum, because the runtime then reports a follower that falls silent.
+    /// Starts the timer for the next check that this leader reaches a quorum, unless it runs already or check-quorum is off. No timer is
+    /// needed while the stream is quiesced (idle), or node heartbeats (one for all streams of a node) show a live quorum, because the
+    /// runtime then reports a follower that falls silent.
     /// </summary>
     private void ScheduleQuorumCheck(Leadership leadership)
     {
@@ -318,8 +325,8 @@ internal sealed class LeaderReplication
     }
 
     /// <summary>
-    /// Returns to the leader's own frequent heartbeats at once if node heartbeats are no longer enough, for example because a transfer has
-    /// begun. Called at the end of every step of a leader.
+    /// Returns to the leader's own frequent heartbeats at once if node heartbeats (one for all streams of a node) are no longer enough, for
+    /// example because a transfer has begun. Called at the end of every step of a leader.
     /// </summary>
     public void ReviewHeartbeats(Leadership leadership)
     {
@@ -332,8 +339,9 @@ internal sealed class LeaderReplication
     }
 
     /// <summary>
-    /// Handles the report that a peer's node heartbeats have stopped. The leader wakes a quiesced stream, or sends its own heartbeats now
-    /// if it has relied on those of the node. The peer may still be there, and must hear the leader before it campaigns.
+    /// Handles the report that a peer's node heartbeats (one for all streams of a node) have stopped. The leader wakes a quiesced stream,
+    /// or sends its own heartbeats now if it has relied on those of the node. The peer may still be there, and must hear the leader before
+    /// it campaigns.
     /// </summary>
     public void OnPeerSilent(Leadership leadership, NodeId peer)
     {
@@ -407,7 +415,8 @@ internal sealed class LeaderReplication
 
     /// <summary>
     /// Sends idle peers the commit notices that were delayed until the leader had applied the entries, unless appends have carried the
-    /// commit index meanwhile. An urgent request does not wait for the apply, and also flushes deferred batches.
+    /// commit index meanwhile. An urgent request does not wait for the apply, and also sends the entries that were held back to make larger
+    /// appends. Does nothing unless this member leads.
     /// </summary>
     public void TellCommits(RaftInput.TellCommits tell)
     {
@@ -472,7 +481,8 @@ internal sealed class LeaderReplication
     }
 
     /// <summary>
-    /// True if a peer can have acknowledged this index: it is neither beyond the leader's log nor in a gap without entries.
+    /// True if a peer can have acknowledged this index: it is neither beyond the leader's log, nor among the indexes that a restore or
+    /// forced recovery has skipped. A reply with any other index is invalid.
     /// </summary>
     private bool IsAcknowledgeable(LogIndex index) => index <= _state.Log.Last.Index && _state.Log.Gaps.EntryUpTo(index) == index;
 
@@ -558,8 +568,8 @@ internal sealed class LeaderReplication
     }
 
     /// <summary>
-    /// Handles a successful reply: records the peer's applied index and health, and its acknowledgement. A peer that reports a full backlog
-    /// is dropping entries, so it returns to probing.
+    /// Handles a successful reply: records the peer's applied index and health, and its acknowledgement. A peer that reports itself as busy
+    /// (its backlog is full, or its disk exhausted) is dropping entries, so it returns to probing.
     /// </summary>
     private void OnAccepted(Leadership leadership, PeerProgress peer, AppendEntriesReply reply)
     {

@@ -12,15 +12,18 @@ internal sealed class LeaderReview(RaftState state, Succession succession, Leade
     private const string Unreadable = "it cannot read what a follower needs";
 
     /// <summary>
-    /// The leadership that <see cref="_preferred"/> and <see cref="_applyComparison"/> belong to. They are reset when this member leads a
-    /// new term.
+    /// The leadership (one term as leader) that was last reviewed at a heartbeat; null before the first. When it changes, the observations
+    /// of the earlier term are discarded: the preferred successor, and how far the state machine lags.
     /// </summary>
     private Leadership? _reviewed;
 
     /// <summary>The voter with a higher priority that is currently fit to take over; none if there is no such voter.</summary>
     private NodeId _preferred;
 
-    /// <summary>Since when <see cref="_preferred"/> has been fit to take over without interruption.</summary>
+    /// <summary>
+    /// Since when the voter with a higher priority has been fit to take over without interruption. Leadership is transferred to it once
+    /// that has lasted for the configured time.
+    /// </summary>
     private TimeSpan _preferredSince;
 
     /// <summary>The target of this member's last own transfer attempt. The next attempt prefers another voter.</summary>
@@ -77,7 +80,8 @@ internal sealed class LeaderReview(RaftState state, Succession succession, Leade
     }
 
     /// <summary>
-    /// Begins a leadership transfer if this leader is unfit or has a full or slow disk, and a better voter is ready to take over.
+    /// Begins a leadership transfer if this leader is unfit or has a full or slow disk, and a better voter is ready to take over. Does
+    /// nothing while a transfer is in progress.
     /// </summary>
     /// <returns>True if a transfer has begun.</returns>
     public bool YieldIfUnfit(Leadership leadership)
@@ -93,7 +97,8 @@ internal sealed class LeaderReview(RaftState state, Succession succession, Leade
 
     /// <summary>
     /// Offers leadership to a fit voter with a fast disk. A leader applies only what is on its own disk, so a slow one sets the pace
-    /// although a quorum is faster.
+    /// although a quorum is faster. Does nothing with options under which that would not help, soon after another attempt, during a
+    /// membership change, or if the others could not elect a leader without this one.
     /// </summary>
     /// <returns>True if a transfer has begun.</returns>
     private bool YieldToFasterDisk(Leadership leadership)
@@ -121,7 +126,8 @@ internal sealed class LeaderReview(RaftState state, Succession succession, Leade
 
     /// <summary>
     /// Begins a leadership transfer if this leader's disk has stopped while the others store its entries. Such a leader answers no client,
-    /// so it is replaced about as soon as a frozen one would be.
+    /// so it is replaced about as soon as a frozen one would be. Does nothing if the others could not elect a leader without this one, or
+    /// no reachable voter has all committed entries.
     /// </summary>
     /// <returns>True if a transfer has begun.</returns>
     private bool YieldIfStalled(Leadership leadership)
@@ -216,7 +222,7 @@ internal sealed class LeaderReview(RaftState state, Succession succession, Leade
                 succession.CanServe(leadership, peer) && peer.Flow.LastApplied > state.AppliedIndex);
     }
 
-    /// <summary>Begins a transfer to the best peer that <paramref name="qualifies"/>.</summary>
+    /// <summary>Begins a leadership transfer to the best peer that <paramref name="qualifies"/>, with a reason for the log.</summary>
     /// <returns>False if there is no such peer, or the last attempt was too recent.</returns>
     private bool Yield(Leadership leadership, string reason, Func<PeerProgress, bool> qualifies)
     {
@@ -254,7 +260,8 @@ internal sealed class LeaderReview(RaftState state, Succession succession, Leade
 
     /// <summary>
     /// Transfers leadership to the voter with the highest priority above this leader's, once it has been fit and up to date for
-    /// <see cref="RaftOptions.PrioritySwitchAfter"/>. After a failed transfer that wait begins again.
+    /// <see cref="RaftOptions.PrioritySwitchAfter"/>. After a failed transfer that wait begins again. Does nothing if that time is zero, or
+    /// during a membership change.
     /// </summary>
     private void WatchPriorities(Leadership leadership)
     {

@@ -34,8 +34,8 @@ internal sealed class Leadership
     }
 
     /// <summary>
-    /// The first index of this leader's term, at which its no-op was appended (or the gap before that begins). Once it is committed, so are
-    /// all entries of earlier terms, and the leader may serve reads (Raft paper section 8).
+    /// The first index of this leader's term, which is that of its no-op unless the log skips ahead there after a restore or forced
+    /// recovery. Once it is committed, so are all entries of earlier terms, and the leader may serve reads (Raft paper section 8).
     /// </summary>
     public LogIndex NoOp { get; }
 
@@ -49,7 +49,8 @@ internal sealed class Leadership
     public ReadQueue Reads { get; }
 
     /// <summary>
-    /// When the stream last had any activity other than heartbeats and their answers. It quiesces when that is long enough ago.
+    /// When the stream last had any activity other than heartbeats and their answers. It quiesces (stops its heartbeats) when that is long
+    /// enough ago.
     /// </summary>
     public TimeSpan LastActivityAt { get; set; }
 
@@ -60,8 +61,8 @@ internal sealed class Leadership
     public bool ReliesOnNodeHeartbeats { get; set; }
 
     /// <summary>
-    /// The token of the first message after the last round of heartbeats. A peer that has answered it, or a later one, may be skipped in
-    /// the next round.
+    /// The token (sequence number) of the first message after the last round of heartbeats. While node heartbeats are relied on, a peer
+    /// that has answered it, or a later one, may be skipped in the next round.
     /// </summary>
     public ulong FirstTokenSinceHeartbeat { get; set; } = 1;
 
@@ -71,11 +72,15 @@ internal sealed class Leadership
     /// <summary>Times this leader's own journal writes, to detect that its disk is slower than those of its followers.</summary>
     public OwnWrites Writes { get; }
 
-    /// <summary>Measures how many batches a second are proposed. Batches are deferred only at a high rate.</summary>
+    /// <summary>
+    /// Measures how many batches a second are proposed. Only at a high rate does the leader delay entries for peers that the quorum can do
+    /// without, to send them in larger appends.
+    /// </summary>
     public BatchRate Rate { get; }
 
     /// <summary>
-    /// How often the absent peers of a quiesced stream were sent a heartbeat in vain, up to a limit. Each time doubles the interval.
+    /// How many times in a row the absent peers of a quiesced (idle) stream were sent a heartbeat in vain, up to a limit. Each time doubles
+    /// the interval. It stays 0 if one of them would not announce its return by campaigning.
     /// </summary>
     public int AbsentAsked { get; set; }
 
@@ -107,7 +112,10 @@ internal sealed class Leadership
     /// </summary>
     public (LogIndex Index, TimeSpan Since)? HeldBack { get; set; }
 
-    /// <summary>With full consensus: the commit index at the previous heartbeat. A voter that has reached it is waited for again.</summary>
+    /// <summary>
+    /// With full consensus: the commit index at the previous heartbeat. A voter that commits no longer wait for is waited for again once it
+    /// has reached this index.
+    /// </summary>
     public LogIndex CommittedBefore { get; set; }
 
     /// <summary>The membership change in progress; null if there is none.</summary>

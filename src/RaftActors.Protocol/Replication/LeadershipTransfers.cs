@@ -54,8 +54,8 @@ internal sealed class LeadershipTransfers(RaftState state, RoleTransitions roles
     }
 
     /// <summary>
-    /// Begins a transfer that clients must not notice, from a leader that still serves them. It proceeds only if the target confirms that
-    /// it is fit, and only when all proposed entries are committed.
+    /// Begins a leadership transfer that clients must not notice, from a leader that still serves them. It proceeds only if the target
+    /// confirms that it is fit, and only when all proposed entries are committed.
     /// </summary>
     public void Offer(Leadership leadership, PeerProgress target, string reason)
     {
@@ -82,7 +82,9 @@ internal sealed class LeadershipTransfers(RaftState state, RoleTransitions roles
         Advance(leadership, drains ? StartDraining(transfer) : transfer with { DrainsUntil = state.Now }, mayRepeat: false);
     }
 
-    /// <summary>Steps down at once, and tells the best successor to campaign.</summary>
+    /// <summary>
+    /// Steps down at once, and tells the best successor, if there is one, to campaign. It does not wait until that voter is up to date.
+    /// </summary>
     public void HandOver(string reason)
     {
         if (state.Leadership is { } leadership && succession.Best(leadership) is { } next)
@@ -120,8 +122,8 @@ internal sealed class LeadershipTransfers(RaftState state, RoleTransitions roles
     }
 
     /// <summary>
-    /// Advances a pending transfer after a reply from its target, which may be up to date now. A caretaker does so after a reply from any
-    /// peer.
+    /// Advances a pending transfer after a reply from its target, which may be up to date now. A caretaker (a log-only leader, which leads
+    /// only to find a successor) does so after a reply from any peer.
     /// </summary>
     public void OnAcknowledged(Leadership leadership, NodeId from)
     {
@@ -149,7 +151,7 @@ internal sealed class LeadershipTransfers(RaftState state, RoleTransitions roles
 
     /// <summary>
     /// Advances a transfer at each heartbeat, repeating the request to campaign in case it was lost, or abandons it when its time is up. A
-    /// caretaker never gives up.
+    /// caretaker (a log-only leader, which leads only to find a successor) never gives up.
     /// </summary>
     public void OnHeartbeat(Leadership leadership, PendingTransfer transfer)
     {
@@ -212,8 +214,8 @@ internal sealed class LeadershipTransfers(RaftState state, RoleTransitions roles
     }
 
     /// <summary>
-    /// Sends heartbeats now, and returns the transfer marked to wait for the target's answer to them. Older replies say nothing about
-    /// whether the target is still fit.
+    /// Sends heartbeats now, and returns the transfer marked to wait for the target's answer to them. A leadership transfer that clients
+    /// must not notice begins so, because older replies say nothing about whether the target is still fit.
     /// </summary>
     private PendingTransfer StartProbe(Leadership leadership, PendingTransfer transfer)
     {
@@ -223,8 +225,9 @@ internal sealed class LeadershipTransfers(RaftState state, RoleTransitions roles
     }
 
     /// <summary>
-    /// True if the target is ready enough for the leader to stop accepting proposals. For an optional transfer it must have answered the
-    /// probe, and be fit and fast. A named target must be able to serve. A leader that chooses the target itself takes the best there is.
+    /// True if the target is ready enough for the leader to stop accepting proposals. For a transfer that clients must not notice, such as
+    /// one for balancing, it must have answered a message that was sent since the request, and be fit and fast. A named target must be able
+    /// to serve. A leader that chooses the target itself takes the best there is.
     /// </summary>
     private bool IsReady(Leadership leadership, PendingTransfer transfer, PeerProgress target)
     {

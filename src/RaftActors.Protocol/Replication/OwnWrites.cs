@@ -16,13 +16,15 @@ internal sealed class OwnWrites(RaftState state)
     /// <summary>The unconfirmed write that is being timed; null if the whole log is durable. One write is timed at a time.</summary>
     private Write? _timed;
 
-    /// <summary>The leader's latest write, which is timed next when <see cref="_timed"/> is confirmed.</summary>
+    /// <summary>
+    /// The leader's latest journal write. Only one write is timed at a time, and this one is next when the disk confirms the timed one.
+    /// </summary>
     private Write _newest;
 
     /// <summary>The log's durable index as of the last step, to notice when the disk confirms a write.</summary>
     private LogIndex _durable;
 
-    /// <summary>When the disk last confirmed a write of entries.</summary>
+    /// <summary>When the leader's disk last confirmed a write of entries. A stalled disk is detected by the silence since then.</summary>
     private TimeSpan _syncedAt;
 
     /// <summary>
@@ -115,12 +117,16 @@ internal sealed class OwnWrites(RaftState state)
     /// <summary>Returns how long the disk has confirmed nothing while this write was pending.</summary>
     private TimeSpan SilenceAfter(Write write) => state.Now - (write.At > _syncedAt ? write.At : _syncedAt);
 
-    /// <summary>Returns the write with the current time as its commit time, if it has just been committed; otherwise unchanged.</summary>
+    /// <summary>
+    /// Returns the write with the current time as its commit time, if it has just been committed; otherwise unchanged. The commit time
+    /// shows how fast a quorum has stored the write, to compare this disk with.
+    /// </summary>
     private Write WithCommitTime(Write write) =>
         write.CommittedAt is null && state.CommitIndex >= write.Index ? write with { CommittedAt = state.Now } : write;
 
     /// <summary>
-    /// Creates the report of a slow write: how long it has taken, and the limit that follows from how long its commit took.
+    /// Creates the report of a slow write of the leader: how long it has taken, and the time from which this disk counts as clearly slower
+    /// than the others. That limit follows from how long a quorum took to commit the write.
     /// </summary>
     private Effect.SlowWrite Describe(Write write, bool isStalled) =>
         new(state.Now - write.At, LimitFor(state.Options, (write.CommittedAt ?? state.Now) - write.At), isStalled);

@@ -26,18 +26,25 @@ internal sealed class PeerFlow
     /// </summary>
     private bool _wasBehind;
 
-    /// <summary>The leader's last log index at the previous heartbeat.</summary>
+    /// <summary>
+    /// The leader's last log index at the previous heartbeat. One heartbeat later it becomes the index that the peer has to have applied,
+    /// or count as lagging.
+    /// </summary>
     private LogIndex _logEndOneHeartbeatAgo;
 
     /// <summary>The leader's last log index two heartbeats ago. A peer that has not applied it counts as lagging.</summary>
     private LogIndex _logEndTwoHeartbeatsAgo;
 
     /// <summary>
-    /// The leader's last log index at <see cref="_lagSince"/>. The peer's lag in time grows until it has this index on disk.
+    /// A sample of the leader's last log index, by which the peer's lag in time is measured. The lag grows until the peer has this index on
+    /// disk; then a new sample is taken.
     /// </summary>
     private LogIndex _lagMark;
 
-    /// <summary>When the leader's log ended at <see cref="_lagMark"/>. The peer's lag in time counts from here.</summary>
+    /// <summary>
+    /// When the end of the leader's log was last sampled for this peer. Until the peer has that index on disk, its lag in time counts from
+    /// here, and may make the leader refuse proposals.
+    /// </summary>
     private TimeSpan _lagSince;
 
     /// <summary>The number of consecutive failed journal reads for this peer. After a few, the leader tries the snapshot instead.</summary>
@@ -55,7 +62,8 @@ internal sealed class PeerFlow
     public ulong LastToken { get; private set; }
 
     /// <summary>
-    /// The applied index in the peer's newest acknowledgement. Unlike <see cref="Applied"/>, it falls when the peer restarts.
+    /// The applied index in the peer's newest acknowledgement, which shows whether it could take over as leader. Unlike
+    /// <see cref="Applied"/>, it falls when the peer restarts.
     /// </summary>
     public LogIndex LastApplied { get; private set; }
 
@@ -71,8 +79,9 @@ internal sealed class PeerFlow
     public bool IsBusy { get; private set; }
 
     /// <summary>
-    /// The index of the leader's no-op or latest membership entry, as of the peer's last busy reply. While that entry is not committed, the
-    /// peer has to accept it in spite of its backlog.
+    /// The index of the leader's no-op or latest membership entry, as of the peer's last reply that it is too busy for entries. While that
+    /// entry is uncommitted and the peer lacks it, the leader announces a lower commit index to the peer, which makes it accept entries in
+    /// spite of its backlog.
     /// </summary>
     public LogIndex RequiredIndex { get; set; }
 
@@ -82,16 +91,21 @@ internal sealed class PeerFlow
     /// <summary>True while the peer is sent no entries: a read for it has failed, it is busy, or an operator has paused it.</summary>
     public bool IsHeld => _readsHeldUntil is not null || IsBusy || IsPaused;
 
-    /// <summary>The highest applied index that the peer has reported. It never falls.</summary>
+    /// <summary>
+    /// The highest applied index that the peer has reported. It never falls. The leader estimates the peer's backlog and apply rate from
+    /// it.
+    /// </summary>
     public LogIndex Applied { get; private set; }
 
     /// <summary>
-    /// The entries that the peer applies in a second, smoothed. It is measured only while the peer lags, and null while it keeps up.
+    /// The entries that the peer applies in a second, smoothed. It is measured only while the peer lags, and null while it keeps up. The
+    /// leader refuses proposals if the peer would need too long for its backlog at this rate.
     /// </summary>
     public double? Rate { get; private set; }
 
     /// <summary>
-    /// When the peer's log or state machine last advanced, or had nothing to do. Pacing does not wait for a peer that is stuck.
+    /// When the peer's log or state machine last advanced, or had nothing to do. The leader slows its clients down for a lagging peer, but
+    /// not for one that has been stuck for long.
     /// </summary>
     public TimeSpan LastProgressAt { get; set; }
 
@@ -113,11 +127,15 @@ internal sealed class PeerFlow
     public bool IsDeferred { get; set; }
 
     /// <summary>
-    /// When the peer last requested a read index; null if it never has. Batches are not deferred for a peer that serves reads.
+    /// When the peer last requested a read index; null if it never has. The leader does not delay entries for a peer that has served reads
+    /// recently, because those reads would wait for them.
     /// </summary>
     public TimeSpan? ReadAt { get; set; }
 
-    /// <summary>The index up to which entries are no longer deferred for this peer, however many appends it takes to send them.</summary>
+    /// <summary>
+    /// The index up to which this peer gets its entries without delay, although it was chosen for deferred batches (fewer and larger
+    /// appends). That holds however many appends it takes to send them.
+    /// </summary>
     public LogIndex FlushUpTo { get; set; }
 
     /// <summary>
@@ -191,8 +209,8 @@ internal sealed class PeerFlow
     }
 
     /// <summary>
-    /// Updates the peer's apply rate with each heartbeat. The peer lags if it has not applied what the log held two heartbeats ago. Newer
-    /// entries may be applied without the leader knowing it yet.
+    /// Updates with each heartbeat how fast the peer's state machine applies entries, which the leader's limit on lag needs. The peer lags
+    /// if it has not applied what the log held two heartbeats ago. Newer entries may be applied without the leader knowing it yet.
     /// </summary>
     /// <param name="match">The peer's match index.</param>
     /// <param name="last">The leader's last log index.</param>

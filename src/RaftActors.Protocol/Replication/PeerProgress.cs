@@ -24,16 +24,21 @@ internal sealed class PeerProgress
     private ulong _firstProbeToken;
 
     /// <summary>
-    /// When the match index last rose, or an append was sent with none in flight. <see cref="IsStalled"/> measures from here.
+    /// When the match index last rose, or an append was sent with none in flight. If appends stay unacknowledged for too long after this
+    /// time, they are presumed lost.
     /// </summary>
     private TimeSpan _progressAt;
 
     /// <summary>
     /// How many times in a row the peer has rejected entries that it had acknowledged. It is reset when the peer acknowledges them again.
+    /// Two in a row prove that its disk has lost them.
     /// </summary>
     private int _lossReports;
 
-    /// <summary>True once a snapshot transfer to the peer has begun, until one completes. It tells a first attempt from a retry.</summary>
+    /// <summary>
+    /// True once a snapshot transfer to the peer has begun, until one completes. It tells a first attempt from a retry: only in the first
+    /// is a new member excused for the time that the leader needs to prepare the snapshot.
+    /// </summary>
     private bool _hasTriedInstalling;
 
     /// <summary>
@@ -95,7 +100,10 @@ internal sealed class PeerProgress
     /// <summary>The appends that the peer has not acknowledged yet. Their number and size limit the pipelining.</summary>
     public InFlightWindow InFlight { get; }
 
-    /// <summary>The estimated network round trip to the peer. Appends are coalesced or deferred only for near peers.</summary>
+    /// <summary>
+    /// The estimated network round trip to the peer. The leader holds entries back, to send fewer and larger appends, only from peers with
+    /// a short one.
+    /// </summary>
     public RoundTrip RoundTrip { get; } = new();
 
     /// <summary>
@@ -241,8 +249,8 @@ internal sealed class PeerProgress
     public TimeSpan AliveAt { get; private set; } = TimeSpan.MinValue;
 
     /// <summary>
-    /// The number of periodic heartbeats that the peer was sent since its last answer. If there are too many, its node's heartbeats no
-    /// longer count as contact.
+    /// The number of periodic heartbeats that the peer was sent since its last answer. If there are too many, its answers evidently do not
+    /// arrive, and the heartbeats of its node (one for all streams) no longer count as contact.
     /// </summary>
     public long Unanswered { get; set; }
 

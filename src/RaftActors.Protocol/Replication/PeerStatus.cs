@@ -9,7 +9,7 @@ namespace RaftActors.Protocol;
 /// <param name="Next">The next index to send.</param>
 /// <param name="InFlight">Append messages without an answer.</param>
 /// <param name="InFlightBytes">The size in bytes of the entries in those messages.</param>
-/// <param name="LastHeard">When the peer last answered, on the clock of <see cref="RaftCore.Step"/>.</param>
+/// <param name="LastHeard">When the peer was last known to be alive, on the clock of <see cref="RaftCore.Step"/>.</param>
 /// <param name="Applied">The highest applied index that the peer has reported.</param>
 /// <param name="IsBusy">True if the peer has reported that it accepts no entries for now, for example because its backlog is full.</param>
 /// <param name="IsPaused">True while an operator has paused the replication to the peer.</param>

@@ -3,7 +3,7 @@ namespace RaftActors.Protocol;
 /// <summary>The state of a leadership transfer in progress. A leader has at most one.</summary>
 /// <param name="Ticket">The runtime's number for the request; 0 if the leader began the transfer itself.</param>
 /// <param name="Target">The voter that is to lead.</param>
-/// <param name="EndsAt">When the leader abandons the transfer. A caretaker tries the next voter then.</param>
+/// <param name="EndsAt">When the leader abandons the transfer. A log-only leader tries the next voter then.</param>
 /// <param name="Leaves">True if the leader steps down even when the transfer fails, because it may no longer lead.</param>
 /// <param name="IsCaretaker">
 /// True if the leader is a log-only voter, which leads only to transfer leadership. The target is none until a voter is up to date.
@@ -20,8 +20,8 @@ internal sealed record PendingTransfer(long Ticket, NodeId Target, TimeSpan Ends
     public bool IsToAny { get; init; }
 
     /// <summary>
-    /// For a transfer that clients must not notice: the first token sent after it was requested. The target has to answer it, since older
-    /// replies say nothing about its present state. Null for other transfers.
+    /// For a transfer that clients must not notice: the token (sequence number) of the leader's first message after the request. The target
+    /// has to answer that or a later one, since older replies say nothing about its present state. Null for other transfers.
     /// </summary>
     public ulong? ProbeToken { get; init; }
 
@@ -29,7 +29,8 @@ internal sealed record PendingTransfer(long Ticket, NodeId Target, TimeSpan Ends
     public bool IsWaiting { get; init; }
 
     /// <summary>
-    /// Until when the leader waits for its uncommitted entries before it tells the target to campaign, so that their clients get results.
+    /// Until when the leader waits for its uncommitted entries before it tells the target to campaign, so that their clients get results. A
+    /// transfer that clients must not notice ignores it, and waits for all of them.
     /// </summary>
     public TimeSpan DrainsUntil { get; init; }
 

@@ -9,7 +9,9 @@ internal sealed class RoundTrip
     /// <summary>How slowly the estimate rises: a longer sample moves it by the difference divided by this number.</summary>
     private const int SmoothingDivisor = 8;
 
-    /// <summary>The token (sequence number) of the heartbeat that is being timed.</summary>
+    /// <summary>
+    /// The token (sequence number) of the heartbeat that is being timed. Only the reply with this token gives a round-trip sample.
+    /// </summary>
     private ulong _token;
 
     /// <summary>When the heartbeat that is being timed was sent.</summary>
@@ -18,7 +20,7 @@ internal sealed class RoundTrip
     /// <summary>True while the heartbeat that is being timed has no answer.</summary>
     private bool _awaitsAnswer;
 
-    /// <summary>The estimated round trip; null until there is a sample.</summary>
+    /// <summary>The estimated network round trip to the peer; null until there is a sample.</summary>
     public TimeSpan? Estimate { get; private set; }
 
     /// <summary>

@@ -11,21 +11,22 @@ namespace RaftActors.Protocol;
 internal sealed class SendPolicy(RaftState state)
 {
     /// <summary>
-    /// Batches are deferred only if this many of them fit into one deferred append. With fewer, copying them costs more than it saves.
+    /// The leader defers batches (holds them back, to send several in one append) only if this many fit into such an append. With fewer,
+    /// copying them costs more than it saves.
     /// </summary>
     private const int MinBatches = 6;
 
     /// <summary>
-    /// The longest time for which a batch is deferred. It is also the time within which a peer has to acknowledge an append to count as
-    /// prompt.
+    /// The longest time for which a batch is deferred: held back from a peer that the quorum can do without, to travel with later ones. It
+    /// is also the time within which a peer has to acknowledge an append to count as prompt.
     /// </summary>
     private TimeSpan MaxDeferral =>
         TimeSpan.FromTicks(Math.Min(state.Options.SpareAppendsFor.Ticks, state.Options.HeartbeatInterval.Ticks));
 
     /// <summary>
     /// True if the peer's next entries are held back for now, so that they travel with later ones in one append and one sync. That applies
-    /// to a deferred peer, and to a near peer that lacks little and will soon answer an append in flight. If that answer is late, something
-    /// may be lost, so the next append is sent to find out.
+    /// to a deferred peer (one that the quorum can do without), and, unless the send is urgent, to a near peer that lacks little and will
+    /// soon answer an append in flight. If that answer is late, something may be lost, so the next append is sent to find out.
     /// </summary>
     public bool HoldsBack(Leadership leadership, PeerProgress peer, bool isUrgent)
     {
@@ -43,9 +44,9 @@ internal sealed class SendPolicy(RaftState state)
     }
 
     /// <summary>
-    /// Chooses which peers get deferred batches: the slowest ones, as long as the rest still form a prompt quorum. Called with each
-    /// heartbeat, and when that quorum is overdue. At a low write rate no peer is deferred, because its appends would only be later, not
-    /// larger.
+    /// Chooses which peers get deferred batches (several at once, a little later): the slowest ones, as long as the rest still form a
+    /// prompt quorum. Called with each heartbeat, and when that quorum is overdue. At a low write rate no peer is deferred, because its
+    /// appends would only be later, not larger.
     /// </summary>
     public void ChooseDeferredPeers(Leadership leadership)
     {
@@ -75,8 +76,9 @@ internal sealed class SendPolicy(RaftState state)
     }
 
     /// <summary>
-    /// Returns the sort key by which peers are chosen for deferred batches, highest first: the answer time in ticks, or the maximum for a
-    /// peer that is not prompt. A deferred peer's time counts double, so that the choice changes only for a clear gain.
+    /// Returns the sort key by which peers are chosen for deferred batches (several at once, a little later), highest first: the answer
+    /// time in ticks, or the maximum for a peer that is not prompt. A deferred peer's time counts double, so that the choice changes only
+    /// for a clear gain.
     /// </summary>
     private long Slowness(PeerProgress peer)
     {
@@ -89,8 +91,8 @@ internal sealed class SendPolicy(RaftState state)
     }
 
     /// <summary>
-    /// True if a peer must not get deferred batches: it has to learn of its removal, has a higher priority and so is to take over from this
-    /// leader, or has recently served a linearizable read.
+    /// True if a peer must not get deferred batches (several at once, a little later): it has to learn of its removal, has a higher
+    /// priority and so is to take over from this leader, or has recently served a linearizable read.
     /// </summary>
     private bool NeedsEntriesAtOnce(PeerProgress peer)
     {
@@ -109,8 +111,9 @@ internal sealed class SendPolicy(RaftState state)
             leader.Policy.CountsAsPrompt(leader.leadership, id) ? 1 : 0) > 0;
 
     /// <summary>
-    /// True if a voter counts towards the prompt quorum: a peer that is not deferred and answers in time. The leader counts itself if
-    /// results wait for its disk anyway, which they do not with <see cref="RaftOptions.ApplyBeforeOwnDisk"/>.
+    /// True if a voter counts towards the quorum that has to commit while entries are held back from the other peers: a peer that gets its
+    /// entries at once and answers in time. The leader counts itself if results wait for its disk anyway, which they do not with
+    /// <see cref="RaftOptions.ApplyBeforeOwnDisk"/>.
     /// </summary>
     private bool CountsAsPrompt(Leadership leadership, NodeId id)
     {
@@ -132,8 +135,9 @@ internal sealed class SendPolicy(RaftState state)
     }
 
     /// <summary>
-    /// Defers the entries that a peer lacks, if it was chosen for deferred batches and nothing depends on it, and starts the timer that
-    /// bounds the delay. If a chosen peer cannot be deferred now, everything in the log is marked to be sent to it.
+    /// Holds back the entries that a peer lacks, to send them later in one append, if it was chosen for deferred batches and nothing
+    /// depends on it, and starts the timer that bounds the delay. If a chosen peer cannot be deferred now, everything in the log is marked
+    /// to be sent to it.
     /// </summary>
     /// <returns>True if the entries are deferred.</returns>
     private bool TryDefer(Leadership leadership, PeerProgress peer)
@@ -162,15 +166,19 @@ internal sealed class SendPolicy(RaftState state)
         return true;
     }
 
-    /// <summary>True if the peer lacks less than one deferred append holds, and batches are so small that several fit into it.</summary>
+    /// <summary>
+    /// True if holding entries back from the peer would save appends: it lacks fewer bytes than one such larger append holds, and the
+    /// newest batch is so small that several fit into it.
+    /// </summary>
     private bool IsWorthDeferring(PeerProgress peer) =>
         state.Log.BytesAfter(peer.Next.Previous) < state.Options.SpareAppendsBelow
         && state.Log.BatchAt(state.Log.Last.Index) is { } newest
         && newest.Encoded.Length * (long)MinBatches <= state.Options.SpareAppendsBelow;
 
     /// <summary>
-    /// True if the stream's state allows deferred batches. It does not when every peer's progress matters: with full consensus or lag
-    /// limits, during a transfer or a membership change, and before the leader's no-op is committed.
+    /// True if the stream's state allows deferred batches: holding entries back from peers that the quorum can do without. It does not when
+    /// every peer's progress matters: with full consensus or lag limits, during a transfer or a membership change, and before the leader's
+    /// no-op is committed.
     /// </summary>
     private bool IsDeferringAllowed(Leadership leadership) =>
         !state.Options.FullConsensus

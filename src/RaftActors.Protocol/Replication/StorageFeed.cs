@@ -46,8 +46,8 @@ internal sealed class StorageFeed(RaftState state, AppendSender sender)
     }
 
     /// <summary>
-    /// Gives each peer that has waited for a free journal read one chance to start its own. They come first, or a peer that reads again at
-    /// once would starve them.
+    /// Gives each peer that has waited one chance to have its entries read from the journal, since only a few reads run at a time. They
+    /// come first, or a peer that reads again at once would starve them.
     /// </summary>
     private void ServeWaitingPeers(Leadership leadership)
     {
@@ -86,8 +86,8 @@ internal sealed class StorageFeed(RaftState state, AppendSender sender)
     }
 
     /// <summary>
-    /// Ends the impairment and the backoff that unreadable storage has caused, because the new snapshot may be what the peers need. They
-    /// are tried again with the next heartbeat.
+    /// Handles a new snapshot of this member. If it could not read what peers needed, it no longer counts as an impaired leader, and their
+    /// backoff ends, because the new snapshot may be what the peers need. They are tried again with the next heartbeat.
     /// </summary>
     public void OnSnapshotTaken()
     {

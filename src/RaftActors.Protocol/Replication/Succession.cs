@@ -26,7 +26,7 @@ internal sealed class Succession(RaftState state)
 
     /// <summary>
     /// True if the peer acknowledges appends within twice the time of the fastest voter plus a heartbeat interval, and its disk is not
-    /// clearly slower than the others'.
+    /// clearly slower than the others'. A transfer that clients must not notice goes only to such a peer.
     /// </summary>
     public bool IsPrompt(Leadership leadership, PeerProgress peer)
     {

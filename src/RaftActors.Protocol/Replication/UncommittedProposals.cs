@@ -16,7 +16,9 @@ internal sealed class UncommittedProposals
     /// <summary>The number of proposed entries that are not committed yet.</summary>
     public long Entries { get; private set; }
 
-    /// <summary>The encoded size of the uncommitted batches.</summary>
+    /// <summary>
+    /// The encoded size in bytes of the proposed batches that are not committed yet. The leader refuses proposals beyond a limit.
+    /// </summary>
     public long Bytes { get; private set; }
 
     /// <summary>

@@ -27,7 +27,8 @@ internal sealed class ClientSession(ulong id, TimeSpan timeout, int maxResults, 
     public LogIndex LastUse { get; set; }
 
     /// <summary>
-    /// The log time of the session's last use, from which its timeout counts. It is updated when the log next records a time.
+    /// The log time (the time that leaders write into the log) of the session's last use, from which its timeout counts. Commands carry no
+    /// time, so it is updated when the log next records one.
     /// </summary>
     public TimeSpan ActiveAt { get; set; }
 
@@ -50,12 +51,12 @@ internal sealed class ClientSession(ulong id, TimeSpan timeout, int maxResults, 
     public long Bytes { get; set; }
 
     /// <summary>
-    /// The serial numbers whose results were added, changed or removed since the session was last stored; null while the session is not in
-    /// <see cref="SessionTable.Changed"/>.
+    /// The serial numbers whose results were added, changed or removed since the session was last stored, so that a state on disk writes
+    /// only those. Null if the session is unchanged, or changes are not tracked.
     /// </summary>
     public HashSet<ulong>? ChangedSerials { get; set; }
 
-    /// <summary>The log time at which the session expires unless it is used again.</summary>
+    /// <summary>The log time (the time that leaders write into the log) at which the session expires unless it is used again.</summary>
     public TimeSpan ExpiresAt => ActiveAt + Timeout;
 
     /// <summary>
@@ -92,8 +93,8 @@ internal sealed class ClientSession(ulong id, TimeSpan timeout, int maxResults, 
 
     /// <summary>
     /// Stores a copy of an applied command's result, for retries. Results that exceed <see cref="MaxResultBytes"/> are passed to
-    /// <paramref name="overflow"/> instead, lowest serial number first. That choice does not depend on how the entries were batched, so it
-    /// is the same on every member.
+    /// <paramref name="overflow"/> (a local cache outside of the replicated state) instead, lowest serial number first. That choice does
+    /// not depend on how the entries were batched, so it is the same on every member.
     /// </summary>
     public void StoreResult(RememberedResult result, ReadOnlyMemory<byte> bytes, IResultOverflow? overflow)
     {
@@ -119,7 +120,8 @@ internal sealed class ClientSession(ulong id, TimeSpan timeout, int maxResults, 
 
     /// <summary>
     /// Drops the bytes of results, lowest serial number first, until the rest fits into <see cref="MaxResultBytes"/>, and passes them to
-    /// <paramref name="overflow"/>. The session still knows that those commands were applied.
+    /// <paramref name="overflow"/>, a local cache outside of the replicated state. The session still knows that those commands were
+    /// applied.
     /// </summary>
     private void EvictResultBytes(IResultOverflow? overflow)
     {

@@ -10,18 +10,25 @@ namespace RaftActors.Protocol;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class SessionClock
 {
-    /// <summary>The latest time from the log that this clock has adopted.</summary>
+    /// <summary>
+    /// The latest time from the log that this clock has adopted. Sessions expire by such times, which leaders write into the log; a leader
+    /// counts on from this one.
+    /// </summary>
     private TimeSpan _known;
 
     /// <summary>
-    /// The monotonic time from which a leader advances <see cref="_known"/>: when it adopted that time, or began to lead.
+    /// The reading of the monotonic clock when this member last adopted a time from the log, or began to lead. A leader adds the time that
+    /// has passed since then to the adopted time.
     /// </summary>
     private TimeSpan _since;
 
-    /// <summary>True while this member leads. Only then does the clock advance by itself.</summary>
+    /// <summary>True while this member leads. Only then does the clock by which sessions expire advance by itself.</summary>
     private bool _leads;
 
-    /// <summary>Returns the current log time, in whole milliseconds. It advances with <paramref name="now"/> only on a leader.</summary>
+    /// <summary>
+    /// Returns the current log time, by which sessions expire, in whole milliseconds. It advances with <paramref name="now"/> only on a
+    /// leader.
+    /// </summary>
     /// <param name="now">This member's monotonic clock.</param>
     public TimeSpan Read(TimeSpan now)
     {
@@ -29,7 +36,9 @@ public sealed class SessionClock
         return TimeSpan.FromTicks(ticks - (ticks % TimeSpan.TicksPerMillisecond));
     }
 
-    /// <summary>Moves the clock forward to a time that was found in the log, unless it is ahead of that already.</summary>
+    /// <summary>
+    /// Moves the clock by which sessions expire forward to a time that was found in the log, unless it is ahead of that already.
+    /// </summary>
     public void Learn(TimeSpan logTime, TimeSpan now)
     {
         if (logTime > Read(now))
@@ -39,7 +48,10 @@ public sealed class SessionClock
         }
     }
 
-    /// <summary>Starts the clock when this member becomes the leader. It advances from the latest log time that the member knows.</summary>
+    /// <summary>
+    /// Starts the clock by which sessions expire, when this member becomes the leader. It advances from the latest log time that the member
+    /// knows.
+    /// </summary>
     public void Lead(TimeSpan now)
     {
         if (!_leads)
@@ -49,6 +61,9 @@ public sealed class SessionClock
         }
     }
 
-    /// <summary>Stops the clock when this member no longer leads. It falls back to the latest log time that it has adopted.</summary>
+    /// <summary>
+    /// Stops the clock by which sessions expire, when this member no longer leads. It falls back to the latest log time that it has
+    /// adopted.
+    /// </summary>
     public void Follow() => _leads = false;
 }

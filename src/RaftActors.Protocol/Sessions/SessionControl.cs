@@ -34,7 +34,8 @@ public enum SessionOperation : byte
 public sealed record SessionControl(SessionOperation Operation, TimeSpan LogTime, ulong SessionId, SessionLimits? Limits)
 {
     /// <summary>
-    /// The size in bytes of the fields that every operation has: version, operation, two reserved bytes and the log time.
+    /// The size in bytes of the fields that the data of every session entry begins with: version, operation, two reserved bytes and the log
+    /// time.
     /// </summary>
     private const int PrefixSize = 12;
 

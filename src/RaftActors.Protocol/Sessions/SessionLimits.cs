@@ -20,10 +20,10 @@ namespace RaftActors.Protocol;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record SessionLimits(TimeSpan Timeout, int MaxSessions, int MaxResults, int MaxResultBytes)
 {
-    /// <summary>The highest allowed <see cref="Timeout"/> of a session.</summary>
+    /// <summary>The highest allowed timeout of a client session: how long it may stay unused before it expires.</summary>
     public static TimeSpan LongestTimeout { get; } = TimeSpan.FromDays(30);
 
-    /// <summary>The highest allowed <see cref="MaxResults"/> of a session.</summary>
+    /// <summary>The highest allowed number of commands whose results one client session remembers for retries.</summary>
     public const int MostResults = 65_536;
 
     /// <summary>

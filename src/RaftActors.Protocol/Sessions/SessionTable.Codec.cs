@@ -72,7 +72,7 @@ public sealed partial class SessionTable
 
     /// <summary>
     /// Rebuilds a table from sessions that a state on disk has stored one by one, each followed by its results. Returns null if one of them
-    /// is damaged.
+    /// is damaged. The <paramref name="deadlines"/> are the two stored times at which the leader is due to write the time into the log.
     /// </summary>
     internal static SessionTable? Assemble(TimeSpan logTime, (TimeSpan, TimeSpan) deadlines, IEnumerable<byte[]> sessions)
     {
@@ -245,5 +245,6 @@ public sealed partial class SessionTable
         return true;
     }
 
+    /// <summary>Converts a time to whole milliseconds, the unit in which the table's times are stored.</summary>
     private static long Milliseconds(TimeSpan time) => time.Ticks / TimeSpan.TicksPerMillisecond;
 }

@@ -31,8 +31,9 @@ public sealed partial class SessionTable
     private TimeSpan _nextExpiry = TimeSpan.MaxValue;
 
     /// <summary>
-    /// The log time at which the leader should record the time, so that the recent uses of sessions get a timestamp: a quarter of a
-    /// session's timeout after the time before its use. It is the maximum if there is no such use.
+    /// The log time at which the leader should write the time into the log, so that the recent uses of sessions get a timestamp. It is a
+    /// quarter of a session's timeout after the last recorded time, for the used session with the shortest timeout; the maximum if no
+    /// session was used since.
     /// </summary>
     private TimeSpan _nextFresh = TimeSpan.MaxValue;
 
@@ -71,8 +72,9 @@ public sealed partial class SessionTable
     internal IResultOverflow? Overflow { get; set; }
 
     /// <summary>
-    /// The two times that <see cref="NextClock"/> is the earlier of, for storing them with the table. They depend on the table's history,
-    /// and may be earlier than the sessions need.
+    /// The two log times at which the leader is due to write the time into the log: when a session may expire, and when recent uses need a
+    /// timestamp. A state on disk stores them with the table, because they depend on its history, and may be earlier than the sessions
+    /// need.
     /// </summary>
     internal (TimeSpan Expiry, TimeSpan Fresh) Deadlines => (_nextExpiry, _nextFresh);
 

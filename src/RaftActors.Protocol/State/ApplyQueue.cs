@@ -6,7 +6,10 @@ namespace RaftActors.Protocol;
 /// </summary>
 internal sealed class ApplyQueue
 {
-    /// <summary>One item for each delivery that is not fully applied, oldest first: its last index and its size.</summary>
+    /// <summary>
+    /// One item for each group of committed entries that the state machine was given and has not fully applied, oldest first: its last
+    /// index, its number of entries and its bytes.
+    /// </summary>
     private readonly Queue<(LogIndex Last, long Entries, long Bytes)> _deliveries = new();
 
     private readonly RaftOptions _options;
@@ -29,6 +32,7 @@ internal sealed class ApplyQueue
 
     /// <summary>
     /// Records a delivery to the state machine: <paramref name="entries"/> entries of these batches, up to index <paramref name="last"/>.
+    /// They count against the limits on its backlog until they are applied.
     /// </summary>
     public void Add(long entries, LogIndex last, IReadOnlyList<EntryBatch> batches)
     {

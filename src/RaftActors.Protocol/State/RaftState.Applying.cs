@@ -59,7 +59,7 @@ internal sealed partial class RaftState
     /// True if this leader may apply entries that a quorum has on disk before its own disk has them
     /// (<see cref="RaftOptions.ApplyBeforeOwnDisk"/>, thesis section 10.2.1).
     /// </summary>
-    /// <remarks>A caretaker, or a leader that the membership no longer allows to lead, has no clients that would benefit.</remarks>
+    /// <remarks>A log-only leader, or one that the membership no longer allows to lead, has no clients that would benefit.</remarks>
     private bool MayApplyAheadOfDisk => Options.ApplyBeforeOwnDisk && Leadership is { IsCaretaker: false } && Membership.MayLead(Self);
 
     /// <summary>
@@ -95,12 +95,14 @@ internal sealed partial class RaftState
         _applyingEnded || Membership.Find(Self) is { Kind: MemberKind.LogOnly } ? Log.DurableIndex : AppliedIndex;
 
     /// <summary>
-    /// True if the state machine runs and has been given all committed entries, so that it will soon reach the commit index.
+    /// True if the state machine runs and has been given all committed entries, so that it will soon reach the commit index. Only then may
+    /// a leader delay its commit notices until it has applied the entries itself.
     /// </summary>
     public bool HasDeliveredAllCommitted => DeliveredIndex == CommitIndex && !_applyingEnded;
 
     /// <summary>
-    /// Records that the state machine has failed. Its backlog then no longer holds up the delivery or acceptance of entries.
+    /// Records that the state machine has failed. The member still stores the log and votes, and the backlog of unapplied entries no longer
+    /// makes it decline new ones.
     /// </summary>
     public void EndApplying()
     {

@@ -3,7 +3,9 @@ namespace RaftActors.Protocol;
 // How well this member could lead.
 internal sealed partial class RaftState
 {
-    /// <summary>The time until which this member counts as impaired, because it could not read what a follower needed.</summary>
+    /// <summary>
+    /// The time until which this member counts as impaired, because it could not read what a follower needed. It avoids leading until then.
+    /// </summary>
     private TimeSpan _impairedUntil = TimeSpan.MinValue;
 
     /// <summary>

@@ -7,17 +7,20 @@ namespace RaftActors.Protocol;
 /// </summary>
 internal sealed partial class RaftState
 {
-    /// <summary>The sequence number of the newest journal write that was requested in this run, whether it is confirmed or not.</summary>
+    /// <summary>
+    /// The sequence number of the newest journal write that was requested since this member started, whether it is confirmed or not.
+    /// </summary>
     private JournalMark _lastMark;
 
     /// <summary>
-    /// The highest commit index that a <see cref="Protocol.TermState"/> event has recorded. After a restart, the commit index starts no
-    /// lower.
+    /// The highest commit index that a <see cref="Protocol.TermState"/> event has recorded. A restore from a backup writes one, and so does
+    /// a member that stops because a committed entry is disputed. After a restart, the commit index starts no lower.
     /// </summary>
     private LogIndex _recoveredCommit;
 
     /// <summary>
-    /// Set only while a compaction is replayed at the start: the membership entries that the journal holds before it. Empty otherwise.
+    /// Set only while a compaction is replayed at the start: the membership entries that the journal holds before it. Empty otherwise. The
+    /// history of memberships is rebuilt from them and the snapshot.
     /// </summary>
     private IReadOnlyList<EntryBatch> _recoveredMemberships = [];
 
@@ -106,12 +109,15 @@ internal sealed partial class RaftState
     /// <summary>The candidate that this member has voted for in the current term; <see cref="NodeId.None"/> if it has not voted.</summary>
     public NodeId VotedFor { get; private set; }
 
-    /// <summary>The generation of the stream that this member belongs to. Each <see cref="ForcedRecovery"/> begins a new one.</summary>
+    /// <summary>
+    /// The generation of the stream that this member belongs to. Each <see cref="ForcedRecovery"/> (an operator's restart of the stream
+    /// with the survivors of a lost quorum) begins a new one, so that members from before it can be told apart.
+    /// </summary>
     public Generation Generation { get; private set; }
 
     /// <summary>
-    /// The term in which the current <see cref="Generation"/> began. The member neither votes nor campaigns until its log has reached that
-    /// term.
+    /// The term in which the current <see cref="Generation"/> began, that is, the term of the latest forced recovery after a lost quorum.
+    /// The member neither votes nor campaigns until its log has reached that term.
     /// </summary>
     public Term Since { get; private set; }
 
@@ -122,8 +128,8 @@ internal sealed partial class RaftState
     public StreamIdentity Identity { get; private set; }
 
     /// <summary>
-    /// Set when a forced recovery has excluded this member for good: the new generation, and the peer that reported it. Null while the
-    /// member takes part.
+    /// Set when a forced recovery (a restart of the stream with the survivors of a lost quorum) has excluded this member for good: the
+    /// generation that the recovery began, and the peer that reported it. Null while the member takes part.
     /// </summary>
     public (Generation Generation, NodeId By)? FencedBy { get; private set; }
 
@@ -144,8 +150,8 @@ internal sealed partial class RaftState
     public TimeSpan LeaderHeardAt { get; set; }
 
     /// <summary>
-    /// When a leader of any term was last heard, or else when this run began. That leader's lease relies on this member not voting for a
-    /// minimum election timeout afterwards, so a new term does not reset it.
+    /// When a leader of any term was last heard, or else when this member started. That leader's read lease relies on this member not
+    /// voting for a minimum election timeout afterwards, so a new term does not reset it.
     /// </summary>
     public TimeSpan LeaderContactAt { get; set; }
 
@@ -266,8 +272,8 @@ internal sealed partial class RaftState
     public bool IsLogOnlyVoter => !MayCampaign && Membership.IsVoter(Self) && Membership.Find(Self) is { Kind: MemberKind.LogOnly };
 
     /// <summary>
-    /// When this member last stopped leading. A caretaker waits several election timeouts from then before it campaigns again, so that the
-    /// other voters can try first.
+    /// When this member last stopped leading. A voter that cannot serve clients, and so leads only as a last resort, waits several election
+    /// timeouts from then before it campaigns again, so that the other voters can try first.
     /// </summary>
     public TimeSpan LedUntil { get; set; } = TimeSpan.MinValue;
 
@@ -414,7 +420,10 @@ internal sealed partial class RaftState
         return needed;
     }
 
-    /// <summary>Raises <see cref="KnownCommitted"/> to a commit index that was announced, whether this log has reached it or not.</summary>
+    /// <summary>
+    /// Records a commit index that a leader has announced, whether this log has reached it or not. The member then votes for no candidate
+    /// whose log ends before the highest such index.
+    /// </summary>
     public void HeardOfCommit(LogIndex commit) => KnownCommitted = LogIndex.Max(KnownCommitted, commit);
 
     /// <summary>
@@ -424,7 +433,8 @@ internal sealed partial class RaftState
 
     /// <summary>
     /// Raises the commit index (Raft paper section 5.3), and delivers the newly committed entries to the state machine. A lower index is
-    /// ignored, and one in a gap of the log is rounded down to the entry before the gap.
+    /// ignored, and one in a gap of the log (indexes that a restore or forced recovery has skipped) is rounded down to the entry before the
+    /// gap.
     /// </summary>
     public void AdvanceCommit(LogIndex commit)
     {
@@ -521,8 +531,8 @@ internal sealed partial class RaftState
     }
 
     /// <summary>
-    /// Takes the term, vote and generation from a journal event. Asserts that neither term nor generation goes back, and that a vote does
-    /// not change within its term.
+    /// Takes the term, the vote, the stream's identity and its generation (which each forced recovery raises) from a journal event. Asserts
+    /// that neither term nor generation goes back, and that a vote does not change within its term.
     /// </summary>
     private void ApplyTermState(TermState state, JournalMark mark)
     {
@@ -619,8 +629,8 @@ internal sealed partial class RaftState
     }
 
     /// <summary>
-    /// Restores the term, vote, incarnations and founding record from a compaction that is replayed at the start. The event repeats them,
-    /// because the earlier events that held them may have been deleted.
+    /// Restores the term, the vote, the incarnation IDs (which identify the members' journals) and the record of the founding members from
+    /// a compaction that is replayed at the start. The event repeats them, because the earlier events that held them may have been deleted.
     /// </summary>
     private void RestoreFromCompaction(LogCompacted compacted)
     {

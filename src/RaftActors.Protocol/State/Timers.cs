@@ -9,10 +9,16 @@ internal sealed class Timers
     /// <summary>The effects of the current step, shared with <see cref="RaftState"/>. Starts and stops of timers are added to it.</summary>
     private readonly List<Effect> _effects;
 
-    /// <summary>The generation of the latest start of each running timer. A timer that has elapsed or was stopped has no item.</summary>
+    /// <summary>
+    /// The generation (sequence number) of the latest start of each running timer; a tick with another one is stale. A timer that has
+    /// elapsed or was stopped has no item.
+    /// </summary>
     private readonly Dictionary<RaftTimer, long> _running = [];
 
-    /// <summary>The generation number of the most recent start of any timer.</summary>
+    /// <summary>
+    /// The generation number of the most recent start of any timer. Each start takes the next number, and its tick carries it, so that a
+    /// tick of an earlier start can be ignored.
+    /// </summary>
     private long _generation;
 
     public Timers(List<Effect> effects) => _effects = effects;

@@ -37,13 +37,14 @@ internal sealed class ClientState
     }
 
     /// <summary>
-    /// True if this text may use one of the connection's temporary objects. Those exist only in a draft, so the text has to run on one.
+    /// True if this SQL text may use one of the connection's temporary objects. Those exist only in a draft (a private, writable copy of
+    /// the database), so the text has to run on one.
     /// </summary>
     public bool NeedsTemporary(string sql) => !Temporary.NeededBy(sql).IsEmpty;
 
     /// <summary>
     /// True if the connection's options, temporary objects or functions may give a write with this text another result than it has on a
-    /// member's connection. Such a write has to run on a draft first.
+    /// member's connection. Such a write has to run on a draft (a private, writable copy of the database) first.
     /// </summary>
     public bool Affects(string sql) =>
         (Options & ~SqlOptions.LegacyAlter) != SqlOptions.None || IsQueryOnly || NeedsTemporary(sql)

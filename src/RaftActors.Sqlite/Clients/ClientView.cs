@@ -56,8 +56,8 @@ internal sealed class ClientView : IRunningQuery
     private readonly nint _schemaVersion;
 
     /// <summary>
-    /// SQLite's schema version at the last <see cref="Pin"/>; -1 before the first. The cached statements, the plan and the draft are valid
-    /// for it.
+    /// SQLite's schema version when the view last began a read transaction; -1 before the first. When the version changes, the cached
+    /// statements, the classifier of writes and the writable copy are discarded.
     /// </summary>
     private long _knownSchema = -1;
 
@@ -70,13 +70,22 @@ internal sealed class ClientView : IRunningQuery
     /// </summary>
     private Draft? _draft;
 
-    /// <summary>True from <see cref="TryBeginDraft"/> until <see cref="Return"/>, which then has to suspend or close the draft.</summary>
+    /// <summary>
+    /// True while a client uses the view's draft (its private, writable copy of the database). Returning the view to the pool then has to
+    /// suspend or close the draft.
+    /// </summary>
     private bool _isDraftActive;
 
-    /// <summary>How many progress checks have found the current token cancelled; see <see cref="ChecksBeforeInterrupt"/>.</summary>
+    /// <summary>
+    /// How many of SQLite's progress checks have found the current token cancelled. The running SQL is interrupted only beyond a limit, so
+    /// that short statements finish and the view stays usable.
+    /// </summary>
     private int _checks;
 
-    /// <summary>The <see cref="Stopwatch"/> timestamp of the first progress check that has found the current token cancelled.</summary>
+    /// <summary>
+    /// The <see cref="Stopwatch"/> timestamp of the first progress check that has found the current token cancelled. SQL that still runs a
+    /// few seconds later is interrupted.
+    /// </summary>
     private long _firstCheckAt;
 
     /// <summary>
@@ -84,7 +93,10 @@ internal sealed class ClientView : IRunningQuery
     /// </summary>
     private WritePlan? _plan;
 
-    /// <summary>True once the current schema is known not to use the name of any of the client's user-defined functions.</summary>
+    /// <summary>
+    /// True once the current schema is known not to use the name of any of the client's user-defined functions. The check is then skipped
+    /// until the schema changes.
+    /// </summary>
     private bool _hasCheckedFunctions;
 
     /// <summary>
@@ -109,7 +121,9 @@ internal sealed class ClientView : IRunningQuery
         _storeClosing = closing.Register(() => Interrupt("this node's member has stopped, or is replacing its state"));
     }
 
-    /// <summary>The session that runs queries on the view's connection. Its gate also guards the view and its draft.</summary>
+    /// <summary>
+    /// The session that runs queries on the view's connection. Its gate (lock) also guards the view and its writable copy.
+    /// </summary>
     public Session Session => _view.Session;
 
     /// <summary>
@@ -118,7 +132,7 @@ internal sealed class ClientView : IRunningQuery
     /// </summary>
     public string Signature { get; }
 
-    /// <summary>Cancelled when the view is closed. Work that holds the gate of its session must end then.</summary>
+    /// <summary>Cancelled when the view is closed. Work that holds the gate (lock) of its session must end then.</summary>
     public CancellationToken Closing => _closing.Token;
 
     /// <summary>The token that may interrupt the running SQL: that of the last <see cref="SetCancellation"/>.</summary>
@@ -132,7 +146,10 @@ internal sealed class ClientView : IRunningQuery
     /// </summary>
     public bool IsUnderLock { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
 
-    /// <summary>True if the view has a draft, in use or suspended for its next <see cref="TryBeginDraft"/>.</summary>
+    /// <summary>
+    /// True if the view has a draft (a private, writable copy of the database), in use or suspended. Reusing a suspended one for a
+    /// transaction saves parsing the schema.
+    /// </summary>
     public bool HasDraft => _draft is not null;
 
     /// <summary>True if the view can still run SQL: it is not closed, and its connection was neither interrupted nor has failed.</summary>
@@ -209,8 +226,8 @@ internal sealed class ClientView : IRunningQuery
     }
 
     /// <summary>
-    /// Ends a transaction on the view's draft, and prepares that for the next one. Returns false if the view has to be returned instead: it
-    /// or its draft cannot be reused, or the WAL is overdue for a restart.
+    /// Ends a transaction on the view's draft (its private, writable copy of the database), and prepares the draft for the next one.
+    /// Returns false if the view has to be returned instead: it or its draft cannot be reused, or the WAL is overdue for a restart.
     /// </summary>
     /// <inheritdoc cref="Draft.TryEndTransaction" path="/param"/>
     public bool TryEndTransaction(bool keepChanges)
@@ -235,8 +252,8 @@ internal sealed class ClientView : IRunningQuery
     }
 
     /// <summary>
-    /// Finds the <see cref="WriteKind"/> of a text with these values from its bytecode, without running it. The kind holds for the schema
-    /// with the returned <see cref="Schema.Hash"/>.
+    /// Finds the <see cref="WriteKind"/> of an SQL text with these values from its bytecode, without running it: whether members can run it
+    /// as it is, or it needs a trial on a private copy first. The kind holds for the schema with the returned <see cref="Schema.Hash"/>.
     /// </summary>
     /// <exception cref="SqliteException">A statement cannot be prepared on this view.</exception>
     /// <exception cref="InvalidOperationException">The view is closed, or a parameter has no value.</exception>
@@ -345,7 +362,10 @@ internal sealed class ClientView : IRunningQuery
         }
     }
 
-    /// <summary>Suspends the draft, so that the view's next transaction can reuse it, or closes it if that is not possible.</summary>
+    /// <summary>
+    /// Suspends the draft (the view's writable copy of the database), so that the view's next transaction can reuse it, or closes it if
+    /// that is not possible.
+    /// </summary>
     private void SuspendOrCloseDraft()
     {
         bool isSuspended = IsUsable && _draft?.TrySuspend() == true;
@@ -378,7 +398,7 @@ internal sealed class ClientView : IRunningQuery
 
     /// <summary>
     /// Begins a read transaction, which pins the newest committed state. If the schema has changed since the last one, all that depends on
-    /// it is dropped: the cached statements, the draft and the plan.
+    /// it is dropped: the cached statements, the writable copy and the classifier of writes.
     /// </summary>
     private void Pin()
     {
@@ -412,7 +432,10 @@ internal sealed class ClientView : IRunningQuery
         _view.Dispose();
     }
 
-    /// <summary>Closes the view's draft, if it has one. The caller holds the gate.</summary>
+    /// <summary>
+    /// Closes the view's draft (its writable copy of the database) with all its changes, if it has one. The caller holds the session's
+    /// lock.
+    /// </summary>
     private void EndDraft()
     {
         _draft?.Close();

@@ -31,8 +31,8 @@ internal sealed class Draft : WriteSession
     private readonly Database _base;
 
     /// <summary>
-    /// The <see cref="OwnFunctions.Signature"/> of the user-defined functions that the draft's transactions are expected to have: that of
-    /// its view.
+    /// The key of the set of user-defined functions that this draft's transactions are expected to have: that of the read connection which
+    /// it copies. A transaction with other functions keeps the draft from being reused.
     /// </summary>
     private readonly string _signature;
 
@@ -47,7 +47,10 @@ internal sealed class Draft : WriteSession
     /// </summary>
     private bool _hasOwnState;
 
-    /// <summary>The state of the client's connection, as of the last <see cref="Adopt"/>. It is empty between transactions.</summary>
+    /// <summary>
+    /// The settings of the client's connection, such as its pragmas, as of the last SQL text. Writes are checked against them, for example
+    /// against <c>query_only</c>. They are the defaults between transactions.
+    /// </summary>
     private ClientState _client = new();
 
     /// <summary>The options, such as foreign keys off, that are now set on the draft's connection.</summary>
@@ -61,7 +64,10 @@ internal sealed class Draft : WriteSession
     /// <summary>Tracks which of the client's temporary objects the draft has; null until the transaction's first text.</summary>
     private DraftTemporaries? _temporaries;
 
-    /// <summary>True during <see cref="WriteInternally"/>, whose statements skip the checks for the application's writes.</summary>
+    /// <summary>
+    /// True while the draft runs writes of its own, such as those that create or drop a client's temporary objects. Their statements skip
+    /// the checks for the application's writes.
+    /// </summary>
     private bool _isInternalWrite;
 
     /// <summary>
@@ -76,8 +82,8 @@ internal sealed class Draft : WriteSession
     private long? _writeStart;
 
     /// <summary>
-    /// Sets up the session on a connection that <see cref="Open"/> has made. It runs under the rules of a version raise, so that a
-    /// transaction may change the schema.
+    /// Sets up the session on a connection that <see cref="Open"/> has made. It runs under the rules of a version raise (a migration), so
+    /// that a transaction may change the schema.
     /// </summary>
     private Draft(DraftFiles files, Database db, DraftLog log, long maxSteps, ClientView view)
         : base(db, view.Session.Gate, new ContentDigest(db) { Rows = new(db) }, log, maxSteps, new FailureLatch(), view.Closing)
@@ -102,7 +108,10 @@ internal sealed class Draft : WriteSession
     /// <summary>The steps and the time that the running transaction's writes have taken. Each transaction gets a new one.</summary>
     public WriteCost Cost { get; private set; } = new();
 
-    /// <summary>True if the draft holds the committed writes of earlier transactions, which the state of its view lacks.</summary>
+    /// <summary>
+    /// True if this draft (a private copy of the database) holds the committed writes of earlier transactions, so that it is ahead of the
+    /// state from which it was copied.
+    /// </summary>
     public bool HasCommits { get; private set; }
 
     /// <summary>
@@ -122,7 +131,10 @@ internal sealed class Draft : WriteSession
     /// </summary>
     private bool HasOnlyChangedRows => !_hasOwnState && !HasRunDefinition && Digest.IndexSettingWrites == 0;
 
-    /// <summary>True if keeping the draft would hold neither a scratch file nor much memory.</summary>
+    /// <summary>
+    /// True if keeping this draft (a private copy of the database) for another transaction would hold neither a scratch file nor much
+    /// memory.
+    /// </summary>
     private bool IsSmall => !_files.HasWal && !Log.HasLargeCapacity;
 
     /// <summary>
@@ -131,7 +143,10 @@ internal sealed class Draft : WriteSession
     /// </summary>
     private bool MayBeInconsistent => FatalError is not null || Failure.First is not null || !Digest.IsExact;
 
-    /// <summary>Opens a draft: a new SQLite connection, in a write transaction that never commits, on top of the pinned pages.</summary>
+    /// <summary>
+    /// Opens a draft (a private, writable copy of the database): a new SQLite connection, in a write transaction that never commits, on top
+    /// of the pinned pages.
+    /// </summary>
     /// <param name="pages">The committed state to copy.</param>
     /// <param name="file">The path of the store's file, from which that of the draft's scratch file is derived.</param>
     /// <param name="options">The store's options.</param>
@@ -159,8 +174,8 @@ internal sealed class Draft : WriteSession
     }
 
     /// <summary>
-    /// Begins a transaction, before its first statement: sets whether its SQL has SQLite's own meaning or that of release 0.6.0. See
-    /// <see cref="Session.FollowsSqlite"/>.
+    /// Begins a transaction, before its first statement: sets whether its SQL has SQLite's own meaning or that of release 0.6.0. Old log
+    /// entries have to replay with the latter (<see cref="Session.FollowsSqlite"/>).
     /// </summary>
     public void Begin(bool followsSqlite)
     {
@@ -261,8 +276,8 @@ internal sealed class Draft : WriteSession
     }
 
     /// <summary>
-    /// Makes a suspended draft a copy of these pages. Returns false if it has to be closed instead, as after a change of the planner's
-    /// statistics.
+    /// Makes a suspended draft a private copy of the committed state in these pages, which saves opening a new one. Returns false if it has
+    /// to be closed instead, as after a change of the planner's statistics.
     /// </summary>
     /// <param name="pages">A state with the same version of the schema.</param>
     public bool TryResume(PinnedPages pages)
@@ -410,7 +425,8 @@ internal sealed class Draft : WriteSession
 
     /// <summary>
     /// Refuses a write of the application that the connection's settings do not allow, and notes an allowed one for the checks at the
-    /// commit. A write that is typical of a migration lifts the transaction's limit on steps.
+    /// commit. A write that is typical of a migration, such as a change of the schema or one with foreign keys off, lifts the transaction's
+    /// limit on steps.
     /// </summary>
     private void Admit(Statement statement)
     {

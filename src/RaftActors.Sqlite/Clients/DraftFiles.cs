@@ -13,16 +13,27 @@ namespace RaftActors.Sqlite.Clients;
 /// </summary>
 internal sealed unsafe class DraftFiles(PinnedPages pages, string path) : IDisposable
 {
-    /// <summary>SQLite's default file system, which opens a draft's other files, such as temporary ones.</summary>
+    /// <summary>
+    /// SQLite's default file system. It opens those files of a draft (a private copy of the database) that are neither its main file nor
+    /// its WAL, such as temporary ones.
+    /// </summary>
     private static readonly Vfs* DefaultVfs = Vfs.Find(null);
 
-    /// <summary>SQLite's callbacks for a draft's main file: reads come from the pinned pages, and writes fail.</summary>
+    /// <summary>
+    /// SQLite's callbacks for the main file of a draft (a private copy of the database): reads come from the pinned pages of one committed
+    /// state, and writes fail.
+    /// </summary>
     private static readonly VfsMethods* MainFileMethods = NewMethods(&ReadMain, &RefuseWrite, &SizeOfMain);
 
-    /// <summary>SQLite's callbacks for a draft's WAL, which read and write its private scratch file.</summary>
+    /// <summary>
+    /// SQLite's callbacks for the WAL of a draft (a private copy of the database), which read and write its private scratch file.
+    /// </summary>
     private static readonly VfsMethods* WalMethods = NewMethods(&ReadWal, &WriteWal, null);
 
-    /// <summary>The name under which the drafts' file system is registered with SQLite, once for the process.</summary>
+    /// <summary>
+    /// The name under which the virtual file system for drafts (private copies of the database) is registered with SQLite, once for the
+    /// process.
+    /// </summary>
     private static readonly string VfsName = Register();
 
     /// <summary>
@@ -47,7 +58,9 @@ internal sealed unsafe class DraftFiles(PinnedPages pages, string path) : IDispo
     /// </summary>
     public PinnedPages Pages { get; set; } = pages;
 
-    /// <summary>True once the changed pages have outgrown SQLite's cache, so that the draft has a scratch file.</summary>
+    /// <summary>
+    /// True once the changed pages have outgrown SQLite's cache, so that the draft has a scratch file. Such a draft is not reused.
+    /// </summary>
     public bool HasWal => _wal is not null;
 
     /// <summary>The scratch file that serves as the draft's WAL. It is created at the first use.</summary>

@@ -7,7 +7,10 @@ namespace RaftActors.Sqlite.Clients;
 /// </summary>
 internal sealed class DraftLog : IRedoLog
 {
-    /// <summary>The capacity beyond which the log holds too much memory for its draft to be reused.</summary>
+    /// <summary>
+    /// The capacity, in statements, beyond which this log holds too much memory. Its draft (the private copy of the database on which
+    /// transactions run) is then closed instead of reused.
+    /// </summary>
     private const int ManyEntries = 10_000;
 
     /// <summary>The recorded statements, in the order in which they ran.</summary>
@@ -29,7 +32,10 @@ internal sealed class DraftLog : IRedoLog
     /// </summary>
     public long MinBytes => _entries is [.., var last] ? last.MinBytes : 0;
 
-    /// <summary>True if a recorded statement has changed the schema or its statistics, even if that was rolled back.</summary>
+    /// <summary>
+    /// True if a recorded statement has changed the schema or its statistics, even if that was rolled back. The commit can then not be
+    /// expressed as changes of single rows.
+    /// </summary>
     public bool HasChangedPlans { get; private set; }
 
     /// <summary>
@@ -52,7 +58,10 @@ internal sealed class DraftLog : IRedoLog
     /// <summary>Forgets the statements from this position on, because they were rolled back or have been committed.</summary>
     public void Truncate(long length) => _entries.RemoveRange((int)length, _entries.Count - (int)length);
 
-    /// <summary>Returns the number of characters of a text or of bytes of a blob; 0 for any other value.</summary>
+    /// <summary>
+    /// Returns the number of characters of a text or of bytes of a blob; 0 for any other value. It serves as a lower bound for the value's
+    /// encoded size.
+    /// </summary>
     private static int LengthOf(object? value) => value switch
     {
         string text => text.Length,

@@ -14,7 +14,7 @@ internal sealed class DraftTemporaries(Draft draft, TemporaryObjects ofClient)
     /// </summary>
     private readonly Stack<(TemporaryObjects Objects, long LogLength)> _created = [];
 
-    /// <summary>All temporary objects that the client had when the transaction began.</summary>
+    /// <summary>All temporary tables, indexes, views and triggers that the client had when the transaction began.</summary>
     private readonly TemporaryObjects _all = ofClient;
 
     /// <summary>
@@ -27,7 +27,10 @@ internal sealed class DraftTemporaries(Draft draft, TemporaryObjects ofClient)
     /// </summary>
     private bool _mayHaveChanged;
 
-    /// <summary>Creates in the draft the client's temporary objects that this text needs, and that the draft still lacks.</summary>
+    /// <summary>
+    /// Creates those of the client's temporary objects that this SQL text needs, and that the draft (the transaction's private copy of the
+    /// database) still lacks.
+    /// </summary>
     public void Provide(string sql)
     {
         if (_absent.NeededBy(sql) is { IsEmpty: false } needed)
@@ -38,7 +41,9 @@ internal sealed class DraftTemporaries(Draft draft, TemporaryObjects ofClient)
         }
     }
 
-    /// <summary>Notes whether a write of the application may change a temporary object.</summary>
+    /// <summary>
+    /// Notes whether a write of the application may change a temporary object. If one may, the commit has to read the objects back.
+    /// </summary>
     public void OnWrite(Statement statement) => _mayHaveChanged |= statement.WritesTemporary;
 
     /// <summary>

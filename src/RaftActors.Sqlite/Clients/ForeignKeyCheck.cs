@@ -25,18 +25,21 @@ internal sealed class ForeignKeyCheck(Draft draft, Database before)
     /// </summary>
     private bool _hasUncheckedWrites;
 
-    /// <summary>True if the transaction has changed the schema, which may have given a deferred key to a table that has orphans.</summary>
+    /// <summary>
+    /// True if the transaction has changed the schema, which may have given a deferred key to a table that has orphans (rows that refer to
+    /// missing rows). The commit then has to search such tables.
+    /// </summary>
     private bool _hasChangedSchema;
 
     /// <summary>
-    /// The most orphans that the commit may leave; null if it may leave any number. If it is set, the number in the draft's first state is
-    /// a limit too.
+    /// The most orphans (rows that refer to missing rows) that the commit may leave. It is null until the application turns foreign keys
+    /// off within the transaction. Once it is set, the number of orphans in the state that the draft was copied from is a limit too.
     /// </summary>
     private long? _maxOrphans;
 
     /// <summary>
-    /// Makes the commit fail if it leaves more orphans than there were before. Called when the application turns foreign keys off within
-    /// its transaction: a plain file ignores that, and so would get no new orphans.
+    /// Makes the commit fail if it leaves more orphans (rows that refer to missing rows) than there were before. Called when the
+    /// application turns foreign keys off within its transaction: a plain file ignores that, and so would get no new orphans.
     /// </summary>
     /// <remarks>
     /// Earlier commits of the draft may have fixed some of the orphans that it began with, so they are counted again then.
@@ -50,7 +53,8 @@ internal sealed class ForeignKeyCheck(Draft draft, Database before)
     public void OnViolationsForgotten() => _hasUncheckedWrites = true;
 
     /// <summary>
-    /// Notes whether a write runs with foreign keys off, or changes the schema. Writes of temporary objects do not count.
+    /// Notes whether a write runs with foreign keys off, or changes the schema, after which the commit may have to search for violations
+    /// itself. Writes of temporary objects do not count.
     /// </summary>
     public void OnWrite(Statement statement, SqlOptions options)
     {
@@ -59,8 +63,8 @@ internal sealed class ForeignKeyCheck(Draft draft, Database before)
     }
 
     /// <summary>
-    /// Checks the foreign keys before the commit: there is no deferred violation, no new orphan where those are refused, and no orphan in a
-    /// table with a deferred key.
+    /// Checks the foreign keys before the commit: there is no deferred violation, no new orphan (a row that refers to a missing row) where
+    /// those are refused, and no orphan in a table with a deferred key.
     /// </summary>
     /// <exception cref="SqliteException">A foreign key is violated.</exception>
     public void Run()
@@ -85,7 +89,10 @@ internal sealed class ForeignKeyCheck(Draft draft, Database before)
     private static SqliteException Orphans(string what) =>
         ResultCodes.ExceptionOf(ResultCodes.ForeignKey, $"FOREIGN KEY constraint failed: {what}");
 
-    /// <summary>Returns the name of a table with orphans if the commit would leave more of them than it may; otherwise null.</summary>
+    /// <summary>
+    /// Returns the name of a table with orphans (rows that refer to missing rows) if the commit would leave more of them than it may;
+    /// otherwise null. Under the rules of release 0.6.0 it may leave none.
+    /// </summary>
     private string? FindRefusedOrphans()
     {
         // A member of release 0.6.0 aborts a commit that leaves any orphan.

@@ -11,7 +11,10 @@ namespace RaftActors.Sqlite.Clients;
 /// </summary>
 internal sealed class OwnFunctions
 {
-    /// <summary>Creates the set, and computes its <see cref="Signature"/>, which does not depend on the order of the functions.</summary>
+    /// <summary>
+    /// Creates a set of user-defined functions and collations, and computes the key by which native connections are pooled for it. That
+    /// <see cref="Signature"/> does not depend on the order of the functions.
+    /// </summary>
     private OwnFunctions(ImmutableArray<OwnFunction> all, bool isLikeCaseSensitive)
     {
         All = all;
@@ -41,7 +44,10 @@ internal sealed class OwnFunctions
     /// <summary>True if the connection has no user-defined function or collation, and the usual LIKE.</summary>
     public bool IsEmpty => Signature.Length == 0;
 
-    /// <summary>Returns the set with this function added, in place of one that it replaces.</summary>
+    /// <summary>
+    /// Returns a copy of the set with this user-defined function or collation added. It replaces a collation of the same name, or a
+    /// function with the same name and number of arguments.
+    /// </summary>
     public OwnFunctions With(OwnFunction added) => new(All.RemoveAll(added.Replaces).Add(added), IsLikeCaseSensitive);
 
     /// <summary>Returns the set with <c>PRAGMA case_sensitive_like</c> turned on or off.</summary>

@@ -48,7 +48,11 @@ internal sealed class PinnedPages
     /// <summary>The number of the last frame of the WAL that belongs to the pinned state. Later frames are from later commits.</summary>
     private readonly long _lastFrame;
 
-    /// <summary>Describes the state of the connection's open read transaction, which sees the WAL up to the given last frame.</summary>
+    /// <summary>
+    /// Creates a reader of the raw pages that the connection's open read transaction sees. They serve as the main file of a draft, a
+    /// private, writable copy of the database. The first <paramref name="copiedFrames"/> frames of the WAL are already in the database
+    /// file, and those after <paramref name="lastFrame"/> belong to later commits, so only the frames between are searched for a page.
+    /// </summary>
     private PinnedPages(Database db, long copiedFrames, long lastFrame)
     {
         _db = db;
@@ -62,8 +66,8 @@ internal sealed class PinnedPages
     public long Length { get; }
 
     /// <summary>
-    /// Pins the newest committed state, and finds out which frames of the WAL belong to it. It tries again if a commit has changed the
-    /// WAL's header meanwhile.
+    /// Pins the newest committed state with a read transaction, and finds out which frames of the WAL belong to it, so that its raw pages
+    /// can be read. It tries again if a commit has changed the WAL's header meanwhile.
     /// </summary>
     /// <param name="db">A connection in WAL mode.</param>
     /// <param name="renew">Ends the connection's read transaction, and begins another.</param>

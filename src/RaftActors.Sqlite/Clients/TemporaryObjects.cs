@@ -24,7 +24,9 @@ internal sealed class TemporaryObjects
     /// </summary>
     private readonly List<Item> _items;
 
-    /// <summary>Creates a set of these objects, in this order.</summary>
+    /// <summary>
+    /// Creates a set of a connection's temporary tables, indexes, views and triggers, in the order in which they are created.
+    /// </summary>
     private TemporaryObjects(IEnumerable<Item> items) => _items = [.. items];
 
     /// <summary>The empty set: that of a connection without temporary objects.</summary>
@@ -32,7 +34,10 @@ internal sealed class TemporaryObjects
 
     public bool IsEmpty => _items is [];
 
-    /// <summary>Copies the temporary objects that a draft's connection has now, with the rows of its tables.</summary>
+    /// <summary>
+    /// Copies the temporary objects that a draft's connection has now, with the rows of its tables, so that the client keeps them after the
+    /// draft (a transaction's private copy of the database) is gone.
+    /// </summary>
     public static TemporaryObjects Of(Database db)
     {
         const string Objects = """
@@ -46,15 +51,16 @@ internal sealed class TemporaryObjects
         }));
     }
 
-    /// <summary>Returns these objects, followed by the others.</summary>
+    /// <summary>Returns a set of these temporary objects, followed by the others.</summary>
     public TemporaryObjects With(TemporaryObjects others) => others.IsEmpty ? this : new(_items.Concat(others._items));
 
-    /// <summary>Returns these objects, except for the others.</summary>
+    /// <summary>Returns a set of these temporary objects, except for the others.</summary>
     public TemporaryObjects Without(TemporaryObjects others) => others.IsEmpty ? this : new(_items.Except(others._items));
 
     /// <summary>
-    /// Returns the objects that a draft must have to run this text: those that it names, all triggers, and all that are connected with one
-    /// of these through a definition. It may return more than is needed, never less.
+    /// Returns the temporary objects that a draft (a transaction's private copy of the database) must have to run this SQL text: those that
+    /// it names, all triggers, and all that are connected with one of these through a definition. It may return more than is needed, never
+    /// less.
     /// </summary>
     public TemporaryObjects NeededBy(string sql)
     {
@@ -72,11 +78,15 @@ internal sealed class TemporaryObjects
         return new(_items.Intersect(needed));
     }
 
-    /// <summary>Creates these objects in a draft, with their rows. The draft must not enforce foreign keys meanwhile.</summary>
+    /// <summary>
+    /// Creates these temporary objects in a draft (a transaction's private copy of the database), with their rows. The draft must not
+    /// enforce foreign keys meanwhile.
+    /// </summary>
     public void CreateIn(Draft draft) => _items.ForEach(item => item.CreateIn(draft));
 
     /// <summary>
-    /// Drops these objects from a draft, in reverse order. Members repeat that, and so keep none of them after the commit.
+    /// Drops these temporary objects from a draft (a transaction's private copy of the database), in reverse order. Members repeat that,
+    /// and so keep none of them after the commit.
     /// </summary>
     public void DropIn(Draft draft)
     {

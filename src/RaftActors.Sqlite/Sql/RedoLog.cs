@@ -16,6 +16,7 @@ namespace RaftActors.Sqlite.Sql;
 /// <param name="maxBufferBytes">The most bytes that are kept in memory.</param>
 internal sealed class RedoLog(string path, int maxBufferBytes) : IRedoLog, IDisposable
 {
+    /// <summary>The smallest buffer that the log rents from the pool, in bytes, so that a small batch does not have to grow it.</summary>
     private const int MinBufferBytes = 16 << 10;
 
     /// <summary>The type tag of a recorded NULL. In place of a statement's text, it means that the previous text is repeated.</summary>
@@ -28,7 +29,8 @@ internal sealed class RedoLog(string path, int maxBufferBytes) : IRedoLog, IDisp
     private const int Utf8TextTag = 6;
 
     /// <summary>
-    /// The end of the log, from position <see cref="_spilledBytes"/> on. It is rented from the shared pool, and empty between batches.
+    /// The recorded statements that are in memory: the end of the log, after the bytes that were moved to the scratch file. It is rented
+    /// from the shared pool, and empty between batches.
     /// </summary>
     private byte[] _buffer = [];
 
@@ -38,7 +40,9 @@ internal sealed class RedoLog(string path, int maxBufferBytes) : IRedoLog, IDisp
     /// <summary>How many bytes at the start of the log are in the scratch file. The rest is in the buffer.</summary>
     private long _spilledBytes;
 
-    /// <summary>The position in the log, in bytes, at which <see cref="Statements"/> reads next.</summary>
+    /// <summary>
+    /// The position in the log, in bytes, of the next read, while the recorded statements are read back to run them again.
+    /// </summary>
     private long _readPosition;
 
     /// <summary>

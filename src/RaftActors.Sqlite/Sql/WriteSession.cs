@@ -21,7 +21,8 @@ internal class WriteSession(
     private readonly Savepoint _statement = new(db, "statement");
 
     /// <summary>
-    /// The savepoint of a transaction that the handler begins within its command. It is opened once for each of <see cref="_openNested"/>.
+    /// The savepoint of a transaction that the handler begins within its command. Such transactions may be nested, and each opens it once
+    /// more.
     /// </summary>
     private readonly Savepoint _nested = new(db, "nested");
 
@@ -48,11 +49,14 @@ internal class WriteSession(
     private bool _hasWritten;
 
     /// <summary>
-    /// True during the store's own command (<see cref="BeginOwnCommand"/>), which is never rolled back, and so writes without savepoints.
+    /// True during the store's own command (<see cref="BeginOwnCommand"/>), which writes the rows that were buffered in memory. It is never
+    /// rolled back, and so writes without savepoints.
     /// </summary>
     private bool _isNeverUndone;
 
-    /// <summary>True if the running version raise has turned foreign keys off, so that all of them are checked at its end.</summary>
+    /// <summary>
+    /// True if the running version raise (migration) has turned foreign keys off, so that all of them are checked at its end.
+    /// </summary>
     private bool _hasSuspendedForeignKeys;
 
     /// <summary>
@@ -77,12 +81,15 @@ internal class WriteSession(
     private bool _isFatalErrorUncaught;
 
     /// <summary>
-    /// Tells whether the running version raise has been called off, which interrupts its SQL. Null unless that raise is a migration
-    /// attempt, which is not in the log yet.
+    /// Tells whether the running version raise (migration) has been called off, which interrupts its SQL. Null unless that raise is an
+    /// attempt that the member runs before the raise's entry is in the log.
     /// </summary>
     public Func<bool>? IsRaiseCancelled { get; set; }
 
-    /// <summary>True if the last command or version raise that ended has drawn a random number.</summary>
+    /// <summary>
+    /// True if the last command or version raise (migration) that ended has drawn a random number. Those derive from the ID of the log
+    /// entry, so the result of a migration that ran ahead of its entry then holds only for that ID.
+    /// </summary>
     public bool HasUsedRandomness { get; private set; }
 
     /// <summary>True if the current command is exempt from the limit on SQLite's steps. Each command begins with false.</summary>
@@ -114,8 +121,8 @@ internal class WriteSession(
     protected bool HasRunDefinition => _hasChangedSchema || _hasChangedPlans;
 
     /// <summary>
-    /// Begins a command or version raise on the calling thread. It resets the state of the previous one, notes the point to which an undo
-    /// returns, and gives SQL functions the entry's time and random seed, so that all members compute the same values.
+    /// Begins a command or version raise (migration) on the calling thread. It resets the state of the previous one, notes the point to
+    /// which an undo returns, and gives SQL functions the entry's time and random seed, so that all members compute the same values.
     /// </summary>
     public void Begin(Phase phase, EntryId id, DateTimeOffset now)
     {
@@ -141,8 +148,9 @@ internal class WriteSession(
     }
 
     /// <summary>
-    /// Begins the store's own command, which writes an <see cref="IWriteBuffer"/>. After an error it stays open, and the batch can never be
-    /// committed. So it needs no savepoints, for which SQLite would copy the changed pages, from 64 KiB on into a temporary file.
+    /// Begins the store's own command, which writes the changes that a state machine has buffered in memory across commands
+    /// (<see cref="IWriteBuffer"/>). After an error it stays open, and the batch can never be committed. So it needs no savepoints, for
+    /// which SQLite would copy the changed pages, from 64 KiB on into a temporary file.
     /// </summary>
     public void BeginOwnCommand()
     {
@@ -151,8 +159,8 @@ internal class WriteSession(
     }
 
     /// <summary>
-    /// Ends the command or version raise, and keeps or undoes its writes. Even with <paramref name="keepChanges"/>, they are undone and the
-    /// method throws if the command has met a fatal error, left a transaction open, or violates a foreign key.
+    /// Ends the command or version raise (migration), and keeps or undoes its writes. Even with <paramref name="keepChanges"/>, they are
+    /// undone and the method throws if the command has met a fatal error, left a transaction open, or violates a foreign key.
     /// </summary>
     /// <exception cref="CommandAbortedException">The handler has caught an error that fails its command.</exception>
     public void End(bool keepChanges)
@@ -263,11 +271,14 @@ internal class WriteSession(
         StepOrFail(_nested.Release);
     }
 
-    /// <summary>Runs the rest of the command under the rules of a version raise: it may change the schema, and has no step limit.</summary>
+    /// <summary>
+    /// Runs the rest of the command under the rules of a version raise (migration): it may change the schema, and has no step limit.
+    /// </summary>
     public void AllowSchemaChanges() => Phase = Phase.VersionRaise;
 
     /// <summary>
-    /// Gives the next statement the time, the random numbers and the settings that it had in a <see cref="Clients.Draft"/>.
+    /// Gives the next statement the time, the random numbers and the settings that it had when it first ran, on the client's private copy
+    /// of the database (<see cref="Clients.Draft"/>). So each member that repeats it gets the same result.
     /// </summary>
     public void Adopt(in StatementContext context)
     {
@@ -327,7 +338,7 @@ internal class WriteSession(
 
     /// <summary>
     /// Prepares the session to run a statement. If that is a pragma that turns foreign keys on or off, the session switches them, and
-    /// remembers a suspension for the check at the end of the version raise.
+    /// remembers a suspension for the check at the end of the version raise (migration).
     /// </summary>
     public override void Start(Statement statement)
     {
@@ -506,8 +517,8 @@ internal class WriteSession(
     protected void BufferReaders() => Readers.ForEach(static reader => reader.Buffer());
 
     /// <summary>
-    /// For a draft, which has transactions in place of commands: keeps or undoes all writes since the last call. The caller has checked
-    /// that there is no <see cref="FatalError"/>, and that <see cref="HasRunDefinition"/> is false.
+    /// For a draft (a client's private copy of the database), which has transactions in place of commands: keeps or undoes all writes since
+    /// the last call. The caller has checked that there is no <see cref="FatalError"/>, and that <see cref="HasRunDefinition"/> is false.
     /// </summary>
     protected void EndWrites(bool keepChanges)
     {
@@ -725,8 +736,8 @@ internal class WriteSession(
     }
 
     /// <summary>
-    /// Restores the connection's options after a version raise. If the raise is to be kept and has turned foreign keys off, it checks them
-    /// all, and returns the name of a table that violates one; otherwise null.
+    /// Restores the connection's options after a version raise (migration). If the raise is to be kept and has turned foreign keys off, it
+    /// checks them all, and returns the name of a table that violates one; otherwise null.
     /// </summary>
     private object? EndVersionRaise(bool keepChanges)
     {

@@ -20,7 +20,8 @@ internal sealed class ValueReader(ReadOnlyMemory<byte> bytes, ExtendedActorSyste
     private int _depth;
 
     /// <summary>
-    /// The ID in the envelope of the value that is being read, under which <see cref="Created"/> registers it; 0 if it has none.
+    /// The ID of the value that is being read, from the JSON envelope around it; 0 if it has none. An instance with several references has
+    /// one, and is registered under it, so that later references find it.
     /// </summary>
     private int _currentId;
 
@@ -56,8 +57,8 @@ internal sealed class ValueReader(ReadOnlyMemory<byte> bytes, ExtendedActorSyste
     public PendingWork Deferred => Rare.Deferred ??= new();
 
     /// <summary>
-    /// Saves the objects on which the application's code runs before the whole value is read, because that work cannot wait. Its changes to
-    /// them are undone when all fields are read.
+    /// A checkpoint of the objects that the application's code, such as a constructor, gets before the whole value is read. That code's
+    /// changes to them are undone when all fields are read.
     /// </summary>
     public Checkpoint Early => Rare.Early ??= new(withExcluded: false, Shared, IsOpen);
 
@@ -65,8 +66,8 @@ internal sealed class ValueReader(ReadOnlyMemory<byte> bytes, ExtendedActorSyste
     public PendingWork Final => Rare.Final ??= new();
 
     /// <summary>
-    /// What each name of a <see cref="DefinedShape"/>, such as a time zone, was last defined as. Later uses of the name carry no
-    /// definition.
+    /// The values that the data has defined by name, such as time zones, by type and name. Only the first use of a name carries the
+    /// definition, so later uses are resolved here.
     /// </summary>
     public Dictionary<(Type Type, string Name), object> Defined => Rare.Defined ??= [];
 
@@ -114,8 +115,8 @@ internal sealed class ValueReader(ReadOnlyMemory<byte> bytes, ExtendedActorSyste
     }
 
     /// <summary>
-    /// Reads the nested value at the current token, with or without an envelope; shapes call this for each member and item.
-    /// <paramref name="member"/> names the value in error messages.
+    /// Reads the nested value at the current token, with or without an envelope (a JSON object that adds its type or ID); the shapes, which
+    /// read the content of one type each, call this for each member and item. <paramref name="member"/> names the value in error messages.
     /// </summary>
     public object? Read(ref Utf8JsonReader json, Shape declared, string? member = null)
     {
@@ -171,7 +172,8 @@ internal sealed class ValueReader(ReadOnlyMemory<byte> bytes, ExtendedActorSyste
 
     /// <summary>
     /// Registers the instance that is being read under its ID, if it has one, so that its own content and later values can refer to it. The
-    /// caller must continue with the returned instance, which a second reading may have replaced.
+    /// caller must continue with the returned instance, which may be another one when the value is read a second time to link a
+    /// dictionary's views.
     /// </summary>
     public T Created<T>(T instance)
         where T : class
@@ -297,14 +299,15 @@ internal sealed class ValueReader(ReadOnlyMemory<byte> bytes, ExtendedActorSyste
     /// </summary>
     private sealed class RareState
     {
-        /// <summary>The shared instances as a set, built on demand for <see cref="ValueReader.Shared"/>.</summary>
+        /// <summary>The instances read so far that have several references, as a set by identity; null until it is first needed.</summary>
         public HashSet<object>? Shared { get; set; }
 
         /// <summary>The IDs of the shared instances that are still being read, outermost first.</summary>
         public List<int> OpenIds => field ??= [];
 
         /// <summary>
-        /// Backs <see cref="ValueReader.Early"/>; null until the application's code has to run before the value is complete.
+        /// The saved content of the objects that the application's code gets before the whole value is read, so that its changes can be
+        /// undone; null until that happens.
         /// </summary>
         public Checkpoint? Early { get; set; }
 
@@ -320,7 +323,9 @@ internal sealed class ValueReader(ReadOnlyMemory<byte> bytes, ExtendedActorSyste
         /// <summary>The steps that wait until all objects are complete; null if there is none.</summary>
         public PendingWork? Final { get; set; }
 
-        /// <summary>The latest definition of each name of a <see cref="DefinedShape"/>; null until one is read.</summary>
+        /// <summary>
+        /// The values that the data has defined by name, such as time zones, for later uses of the name; null until one is read.
+        /// </summary>
         public Dictionary<(Type Type, string Name), object>? Defined { get; set; }
     }
 }

@@ -47,7 +47,10 @@ internal sealed class ValueWriter : IDisposable
     /// <summary>The names of the members that lead from the root to the value that could not be written, for the error message.</summary>
     private readonly Stack<string> _failedPath = new();
 
-    /// <summary>Backs <see cref="Definitions"/>; null until the current pass needs it.</summary>
+    /// <summary>
+    /// The definition that was last written for each named value, such as a time zone, so that it is not repeated; null until the current
+    /// pass writes one.
+    /// </summary>
     private Dictionary<(Type Type, string Name), string>? _definitions;
 
     /// <summary>The objects whose <c>OnSerializing</c> callbacks have run during this encoding; null if there is none.</summary>
@@ -71,17 +74,21 @@ internal sealed class ValueWriter : IDisposable
     private int _maxBytes;
 
     /// <summary>
-    /// True while the content of a static instance is being written. Its parts get no IDs, because the reader uses its own process's
-    /// instance.
+    /// True while the content of a static instance (one that a static read-only member holds, such as <c>Status.Open</c>) is being written.
+    /// Its parts get no IDs, because the reader uses its own process's instance.
     /// </summary>
     private bool _isInConstant;
 
-    /// <summary>True during the first pass over a captured value, which only finds the shared instances, and discards its output.</summary>
+    /// <summary>
+    /// True during the first pass over a captured value (one whose content was saved so that it may change meanwhile). That pass only finds
+    /// the shared instances, and discards its output.
+    /// </summary>
     private bool _isDiscovering;
 
     /// <summary>
-    /// Counts what ties items to the rest of the value: IDs, references, and runs that were taken out. An item during which it changes
-    /// cannot be part of a run; see <see cref="ItemRuns"/>.
+    /// Counts what ties a collection's items to the rest of the value: IDs, references, and runs that were taken out. A run is a series of
+    /// items that leaves the buffer early, to save memory, and has to be readable alone. So an item during which this count changes cannot
+    /// be part of one.
     /// </summary>
     private int _links;
 
@@ -104,7 +111,10 @@ internal sealed class ValueWriter : IDisposable
     /// <summary>Caches what must be computed only once for an instance, although the value may be written in two passes.</summary>
     public InstanceMemo Memo { get; } = new();
 
-    /// <summary>The instances with identity that were written.</summary>
+    /// <summary>
+    /// The instances with identity that were written. Comparing them between two captures of a state shows which instances the state keeps,
+    /// as opposed to those that are created for each snapshot.
+    /// </summary>
     public IReadOnlySet<object> Seen => _seen;
 
     /// <summary>
@@ -129,8 +139,8 @@ internal sealed class ValueWriter : IDisposable
     public GraphCapture? Capture { get; set; }
 
     /// <summary>
-    /// Takes runs of items out of the buffer as they are written, so that a large value is never in memory at once. Only used with a
-    /// <see cref="Capture"/>; otherwise null.
+    /// Takes runs (series of consecutive items of a collection) out of the buffer as they are written, so that a large value is never in
+    /// memory at once. Only used with a <see cref="Capture"/>; otherwise null.
     /// </summary>
     public ItemRuns? Runs { get; set; }
 
@@ -188,7 +198,10 @@ internal sealed class ValueWriter : IDisposable
         return _buffer.WrittenSpan;
     }
 
-    /// <summary>Walks a captured value only to fill <see cref="Seen"/> with its instances. The output is discarded.</summary>
+    /// <summary>
+    /// Walks a captured value only to collect its instances in <see cref="Seen"/>; the output is discarded. A digest uses that to tell the
+    /// instances that a state keeps from those that are created for each snapshot.
+    /// </summary>
     public void Discover(object value, Shape declared)
     {
         WritePasses(value, declared, onlyDiscovers: true);
@@ -206,7 +219,10 @@ internal sealed class ValueWriter : IDisposable
         return _failure is not null;
     }
 
-    /// <summary>Encodes an object as it would be written inside one of the <see cref="StaticInstances"/>, even if it is one.</summary>
+    /// <summary>
+    /// Encodes an object's content as it would be written inside one of the <see cref="StaticInstances"/> (objects that static read-only
+    /// members hold), even if it is one itself. A reader compares a stored static instance with its own process's in this form.
+    /// </summary>
     public ReadOnlySpan<byte> WriteContent(object value)
     {
         _isInConstant = true;
@@ -228,8 +244,9 @@ internal sealed class ValueWriter : IDisposable
     }
 
     /// <summary>
-    /// Writes a nested value; shapes call this for each member and item. A failure is recorded and not thrown, because rethrowing at every
-    /// level to collect the path would overflow the stack for deep values. <paramref name="member"/> names the value in that path.
+    /// Writes a nested value; the shapes, which write the content of one type each, call this for each member and item. A failure is
+    /// recorded and not thrown, because rethrowing at every level to collect the path would overflow the stack for deep values.
+    /// <paramref name="member"/> names the value in that path.
     /// </summary>
     public void Write(object? value, Shape declared, string? member = null)
     {
@@ -458,7 +475,8 @@ internal sealed class ValueWriter : IDisposable
     }
 
     /// <summary>
-    /// Hands the items that were written since position <paramref name="start"/> to <see cref="Runs"/>, and removes them from the buffer.
+    /// Hands the items that were written since position <paramref name="start"/> to <see cref="Runs"/>, and removes them from the buffer,
+    /// so that a large value is never in memory at once. Does nothing after a failure.
     /// </summary>
     private void TakeRun(int start, Shape first, Shape? second)
     {
@@ -498,8 +516,9 @@ internal sealed class ValueWriter : IDisposable
     }
 
     /// <summary>
-    /// Writes a value for a digest. With an <see cref="Order"/>, it tracks the position in the state, which decides whose order counts.
-    /// Without one, a value that cannot be stored is written as null.
+    /// Writes a value that is only compared, never read back. With an <see cref="Order"/>, it tracks the position in the state, which
+    /// decides for each sequence whether the order of its items affects the digest. Without one, a value that cannot be stored is written
+    /// as null.
     /// </summary>
     private void WriteForComparison(object value, Shape declared, string? member)
     {
