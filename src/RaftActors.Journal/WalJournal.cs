@@ -27,7 +27,10 @@ namespace RaftActors.Journal;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class WalJournal : WriteJournalBase, IAsyncRecovery, IWithTimers
 {
-    /// <summary>The request message for the persistence ids that have events. The runtime sends it to find out whose log this is.</summary>
+    /// <summary>
+    /// The request message for the persistence ids that have events. The runtime sends it to find out whose log this is. It is a string,
+    /// because the runtime and this assembly do not reference each other.
+    /// </summary>
     private const string ListPersistenceIds = "list-persistence-ids";
 
     /// <summary>
@@ -314,7 +317,10 @@ public sealed class WalJournal : WriteJournalBase, IAsyncRecovery, IWithTimers
         }
     }
 
-    /// <summary>Submits the writes of one group commit round to the log, or fails them all if the log could not be opened.</summary>
+    /// <summary>
+    /// Submits writes of the node's Raft streams to the log together, so that they can share one sync (group commit), or fails them all if
+    /// the log could not be opened.
+    /// </summary>
     private void Submit(IReadOnlyList<Request> requests)
     {
         if (_opened is not null)

@@ -34,7 +34,8 @@ public sealed partial class RaftCore
 
     /// <summary>
     /// Completes a read from the journal, and passes the batches to the peer or the state machine that needed them. Batches that do not
-    /// match the log are discarded, because the entries may have been replaced meanwhile. No batches means that the read failed.
+    /// match the log are discarded, because the entries may have been replaced meanwhile. No batches means that the read failed. An answer
+    /// whose ticket (the number of the read) is unknown is ignored.
     /// </summary>
     private void OnEntriesRead(long ticket, IReadOnlyList<EntryBatch> batches)
     {

@@ -15,7 +15,10 @@ public sealed partial class RaftCore
     /// <summary>True for a leader that can reach another voter whose state machine runs, and so could transfer leadership.</summary>
     public bool HasSuccessor => _state.Leadership is { } leadership && _succession.Best(leadership, _state.IsHeard) is not null;
 
-    /// <summary>True for a leader with a successor that the other voters could elect without this member's vote.</summary>
+    /// <summary>
+    /// True for a leader with a successor that the other voters could elect without this member's vote. The stream then gets a new leader
+    /// even if this one stops.
+    /// </summary>
     public bool IsReplaceable => _state.Leadership is { } leadership && _succession.IsReplaceable(leadership);
 
     /// <summary>

@@ -4,9 +4,10 @@ namespace RaftActors.Protocol;
 public sealed partial class RaftCore
 {
     /// <summary>
-    /// Validates a message from a peer, and passes it to <see cref="Handle"/> if the sender belongs to the same founding, stream and
-    /// generation, and has the expected incarnation ID. An invalid message is dropped and counted. The checks of the sender may hold a
-    /// message back and deliver it later.
+    /// Validates a message from a peer, and passes it to <see cref="Handle"/> if the sender shares this member's history: the same first
+    /// membership, the same stream identity and the same forced recoveries. The sender must also still have the journal that it is known
+    /// by. These checks may hold a message back and deliver it later. An invalid message is dropped and counted, and all are ignored while
+    /// the member is starting or after it has stopped for good.
     /// </summary>
     private void Receive(RaftInput.Received received)
     {

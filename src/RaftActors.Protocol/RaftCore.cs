@@ -61,7 +61,10 @@ public sealed partial class RaftCore
     /// <summary>Rejects messages from members of another stream or cluster that uses the same IDs or addresses.</summary>
     private readonly StreamGuard _guard;
 
-    /// <summary>Holds incoming messages back until their sender is known to belong to the same founding of the stream.</summary>
+    /// <summary>
+    /// Holds incoming messages back until their sender is known to share this member's history of the stream. It keeps apart nodes that
+    /// have started (founded) the same stream separately.
+    /// </summary>
     private readonly FoundingGate _founding;
 
     /// <summary>
@@ -80,12 +83,14 @@ public sealed partial class RaftCore
     private readonly Action<RaftInput.Received> _handle;
 
     /// <summary>
-    /// True once the member takes part in the protocol: <see cref="RaftInput.Start"/> has arrived, and the incarnation ID is durable.
+    /// True once the member takes part in the protocol: <see cref="RaftInput.Start"/> has arrived, and the incarnation ID, by which peers
+    /// recognize its journal, is durable.
     /// </summary>
     private bool _started;
 
     /// <summary>
-    /// True from <see cref="RaftInput.Start"/> until the member's incarnation ID is durable. Messages from peers are ignored meanwhile.
+    /// True from <see cref="RaftInput.Start"/> until the member's incarnation ID, by which peers recognize its journal, is durable.
+    /// Messages from peers are ignored meanwhile.
     /// </summary>
     private bool _starting;
 
@@ -129,7 +134,8 @@ public sealed partial class RaftCore
     }
 
     /// <summary>
-    /// The options in force: those that the core was created with, changed by tuning and by the stored founding membership.
+    /// The options in force: those that the core was created with, changed by tuning at run time. If the journal records the stream's first
+    /// membership, that replaces the configured one.
     /// </summary>
     public RaftOptions Options => _state.Options;
 
@@ -145,7 +151,10 @@ public sealed partial class RaftCore
     /// <summary>The candidate that this member has voted for in the current term; <see cref="NodeId.None"/> if it has not voted.</summary>
     public NodeId VotedFor => _state.VotedFor;
 
-    /// <summary>The generation of the stream that this member belongs to. A forced recovery begins a new generation.</summary>
+    /// <summary>
+    /// The generation of the stream that this member belongs to. A forced recovery after the loss of a majority begins a new one, and
+    /// members of different generations ignore each other.
+    /// </summary>
     public Generation Generation => _state.Generation;
 
     /// <summary>
@@ -155,13 +164,14 @@ public sealed partial class RaftCore
     public StreamIdentity Identity => _guard.Spoken;
 
     /// <summary>
-    /// True for a member that a forced recovery has excluded: it does nothing any more, and its journal will not start again.
+    /// True for a member that a forced recovery (in which the survivors of a lost majority continue alone) has excluded: it does nothing
+    /// any more, and its journal will not start again.
     /// </summary>
     public bool IsFenced => _state.FencedBy is not null;
 
     /// <summary>
-    /// True if this member has stopped for good, because it was fenced or a leader has contradicted a committed entry. It then handles only
-    /// the confirmations of its last journal writes.
+    /// True if this member has stopped for good, because a forced recovery has excluded it, or a leader has contradicted a committed entry.
+    /// It then handles only the confirmations of its last journal writes.
     /// </summary>
     private bool HasEnded => IsFenced || _committed.AreDisputed;
 
@@ -247,7 +257,10 @@ public sealed partial class RaftCore
     /// </summary>
     public int HeldPromises => _state.Outbox.Count;
 
-    /// <summary>This member's incarnation ID (<see cref="RaftOptions.Incarnation"/>); 0 when it has no incarnation.</summary>
+    /// <summary>
+    /// This member's incarnation ID (<see cref="RaftOptions.Incarnation"/>): a number that is generated for an empty journal and stored in
+    /// it, so that peers notice if the journal is lost. 0 if the member has none.
+    /// </summary>
     public ulong Incarnation => _state.Incarnations.Own != 0 ? _state.Incarnations.Own : _state.Options.Incarnation;
 
     /// <summary>
@@ -299,8 +312,8 @@ public sealed partial class RaftCore
     public LogIndex EntryFrom(LogIndex index) => _state.Log.Gaps.EntryFrom(index);
 
     /// <summary>
-    /// Counts the entries after <paramref name="after"/> up to and including <paramref name="last"/>. Indexes in a gap have no entries, and
-    /// are not counted.
+    /// Counts the entries after <paramref name="after"/> up to and including <paramref name="last"/>. Indexes that the log skipped after a
+    /// restore or a forced recovery have no entries, and are not counted.
     /// </summary>
     public long CountEntries(LogIndex after, LogIndex last) => _state.Log.Gaps.Count(after, last);
 
@@ -532,7 +545,7 @@ public sealed partial class RaftCore
     }
 
     /// <summary>
-    /// True if this member leads, and the peer answers from an empty disk, so that it waits to be removed and added again.
+    /// True if this member leads, and the peer answers from an empty disk, so that it waits to be removed and added again (healed).
     /// </summary>
     internal bool AwaitsHealing(NodeId id) => _healing.AwaitsHealing(id);
 

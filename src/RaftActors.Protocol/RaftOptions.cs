@@ -81,7 +81,8 @@ public sealed record RaftOptions
     public int CoalesceAppendsBelow { get; init; }
 
     /// <summary>
-    /// The longest network round trip at which a peer counts as near. Appends are coalesced or deferred only for near peers. Above 0.
+    /// The longest network round trip at which a peer counts as near. Only for near peers does a leader hold entries back, to send them in
+    /// fewer and larger appends. Above 0.
     /// </summary>
     public TimeSpan CoalesceAppendsRoundTrip { get; init; } = TimeSpan.FromMilliseconds(1);
 
@@ -93,14 +94,15 @@ public sealed record RaftOptions
     public int SpareAppendsBelow { get; init; }
 
     /// <summary>
-    /// The longest delay of a deferred batch. It is also the time after which a peer with an unacknowledged append no longer counts as
-    /// prompt. Above 0; the heartbeat interval is an upper bound.
+    /// The longest time for which a leader holds entries back from a peer that the quorum does not need (deferred batches). It is also the
+    /// time after which a peer with an unacknowledged append no longer counts as prompt, so that the quorum needs another. Above 0; the
+    /// heartbeat interval is an upper bound.
     /// </summary>
     public TimeSpan SpareAppendsFor { get; init; } = TimeSpan.FromMilliseconds(5);
 
     /// <summary>
-    /// Batches are deferred only while the leader has appended at least so many batches a second between its last two heartbeats. 0: at any
-    /// load.
+    /// The load from which a leader holds entries back from peers that the quorum does not need (deferred batches). They are deferred only
+    /// while the leader has appended at least so many batches a second between its last two heartbeats. 0: at any load.
     /// </summary>
     public int SpareAppendsFromRate { get; init; }
 
@@ -233,14 +235,15 @@ public sealed record RaftOptions
     public NodeId FirstLeader { get; init; }
 
     /// <summary>
-    /// The term that corresponds to the date of this start (<see cref="Epochs.Begin"/>). A member that has to begin a new epoch, as after a
-    /// restore, campaigns in at least this term, which is above all terms of the lost history.
+    /// The term that corresponds to the date of this start (<see cref="Epochs.Begin"/>). After a restore, for example, nobody knows how far
+    /// the lost history went. A member then campaigns in at least this term, which is above all of that history's terms, and so begins a
+    /// new epoch.
     /// </summary>
     public Term EpochTerm { get; init; }
 
     /// <summary>
-    /// True if the stream's first leader starts in <see cref="EpochTerm"/> and after a gap in the indexes, because the stream's ID may have
-    /// been used in a history that was lost.
+    /// True if the stream's first leader starts in <see cref="EpochTerm"/>, a high term derived from the date, and at a correspondingly
+    /// high log index. The stream's ID may have been used in a history that was lost, whose terms and indexes must not be used again.
     /// </summary>
     public bool FoundsInEpoch { get; init; }
 
@@ -269,7 +272,10 @@ public sealed record RaftOptions
     /// </summary>
     public int CatchUpMargin { get; init; } = 100;
 
-    /// <summary>How many rounds a new voter may take to catch up (thesis section 4.2.1).</summary>
+    /// <summary>
+    /// How many rounds a new voter may take to catch up before its promotion fails (thesis section 4.2.1). In each round it has to receive
+    /// the entries that the leader had when the round began.
+    /// </summary>
     public int CatchUpRounds { get; init; } = 10;
 
     /// <summary>A new voter that makes no progress for this long is removed again.</summary>
@@ -288,12 +294,16 @@ public sealed record RaftOptions
     public bool Identifies { get; init; }
 
     /// <summary>
-    /// <see cref="Membership"/> only seeds an empty journal: the member asks the listed nodes, stores a <see cref="Founding"/>, and uses
-    /// that from then on. Needs <see cref="Identifies"/> and an <see cref="Incarnation"/>. False: it behaves like releases up to 0.2.0.
+    /// True if <see cref="Membership"/> only seeds an empty journal: the member asks the listed nodes whether the stream exists, stores how
+    /// its history began (a <see cref="Founding"/>), and uses that from then on. Needs <see cref="Identifies"/> and an
+    /// <see cref="Incarnation"/>. False: it behaves like releases up to 0.2.0.
     /// </summary>
     public bool StoresFounding { get; init; }
 
-    /// <summary>An empty member helps to found the stream only when every listed node has answered. False: a quorum is enough.</summary>
+    /// <summary>
+    /// True if a member with an empty journal founds the stream (starts it for the first time) only when every configured node has answered
+    /// that it is empty too. A silent node may hold the stream already. With false, a quorum is enough after a wait.
+    /// </summary>
     public bool WaitsForAllFounders { get; init; }
 
     /// <summary>
@@ -303,13 +313,14 @@ public sealed record RaftOptions
     public bool HealsEmptyDisks { get; init; }
 
     /// <summary>
-    /// True if this member never founds the stream while it is empty. It joins one that a listed node holds, or reports
-    /// <see cref="Effect.FoundingDue"/>.
+    /// True if this member never founds the stream (starts it for the first time) by itself, because its first state is to be imported. It
+    /// joins the stream if a configured node holds it, and reports <see cref="Effect.FoundingDue"/> if all are empty.
     /// </summary>
     public bool DefersFounding { get; init; }
 
     /// <summary>
-    /// While this member is empty, neither it nor a listed node that has heard from it founds the stream. It joins one that exists.
+    /// True if this member, while its journal is empty, forbids founding the stream (starting it for the first time). Neither it nor a
+    /// configured node that has heard from it does so then. It still joins a stream that exists.
     /// </summary>
     public bool VetoesFounding { get; init; }
 

@@ -56,7 +56,8 @@ internal sealed partial class LogWriter
     private List<Request> _taken = [];
 
     /// <summary>
-    /// The number of requests that are queued or being processed. While it is 0, a barrier has no earlier request to wait for.
+    /// The number of requests that are queued or being processed. While it is 0, a reader has no earlier write to wait for, and needs no
+    /// barrier request.
     /// </summary>
     private int _unfinished;
 
@@ -69,11 +70,15 @@ internal sealed partial class LogWriter
     /// <summary>Set once the log is being closed. New requests fail from then on, and the thread ends when the queue is empty.</summary>
     private bool _isClosing;
 
-    /// <summary>True if records have been written since the last attempt to write a mark; see <see cref="WriteMark"/>.</summary>
+    /// <summary>
+    /// True if records have been written since the last attempt to write a mark. A mark is a small record that proves the write before it
+    /// complete, so that recovery does not cut off later damage as a torn write. One is written when the log idles or closes.
+    /// </summary>
     private bool _hasUnmarkedWrite;
 
     /// <summary>
-    /// The <see cref="Stopwatch"/> timestamp at which the writer's thread last became idle. The delay of the idle mark counts from it.
+    /// The <see cref="Stopwatch"/> timestamp at which the writer's thread last became idle. When the setting <c>idle-mark</c> has passed
+    /// since then, the thread writes a mark: a record that proves the last write complete.
     /// </summary>
     private long _idleSince;
 
@@ -126,13 +131,14 @@ internal sealed partial class LogWriter
     public long Syncs => Volatile.Read(ref _syncs);
 
     /// <summary>
-    /// The exception with which every write is refused now: a final failure, or else a postponed write. Null if writes are accepted.
+    /// The exception with which every write is refused now: a final failure, or else that of a write which lacked a resource, such as disk
+    /// space, and has to be repeated first. Null if writes are accepted.
     /// </summary>
     private JournalException? Refusal => _failure ?? _postponed;
 
     /// <summary>
-    /// True if a mark is to be written once the log has been idle for the setting <c>idle-mark</c>: the last write has no mark after it,
-    /// the log has not failed, and the setting is not 0.
+    /// True if a mark (a record that proves the last write complete) is to be written once the log has been idle for the setting
+    /// <c>idle-mark</c>: the last write has no mark after it, the log has not failed, and the setting is not 0.
     /// </summary>
     private bool NeedsIdleMark => _hasUnmarkedWrite && _failure is null && _settings.IdleMark > TimeSpan.Zero;
 
@@ -196,7 +202,8 @@ internal sealed partial class LogWriter
 
     /// <summary>
     /// Returns a task that completes when all writes and deletions submitted earlier have been answered, so that a read sees them. It fails
-    /// while a postponed write holds events of <paramref name="persistenceId"/>.
+    /// while events of <paramref name="persistenceId"/> are in a postponed write: one that lacked a resource, such as disk space, and will
+    /// be repeated.
     /// </summary>
     public Task BarrierAsync(string persistenceId)
     {
@@ -289,8 +296,8 @@ internal sealed partial class LogWriter
     }
 
     /// <summary>
-    /// Blocks until there is work, and moves the queued requests to <see cref="_taken"/>. That list stays empty if the work is only an idle
-    /// mark or more reclaiming.
+    /// Blocks until there is work, and moves the queued requests to <see cref="_taken"/>. That list stays empty if the work is only to
+    /// write the mark that proves the last write complete, or to reclaim more disk space.
     /// </summary>
     /// <returns>False if the log is closing and no request is left.</returns>
     private bool WaitForWork()
@@ -327,7 +334,8 @@ internal sealed partial class LogWriter
     }
 
     /// <summary>
-    /// Returns how long the idle thread may sleep before it writes a mark: zero if the mark is due, infinite if none is needed.
+    /// Returns how long the idle thread may sleep before it writes a mark (a record that proves the last write complete): zero if the mark
+    /// is due, infinite if none is needed.
     /// </summary>
     private TimeSpan TimeUntilMark()
     {
@@ -341,8 +349,9 @@ internal sealed partial class LogWriter
     }
 
     /// <summary>
-    /// Handles one batch of requests: repeats a postponed write, buffers the new records, and flushes them together. If the thread woke
-    /// with no request and nothing to reclaim, it writes the idle mark instead.
+    /// Handles one batch of requests: repeats a write that was postponed for lack of a resource, buffers the new records, and writes and
+    /// syncs them together. If the thread woke with no request and no disk space to reclaim, it writes a mark instead: a record that proves
+    /// the last write complete.
     /// </summary>
     private void Process(List<Request> requests)
     {
@@ -587,8 +596,8 @@ internal sealed partial class LogWriter
     }
 
     /// <summary>
-    /// Writes a mark after the last write, if that has none yet and the mark fits. The mark proves that the write was complete, so recovery
-    /// reports later damage to it instead of cutting it off as a torn write.
+    /// Writes a mark record after the last write, unless that has one, writes are being refused, or the segment has no space for it. The
+    /// mark proves that the write was complete, so recovery reports later damage to it instead of cutting it off as a torn write.
     /// </summary>
     private void WriteMark(RecordFlags flags)
     {
@@ -602,8 +611,8 @@ internal sealed partial class LogWriter
     }
 
     /// <summary>
-    /// Writes and syncs the buffered records, makes them visible to readers, and answers the requests that waited for that. A postponed
-    /// write stays in the buffer for the next attempt.
+    /// Writes and syncs the buffered records, makes them visible to readers, and answers the requests that waited for that. If the write
+    /// fails, so do the requests. A write that only lacked a resource, such as disk space, stays in the buffer for the next attempt.
     /// </summary>
     private void Flush()
     {
@@ -652,14 +661,14 @@ internal sealed partial class LogWriter
     }
 
     /// <summary>
-    /// Returns whether the request is a barrier that completes even while writes are refused, so that stored events can still be read. That
-    /// holds unless a postponed write has events of the barrier's persistence id.
+    /// Returns whether the request is a barrier (a reader's wait for earlier writes) that completes even while writes are refused, so that
+    /// stored events can still be read. That holds unless a postponed write has events of the barrier's persistence id.
     /// </summary>
     private bool IsUnaffectedBarrier(Request request) => request is BarrierRequest barrier && !IsPostponed(barrier.PersistenceId);
 
     /// <summary>
-    /// Returns whether a postponed write holds events of this persistence id. Its actor must not recover meanwhile, because it would miss
-    /// events that are going to be stored.
+    /// Returns whether events of this persistence id are in a postponed write: one that lacked a resource, such as disk space, and will be
+    /// repeated. Its actor must not recover meanwhile, because it would miss events that are going to be stored.
     /// </summary>
     private bool IsPostponed(string persistenceId) =>
         _postponed is not null && _state.Streams.TryGetValue(persistenceId, out StreamState? stream) && stream.Accepted > stream.Highest;

@@ -43,7 +43,10 @@ internal enum RecordFlags : byte
     /// <summary>On an event: it is a copy of an older record, made so that the original's segment can be dropped.</summary>
     Rewritten = 2,
 
-    /// <summary>On a mark: the log was closed in an orderly way.</summary>
+    /// <summary>
+    /// On a mark record, which proves the writes before it complete: the mark was written because the log was being closed in an orderly
+    /// way.
+    /// </summary>
     Closed = 4,
 }
 
@@ -105,7 +108,10 @@ internal static class RecordFormat
     /// <summary>Reads a record's log sequence number (LSN), which counts all records of the log without a gap.</summary>
     public static ulong LsnOf(ReadOnlySpan<byte> record) => BinaryPrimitives.ReadUInt64LittleEndian(record[8..]);
 
-    /// <summary>Returns the LSN of the first record of the disk write that this record was part of, which identifies that write.</summary>
+    /// <summary>
+    /// Returns the LSN of the first record of the disk write that this record was part of, which identifies that write. Recovery uses it to
+    /// tell a torn last write from damage that a later write follows.
+    /// </summary>
     public static ulong BatchOf(ReadOnlySpan<byte> record) => LsnOf(record) - BinaryPrimitives.ReadUInt32LittleEndian(record[16..]);
 
     /// <summary>Reads a record's type from its header.</summary>
@@ -116,7 +122,7 @@ internal static class RecordFormat
 
     /// <summary>
     /// Reads the name number after the header. A name record defines this number; in an event, delete or head record, it refers to the
-    /// persistence id.
+    /// persistence id. Names are numbered within a segment, so that records need not repeat their text.
     /// </summary>
     public static uint ReferenceOf(ReadOnlySpan<byte> record) => BinaryPrimitives.ReadUInt32LittleEndian(record[24..]);
 
@@ -152,10 +158,16 @@ internal static class RecordFormat
     /// <summary>Reads the sequence number of the persistence id's last deleted event from a delete or head record.</summary>
     public static long DeletedToOf(ReadOnlySpan<byte> state) => BinaryPrimitives.ReadInt64LittleEndian(state[40..]);
 
-    /// <summary>Reads the number of the last segment that a trim record declares dead.</summary>
+    /// <summary>
+    /// Reads the number of the last segment that a trim record declares dead. The segments up to it hold nothing live, so their files may
+    /// be removed.
+    /// </summary>
     public static ulong TrimmedToOf(ReadOnlySpan<byte> trim) => BinaryPrimitives.ReadUInt64LittleEndian(trim[32..]);
 
-    /// <summary>Returns the CRC32C state after a segment's salt, from which the checksums of all its records start.</summary>
+    /// <summary>
+    /// Returns the CRC32C state after a segment's salt, from which the checksums of all its records start. The salt is a random number for
+    /// each segment, so that records left from an earlier use of the file fail their checksums.
+    /// </summary>
     public static uint SaltState(ulong salt)
     {
         Span<byte> bytes = stackalloc byte[8];

@@ -16,7 +16,10 @@ internal abstract class Request
     /// <summary>Called by the log's writer when the request is carried out, and what it has written is durable.</summary>
     public abstract void Complete();
 
-    /// <summary>Called by the log's writer when the request was refused, or when it is unknown whether it took effect.</summary>
+    /// <summary>
+    /// Called when the request was refused, or when it is unknown whether it took effect. The caller is the log's writer, or the submitting
+    /// thread if the log is not open.
+    /// </summary>
     public abstract void Fail(Exception cause);
 }
 

@@ -64,7 +64,10 @@ internal sealed class SegmentFactory(IFileSystem files, string directory, WalSet
     /// </summary>
     private readonly Queue<string> _undeleted = new();
 
-    /// <summary>The number in the newest spare file's name. The next name gets a higher one.</summary>
+    /// <summary>
+    /// The counter that makes the names of spare files unique: the number in the newest such name. Spare files are recycled or prepared
+    /// files that become the next segments.
+    /// </summary>
     private long _spareNumber;
 
     /// <summary>The background thread that is creating a spare file; null while none is.</summary>
@@ -72,12 +75,13 @@ internal sealed class SegmentFactory(IFileSystem files, string directory, WalSet
 
     /// <summary>
     /// The <see cref="Stopwatch"/> timestamp at which the newest segment, or else this factory, was created. It shows how fast segments
-    /// fill.
+    /// fill: under heavy load, the next file is not filled with zeroes ahead.
     /// </summary>
     private long _lastCreatedAt = Stopwatch.GetTimestamp();
 
     /// <summary>
-    /// The <see cref="Stopwatch"/> timestamp at which preparing a spare file last failed or lacked space; null after a success.
+    /// The <see cref="Stopwatch"/> timestamp at which preparing a spare file last failed or lacked space; null after a success. For a short
+    /// while after it, no new attempt is made.
     /// </summary>
     private long? _failedAt;
 
@@ -88,13 +92,14 @@ internal sealed class SegmentFactory(IFileSystem files, string directory, WalSet
     private string? _unsyncedPath;
 
     /// <summary>
-    /// The salt of the next segment. It is generated ahead, because the first use of the generator loads a library, which would abort a
-    /// process that has run out of file descriptors.
+    /// The salt of the next segment: a random number that goes into the checksums of its records. It is generated ahead, because the first
+    /// use of the generator loads a library, which would abort a process that has run out of file descriptors.
     /// </summary>
     private ulong _nextSalt = NewSalt();
 
     /// <summary>
-    /// Takes over the spare files that an earlier run left, and deletes those of the wrong size or name, or beyond <c>spare-segments</c>.
+    /// Called when the log is opened. Takes over the spare files (recycled or prepared files for future segments) that an earlier run left,
+    /// and deletes those of the wrong size or name, or beyond <c>spare-segments</c>.
     /// </summary>
     public void Adopt()
     {
@@ -198,7 +203,8 @@ internal sealed class SegmentFactory(IFileSystem files, string directory, WalSet
 
     /// <summary>
     /// Closes a dropped segment's file, and keeps it as a spare if <paramref name="mayKeep"/> is true, it has the full size, and another
-    /// spare is wanted. Otherwise deletes it. On a nearly full disk, all spare files are deleted too.
+    /// spare is wanted. Otherwise deletes it. On a nearly full disk, all spare files are deleted too. It throws if another program holds
+    /// the segment's file.
     /// </summary>
     public void Recycle(Segment segment, bool mayKeep)
     {
@@ -236,7 +242,8 @@ internal sealed class SegmentFactory(IFileSystem files, string directory, WalSet
     }
 
     /// <summary>
-    /// Deletes all spare files for a purge, since they may hold deleted events. Returns null on success, or why one is left.
+    /// Deletes all spare files (files kept for future segments) for a purge, which erases deleted events from the disk: a recycled file may
+    /// still hold their bytes. Returns null on success, or why a file is left.
     /// </summary>
     public JournalException? DeleteSpares()
     {
@@ -272,8 +279,9 @@ internal sealed class SegmentFactory(IFileSystem files, string directory, WalSet
     }
 
     /// <summary>
-    /// Starts a background thread that creates a spare file for the next segment, unless there is one or the disk is nearly full. The
-    /// writer calls it after each write once the active segment is half full.
+    /// Starts a background thread that creates a spare file, so that the next segment is ready when it is needed. The writer calls it after
+    /// each write once the active segment is half full. It does nothing if a spare file exists or is being made, <c>spare-segments</c> is
+    /// 0, an attempt has just failed, or the disk is nearly full.
     /// </summary>
     public void PrepareAhead()
     {

@@ -6,8 +6,12 @@ namespace RaftActors.Journal.Wal;
 /// <summary>The first block of a segment file. It is durable before the file gets its name, so a segment without one is damaged.</summary>
 /// <param name="Number">The segment's position in the log, which also names its file.</param>
 /// <param name="FirstLsn">The log sequence number of the segment's first record.</param>
-/// <param name="Salt">A random value that is part of each record's checksum.</param>
-/// <param name="TrimmedTo">The last segment that had been declared dead when this one was created.</param>
+/// <param name="Salt">
+/// A random value that is part of each record's checksum, so that records from an earlier use of the file are invalid.
+/// </param>
+/// <param name="TrimmedTo">
+/// The last segment that had been declared dead when this one was created. Recovery accepts that the files up to it are missing.
+/// </param>
 /// <param name="Capacity">The size of the file in bytes, including this header.</param>
 /// <remarks>
 /// The fields, little-endian, with their sizes in bytes: <c>RAFTWAL1</c> 8, version 4, reserved 4, number 8, first LSN 8, salt 8, dead

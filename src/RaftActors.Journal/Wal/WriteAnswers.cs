@@ -35,7 +35,10 @@ internal sealed class WriteAnswers(IActorRef journal)
         return pending;
     }
 
-    /// <summary>Records that a write is durable, except for its rejected atomic writes. It is answered after all earlier writes.</summary>
+    /// <summary>
+    /// Records that a write is durable, except for the atomic writes in it that were rejected, for example because they could not be
+    /// serialized. It is answered after all earlier writes.
+    /// </summary>
     public void Succeed(PendingWrite pending, IReadOnlyList<Exception?>? rejections) => End(pending, rejections, null);
 
     /// <summary>

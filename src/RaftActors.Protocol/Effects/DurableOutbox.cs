@@ -25,7 +25,9 @@ public sealed class DurableOutbox
     /// <summary>Numbers the held replies, so that those which wait for the same write leave in the order in which they came.</summary>
     private long _order;
 
-    /// <summary>The newest write that the journal has confirmed.</summary>
+    /// <summary>
+    /// The number of the newest journal write that is confirmed to be on disk. Messages that depend on it or an earlier write may leave.
+    /// </summary>
     public JournalMark Durable { get; private set; }
 
     /// <summary>The number of replies that wait for the journal, plus one for a waiting vote round.</summary>
@@ -74,7 +76,8 @@ public sealed class DurableOutbox
     internal void CancelRound() => _round = null;
 
     /// <summary>
-    /// Discards all held messages after a forced recovery. They were meant for members of the generation that this member has left.
+    /// Discards all held messages after a forced recovery, in which the survivors of a lost majority begin a new history of the stream. The
+    /// messages were meant for members of the history that this member has left.
     /// </summary>
     internal void Clear()
     {
@@ -113,8 +116,9 @@ public sealed class DurableOutbox
     }
 
     /// <summary>
-    /// Merges two acknowledgements to one leader into one. It has the highest indexes and the highest token, which covers all lower tokens
-    /// of its term, and the status of the reply with that token.
+    /// Merges two acknowledgements to one leader into one, to save a message. The result has the highest indexes, and the highest token
+    /// (the sequence number of the answered append), which covers all lower tokens of its term. Its status is that of the reply with that
+    /// token.
     /// </summary>
     private static AppendEntriesReply Merge(AppendEntriesReply one, AppendEntriesReply other)
     {

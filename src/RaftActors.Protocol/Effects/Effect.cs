@@ -51,7 +51,7 @@ public abstract partial record Effect
 
         /// <summary>
         /// Creates the effect for a vote or an acknowledgement. The <paramref name="pass"/> from the <see cref="DurableOutbox"/> proves
-        /// that the journal has confirmed the write that the message depends on; without that, this method throws.
+        /// that the journal has confirmed the write that the message depends on; if it has not, this method throws.
         /// </summary>
         internal static Send Promised(DurableOutbox.Pass pass, NodeId to, PeerMessage message)
         {
@@ -76,7 +76,7 @@ public abstract partial record Effect
     /// elapses.
     /// </summary>
     /// <param name="Timer">Which one; each exists once.</param>
-    /// <param name="Generation">Identifies late ticks of an earlier start.</param>
+    /// <param name="Generation">The number of this start of the timer, by which the core ignores late ticks of an earlier start.</param>
     /// <param name="After">How long from now.</param>
     public sealed record StartTimer(RaftTimer Timer, long Generation, TimeSpan After) : Effect;
 
@@ -99,7 +99,7 @@ public abstract partial record Effect
     /// <see cref="RaftInput.EntriesRead"/> or <see cref="RaftInput.EntriesUnreadable"/>. It must not return entries that were replaced
     /// later; the core checks that.
     /// </summary>
-    /// <param name="Ticket">Comes back with the answer.</param>
+    /// <param name="Ticket">The core's number for this read, which the answer repeats.</param>
     /// <param name="For">The peer that lacks them; none for this member's own state machine.</param>
     /// <param name="First">The first index.</param>
     /// <param name="Last">The last index. Fewer entries are an answer too.</param>
@@ -114,13 +114,13 @@ public abstract partial record Effect
     public sealed record RoleChanged(Role Role, Term Term, NodeId Leader, string Reason) : Effect;
 
     /// <summary>A proposal was appended to the log. It is not committed yet.</summary>
-    /// <param name="Ticket">From <see cref="RaftInput.Propose"/>.</param>
+    /// <param name="Ticket">The runtime's number for the request, from <see cref="RaftInput.Propose"/>.</param>
     /// <param name="First">The id of its first entry; the others follow.</param>
     /// <param name="Count">How many entries.</param>
     public sealed record ProposalAccepted(long Ticket, EntryId First, int Count) : Effect;
 
     /// <summary>Reports that a proposal was not appended, so the client may safely propose it again.</summary>
-    /// <param name="Ticket">From <see cref="RaftInput.Propose"/>.</param>
+    /// <param name="Ticket">The runtime's number for the request, from <see cref="RaftInput.Propose"/>.</param>
     /// <param name="Refusal">The reason.</param>
     /// <param name="Leader">The leader, if known.</param>
     /// <param name="Reason">
@@ -129,7 +129,7 @@ public abstract partial record Effect
     public sealed record ProposalRefused(long Ticket, ProposalRefusal Refusal, NodeId Leader, string? Reason = null) : Effect;
 
     /// <summary>The outcome of a request to pause replication to a peer.</summary>
-    /// <param name="Ticket">From <see cref="RaftInput.PauseReplication"/>.</param>
+    /// <param name="Ticket">The runtime's number for the request, from <see cref="RaftInput.PauseReplication"/>.</param>
     /// <param name="Outcome">The outcome.</param>
     /// <param name="Leader">The leader, if known.</param>
     public sealed record PauseAnswered(long Ticket, PauseOutcome Outcome, NodeId Leader) : Effect;
@@ -142,34 +142,37 @@ public abstract partial record Effect
     public sealed record MembershipChanged(StreamMembership Membership, LogIndex Index) : Effect;
 
     /// <summary>A membership change is complete and committed.</summary>
-    /// <param name="Ticket">From <see cref="RaftInput.ChangeMembership"/>.</param>
+    /// <param name="Ticket">The runtime's number for the request, from <see cref="RaftInput.ChangeMembership"/>.</param>
     /// <param name="Membership">The new membership.</param>
     /// <param name="Index">The index of the membership entry.</param>
     public sealed record ChangeAccepted(long Ticket, StreamMembership Membership, LogIndex Index) : Effect;
 
     /// <summary>A membership change did not take place; with <see cref="ChangeRefusal.LeadershipLost"/> it still may.</summary>
-    /// <param name="Ticket">From <see cref="RaftInput.ChangeMembership"/>.</param>
+    /// <param name="Ticket">The runtime's number for the request, from <see cref="RaftInput.ChangeMembership"/>.</param>
     /// <param name="Refusal">The reason.</param>
     /// <param name="Reason">The reason, as text.</param>
     /// <param name="Leader">The leader, if known.</param>
     public sealed record ChangeRefused(long Ticket, ChangeRefusal Refusal, string Reason, NodeId Leader) : Effect;
 
     /// <summary>A leadership transfer is over.</summary>
-    /// <param name="Ticket">From <see cref="RaftInput.TransferLeadership"/>; 0 for one that the leader began itself.</param>
+    /// <param name="Ticket">
+    /// The runtime's number for the request, from <see cref="RaftInput.TransferLeadership"/>; 0 for a transfer that the leader began
+    /// itself.
+    /// </param>
     /// <param name="Outcome">The outcome.</param>
-    /// <param name="Target">Who was to lead; none when it did not come to that.</param>
+    /// <param name="Target">The member that was to lead; none if no target was chosen.</param>
     public sealed record TransferEnded(long Ticket, TransferOutcome Outcome, NodeId Target) : Effect;
 
     /// <summary>
     /// Reports that the reads of this ticket are confirmed. They are linearizable once the state machine has applied
     /// <paramref name="Index"/>.
     /// </summary>
-    /// <param name="Ticket">From <see cref="RaftInput.ReadIndex"/>.</param>
+    /// <param name="Ticket">The runtime's number for a batch of reads, from <see cref="RaftInput.ReadIndex"/>.</param>
     /// <param name="Index">The index to wait for.</param>
     public sealed record ReadReady(long Ticket, LogIndex Index) : Effect;
 
     /// <summary>Reads of this ticket cannot be confirmed now; the client may ask again.</summary>
-    /// <param name="Ticket">From <see cref="RaftInput.ReadIndex"/>.</param>
+    /// <param name="Ticket">The runtime's number for a batch of reads, from <see cref="RaftInput.ReadIndex"/>.</param>
     /// <param name="Leader">The leader, if known.</param>
     /// <param name="Reason">The reason, as text.</param>
     public sealed record ReadRefused(long Ticket, NodeId Leader, string Reason) : Effect;

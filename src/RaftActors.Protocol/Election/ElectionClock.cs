@@ -8,8 +8,8 @@ namespace RaftActors.Protocol;
 internal sealed class ElectionClock
 {
     /// <summary>
-    /// The first voter to campaign after a leader draws its timeout from the lowest of this many parts of the range, to keep the outage
-    /// short.
+    /// Narrows the election timeout of the voter that is first in the order of campaigns after a leader's loss. It draws from the lowest of
+    /// this many parts of the range between the minimum and the maximum timeout, to keep the outage short.
     /// </summary>
     private const int EarlyParts = 10;
 
@@ -37,14 +37,18 @@ internal sealed class ElectionClock
     public RaftOptions Options { get; set; }
 
     /// <summary>
-    /// When a node heartbeat (one for all streams of a node) last named the leader as alive; null if none has during this wait.
+    /// When a node heartbeat (one for all streams of a node) last named the leader as alive; null if none has during this wait. While that
+    /// is recent, the runtime will report the leader's silence, so the election timer need not tick often.
     /// </summary>
     public TimeSpan? LeaderAliveAt { get; set; }
 
     /// <summary>Starts the election timer with a new timeout, drawn from the whole range.</summary>
     public void Restart(TimeSpan now) => Restart(now, ElectionTurn.Any);
 
-    /// <summary>Starts the election timer with a new timeout, drawn from this member's part of the range.</summary>
+    /// <summary>
+    /// Starts the election timer with a new timeout, drawn from the part of the range that <paramref name="turn"/> gives this member. The
+    /// voters have different parts, so that they seldom campaign together.
+    /// </summary>
     public void Restart(TimeSpan now, ElectionTurn turn)
     {
         _since = now;
@@ -54,8 +58,9 @@ internal sealed class ElectionClock
     }
 
     /// <summary>
-    /// Starts the election timer when the leader has been silent for the minimum election timeout already. It draws a new timeout and
-    /// deducts most of that minimum. The rest keeps members that notice the silence one after another from campaigning together.
+    /// Starts the election timer of a quiesced follower, which had none running, when its leader has been silent for the minimum election
+    /// timeout already. It draws a new timeout and deducts most of that minimum. The rest keeps members that notice the silence one after
+    /// another from campaigning together.
     /// </summary>
     public void RestartAfterSilence(TimeSpan now, ElectionTurn turn)
     {

@@ -15,8 +15,9 @@ internal sealed class ElectionLogic
     private const int MaxDoublings = 3;
 
     /// <summary>
-    /// How many maximum election timeouts a voter that cannot serve clients waits before it campaigns. It is more than priorities make any
-    /// voter wait, so all that can serve try first.
+    /// How many maximum election timeouts a voter that cannot serve clients waits before it campaigns. Such a voter (log-only, or with a
+    /// stopped state machine) leads only as a caretaker, until another can. The wait is longer than priorities make any voter wait, so all
+    /// that can serve try first.
     /// </summary>
     private const int CaretakerTimeouts = MaxTurnsWaited + 1;
 
@@ -37,8 +38,8 @@ internal sealed class ElectionLogic
     private readonly LeaderReplication _replication;
 
     /// <summary>
-    /// The election timeouts that this member has let pass so that preferred voters can campaign first. It is reset when the member takes
-    /// its turn, or has a leader.
+    /// The election timeouts that this member has let pass so that voters with a higher priority can campaign first. It is reset when the
+    /// wait is over and the member campaigns, or when it has a leader.
     /// </summary>
     private int _turnsWaited;
 
@@ -49,12 +50,14 @@ internal sealed class ElectionLogic
     private int _unansweredRounds;
 
     /// <summary>
-    /// True if this member has withdrawn in favor of a simultaneous pre-candidate since it last had a leader. It does so only once.
+    /// True if this member has withdrawn in favor of a simultaneous pre-candidate since it last had a leader. Withdrawing avoids a split
+    /// vote. It does so only once, because the rival may be unable to win.
     /// </summary>
     private bool _hasYielded;
 
     /// <summary>
-    /// When this member started. As long as <see cref="RaftState.LeaderContactAt"/> equals it, no leader has been heard in this run.
+    /// When this member started. As long as <see cref="RaftState.LeaderContactAt"/> equals it, no leader has been heard since, which is a
+    /// condition for campaigning as the designated first leader.
     /// </summary>
     private TimeSpan _startedAt;
 
@@ -68,7 +71,8 @@ internal sealed class ElectionLogic
     private NodeId _firstLeader;
 
     /// <summary>
-    /// True once this member has won an election in this run. It then no longer campaigns as the designated first leader.
+    /// True once this member has won an election since it started. From then on, being the designated first leader
+    /// (<see cref="RaftOptions.FirstLeader"/>) no longer makes it campaign unasked when elections are manual.
     /// </summary>
     private bool _hasLed;
 
@@ -104,7 +108,8 @@ internal sealed class ElectionLogic
 
     /// <summary>
     /// Handles a follower's election timer (Raft paper section 5.2). If the leader was heard meanwhile, the timer is only set again.
-    /// Otherwise the follower gives the leader up, and campaigns if it is its turn.
+    /// Otherwise the follower gives the leader up, and campaigns, unless it may not, or lets voters with a higher priority try first. It
+    /// does nothing in any other role.
     /// </summary>
     public void OnElectionTimeout()
     {
@@ -131,9 +136,9 @@ internal sealed class ElectionLogic
     }
 
     /// <summary>
-    /// Gives the leader up without waiting for an election timeout, because its process seems to have ended (as in rabbitmq/ra). This
-    /// member campaigns now or when its turn comes, and no longer refuses its vote on that leader's behalf. If only a link is broken, the
-    /// voters that still hear the leader refuse the pre-vote.
+    /// Gives the leader up without waiting for an election timeout, because its process seems to have ended (as in rabbitmq/ra). The voters
+    /// campaign one after another, this one now or after a short wait. It no longer refuses its vote on that leader's behalf, except while
+    /// a read lease may rely on it. If only a link is broken, the voters that still hear the leader refuse the pre-vote.
     /// </summary>
     private void OnLeaderDown()
     {
@@ -157,8 +162,8 @@ internal sealed class ElectionLogic
     }
 
     /// <summary>
-    /// Resets what earlier attempts at an election have left: the turns waited, the backoff of vote rounds, and having yielded to a rival.
-    /// Called when the leader turns out to be alive, or has just been lost.
+    /// Resets what earlier attempts at an election have left: the count of timeouts left to voters with a higher priority, the backoff of
+    /// vote rounds, and having yielded to a rival. Called when the leader turns out to be alive, or has just been lost.
     /// </summary>
     private void ResetAttempts()
     {
@@ -168,8 +173,9 @@ internal sealed class ElectionLogic
     }
 
     /// <summary>
-    /// Acts on the end of a follower's wait for a leader. The member campaigns if it is its turn, or as a caretaker if there has been no
-    /// leader for long. Otherwise it forgets the leader and waits again.
+    /// Acts on the end of a follower's wait for a leader. The member campaigns if it may, and has left preferred voters enough time to try
+    /// first. A voter that cannot serve clients campaigns only after a long time without a leader, to lead as a caretaker until another
+    /// can. Otherwise the member forgets the leader and waits again.
     /// </summary>
     private void CampaignOrWait(string reason)
     {
@@ -204,7 +210,7 @@ internal sealed class ElectionLogic
 
     /// <summary>
     /// Handles a broken connection to the leader. A quiesced follower wakes up and starts its election timer. If the leader seems to have
-    /// crashed, the follower gives it up at once.
+    /// crashed, the follower gives it up at once, provided that pre-vote and check-quorum are on and elections are automatic.
     /// </summary>
     /// <param name="isDown">True if the leader's process seems to have ended.</param>
     public void OnLeaderUnreachable(bool isDown)
@@ -223,8 +229,9 @@ internal sealed class ElectionLogic
     }
 
     /// <summary>
-    /// Handles the report that node heartbeats have not named the leader for the minimum election timeout. A quiesced follower wakes up and
-    /// waits for the rest of a random timeout. One that has relied on node heartbeats checks its election timeout now.
+    /// Handles the report that node heartbeats (one heartbeat for all streams of a node) have not named the leader for the minimum election
+    /// timeout. A quiesced follower wakes up and waits for the rest of a random timeout. One that has relied on node heartbeats checks its
+    /// election timeout now.
     /// </summary>
     public void OnLeaderSilent()
     {
@@ -279,8 +286,8 @@ internal sealed class ElectionLogic
     }
 
     /// <summary>
-    /// Campaigns without waiting for a timeout, for example at an operator's request. Does nothing unless this member is a follower that
-    /// may lead, or while a leader's lease may rely on it.
+    /// Campaigns without waiting for a timeout, for example at an operator's request. It does nothing if this member leads or campaigns
+    /// already, may not lead, or a leader's read lease may rely on it. Voters that still hear a leader refuse the campaign.
     /// </summary>
     public void OnCampaignRequested()
     {
@@ -386,7 +393,7 @@ internal sealed class ElectionLogic
 
     /// <summary>
     /// Keeps this member from competing with a candidate that it has just granted a pre-vote. It may withdraw its own campaign, and after a
-    /// leader's crash it postpones its turn.
+    /// leader's crash it postpones the start of its own, so that the candidate has time to win.
     /// </summary>
     private void OnPreVoteGranted(NodeId candidate, RequestVote request)
     {
@@ -604,13 +611,17 @@ internal sealed class ElectionLogic
     /// </summary>
     private bool CampaignsAutomatically => IsEligible && CanServe && (!_state.Options.ManualElection || IsDesignatedFirstLeader);
 
-    /// <summary>True if nobody has ever led the stream as far as this member knows: its term is 0 and its log is empty.</summary>
+    /// <summary>
+    /// True if nobody has ever led the stream as far as this member knows: its term is 0 and its log is empty. Only then do the other
+    /// voters wait for a designated first leader.
+    /// </summary>
     private bool IsFirstStart => _state.Term == Term.Zero && _state.Log.Last == EntryId.Zero;
 
     /// <summary>
     /// True if this member is the designated first leader (<see cref="RaftOptions.FirstLeader"/>), and has neither led nor heard a leader
-    /// in this run. That applies at the stream's first start, and with manual elections at every start. The last leader is then designated,
-    /// because it has voted for itself, and most others for it.
+    /// in this run. That applies at the stream's first start, and with manual elections at every start. At later starts each member takes
+    /// the one that it last voted for as designated, which is normally the last leader. The designated member campaigns without being
+    /// asked.
     /// </summary>
     private bool IsDesignatedFirstLeader =>
         _firstLeader == _state.Self
@@ -626,9 +637,10 @@ internal sealed class ElectionLogic
         _state.MayCampaign && !_state.WasRemoved && !_state.IsJoining && _state.Log.Last.Index >= _state.KnownCommitted;
 
     /// <summary>
-    /// True if this follower may campaign at once after refusing a candidate for its outdated log, instead of waiting for its own timer. A
-    /// member with a lower priority than others still waits for its turn, except after a crash, or if it cannot serve and so will transfer
-    /// leadership anyway. A log-only voter steps in only just after the loss of a leader.
+    /// True if this follower may campaign at once after refusing a candidate for its outdated log, instead of waiting for its own timer. It
+    /// never does with manual elections, or after it has failed to read its own log. A member with a lower priority than others still lets
+    /// them try first, except after a leader's crash, or if it cannot serve and so will transfer leadership anyway. A log-only voter steps
+    /// in only just after the loss of a leader.
     /// </summary>
     private bool MayCampaignInstead
     {
@@ -735,6 +747,7 @@ internal sealed class ElectionLogic
 
     /// <summary>
     /// Counts the distinct priorities above <paramref name="priority"/> among the other full voters, without a leader that was just lost.
+    /// This member lets one election timeout pass for each, so that those voters can campaign first.
     /// </summary>
     private int PrioritiesAbove(int priority) => _state.Membership.Members
         .Where(m => m.Kind == MemberKind.Voter && m.Id != _state.Self && m.Id != _failover.LostLeader && m.Priority > priority)

@@ -40,8 +40,8 @@ internal static class ElectionTurns
     }
 
     /// <summary>
-    /// Returns a member's pseudo-random sort key in a stream. All members compute the same keys, so they agree on the order without a
-    /// message.
+    /// Returns a member's pseudo-random sort key for the order in which a stream's voters campaign. All members compute the same keys, so
+    /// they agree on the order without a message.
     /// </summary>
     private static ulong SortKey(ulong streamSeed, NodeId member) =>
         new SeededRandom((streamSeed * 0x9E3779B97F4A7C15) ^ member.Value).Next();

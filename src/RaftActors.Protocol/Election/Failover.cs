@@ -6,42 +6,62 @@ namespace RaftActors.Protocol;
 /// </summary>
 internal sealed class Failover(RaftState state)
 {
-    /// <summary>The leader that this member gave up most recently; none if it never has.</summary>
+    /// <summary>
+    /// The leader that this member gave up most recently; none if it never has. During the failover that follows, no voter waits for that
+    /// member because of its priority.
+    /// </summary>
     private NodeId _lostLeader;
 
-    /// <summary>True if the leader was given up because its process seemed to have ended; false if after an election timeout.</summary>
+    /// <summary>
+    /// True if the leader was given up because its process seemed to have ended; false if after an election timeout. After a crash, the
+    /// voters campaign at short intervals instead of waiting for election timeouts.
+    /// </summary>
     private bool _isCrash;
 
-    /// <summary>The number of voters that campaign one after another since the leader's crash.</summary>
+    /// <summary>
+    /// The number of voters that campaign one after another, at fixed intervals, after the leader's crash. It tells when all have had their
+    /// chance, so that a member that would be a poor leader may try too.
+    /// </summary>
     private int _turns;
 
-    /// <summary>The time of the last contact with a leader when the failover began. Any later contact ends the failover.</summary>
+    /// <summary>
+    /// The time of the last contact with a leader, as it was when this member gave its leader up. Once the member's current time of contact
+    /// differs, a leader has been heard again, which ends the failover and its quick retries of votes.
+    /// </summary>
     private TimeSpan _contactAt;
 
     /// <summary>
-    /// When the failover began. After a crash this can lie in the future, at the end of a lease that the leader may still hold.
+    /// When the failover (the period of quick election retries after the loss of a leader) began. Its end, the pause between retries and
+    /// the voters' staggered campaigns count from here. After a crash this can lie in the future, at the end of a lease that the leader may
+    /// still hold.
     /// </summary>
     private TimeSpan _beganAt;
 
     /// <summary>
     /// True during a failover: from giving a leader up until a leader is heard. It lasts one maximum election timeout at most, because the
-    /// old leader may be alive behind a broken link.
+    /// old leader may be alive behind a broken link. Meanwhile, refused vote rounds are repeated quickly.
     /// </summary>
     public bool IsActive =>
         !_lostLeader.IsNone && state.LeaderContactAt == _contactAt && state.Now - _beganAt < state.Options.ElectionTimeoutMax;
 
-    /// <summary>True during a failover that began with evidence of the leader's crash, without waiting for an election timeout.</summary>
+    /// <summary>
+    /// True during a failover that began with evidence of the leader's crash, without waiting for an election timeout. The voters then
+    /// campaign at short intervals, one after another.
+    /// </summary>
     public bool IsAfterCrash => _isCrash && IsActive;
 
     /// <summary>The leader that was given up, so that no voter waits for it because of its priority; none outside of a failover.</summary>
     public NodeId LostLeader => IsActive ? _lostLeader : NodeId.None;
 
-    /// <summary>True once every voter has had its turn to campaign after a crash, so that a member that goes last may try.</summary>
+    /// <summary>
+    /// True once enough time has passed since the leader's crash for every voter to have begun its staggered campaign. A member that would
+    /// be a poor leader, for example because its disk is slow, campaigns only then.
+    /// </summary>
     public bool HaveAllTried => state.Now - _beganAt >= Stagger * _turns;
 
     /// <summary>
-    /// The minimum pause before another vote round during a failover. It grows with the time that has passed, and so adapts to load and
-    /// slow disks.
+    /// The minimum pause before another vote round during a failover, the period just after this member has given its leader up. It grows
+    /// with the time that has passed, and so adapts to load and slow disks.
     /// </summary>
     public TimeSpan RetryDelay => TimeSpan.FromTicks(Math.Max(state.Options.HeartbeatInterval.Ticks / 8, (state.Now - _beganAt).Ticks / 2));
 
@@ -51,7 +71,11 @@ internal sealed class Failover(RaftState state)
     /// </summary>
     private TimeSpan Stagger => state.Options.HeartbeatInterval * 2;
 
-    /// <summary>Begins a failover because the leader has been silent for an election timeout.</summary>
+    /// <summary>
+    /// Begins a failover because the leader has been silent for an election timeout. The values recorded here steer the election that
+    /// follows: refused votes are retried quickly, no voter waits for the lost leader because of its priority, and the failover ends when a
+    /// leader is heard, or after the maximum election timeout.
+    /// </summary>
     public void BeginAfterSilence()
     {
         _lostLeader = state.Leader;
@@ -60,7 +84,10 @@ internal sealed class Failover(RaftState state)
         _beganAt = state.Now;
     }
 
-    /// <summary>Begins a failover because the leader's process seems to have ended.</summary>
+    /// <summary>
+    /// Begins a failover because the leader's process seems to have ended. The voters do not wait for an election timeout then, but
+    /// campaign one after another in an agreed order.
+    /// </summary>
     /// <returns>
     /// How long this member waits before it campaigns: until any lease has ended, and the voters before it have had their turns.
     /// </returns>

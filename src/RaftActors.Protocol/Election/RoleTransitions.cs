@@ -172,7 +172,7 @@ internal sealed class RoleTransitions
 
     /// <summary>
     /// Sets the known leader, and counts it as heard now. If the leader changes, the reads that were forwarded to the previous one are
-    /// refused.
+    /// refused, so that their clients can retry.
     /// </summary>
     private void SetLeader(NodeId leader)
     {

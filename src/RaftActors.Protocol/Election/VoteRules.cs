@@ -29,7 +29,10 @@ internal enum VoteVerdict : byte
 /// <param name="Term">The voter's current term.</param>
 /// <param name="VotedFor">The candidate that it has voted for in that term; none if it has not voted.</param>
 /// <param name="LastEntry">The last entry of its log.</param>
-/// <param name="LeaderIsAlive">True if it has heard a leader within the minimum election timeout, or leads itself.</param>
+/// <param name="LeaderIsAlive">
+/// True if the voter believes a leader to be alive, for example because it has heard one within the minimum election timeout. It then
+/// grants a vote only for a leadership transfer.
+/// </param>
 internal readonly record struct Voter(Term Term, NodeId VotedFor, EntryId LastEntry, bool LeaderIsAlive);
 
 /// <summary>

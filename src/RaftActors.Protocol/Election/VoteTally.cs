@@ -20,7 +20,10 @@ internal sealed class VoteTally
     /// <summary>True if <paramref name="voter"/> has answered in this round, whether it granted its vote or not.</summary>
     public bool HasAnswerOf(NodeId voter) => _answers.ContainsKey(voter);
 
-    /// <summary>True if no peer has answered in this round. The one answer that may be present is the member's own.</summary>
+    /// <summary>
+    /// True if no peer has answered in this round. The one answer that may be present is the member's own. If a round times out like that,
+    /// the next one gets a longer timeout.
+    /// </summary>
     public bool IsSilent => _answers.Count <= 1;
 
     /// <summary>Records a voter's answer. Only its first answer counts, so a repeated message changes nothing.</summary>

@@ -3,8 +3,9 @@ using System.ComponentModel;
 namespace RaftActors.Protocol;
 
 /// <summary>
-/// Entries that the journal holds and memory does not. Never written: at start it replaces <see cref="EntriesAppended"/> events of one term
-/// whose bytes are left on disk (<see cref="RecoveredJournal"/>).
+/// Describes consecutive log entries of one term whose bytes stay in the journal, so that a start need not hold the whole log in memory.
+/// This event is never written: during the replay, it takes the place of their <see cref="EntriesAppended"/> events
+/// (<see cref="RecoveredJournal"/>).
 /// </summary>
 /// <param name="Term">The term of all of them.</param>
 /// <param name="First">The first index.</param>

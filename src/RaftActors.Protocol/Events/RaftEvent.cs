@@ -18,12 +18,16 @@ public sealed record TermState(Term Term, NodeId VotedFor) : RaftEvent
     /// <summary>The state before the first election: term 0, and no vote.</summary>
     public static TermState Initial { get; } = new(Term.Zero, NodeId.None);
 
-    /// <summary>The generation of the stream that this member belongs to. A forced recovery begins a new one.</summary>
+    /// <summary>
+    /// The generation of the stream that this member belongs to. A forced recovery, in which the survivors of a lost majority continue
+    /// alone, begins a new one. Members of different generations ignore each other.
+    /// </summary>
     public Generation Generation { get; init; }
 
     /// <summary>
-    /// The term in which that generation began. Until its log holds an entry of at least that term, the member neither votes nor campaigns,
-    /// because it may lack entries of the survivor that the recovery started from.
+    /// The term in which the stream's latest forced recovery (after the loss of a majority) took place; 0 if there was none. Until its log
+    /// holds an entry of at least that term, the member neither votes nor campaigns, because it may lack entries of the survivor that the
+    /// recovery started from.
     /// </summary>
     public Term Since { get; init; }
 
@@ -35,7 +39,8 @@ public sealed record TermState(Term Term, NodeId VotedFor) : RaftEvent
 
     /// <summary>
     /// An index up to which entries are known to be committed; usually 0. It is written before a member stops because a leader would
-    /// overwrite a committed entry, so that the member still protects those entries after a restart.
+    /// overwrite a committed entry, so that the member still protects those entries after a restart. A restore from a backup also sets it,
+    /// to the backup's last index.
     /// </summary>
     public LogIndex Committed { get; init; }
 }

@@ -3,7 +3,7 @@ namespace RaftActors.Protocol;
 public abstract partial record RaftInput
 {
     /// <summary>Returns the entries that <see cref="Effect.ReadEntries"/> has requested from the journal.</summary>
-    /// <param name="Ticket">The number of the effect.</param>
+    /// <param name="Ticket">The number of the read, from the effect that requested it.</param>
     /// <param name="Batches">Consecutive batches. The first one holds the requested entry, and may begin before it.</param>
     public sealed record EntriesRead(long Ticket, IReadOnlyList<EntryBatch> Batches) : RaftInput
     {
@@ -15,7 +15,7 @@ public abstract partial record RaftInput
     /// Reports that <see cref="Effect.ReadEntries"/> has failed. After repeated failures a peer gets the snapshot, if there is one. Entries
     /// for the state machine are requested again at once, so the runtime waits a little before it reports this.
     /// </summary>
-    /// <param name="Ticket">The number of the effect.</param>
+    /// <param name="Ticket">The number of the read, from the effect that requested it.</param>
     public sealed record EntriesUnreadable(long Ticket) : RaftInput;
 
     /// <summary>

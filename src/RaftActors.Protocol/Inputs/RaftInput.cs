@@ -23,7 +23,8 @@ public abstract partial record RaftInput
         public ulong Incarnation { get; init; }
 
         /// <summary>
-        /// The generation of the stream that the sender belonged to when it sent the message. A forced recovery begins a new one.
+        /// The generation of the stream that the sender belonged to when it sent the message. A forced recovery after the loss of a
+        /// majority begins a new one, and members of different generations ignore each other.
         /// </summary>
         public Generation Generation { get; init; }
 
@@ -35,7 +36,7 @@ public abstract partial record RaftInput
 
     /// <summary>Reports that a timer has elapsed which <see cref="Effect.StartTimer"/> had started.</summary>
     /// <param name="Timer">Which one.</param>
-    /// <param name="Generation">The number that the effect gave; an older one is ignored.</param>
+    /// <param name="Generation">The number of the timer's start, from the effect. A tick of an earlier start is ignored.</param>
     public sealed record TimerElapsed(RaftTimer Timer, long Generation) : RaftInput;
 
     /// <summary>
@@ -98,8 +99,9 @@ public abstract partial record RaftInput
         internal bool IsUrgent { get; init; }
 
         /// <summary>
-        /// A function for the rest of the term, from the last index of an append to the highest commit index that it may announce; its
-        /// result is null for no limit. It keeps a follower from applying a failed command before it has the decision to skip it.
+        /// Caps the commit index that the leader's appends announce, for the rest of the term. The function takes the last index of an
+        /// append, and returns the cap, or null for none. Only the first function of a term is kept. It keeps a follower from applying a
+        /// failed command before it has the decision to skip it.
         /// </summary>
         internal Func<LogIndex, LogIndex?>? Limit { get; init; }
     }
@@ -114,7 +116,10 @@ public abstract partial record RaftInput
         public string Reason { get; init; } = "asked to step down";
     }
 
-    /// <summary>Start an election now, without waiting for a timeout. Does nothing at a leader or a member that may not lead.</summary>
+    /// <summary>
+    /// Asks the member to start an election now, without waiting for a timeout. It does nothing if the member has not started, leads or
+    /// campaigns already, may not lead, or a leader's read lease may rely on it.
+    /// </summary>
     public sealed record Campaign : RaftInput;
 
     /// <summary>
@@ -166,6 +171,9 @@ public enum RaftTimer : byte
     /// <summary>Time for a follower to repeat the read requests that its leader has not answered.</summary>
     ReadRetry = 4,
 
-    /// <summary>Time for a leader to send its deferred batches to the members that the quorum does not need.</summary>
+    /// <summary>
+    /// Time for a leader to send its deferred batches: entries that it has held back from members that the quorum does not need, so that
+    /// those write and sync less often.
+    /// </summary>
     Spared = 5,
 }

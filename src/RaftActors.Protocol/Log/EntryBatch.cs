@@ -31,7 +31,8 @@ public sealed class EntryBatch : IEnumerable<LogEntry>
     private const int EntryHeaderSize = 8;
 
     /// <summary>
-    /// The flag in a batch's header that says that unused indexes precede its only entry. That entry's key is their number.
+    /// The flag in a batch's header that says that unused indexes precede its only entry. That entry's key is their number. The log skips
+    /// indexes after a restore or a forced recovery, so that none of the lost history is used again.
     /// </summary>
     private const byte FlagGap = 1;
 
@@ -85,8 +86,8 @@ public sealed class EntryBatch : IEnumerable<LogEntry>
     public bool IsMembership => Count == 1 && MembershipCodec.IsMembership(FirstKind);
 
     /// <summary>
-    /// The stream identity in this batch, if it is the single no-op with which a leader gave the stream its identity; the default
-    /// otherwise. Older versions ignore the data of a no-op.
+    /// The stream identity (a random number that tells the stream from those of other clusters) in this batch, if it is the single no-op
+    /// with which a leader gave the stream its identity; the default otherwise. Older versions ignore the data of a no-op.
     /// </summary>
     public StreamIdentity Identity
     {
@@ -109,7 +110,7 @@ public sealed class EntryBatch : IEnumerable<LogEntry>
 
     /// <summary>
     /// The batch in compressed form, for journals and for peers that can read it; null if compression was not tried. The runtime may set it
-    /// before it shares the batch with other threads. A batch that was cut or joined has none.
+    /// before it shares the batch with other threads. A batch that was sliced or merged from others has none.
     /// </summary>
     public PackedBatch? Packed { get; set; }
 
@@ -323,7 +324,7 @@ public sealed class EntryBatch : IEnumerable<LogEntry>
 
     /// <summary>
     /// True if <paramref name="next"/> can be merged with this batch: it follows directly, has the same term, and both begin with a command
-    /// of a client. Batches that the protocol itself wrote are never merged.
+    /// of a client. Batches that the protocol itself wrote are never merged. A replay of the journal merges small batches to save memory.
     /// </summary>
     /// <param name="next">The batch after this one.</param>
     public bool Joins(EntryBatch next) =>
@@ -432,8 +433,8 @@ public sealed class EntryBatch : IEnumerable<LogEntry>
     }
 
     /// <summary>
-    /// Reads the number of unused indexes from the key of a batch's first entry. Returns false unless that is the only entry, its kind may
-    /// follow a gap, and the number is positive and does not overflow the index.
+    /// Reads the size of a gap (indexes that the log skipped after a restore or a forced recovery) from the key of a batch's first entry.
+    /// Returns false unless that is the only entry, its kind may follow a gap, and the number is positive and does not overflow the index.
     /// </summary>
     private static bool TryReadGap(ReadOnlySpan<byte> body, long first, uint count, out long gap)
     {

@@ -65,12 +65,13 @@ internal sealed class EntryReads
         _state.Emit(new Effect.ReadEntries(_ticket, reader, first, last, maxBytes));
     }
 
-    /// <summary>Removes a read that the runtime has answered.</summary>
+    /// <summary>Removes the journal read with this number from those in progress, because the runtime has answered it.</summary>
     /// <returns>The reader and the first index of that read; null if the ticket is unknown.</returns>
     public (NodeId For, LogIndex First)? End(long ticket) => _open.Remove(ticket, out var read) ? (read.For, read.First) : null;
 
     /// <summary>
-    /// True if a read has been in progress for <paramref name="timeout"/>, and the peer waits for that read, or for its turn after it.
+    /// True if a journal read has been in progress for <paramref name="timeout"/>, and the peer waits for that read, or is queued until a
+    /// read ends. The leader then knows that its own disk keeps that peer from catching up.
     /// </summary>
     public bool IsStuck(NodeId peer, TimeSpan timeout) => _open.Count > 0
         && _open.Values.Any(read => _state.Now - read.Since >= timeout && (read.For == peer || _waiting.Contains(peer)));
@@ -78,9 +79,11 @@ internal sealed class EntryReads
     /// <summary>Counts a read that has failed or returned the wrong entries.</summary>
     public void CountFailure() => Failed++;
 
-    /// <summary>The number of peers that wait for their turn to read from the journal.</summary>
+    /// <summary>
+    /// The number of peers that are queued for a read from the journal, because the limit on concurrent reads was reached.
+    /// </summary>
     public int Waiting => _waiting.Count;
 
-    /// <summary>Dequeues the peer that has waited longest for its turn to read; false if none waits.</summary>
+    /// <summary>Dequeues the peer that has waited longest because of the limit on concurrent journal reads; false if none waits.</summary>
     public bool TryTakeWaiting(out NodeId reader) => _waiting.TryDequeue(out reader);
 }

@@ -8,11 +8,12 @@ namespace RaftActors.Protocol;
 internal sealed class LogGaps
 {
     /// <summary>
-    /// The gaps in ascending order. <c>First</c> is the first index without an entry, and <c>Entry</c> the next index that has one.
+    /// The ranges of indexes that the log skipped after a restore or a forced recovery, in ascending order. <c>First</c> is the first index
+    /// without an entry, and <c>Entry</c> the next index that has one.
     /// </summary>
     private readonly List<(LogIndex First, LogIndex Entry)> _gaps = [];
 
-    /// <summary>Records the gap at the start of a batch that was appended, if it has one.</summary>
+    /// <summary>Records the gap (skipped indexes without entries) at the start of a batch that was appended, if it has one.</summary>
     public void Add(EntryBatch appended)
     {
         if (appended.HasGap)
@@ -21,24 +22,30 @@ internal sealed class LogGaps
         }
     }
 
-    /// <summary>Forgets the gaps whose ending entry is removed when the log is truncated from <paramref name="first"/> on.</summary>
+    /// <summary>
+    /// Forgets the gaps (skipped indexes) whose ending entry is removed when the log is truncated from <paramref name="first"/> on.
+    /// </summary>
     public void TruncateFrom(LogIndex first) => _gaps.RemoveAll(gap => gap.Entry >= first);
 
-    /// <summary>Forgets the gaps that are dropped when the log is compacted up to <paramref name="last"/>.</summary>
+    /// <summary>Forgets the gaps (skipped indexes) that are dropped when the log is compacted up to <paramref name="last"/>.</summary>
     public void CompactTo(LogIndex last) => _gaps.RemoveAll(gap => gap.Entry <= last);
 
-    /// <summary>Forgets all gaps, when a snapshot replaces the log.</summary>
+    /// <summary>Forgets all gaps (skipped indexes), when a snapshot replaces the log.</summary>
     public void Clear() => _gaps.Clear();
 
-    /// <summary>Returns <paramref name="index"/>, or the index of the entry before its gap if it lies in one.</summary>
+    /// <summary>
+    /// Returns the nearest index at or before <paramref name="index"/> that is not in a gap (skipped indexes without entries).
+    /// </summary>
     public LogIndex EntryUpTo(LogIndex index) => GapContaining(index)?.First.Previous ?? index;
 
-    /// <summary>Returns <paramref name="index"/>, or the index of the entry after its gap if it lies in one.</summary>
+    /// <summary>
+    /// Returns the nearest index at or after <paramref name="index"/> that is not in a gap (skipped indexes without entries).
+    /// </summary>
     public LogIndex EntryFrom(LogIndex index) => GapContaining(index)?.Entry ?? index;
 
     /// <summary>
     /// Counts the entries after <paramref name="after"/> up to and including <paramref name="last"/>: the difference of the indexes, less
-    /// those in gaps.
+    /// those that the log has skipped (gaps).
     /// </summary>
     public long Count(LogIndex after, LogIndex last)
     {
@@ -53,8 +60,8 @@ internal sealed class LogGaps
     }
 
     /// <summary>
-    /// Returns the index that lies <paramref name="count"/> entries before <paramref name="last"/>, not counting the indexes in gaps; at
-    /// least zero.
+    /// Returns the index that lies <paramref name="count"/> entries before <paramref name="last"/>, not counting the indexes that the log
+    /// has skipped (gaps); at least zero. Compaction uses it to keep that many entries.
     /// </summary>
     public LogIndex Back(LogIndex last, long count)
     {
@@ -67,7 +74,10 @@ internal sealed class LogGaps
         return new LogIndex(Math.Max(0, index));
     }
 
-    /// <summary>Returns the gap that contains <paramref name="index"/>; null if that index is in none.</summary>
+    /// <summary>
+    /// Returns the gap (a range of skipped indexes, and the entry after it) that contains <paramref name="index"/>; null if that index is
+    /// in none.
+    /// </summary>
     private (LogIndex First, LogIndex Entry)? GapContaining(LogIndex index)
     {
         for (int i = _gaps.Count - 1; i >= 0 && _gaps[i].Entry > index; i--)

@@ -4,8 +4,9 @@ namespace RaftActors.Protocol;
 internal sealed partial class RaftLog
 {
     /// <summary>
-    /// The size in bytes up to which entries that are only on disk are merged into one run. Sizes within a run are interpolated, so short
-    /// runs keep limits in bytes accurate where large entries follow small ones.
+    /// The size in bytes up to which consecutive entries that are only on disk are described by one run: a record of their term, last index
+    /// and total size. Sizes within a run are interpolated, so short runs keep limits in bytes accurate where large entries follow small
+    /// ones.
     /// </summary>
     internal const long StoredRunBytes = 1 << 20;
 
@@ -30,7 +31,10 @@ internal sealed partial class RaftLog
     /// </summary>
     private readonly long _spareBytes;
 
-    /// <summary>The running total of the log's bytes at <see cref="Base"/>, from which the totals of later entries continue.</summary>
+    /// <summary>
+    /// The running total of the log's bytes at <see cref="Base"/>, the last compacted entry. The totals of later entries continue from it,
+    /// and the difference of two totals is the size of the entries between them.
+    /// </summary>
     private long _baseEnd;
 
     /// <summary>Makes an empty log.</summary>
@@ -61,7 +65,10 @@ internal sealed partial class RaftLog
     /// </summary>
     private EntryId StoredLast => _stored.Count == 0 ? Base : new EntryId(_stored[^1].Term, _stored[^1].Last);
 
-    /// <summary>The running total of the log's bytes just before the first batch in memory.</summary>
+    /// <summary>
+    /// The running total of the log's bytes just before the first batch in memory. Subtracting it from the total at a later entry gives the
+    /// bytes in memory up to that entry.
+    /// </summary>
     private long StoredEnd => _stored.Count == 0 ? _baseEnd : _stored[^1].End;
 
     /// <summary>The running total of the log's bytes at its last entry. Only differences between such totals have a meaning.</summary>
@@ -90,8 +97,8 @@ internal sealed partial class RaftLog
     }
 
     /// <summary>
-    /// Appends entries at the start that stay in the journal, without loading their bytes. Any entries from their first index on are
-    /// truncated, and earlier batches leave memory, because only the end of the log can be in memory.
+    /// Appends entries during the replay of the journal without loading their bytes, which stay on disk. Any entries from their first index
+    /// on are truncated, and earlier batches leave memory, because only the end of the log can be in memory.
     /// </summary>
     public void AppendStored(EntriesOnDisk run)
     {
@@ -106,7 +113,7 @@ internal sealed partial class RaftLog
 
     /// <summary>
     /// Replays entries that precede a compaction in the journal, without loading their bytes. Entries up to the base are skipped. So is a
-    /// run that does not continue the log, because later events have replaced it.
+    /// range of entries that does not continue the log, because later events have replaced it.
     /// </summary>
     public void Restore(EntriesOnDisk run)
     {
@@ -210,7 +217,8 @@ internal sealed partial class RaftLog
 
     /// <summary>
     /// Extends the part of the log that is only on disk up to index <paramref name="last"/>, where the running total of bytes is
-    /// <paramref name="end"/>. The last run grows if it has the same term and stays small; otherwise a new run begins.
+    /// <paramref name="end"/>. That part is described by runs of consecutive entries of one term. The last run grows if it has the same
+    /// term and stays small; otherwise a new one begins.
     /// </summary>
     private void Store(Term term, LogIndex last, long end)
     {
@@ -226,8 +234,8 @@ internal sealed partial class RaftLog
     }
 
     /// <summary>
-    /// Truncates the part of the log that is only on disk from index <paramref name="first"/> on. The run that holds that index is
-    /// shortened.
+    /// Truncates the part of the log that is only on disk from index <paramref name="first"/> on. The run (consecutive entries of one term)
+    /// that holds that index is shortened.
     /// </summary>
     private void CutStored(LogIndex first)
     {
@@ -241,11 +249,15 @@ internal sealed partial class RaftLog
     }
 
     /// <summary>
-    /// Returns the first index of the on-disk run at position <paramref name="run"/>. Each run begins after the one before it.
+    /// Returns the first index of the run (consecutive entries of one term that are only on disk) at position <paramref name="run"/>. Each
+    /// run begins after the one before it.
     /// </summary>
     private LogIndex FirstOf(int run) => run == 0 ? Base.Index.Next : _stored[run - 1].Last.Next;
 
-    /// <summary>Finds by binary search the position of the on-disk run that holds <paramref name="index"/>.</summary>
+    /// <summary>
+    /// Finds by binary search the position of the run (consecutive entries of one term that are only on disk) that holds
+    /// <paramref name="index"/>.
+    /// </summary>
     private int RunOf(LogIndex index) =>
         (int)Bisection.First(0, _stored.Count - 1, (_stored, index), static (at, i) => at._stored[(int)i].Last >= at.index);
 

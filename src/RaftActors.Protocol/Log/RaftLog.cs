@@ -24,11 +24,15 @@ internal sealed partial class RaftLog
     private int _durableSlots;
 
     /// <summary>
-    /// The journal write that makes <see cref="Base"/> durable, if a snapshot has replaced the log; zero if the base was durable already.
+    /// The number of the journal write that records <see cref="Base"/>, the snapshot's last entry, after a snapshot has replaced the log.
+    /// An acknowledgement of that entry has to wait for this write. Zero if the base was durable already.
     /// </summary>
     private JournalMark _baseMark;
 
-    /// <summary>The newest write that the journal has confirmed.</summary>
+    /// <summary>
+    /// The number of the newest write that the journal has confirmed. It tells whether the replacement of the log by a snapshot is durable
+    /// yet.
+    /// </summary>
     private JournalMark _confirmed;
 
     /// <summary>
@@ -165,7 +169,10 @@ internal sealed partial class RaftLog
         return new EntryId(term, _slots[slot].Batch.FirstIndex);
     }
 
-    /// <summary>Returns the index of the last entry of <paramref name="term"/>; 0 if the log has none.</summary>
+    /// <summary>
+    /// Returns the index of the last entry of <paramref name="term"/>; 0 if the log has none. A leader uses it after a rejected append, to
+    /// skip back over a whole conflicting term.
+    /// </summary>
     public LogIndex LastOfTerm(Term term)
     {
         int slotAfter = FirstSlotWhere(static (batch, wanted) => batch.Term > wanted, term);
@@ -211,12 +218,12 @@ internal sealed partial class RaftLog
         }
     }
 
-    /// <summary>Removes the entries after <paramref name="last"/>, but never moves the base.</summary>
+    /// <summary>Removes the entries after <paramref name="last"/>. Entries that were compacted into a snapshot are not affected.</summary>
     public void TruncateAfter(LogIndex last) => TruncateFrom(LogIndex.Max(last, Base.Index).Next);
 
     /// <summary>
     /// Returns the highest index at or before <paramref name="index"/> up to which the log can be compacted without splitting a batch in
-    /// memory or a gap; at least the base.
+    /// memory or a gap of skipped indexes; at least the last compacted index.
     /// </summary>
     public LogIndex BoundaryUpTo(LogIndex index)
     {
@@ -312,8 +319,8 @@ internal sealed partial class RaftLog
 
     /// <summary>
     /// Returns the whole batches that hold the entries from <paramref name="first"/> to <paramref name="last"/>, within the room that the
-    /// state machine's queue has. No batch begins after the index <paramref name="lastThatFits"/>, or after <paramref name="maxBytes"/>
-    /// bytes, but at least one is returned.
+    /// state machine's queue has. No batch begins after the index <paramref name="lastThatFits"/>. Batches are not split, so their size may
+    /// exceed <paramref name="maxBytes"/>, by one batch at most. At least one is returned.
     /// </summary>
     public IReadOnlyList<EntryBatch> Covering(LogIndex first, LogIndex last, LogIndex lastThatFits, long maxBytes)
     {

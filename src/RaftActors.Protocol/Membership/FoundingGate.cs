@@ -12,13 +12,14 @@ namespace RaftActors.Protocol;
 internal sealed class FoundingGate(RaftState state, Introductions introductions, RoleTransitions roles, ElectionLogic election)
 {
     /// <summary>
-    /// The most entries in <see cref="_verified"/> and in <see cref="_held"/>. A full table is emptied, so that unknown senders cannot use
-    /// up memory.
+    /// The most entries in the table of verified peers (<see cref="_verified"/>), and in that of waiting messages (<see cref="_held"/>). A
+    /// full table is emptied, so that unknown senders cannot use up memory.
     /// </summary>
     private const int MaxPeers = 256;
 
     /// <summary>
-    /// Collects the answers of the configured nodes while this member is empty, and decides whether it founds the stream or joins it.
+    /// Collects the answers of the configured nodes while this member's journal is empty, and decides whether it founds the stream (starts
+    /// it with the configured members) or joins one that exists.
     /// </summary>
     private readonly FoundingSurvey _survey = new(state);
 
@@ -35,38 +36,45 @@ internal sealed class FoundingGate(RaftState state, Introductions introductions,
     private readonly Dictionary<(NodeId From, bool IsIntroduction), RaftInput.Received> _held = [];
 
     /// <summary>
-    /// The founding record derived at recovery for a journal of an older release, which stored none; null if none is needed.
-    /// <see cref="Begin"/> stores it.
+    /// The founding record (the membership that this member's history began with) derived at recovery for a journal of an older release,
+    /// which stored none; null if none is needed. <see cref="Begin"/> stores it.
     /// </summary>
     private Founding? _migratedFounding;
 
-    /// <summary>True from when a new founding record is written until it is durable and the peers have been told of it.</summary>
+    /// <summary>
+    /// True from when a new founding record (the membership that this member's history begins with) is written until it is durable and the
+    /// peers have been told of it.
+    /// </summary>
     private bool _mustAnnounce;
 
     /// <summary>
-    /// True if a founding record was written or a peer was verified since the held messages were last tried, so that some of them may pass
-    /// now.
+    /// True if the messages that wait at this gate are to be tried again at the end of a step. It is set when this member writes its
+    /// founding record (the membership that its history begins with), or finds that a peer shares its history.
     /// </summary>
     private bool _mayReleaseHeld;
 
-    /// <summary>The nodes that were found to hold a separately founded history of this stream.</summary>
+    /// <summary>
+    /// The nodes that were found to hold a separately founded history of this stream. Their logs are unrelated to this member's, so their
+    /// messages are refused, and the conflict is reported to the operator.
+    /// </summary>
     public HistoryConflicts Conflicts { get; } = new(state);
 
     /// <summary>
-    /// Explains to an operator what this empty member waits for before it founds the stream. Null if it has its founding record, or has no
-    /// configured members because it is to join.
+    /// Explains to an operator what this empty member waits for before it founds the stream (starts it with the configured members). Null
+    /// if it has already stored how its history began, or has no configured members because it is to join.
     /// </summary>
     public string? WhyNotFounded => state.IsUnfounded && !state.Configured.Members.IsEmpty ? _survey.WhyWaiting : null;
 
     /// <summary>
-    /// Checks the replayed journal against the configuration, and derives a founding record if an older release has stored none.
+    /// Checks the replayed journal against the configuration, and derives a founding record (the membership that the history began with) if
+    /// an older release has stored none.
     /// </summary>
     /// <exception cref="ArgumentException">The journal contradicts the configuration.</exception>
     public void OnRecovered() => _migratedFounding = state.Options.StoresFounding ? FoundingMigration.Check(state) : null;
 
     /// <summary>
-    /// Called when the member starts. Stores its incarnation ID, and its founding record if that needs no other node's answer: after a
-    /// migration, or if it is the only configured member.
+    /// Called when the member starts. Stores its incarnation ID (which identifies its journal), and its founding record (the membership
+    /// that its history begins with) if that needs no other node's answer: after a migration, or if it is the only configured member.
     /// </summary>
     public void Begin()
     {
@@ -108,9 +116,9 @@ internal sealed class FoundingGate(RaftState state, Introductions introductions,
     }
 
     /// <summary>
-    /// Runs after each step of the core. If a new founding record is durable or a peer was verified, it passes the held messages to
-    /// <paramref name="receive"/> again, introductions first. A new record is also announced to all peers, and may start the stream's first
-    /// election.
+    /// Runs after each step of the core. If a new founding record (the membership that this member's history begins with) is durable, or a
+    /// peer was found to share that history, it passes the held messages to <paramref name="receive"/> again, introductions first. A new
+    /// record is also announced to all peers, and may start the stream's first election.
     /// </summary>
     public void Continue(Action<RaftInput.Received> receive)
     {
@@ -236,8 +244,8 @@ internal sealed class FoundingGate(RaftState state, Introductions introductions,
     }
 
     /// <summary>
-    /// True if the sender has this stream's identity and the incarnation ID that this member has stored for it. It then uses the same disk
-    /// as before, so the histories need no comparison.
+    /// True if the sender has this stream's identity and the incarnation ID (a random number that identifies its journal) that this member
+    /// has stored for it. It then uses the same disk as before, so the histories need no comparison.
     /// </summary>
     private bool IsKnownIncarnation(RaftInput.Received received) =>
         received.Identity.IsGiven && received.Identity == state.LogIdentity
@@ -291,9 +299,9 @@ internal sealed class FoundingGate(RaftState state, Introductions introductions,
     }
 
     /// <summary>
-    /// Handles a message while this member has no founding record. What the message tells about its sender goes to the
-    /// <see cref="FoundingSurvey"/>, and the record is stored if that decides whether this member founds or joins. Until then, an
-    /// introduction is answered, and any other message is held while its sender is asked.
+    /// Handles a message while this member has no founding record, and so does not know yet which membership its history begins with. What
+    /// the message tells about its sender goes to the <see cref="FoundingSurvey"/>, and the record is stored if that decides whether this
+    /// member founds or joins. Until then, an introduction is answered, and any other message is held while its sender is asked.
     /// </summary>
     private void HandleWhileUnfounded(RaftInput.Received received)
     {
@@ -351,8 +359,9 @@ internal sealed class FoundingGate(RaftState state, Introductions introductions,
     };
 
     /// <summary>
-    /// Writes the founding record to the journal; does nothing for null, which means that the survey has not decided yet. A candidate steps
-    /// down if the record shows that the stream's voters are not the configured ones.
+    /// Writes the founding record (the membership that this member's history begins with) to the journal. It does nothing for null, which
+    /// means that the other nodes' answers do not decide that yet. A candidate steps down if the record shows that the stream's voters are
+    /// not the configured ones.
     /// </summary>
     private void StoreFounding(Founding? founding)
     {
@@ -395,7 +404,8 @@ internal sealed class FoundingGate(RaftState state, Introductions introductions,
     }
 
     /// <summary>
-    /// Records that the sender holds another history of the stream, with the evidence for the operator, and drops its held message.
+    /// Records that the sender holds another history of the stream, with the evidence for the operator, and drops its held message. A
+    /// question or a request is answered with this member's introduction, so that the sender learns of the conflict too.
     /// </summary>
     private void Refuse(RaftInput.Received received, string evidence)
     {
@@ -424,7 +434,10 @@ internal sealed class FoundingGate(RaftState state, Introductions introductions,
         _held[(received.From, received.Message is Introduction)] = received;
     }
 
-    /// <summary>Asks each of these nodes to introduce itself.</summary>
+    /// <summary>
+    /// Asks each of these nodes to introduce itself: to tell its membership and how its history began, so that the histories can be
+    /// compared.
+    /// </summary>
     private void AskEach(IEnumerable<NodeId> peers)
     {
         foreach (NodeId peer in peers)

@@ -22,7 +22,11 @@ internal sealed class Introductions
     private const int MaxHeld = 64;
 
     private readonly RaftState _state;
+
+    /// <summary>Lets a leader stop replicating to a member that has lost its journal.</summary>
     private readonly LeaderReplication _leader;
+
+    /// <summary>Lets a leader heal a member that has lost its journal, by removing it and adding it again.</summary>
     private readonly DiskHealing _healing;
 
     /// <summary>
@@ -32,7 +36,8 @@ internal sealed class Introductions
     private readonly Dictionary<NodeId, (EntryId Joined, ulong Context, TimeSpan At)> _openQuestions = [];
 
     /// <summary>
-    /// For each peer, the refused incarnation ID that was reported last, so that a refusal is not reported with every message.
+    /// For each peer that was refused because it has lost its journal: the new incarnation ID (the identifier of its present journal) for
+    /// which that was last reported. It keeps the refusal from being reported with every message.
     /// </summary>
     private readonly Dictionary<NodeId, ulong> _reportedRefusals = [];
 
@@ -43,14 +48,21 @@ internal sealed class Introductions
     private readonly Queue<RaftInput.Received> _held = new();
 
     /// <summary>
-    /// The number of the latest question, which its answer must repeat. It starts at a value drawn from the member's random seed, and rises
-    /// with each new question.
+    /// The number of the latest request to a peer to introduce itself. The answer must repeat it, which proves that it is no delayed
+    /// message from a disk that the peer has lost since. It starts at a value drawn from the member's random seed, and rises with each new
+    /// question.
     /// </summary>
     private ulong _lastContext;
 
-    /// <summary>True once this member has reported, in this run, that it has lost its journal.</summary>
+    /// <summary>
+    /// True once this member has reported to the runtime that it has lost its journal, so that it reports that only once after each start.
+    /// </summary>
     private bool _hasReportedLoss;
 
+    /// <summary>
+    /// Creates the component for one member. The numbers of its questions to peers start at a random value, so that a late answer to a
+    /// question from before a restart matches none of them.
+    /// </summary>
     public Introductions(RaftState state, LeaderReplication leader, DiskHealing healing)
     {
         _state = state;
@@ -72,18 +84,21 @@ internal sealed class Introductions
         Refused,
     }
 
-    /// <summary>The incarnation IDs that this member has stored: its own, and those of its peers.</summary>
+    /// <summary>
+    /// The incarnation IDs that this member has stored: its own, and those of its peers. Such an ID is generated for an empty journal, so a
+    /// changed one shows that a member has lost its journal.
+    /// </summary>
     private KnownIncarnations Known => _state.Incarnations;
 
     /// <summary>
-    /// True while this member is refused for a lost journal and waits to be healed automatically. Its introductions then carry its former
-    /// incarnation ID, because the leader may know only the new one, and would see nothing to heal.
+    /// True while this member is refused for a lost journal and waits to be healed automatically (removed and added again by the leader).
+    /// Its introductions then carry its former incarnation ID, because the leader may know only the new one, and would see nothing to heal.
     /// </summary>
     private bool ReportsLoss => _state.Options.HealsEmptyDisks && _state.Loss.IsRefused;
 
     /// <summary>
-    /// Called when the member starts. Stores an incarnation ID if the journal has none yet, together with the founding record, if one is
-    /// given.
+    /// Called when the member starts. Stores an incarnation ID, by which peers recognize this journal, if it has none yet. Also stores the
+    /// founding record (the membership that this member's history begins with), if one is given.
     /// </summary>
     /// <param name="founding">A founding record to store with it; null for none.</param>
     public void Begin(Founding? founding)
@@ -105,13 +120,14 @@ internal sealed class Introductions
     }
 
     /// <summary>
-    /// True once this member's own incarnation ID and founding record are durable. It sends nothing before, because no peer may learn an ID
-    /// that a crash could take back.
+    /// True while this member's own incarnation ID, which identifies its journal, is durable, and so is its founding record if it has
+    /// written one. The member sends nothing before, because no peer may learn an ID that a crash could take back.
     /// </summary>
     public bool MaySpeak => Known.OwnMark <= _state.Outbox.Durable;
 
     /// <summary>
-    /// Checks the incarnation ID of a message's sender, and keeps the message for <see cref="Release"/> if it has to wait.
+    /// Checks by its incarnation ID that a message's sender still has the journal that this member knows it by. A vote or acknowledgement
+    /// is kept for <see cref="Release"/> while the sender's ID is not on disk yet, unless too many wait.
     /// </summary>
     /// <returns>True if the message may be processed now; false if it was held or refused.</returns>
     public bool Admits(RaftInput.Received received)
@@ -169,7 +185,10 @@ internal sealed class Introductions
         Answer(received);
     }
 
-    /// <summary>Answers an introduction that asks for it, without believing anything that it says.</summary>
+    /// <summary>
+    /// Answers a peer that has asked this member to introduce itself, without believing anything that the peer's message says. It does
+    /// nothing for any other message.
+    /// </summary>
     public void Answer(RaftInput.Received received)
     {
         if (received.Message is Introduction { Asks: true } question)
@@ -179,8 +198,8 @@ internal sealed class Introductions
     }
 
     /// <summary>
-    /// Sends a new question to every member and configured node at once, without waiting for earlier answers. It is called when this member
-    /// has a new founding record, which the questions carry.
+    /// Asks every member and configured node to introduce itself, at once, even if an earlier question is open. It is called when this
+    /// member has a new founding record (the membership that its history begins with), which the questions carry.
     /// </summary>
     public void AskAllAgain()
     {
@@ -193,7 +212,8 @@ internal sealed class Introductions
 
     /// <summary>
     /// Asks the members whose incarnation ID is not known yet to introduce themselves, so that all IDs are known before a disk is lost. All
-    /// members are asked while this one lacks its own tenure or the stream's identity. It runs at the start and at each election timeout.
+    /// members are asked while this one does not know the entry that added it, or the stream's identity. Nobody is asked until this
+    /// member's own ID is durable. It runs at the start and at each election timeout.
     /// </summary>
     public void AskStrangers()
     {
@@ -319,8 +339,8 @@ internal sealed class Introductions
     }
 
     /// <summary>
-    /// Records the sender's incarnation ID if its introduction answers the open question for its current tenure, which began with the entry
-    /// <paramref name="joined"/>. Only such an answer cannot be a delayed message from an earlier disk.
+    /// Records the sender's incarnation ID if its introduction answers the open question for its current tenure: the period of membership
+    /// that began with the entry <paramref name="joined"/>. Only such an answer cannot be a delayed message from an earlier disk.
     /// </summary>
     private void OnAnswer(RaftInput.Received received, Introduction answer, EntryId joined)
     {
@@ -361,8 +381,8 @@ internal sealed class Introductions
     }
 
     /// <summary>
-    /// Stores a member's incarnation ID for the tenure that began with the entry <paramref name="joined"/>, unless one is stored already:
-    /// the first ID counts.
+    /// Stores a member's incarnation ID, which identifies its journal, for the period of membership that began with the entry
+    /// <paramref name="joined"/>, unless one is stored already: the first ID counts.
     /// </summary>
     private void RecordIncarnation(NodeId member, EntryId joined, ulong incarnation)
     {
@@ -375,9 +395,9 @@ internal sealed class Introductions
     }
 
     /// <summary>
-    /// On a leader: handles a founder's report that other members know it by another incarnation ID than this leader does. The leader
-    /// adopts their record, so that it refuses the founder's present disk too, and heals it. Nobody can tell which disk came first, so
-    /// members that do not heal keep their record.
+    /// Handles a report from one of the stream's original members that others know it by another incarnation ID (an earlier journal) than
+    /// this leader does. The leader adopts their record, so that it refuses that member's present disk too, and heals it: removes it and
+    /// adds it again. Nobody can tell which disk came first, so a member that does not lead, or has healing turned off, keeps its record.
     /// </summary>
     private void CorrectIfReportedLost(RaftInput.Received received, MemberMet former)
     {
@@ -444,7 +464,10 @@ internal sealed class Introductions
         }
     }
 
-    /// <summary>Asks a node to introduce itself, at most once in a heartbeat interval.</summary>
+    /// <summary>
+    /// Asks a node to introduce itself: to send its incarnation ID, which identifies its journal, and what it knows of the stream. An
+    /// unanswered question is repeated with the same number, at most once in a heartbeat interval.
+    /// </summary>
     public void Ask(NodeId peer)
     {
         if (_openQuestions.Count >= MaxHeld + _state.Membership.Members.Length)

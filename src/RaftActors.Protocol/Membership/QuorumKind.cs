@@ -9,7 +9,8 @@ internal enum QuorumKind : byte
     Commit = 0,
 
     /// <summary>
-    /// A commit quorum without the required groups. It is as safe for Raft, but does not spread the entry over the zones.
+    /// A commit quorum without the required groups. It is as safe for Raft, but does not spread the entry over the zones. Membership
+    /// changes go by it, for example, so that the rule can be changed while a whole group is down.
     /// </summary>
     CommitWithoutGroups = 1,
 

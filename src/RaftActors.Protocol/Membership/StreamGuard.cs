@@ -8,7 +8,8 @@ namespace RaftActors.Protocol;
 internal sealed class StreamGuard(RaftState state, LeaderReplication leader)
 {
     /// <summary>
-    /// The most refused senders that are reported. Further ones are refused silently, which bounds the memory and the log.
+    /// The most senders that are reported for belonging to another stream or cluster. Further ones are refused silently, which bounds the
+    /// memory and the log.
     /// </summary>
     private const int MaxReported = 64;
 
@@ -18,8 +19,9 @@ internal sealed class StreamGuard(RaftState state, LeaderReplication leader)
     private readonly HashSet<(NodeId From, StreamIdentity Identity)> _reported = [];
 
     /// <summary>
-    /// The stream identity that this member puts into its outgoing frames: <see cref="StreamIdentity.None"/> while the stream has none yet,
-    /// and <see cref="StreamIdentity.Unknown"/> if identities are turned off.
+    /// The stream identity that this member puts into its outgoing frames, so that receivers can reject messages of another cluster. It is
+    /// <see cref="StreamIdentity.None"/> while the stream has none yet, and <see cref="StreamIdentity.Unknown"/> if identities are turned
+    /// off.
     /// </summary>
     public StreamIdentity Spoken
     {
@@ -110,7 +112,10 @@ internal sealed class StreamGuard(RaftState state, LeaderReplication leader)
     private bool MayAdoptIdentityFrom(NodeId from) =>
         state.Options.Membership.Members.IsEmpty || state.Membership.Find(from) is not null;
 
-    /// <summary>Reports a sender whose message is dropped for its stream identity, once for each sender and identity.</summary>
+    /// <summary>
+    /// Reports a sender whose message is dropped for its stream identity, once for each sender and identity. If this member has an
+    /// identity, it also sends one message back, so that the sender sees the mismatch too.
+    /// </summary>
     private void Refuse(NodeId from, StreamIdentity theirs)
     {
         if (_reported.Count >= MaxReported || !_reported.Add((from, theirs)))

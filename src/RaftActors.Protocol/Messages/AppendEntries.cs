@@ -19,7 +19,8 @@ public sealed record AppendEntries(
     IReadOnlyList<EntryBatch> Batches) : PeerMessage(Term), IMayLeaveAtOnce
 {
     /// <summary>
-    /// The token of a commit notice that the follower must not answer. A leader drops the answer that releases up to 0.3.0 send anyway.
+    /// The value in place of a token (the message's sequence number) that tells the follower not to answer. It is used for an empty append
+    /// that only announces the commit index. A leader drops the answer that releases up to 0.3.0 send anyway.
     /// </summary>
     internal const ulong NoAnswer = ulong.MaxValue;
 

@@ -17,8 +17,8 @@ internal static class MessageRules
 
     /// <summary>
     /// How far a message's term may be ahead of this member's. No member falls that far behind, because each term costs a write to disk,
-    /// and an epoch's term counts time (<see cref="Epochs"/>). Without the limit, one corrupt message could use up the stream's terms for
-    /// good.
+    /// and the leap of the term after a restore or a forced recovery is bounded by the date (<see cref="Epochs"/>). Without the limit, one
+    /// corrupt message could use up the stream's terms for good.
     /// </summary>
     public const long MaxTermJump = 1L << 38;
 
@@ -86,7 +86,10 @@ internal static class MessageRules
     /// <summary>True if a log index from a message is neither negative nor so large that arithmetic with it could overflow.</summary>
     private static bool IsValidIndex(LogIndex index) => index.Value is >= 0 and <= HighestPosition;
 
-    /// <summary>True if the reply to an append has a term and a token, and all its log indexes are in the valid range.</summary>
+    /// <summary>
+    /// True if the reply to an append has a term and a token (the sequence number of the append), and all its log indexes are in the valid
+    /// range.
+    /// </summary>
     private static bool IsValid(AppendEntriesReply reply) =>
         reply.Term > Term.Zero
         && reply.Token > 0

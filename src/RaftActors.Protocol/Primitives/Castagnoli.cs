@@ -14,7 +14,9 @@ internal static class Castagnoli
     /// <summary>The state of a checksum before its first byte.</summary>
     public const uint Start = 0xFFFFFFFF;
 
-    /// <summary>The length of each of the three parts that <see cref="AppendThreeLanes"/> sums in parallel.</summary>
+    /// <summary>
+    /// The length in bytes of each of the three consecutive parts (lanes) of a buffer that <see cref="AppendThreeLanes"/> sums in parallel.
+    /// </summary>
     private const int LaneBytes = 1024;
 
     /// <summary>
@@ -23,6 +25,7 @@ internal static class Castagnoli
     /// </summary>
     private static readonly uint[] ShiftTable = BuildShiftTable();
 
+    /// <summary>Returns the CRC-32C of the bytes, for a caller that has all of them in one span.</summary>
     public static uint Compute(ReadOnlySpan<byte> bytes) => Finish(Append(Start, bytes));
 
     /// <summary>
@@ -101,6 +104,7 @@ internal static class Castagnoli
         return table;
     }
 
+    /// <summary>Swaps a word's bytes on a big-endian processor, so that the checksum takes them in memory order everywhere.</summary>
     private static ulong ToLittleEndian(ulong word) => BitConverter.IsLittleEndian ? word : BinaryPrimitives.ReverseEndianness(word);
 
     /// <summary>

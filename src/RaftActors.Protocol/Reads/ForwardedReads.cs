@@ -38,8 +38,9 @@ internal sealed class ForwardedReads
     public int Count => _waiting.Count;
 
     /// <summary>
-    /// Queues a linearizable read, and asks the leader for a read index unless a request is in flight already. Only a request that is sent
-    /// after this moment can confirm the read. It is refused if no leader is known, or too many reads wait.
+    /// Queues a linearizable read under the runtime's number for it, and asks the leader for a read index unless a request is in flight
+    /// already. Only a request that is sent after this moment can confirm the read. It is refused if no leader is known, or too many reads
+    /// wait.
     /// </summary>
     public void Enqueue(long ticket)
     {

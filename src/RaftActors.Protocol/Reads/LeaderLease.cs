@@ -8,14 +8,17 @@ namespace RaftActors.Protocol;
 internal sealed class LeaderLease
 {
     /// <summary>
-    /// How many send times are recorded in each minimum election timeout, at most. A message between two records counts as sent at the
-    /// earlier one, which can only shorten the lease.
+    /// How many send times of the leader's messages are recorded in each minimum election timeout, at most. The read lease counts from such
+    /// a time. A message between two records counts as sent at the earlier one, which can only shorten the lease.
     /// </summary>
     private const int Resolution = 64;
 
     private readonly RaftState _state;
 
-    /// <summary>Sampled send times of the leader's recent messages, by token (sequence number), oldest first.</summary>
+    /// <summary>
+    /// Sampled send times of the leader's recent messages, by token (sequence number), oldest first. The read lease counts from the send
+    /// time of the newest message that a quorum has answered.
+    /// </summary>
     private readonly Queue<(ulong Token, TimeSpan At)> _samples = new();
 
     /// <summary>
@@ -23,7 +26,10 @@ internal sealed class LeaderLease
     /// </summary>
     private readonly List<(ulong Token, TimeSpan At)> _searchableSamples = [];
 
-    /// <summary>When the newest send time was recorded. It limits the rate of records.</summary>
+    /// <summary>
+    /// When the leader last recorded the send time of a message for its read lease. Messages that follow soon after are not recorded, which
+    /// keeps the list short.
+    /// </summary>
     private TimeSpan _lastSampleAt = TimeSpan.MinValue;
 
     /// <summary>True once a leadership transfer has ended the lease for the rest of this term.</summary>
@@ -90,7 +96,8 @@ internal sealed class LeaderLease
 
     /// <summary>
     /// True if the leader may answer a read now without a round trip: it has committed an entry of its term, and a quorum has answered
-    /// messages that were sent less than a lease duration ago.
+    /// messages that were sent less than a lease duration ago. Always false if lease reads are off, or a leadership transfer has ended the
+    /// lease.
     /// </summary>
     public bool IsValid(Leadership leadership)
     {

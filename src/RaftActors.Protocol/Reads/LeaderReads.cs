@@ -20,7 +20,8 @@ internal sealed class LeaderReads
     /// <summary>
     /// Advances the waiting reads at the end of every step of a leader: gives new ones their read index, answers those that a quorum has
     /// confirmed, and sends a round of heartbeats if one is needed. Reads that arrive during a round share the next one. Appends confirm
-    /// reads too, so a busy leader seldom needs a round. A caretaker has no state to read, and refuses all.
+    /// reads too, so a busy leader seldom needs a round. Reads wait until the leader has committed an entry of its term. A log-only member
+    /// that leads as a caretaker serves no clients, and refuses all.
     /// </summary>
     public void Continue(Leadership leadership)
     {

@@ -16,7 +16,10 @@ internal sealed class ReadQueue
     /// <summary>The reads that have their read index and wait for a quorum to confirm the leadership, oldest first.</summary>
     private readonly Queue<IndexedRead> _indexed = new();
 
-    /// <summary>The token (sequence number) of the first heartbeat of the confirmation round in progress; 0 if there is none.</summary>
+    /// <summary>
+    /// The token (sequence number) of the first heartbeat in the round that the leader has sent to confirm its leadership for waiting
+    /// reads; 0 if no round is in progress. The round ends when a quorum has answered that message or a later one.
+    /// </summary>
     private ulong _roundToken;
 
     public ReadQueue(RaftState state) => _state = state;
@@ -27,7 +30,9 @@ internal sealed class ReadQueue
     /// <summary>True if reads wait for a quorum and no confirmation round is in progress, so the leader has to send heartbeats.</summary>
     public bool NeedsRound => _indexed.Count > 0 && _roundToken == 0;
 
-    /// <summary>Queues a linearizable read of this member's own clients.</summary>
+    /// <summary>
+    /// Queues a linearizable read of this member's own clients. The answer repeats <paramref name="ticket"/>, the runtime's number for it.
+    /// </summary>
     public void Enqueue(long ticket) => Enqueue(new ReadRequest(NodeId.None, ticket, 0, _state.Now));
 
     /// <summary>
@@ -56,14 +61,14 @@ internal sealed class ReadQueue
     }
 
     /// <summary>
-    /// Records that a round of heartbeats is about to be sent, beginning with this token. No other round starts until a quorum has answered
-    /// it.
+    /// Records that a round of heartbeats to confirm the leadership is about to be sent, beginning with this token (message sequence
+    /// number). No other round starts until a quorum has answered it.
     /// </summary>
     public void BeginRound(ulong token) => _roundToken = token;
 
     /// <summary>
-    /// Answers the reads that arrived before the message with this token was sent, now that a quorum has answered it. Also ends the
-    /// confirmation round if the token has reached it.
+    /// Answers the reads that got their read index before the message with this token (sequence number) was sent, now that a quorum has
+    /// answered it. Also ends the confirmation round if the token has reached it.
     /// </summary>
     public void Confirm(ulong token)
     {

@@ -23,7 +23,9 @@ internal sealed class AppendSender(RaftState state, SendPolicy policy)
 
     /// <summary>
     /// Sends a peer the entries that it lacks, as far as its window allows (thesis section 10.2.1). A probing peer gets one probe instead,
-    /// and a peer whose next entry is compacted gets the snapshot.
+    /// and a peer whose next entry is compacted gets the snapshot. Entries that are no longer in memory are requested from the journal
+    /// first. Nothing is sent to a peer that is getting a snapshot, has lost its journal, is paused or busy, or for which a journal read
+    /// has just failed.
     /// </summary>
     /// <param name="leadership">This leader's state.</param>
     /// <param name="peer">The peer to send to.</param>
@@ -141,7 +143,8 @@ internal sealed class AppendSender(RaftState state, SendPolicy policy)
     /// <summary>
     /// Sends an idle peer the new commit index, so that it can apply without waiting for the next heartbeat. A peer with appends in flight
     /// gets no notice now: later appends carry the commit index, and each answer calls this method again. So there is at most one notice
-    /// for each answer, and none without news.
+    /// for each answer, and none without news. With <c>CommitNoticesAfterApply</c>, the notice also waits for the leader's own state
+    /// machine.
     /// </summary>
     public void SendCommitNotice(Leadership leadership, PeerProgress peer)
     {
@@ -172,8 +175,8 @@ internal sealed class AppendSender(RaftState state, SendPolicy policy)
     }
 
     /// <summary>
-    /// Handles the timer for deferred batches: sends every peer the entries that were held back. If the peers that get entries at once no
-    /// longer answer in time for a quorum, it first chooses again which peers are deferred.
+    /// Handles the timer for deferred batches, which are entries held back from peers that the quorum does not need: sends them now. If the
+    /// peers that get entries at once no longer answer in time for a quorum, it first chooses again which peers are deferred.
     /// </summary>
     public void OnDeferralElapsed()
     {
@@ -190,8 +193,8 @@ internal sealed class AppendSender(RaftState state, SendPolicy policy)
     }
 
     /// <summary>
-    /// Checks the deferred batches again at the end of every step of a leader, so that a peer whose entries may no longer be deferred gets
-    /// them in the same step.
+    /// Checks the deferred batches (entries held back from peers that the quorum does not need) again at the end of every step of a leader,
+    /// so that a peer whose entries may no longer be deferred gets them in the same step.
     /// </summary>
     public void ContinueDeferring(Leadership leadership)
     {
@@ -263,8 +266,8 @@ internal sealed class AppendSender(RaftState state, SendPolicy policy)
     }
 
     /// <summary>
-    /// Sends a replicating peer all entries that were deferred for it, as far as its window allows. Does nothing if deferred batches are
-    /// disabled.
+    /// Sends a replicating peer all entries that were deferred (held back because the quorum does not need that peer), as far as its window
+    /// allows. Does nothing if deferred batches are disabled.
     /// </summary>
     public void FlushDeferred(Leadership leadership, PeerProgress peer)
     {
