@@ -28,18 +28,23 @@ internal sealed class BlockedMember(INode node, OpenProposals proposals, MemberC
     /// <summary>While committed entries wait behind a query: the applied index, and since when it has not moved. Otherwise null.</summary>
     private (LogIndex Applied, TimeSpan Since)? _backlog;
 
-    /// <summary>When the peers were last told that this member is blocked; null if it is not.</summary>
+    /// <summary>
+    /// When the peers were last told that a slow query blocks this member; null while none does. It paces the repetitions of that notice.
+    /// </summary>
     private TimeSpan? _noticedAt;
 
-    /// <summary>The earliest time for another transfer of leadership, which leaves the previous attempt time to finish.</summary>
+    /// <summary>
+    /// The earliest time at which this leader, while a query blocks it, tries again to transfer its leadership. The pause leaves the
+    /// previous attempt time to finish.
+    /// </summary>
     private TimeSpan _nextTransferAt;
 
     /// <summary>The peer that the last transfer of leadership went to. The next attempt prefers another.</summary>
     private NodeId _lastSuccessor;
 
     /// <summary>
-    /// True if the state machine was running a query at the last sweep. The sweeps then have to continue, even if the query's caller has
-    /// gone.
+    /// True if the state machine was running a query at the last sweep, the node's periodic check of its open requests. The sweeps then
+    /// have to continue, even if the query's caller has gone, so that a query which blocks this member is noticed.
     /// </summary>
     public bool IsInQuery { get; private set; }
 
@@ -67,8 +72,9 @@ internal sealed class BlockedMember(INode node, OpenProposals proposals, MemberC
     }
 
     /// <summary>
-    /// Checks whether queries block this member, and tells the peers. If committed entries have waited for <c>election-timeout-min</c>, a
-    /// leader transfers its leadership, and any other member sends its sessions' waiting callers to the leader.
+    /// Checks whether queries block this member, and tells the peers. If committed entries have waited behind queries for
+    /// <c>election-timeout-min</c>, a leader transfers its leadership, unless elections are manual. A former leader answers "outcome
+    /// unknown" to the committed proposals of client sessions, so that their clients retry at the new leader.
     /// </summary>
     public void Sweep()
     {

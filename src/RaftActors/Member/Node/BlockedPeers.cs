@@ -20,7 +20,9 @@ internal sealed class BlockedPeers(INode node, MachineView machine)
     /// <summary>True if this peer has reported that a query blocks it, and that notice still counts.</summary>
     public bool Contains(NodeId peer) => _peers.ContainsKey(peer);
 
-    /// <summary>Stops counting a peer as blocked.</summary>
+    /// <summary>
+    /// Stops counting a peer as blocked by a slow query, so that repetitions of that query are no longer held back for its sake.
+    /// </summary>
     public void Forget(NodeId peer) => _peers.Remove(peer);
 
     /// <summary>
@@ -38,7 +40,10 @@ internal sealed class BlockedPeers(INode node, MachineView machine)
         }
     }
 
-    /// <summary>Forgets the peers whose notices have expired, because they were not repeated in time. Called by each sweep.</summary>
+    /// <summary>
+    /// Forgets the blocked peers that have not repeated their notice in time, so that the queries which blocked them may run here again.
+    /// Called by the node's periodic sweep of open requests.
+    /// </summary>
     public void Expire()
     {
         foreach ((NodeId peer, (_, TimeSpan until)) in _peers)
@@ -51,8 +56,9 @@ internal sealed class BlockedPeers(INode node, MachineView machine)
     }
 
     /// <summary>
-    /// Explains why a typed query must not start here yet: the same query blocks another member, or queries of its type block two. Null if
-    /// it may start.
+    /// Explains why a typed query must not start here yet, because it would probably block this member too: queries of its type block two
+    /// other members, or, with a state in memory, the same query blocks one. Null if it may start, as barriers and untyped queries always
+    /// may.
     /// </summary>
     public string? WhyNot(PendingRead read)
     {

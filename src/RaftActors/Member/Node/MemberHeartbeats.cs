@@ -18,24 +18,34 @@ internal sealed class MemberHeartbeats(INode node, IActorRef self, MemberChannel
     /// </summary>
     private (NodeId Id, PeerMemory Memory)[] _peers = [];
 
-    /// <summary>The core's notice that the stream has quiesced; null while it is active.</summary>
+    /// <summary>
+    /// The core's notice that the idle stream has quiesced, which means that it has stopped its own heartbeats. It names the peers that the
+    /// heartbeat actor has to watch instead. Null while the stream is active.
+    /// </summary>
     private Effect.Quiesced? _quiesced;
 
     /// <summary>
-    /// The core's options at the last <see cref="Publish"/>. Another instance means that they were tuned, and must be published again.
+    /// The core's options, such as its timeouts, as they were last given to the heartbeat actor. If the core has another instance, they
+    /// were changed at run time, and <see cref="Publish"/> must send them again.
     /// </summary>
     private RaftOptions? _publishedOptions;
 
-    /// <summary>The earliest time at which <see cref="EnqueueReceived"/> looks at the peers' heartbeats again.</summary>
+    /// <summary>
+    /// The earliest time at which <see cref="EnqueueReceived"/> looks at the peers' heartbeats again, so that not every step of the core
+    /// pays for that.
+    /// </summary>
     private TimeSpan _nextReadAt;
 
     /// <summary>
     /// About when the core last ran, in ticks, less the pauses of this process. The heartbeat actor reads it from its own thread, and stops
-    /// speaking for a member that is stuck.
+    /// sending heartbeats for an active member whose core is stuck.
     /// </summary>
     private long _coreRanAtTicks;
 
-    /// <summary>True if the role, leader, peers or quiescence have changed since the last <see cref="Publish"/>.</summary>
+    /// <summary>
+    /// True if the role, leader, peers or quiescence have changed since the last <see cref="Publish"/>, so that the member's registration
+    /// with the heartbeat actor is out of date.
+    /// </summary>
     private bool _isChanged;
 
     /// <summary>
@@ -82,7 +92,9 @@ internal sealed class MemberHeartbeats(INode node, IActorRef self, MemberChannel
         environment.Heartbeats.Tell(member, self);
     }
 
-    /// <summary>Withdraws this member's registration, if it has one, so that the heartbeat actor no longer speaks for it.</summary>
+    /// <summary>
+    /// Withdraws this member's registration, if it has one, so that the heartbeat actor no longer sends or watches heartbeats for it.
+    /// </summary>
     public void Stop()
     {
         if (_peers.Length > 0)

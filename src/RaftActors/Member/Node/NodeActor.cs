@@ -70,27 +70,37 @@ internal sealed class NodeActor : UntypedActor, IWithTimers, INode
     /// <summary>Runs a graceful stop: it waits for open requests, and transfers leadership.</summary>
     private readonly NodeDrain _drain;
 
-    /// <summary>Logs calls of the state machine that do not return.</summary>
+    /// <summary>
+    /// Logs the calls into the application's state machine that have not returned for a long time, so that an operator sees what hangs.
+    /// </summary>
     private readonly HungCalls _hungCalls;
 
     /// <summary>Runs the second core, which has the replicated features: versions, timers, skipped commands and others.</summary>
     private readonly FeatureHost _features;
 
-    /// <summary>Decides the health value that this member publishes.</summary>
+    /// <summary>
+    /// Decides the health that this member publishes to operators and clients, for example that it is catching up or has diverged.
+    /// </summary>
     private readonly MemberHealth _health;
 
     /// <summary>Writes the leader's time into the log, so that all members expire client sessions at the same entry.</summary>
     private readonly SessionTime _sessionTime;
 
-    /// <summary>This node's side of the continuous backup. It is called before and after each message.</summary>
+    /// <summary>
+    /// Publishes this member's position and commit times to the continuous backup. It is called before and after each message.
+    /// </summary>
     private readonly BackupFeed _backups;
 
     /// <summary>
-    /// The recovery from the journal and the snapshot store while that runs. Null once the node has started and <see cref="Core"/> exists.
+    /// Collects the results of the recovery from the journal and the snapshot store, and builds the core from them. Null once the node has
+    /// started and <see cref="Core"/> exists, so it also shows whether the node is still starting.
     /// </summary>
     private NodeStart? _start;
 
-    /// <summary>True while <see cref="Step"/> runs. A nested call then only queues its input.</summary>
+    /// <summary>
+    /// True while <see cref="Step"/> gives inputs to the core and carries out their effects. A nested call then only queues its input, so
+    /// that effects keep their order.
+    /// </summary>
     private bool _isStepping;
 
     /// <summary>
@@ -172,7 +182,10 @@ internal sealed class NodeActor : UntypedActor, IWithTimers, INode
     /// <summary>What this member's actors share: the stream's definition and settings, its request gate and its published status.</summary>
     public StreamLink Link { get; }
 
-    /// <summary>This member's Raft state machine. Null until recovery has finished. Only <see cref="Step"/> may change it.</summary>
+    /// <summary>
+    /// This member's Raft core: the deterministic implementation of the protocol, with its term, role and log. Null until recovery has
+    /// finished. Only <see cref="Step"/> may change it.
+    /// </summary>
     public RaftCore Core { get; private set; } = null!;
 
     public ILoggingAdapter Log { get; }
@@ -440,8 +453,8 @@ internal sealed class NodeActor : UntypedActor, IWithTimers, INode
     }
 
     /// <summary>
-    /// Runs the checks that are due once in each <c>election-timeout-max</c>: for a hung state machine, missing members, a veto against
-    /// founding the stream, the member's health, and subscribers that wait for a page of commands.
+    /// Runs the checks that are due once in each <c>election-timeout-max</c>: for a hung state machine, silent members, the end of a backup
+    /// folder's veto against founding the stream, the member's health, and subscribers that wait for a page of commands.
     /// </summary>
     private void RunPeriodicChecks()
     {
@@ -572,8 +585,9 @@ internal sealed class NodeActor : UntypedActor, IWithTimers, INode
     }
 
     /// <summary>
-    /// Gives a peer's protocol message to the core, and then informs the parts that watch such messages: the election actor of a vote, the
-    /// health of everything, and the commit notice of a follower's read.
+    /// Gives a peer's protocol message to the core, and then informs the parts that watch such messages. The election actor learns of a
+    /// vote reply, and the member's health of every message. A follower's request for a read index makes a leader send a delayed notice of
+    /// its commit index at once.
     /// </summary>
     private void OnReceived(RaftInput.Received received)
     {
@@ -630,7 +644,8 @@ internal sealed class NodeActor : UntypedActor, IWithTimers, INode
     }
 
     /// <summary>
-    /// Ends the node when a graceful stop has finished draining it, and tells the stream's actor that this end is intended.
+    /// Ends the node when a graceful stop has finished waiting for open requests and for the transfer of leadership, and tells the stream's
+    /// actor that this end is intended.
     /// </summary>
     private void EndDrained()
     {

@@ -28,7 +28,10 @@ internal sealed class NodePeers : IChannelHost
     /// <summary>Encodes an append once for all followers that get the same one.</summary>
     private readonly SharedAppends _appends;
 
-    /// <summary>Carries out the core's effects that concern the identities of this member, its peers and the stream.</summary>
+    /// <summary>
+    /// Carries out the core's effects that concern the identities of this member, its peers and the stream. Those identities expose a
+    /// member that has lost its disk, or that belongs to another stream with the same id.
+    /// </summary>
     private readonly MemberIdentity _identity;
 
     /// <summary>Creates the parts that deal with peers. No channel is opened yet.</summary>
@@ -47,7 +50,9 @@ internal sealed class NodePeers : IChannelHost
         _identity = new MemberIdentity(node, Channels, Vetoes);
     }
 
-    /// <summary>The channels to the other members, one for each.</summary>
+    /// <summary>
+    /// The channels to the other members. A channel is the actor reference through which all messages to and from one peer pass.
+    /// </summary>
     public MemberChannels Channels { get; }
 
     /// <summary>Tracks which log entries belong to a distributed trace, and tells the followers.</summary>
@@ -60,7 +65,8 @@ internal sealed class NodePeers : IChannelHost
     public MemberHeartbeats Heartbeats { get; }
 
     /// <summary>
-    /// Publishes and rechecks a veto against founding the stream, as when a backup folder shows that the stream has existed before.
+    /// Publishes and rechecks a veto against founding the stream. An empty member must not start a new, empty stream if a backup folder
+    /// shows that the stream has existed before, and has lost its data.
     /// </summary>
     public VetoWatch Vetoes { get; }
 
@@ -118,8 +124,8 @@ internal sealed class NodePeers : IChannelHost
     }
 
     /// <summary>
-    /// Carries out an effect if it is about quiescence or identities. A quiesced stream leaves its heartbeats to the node, and stops its
-    /// periodic timer unless members are missing.
+    /// Carries out an effect if it is about quiescence or identities. A quiesced stream is idle, and leaves its heartbeats to the heartbeat
+    /// actor that all streams share. It also stops its periodic timer, unless members are missing.
     /// </summary>
     /// <returns>False if the effect is of another kind.</returns>
     public bool TryRun(Effect effect)

@@ -31,7 +31,8 @@ internal sealed class NodeRequests(
     InDoubtProposals inDoubt)
 {
     /// <summary>
-    /// True from <see cref="QueueFlush"/> until the next <see cref="Flush"/>, so that a batch sends only one flush marker.
+    /// True while the node's mailbox holds a flush marker, the message to itself that ends the current batch of proposals and reads.
+    /// <see cref="QueueFlush"/> sets it and <see cref="Flush"/> clears it, so that a batch sends only one marker.
     /// </summary>
     private bool _isFlushQueued;
 
@@ -88,8 +89,8 @@ internal sealed class NodeRequests(
     }
 
     /// <summary>
-    /// Retries the reads that waited for a migration, and the proposals that the command gate holds back. Called after inputs of the
-    /// features, any of which may have ended such a wait.
+    /// Retries the reads that waited for a migration of the state, and the proposals that were held back before the log, for example until
+    /// that migration has ended. Called after inputs of the features, any of which may have ended such a wait.
     /// </summary>
     public void RetryHeld()
     {
@@ -101,8 +102,9 @@ internal sealed class NodeRequests(
     }
 
     /// <summary>
-    /// Settles the proposals whose outcome is in doubt, and retries those that waited behind them. If proposals still wait for a leader or
-    /// for the features, it schedules the sweep that retries them. Called after each message of the node.
+    /// Settles the proposals whose outcome is in doubt because their leader was replaced or has lost them, and retries those that waited
+    /// behind them. If proposals still wait for a leader or for the features, it sets the timer that retries them. Called after each
+    /// message of the node.
     /// </summary>
     public void AfterMessage()
     {
@@ -164,8 +166,8 @@ internal sealed class NodeRequests(
     public void ReviewPages() => pages.Review();
 
     /// <summary>
-    /// Handles a leader's answers to proposals that this member forwarded. An answer may put a proposal in doubt, so those are reviewed
-    /// again.
+    /// Handles a leader's answers to proposals that this member forwarded. An answer may leave a proposal's outcome unknown, so the
+    /// proposals in doubt are checked against the log again.
     /// </summary>
     public void OnForwardedAnswers(ForwardedAnswers answers)
     {
@@ -320,8 +322,8 @@ internal sealed class NodeRequests(
     }
 
     /// <summary>
-    /// Schedules a sweep if any forwarded proposal is open, because a change of leader or a broken connection may just have shortened its
-    /// deadline.
+    /// Schedules a sweep, the check of the requests' deadlines, if any forwarded proposal is open. A change of leader or a broken
+    /// connection may just have shortened its deadline.
     /// </summary>
     private void EnsureSweepOfForwarded()
     {

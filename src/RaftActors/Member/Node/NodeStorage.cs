@@ -25,7 +25,9 @@ internal sealed class NodeStorage(
     ReplaySource replay,
     NodeEnvironment environment)
 {
-    /// <summary>Handles a snapshot that cannot be read, or that a peer needs and this member lacks.</summary>
+    /// <summary>
+    /// Reacts when this leader cannot read the entries or the snapshot that a follower needs: it logs that, and takes a new snapshot.
+    /// </summary>
     private readonly UnreadableStorage _unreadable = new(node, snapshots);
 
     /// <summary>
@@ -34,10 +36,10 @@ internal sealed class NodeStorage(
     /// </summary>
     private JournalTail? _tail;
 
-    /// <summary>The level of free disk space that the core was last told.</summary>
+    /// <summary>The level of free disk space that the core was last told, so that it is told only of changes.</summary>
     private DiskSpace _reportedSpace;
 
-    /// <summary>True if the core was last told that the disk is slow.</summary>
+    /// <summary>True if the core was last told that the disk is slow. The core is told again only when that changes.</summary>
     private bool _isReportedSlow;
 
     /// <summary>
@@ -97,8 +99,8 @@ internal sealed class NodeStorage(
     }
 
     /// <summary>
-    /// Handles the journal's confirmation that all events up to a mark are on disk. The core can then send the replies that waited for it,
-    /// and a snapshot that was ahead of the durable log can be completed.
+    /// Handles the journal's confirmation that all events up to a mark, which is a position in the order of writes, are on disk. The core
+    /// can then send the replies that waited for it, and a snapshot that was ahead of the durable log can be completed.
     /// </summary>
     public void OnDurable(RaftInput.Durable durable)
     {

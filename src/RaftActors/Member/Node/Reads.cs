@@ -32,11 +32,13 @@ internal sealed class Reads(
     private readonly List<(LogIndex Index, PendingRead Read)> _held = [];
 
     /// <summary>
-    /// The ticket of the latest request for a read index. The core's answer repeats the ticket, which identifies the batch.
+    /// The number of the latest request for a read index. The core's answer repeats this ticket, which identifies the batch of reads.
     /// </summary>
     private long _lastTicket;
 
-    /// <summary>True if reads were held back for a migration, and have to be retried when it ends.</summary>
+    /// <summary>
+    /// True if reads were held back because the state is being migrated to a new version. They have to be retried when that ends.
+    /// </summary>
     private bool _awaitsMigration;
 
     /// <summary>How many reads this class holds, at any stage before the state machine gets them. For the member's status.</summary>
@@ -46,8 +48,9 @@ internal sealed class Reads(
     public bool HasArrived => _arrived.Count > 0;
 
     /// <summary>
-    /// Accepts a new read. It is refused if this member cannot serve it. A stale read goes straight to the state machine, a lease read on
-    /// the leader requests its read index at once, and any other waits for the next <see cref="Flush"/>.
+    /// Accepts a new read. It is refused if this member cannot serve it, for example because its state machine has failed or it lacks
+    /// entries. A stale read goes straight to the state machine, and a lease read on a leader with leases requests its read index at once.
+    /// Any other waits for the next <see cref="Flush"/>, to share one request with its batch.
     /// </summary>
     public void Take(PendingRead read)
     {
@@ -163,8 +166,8 @@ internal sealed class Reads(
     }
 
     /// <summary>
-    /// Tries again to send each held read to the state machine, with the read index that it already has. Those that still have to wait are
-    /// held again.
+    /// Tries again to send each read that a slow query or a migration has held back to the state machine, with the read index that it
+    /// already has. Those that still have to wait are held again.
     /// </summary>
     public void RetryHeld()
     {
@@ -243,8 +246,9 @@ internal sealed class Reads(
     }
 
     /// <summary>
-    /// Serves reads while a migration occupies the state machine. If the state from before the migration is recent enough for their read
-    /// index, and the migration has lasted a while, a stand-in answers from that state. Otherwise the reads are held back.
+    /// Serves reads while a migration to a new version occupies the state machine. If the state from before the migration is recent enough
+    /// for their read index, and the migration has lasted a while, a stand-in answers: a second reader of that older state. Otherwise the
+    /// reads are held back.
     /// </summary>
     private void ServeDuringMigration(OwnMigration migration, LogIndex index, PendingRead[] reads)
     {

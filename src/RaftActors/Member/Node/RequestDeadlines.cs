@@ -11,10 +11,14 @@ namespace RaftActors.Internal.Members.Node;
 /// </summary>
 internal sealed class RequestDeadlines(INode node, OpenProposals proposals, DiskWatch disk, MemberHealth health)
 {
-    /// <summary>The key of the sweep timer. Starting the timer again with this key replaces the pending tick.</summary>
+    /// <summary>
+    /// The key of the timer that checks the requests' deadlines. Starting the timer again with this key replaces the pending tick.
+    /// </summary>
     private static readonly object SweepKey = new();
 
-    /// <summary>The time between sweeps while requests are open: a fiftieth of <c>client-timeout</c>, but between 10 and 100 ms.</summary>
+    /// <summary>
+    /// The time between sweeps, which time out and retry open requests: a fiftieth of <c>client-timeout</c>, but between 10 and 100 ms.
+    /// </summary>
     private readonly TimeSpan _sweepInterval =
         TimeSpan.FromMilliseconds(Math.Clamp(node.Link.Settings.ClientTimeout.TotalMilliseconds / 50, 10, 100));
 
@@ -23,13 +27,19 @@ internal sealed class RequestDeadlines(INode node, OpenProposals proposals, Disk
     /// </summary>
     private readonly List<ClientRequest> _requests = [];
 
-    /// <summary>When the sweep timer elapses; <c>MaxValue</c> while it is not set.</summary>
+    /// <summary>
+    /// When the timer elapses that times out and retries open requests; <c>MaxValue</c> while it is not set. A new request only ever moves
+    /// it earlier.
+    /// </summary>
     private TimeSpan _nextSweepAt = TimeSpan.MaxValue;
 
     /// <summary>True if the node holds no request or proposal. Answered ones count until a sweep has dropped them.</summary>
     public bool IsEmpty => _requests.Count == 0 && proposals.IsEmpty;
 
-    /// <summary>True if a query is running whose caller still waits for the result.</summary>
+    /// <summary>
+    /// True if a query is running whose caller still waits for the result. Only an endless query that nobody waits for makes the member's
+    /// status ask for a restart.
+    /// </summary>
     public bool AwaitsQuery => _requests.Exists(static request => request is PendingRead { IsRunning: true });
 
     /// <summary>Starts watching the deadline of a request other than a proposal.</summary>
@@ -39,13 +49,13 @@ internal sealed class RequestDeadlines(INode node, OpenProposals proposals, Disk
         _requests.Add(request);
     }
 
-    /// <summary>Makes sure that a sweep runs within one sweep interval.</summary>
+    /// <summary>Makes sure that a sweep, which times out and retries open requests, runs within one sweep interval.</summary>
     public void EnsureSweep() => SweepWithin(_sweepInterval);
 
     /// <summary>
-    /// Makes sure that a sweep runs in time for a new proposal: at its deadline, or after half of <c>election-timeout-max</c>, when a
-    /// leader is first asked about it. Nothing is due earlier, and with many streams, a tick for each proposal would cost as much as the
-    /// proposal itself.
+    /// Makes sure that a sweep, which times out and retries open requests, runs in time for a new proposal: at its deadline, or after half
+    /// of <c>election-timeout-max</c>, when the leader of a forwarded one is first asked about it. Nothing is due earlier, and with many
+    /// streams, a tick for each proposal would cost as much as the proposal itself.
     /// </summary>
     public void EnsureSweep(PendingProposal proposal)
     {
@@ -145,8 +155,9 @@ internal sealed class RequestDeadlines(INode node, OpenProposals proposals, Disk
     }
 
     /// <summary>
-    /// Fails the requests that cannot finish while the journal confirms no writes, because such a member can apply nothing. Proposals in
-    /// the log are given up only on a leader that the others cannot replace; otherwise the core transfers leadership.
+    /// Fails the requests that cannot finish while the journal confirms no writes, because such a member can apply nothing. Does nothing
+    /// while the disk answers. Proposals in the log are given up only on a leader that the others cannot replace; otherwise the core
+    /// transfers leadership.
     /// </summary>
     private void AnswerWithStalledJournal()
     {

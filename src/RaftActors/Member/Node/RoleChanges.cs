@@ -110,7 +110,8 @@ internal sealed class RoleChanges(
     }
 
     /// <summary>
-    /// Tells this member's role to the health, the operators' requests, the session clock, the log, the state machine and subscribers.
+    /// Tells this member's role to the health, the operators' requests, the session clock, the log, the state machine and subscribers. The
+    /// state machine also learns whether this leader is only a caretaker, which serves no clients and leads until another can take over.
     /// </summary>
     private void AnnounceRole(Effect.RoleChanged change)
     {

@@ -23,7 +23,10 @@ internal sealed class MemberChannels(INode node, IChannelHost host, IPeerTranspo
     /// <summary>The peers whose replicator has reported a broken connection, and has not reported it open again.</summary>
     private readonly HashSet<NodeId> _unreachable = [];
 
-    /// <summary>The peers that have ever had a channel. Another channel to one of them needs a new actor name.</summary>
+    /// <summary>
+    /// The peers that have ever had a channel. Another channel to one of them needs a new actor name, because the name of a stopped actor
+    /// is not free at once.
+    /// </summary>
     private readonly HashSet<NodeId> _everOpened = [];
 
     /// <summary>How many channels were opened to peers that had one before. The number makes their actor names unique.</summary>
@@ -41,7 +44,9 @@ internal sealed class MemberChannels(INode node, IChannelHost host, IPeerTranspo
     /// <summary>All open channels by peer, including those to removed members and unknown nodes.</summary>
     public IEnumerable<KeyValuePair<NodeId, Channel>> All => _channels;
 
-    /// <summary>How long a channel to a node that does not belong to the stream stays open.</summary>
+    /// <summary>
+    /// How long a channel to a node that does not belong to the stream stays open, so that a removed member can still learn of its removal.
+    /// </summary>
     private TimeSpan RetireAfter => node.Link.Settings.ElectionTimeoutMax * 4;
 
     /// <summary>The open channel to a peer; null if there is none.</summary>
@@ -84,7 +89,7 @@ internal sealed class MemberChannels(INode node, IChannelHost host, IPeerTranspo
 
     /// <summary>
     /// Brings the channels in line with a membership: opens one to each node that it names, starts the timers that close the others, and
-    /// publishes the result.
+    /// publishes the result. Does nothing for the empty membership of a member that is still joining.
     /// </summary>
     public void Adopt(StreamMembership membership)
     {

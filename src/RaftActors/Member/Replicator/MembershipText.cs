@@ -42,8 +42,8 @@ internal static class MembershipText
 
     /// <summary>
     /// Suggests a restore if the node has a backup folder, and the member knows of an existing stream but has neither entries nor a leader;
-    /// otherwise null. All members end up like this if their disks are lost one after another. None has a <see cref="FoundingVeto"/> then,
-    /// because none would found the stream.
+    /// otherwise null. All members end up like this if their disks are lost one after another. None would start the stream afresh then, so
+    /// none has a <see cref="FoundingVeto"/>, the objection to that which would otherwise suggest the restore.
     /// </summary>
     public static string? WhyItMayNeedRestore(RaftCore core, StreamLink link) =>
         link is { Definition.IsDeclared: true, BackupFolder: { } folder }
@@ -57,8 +57,8 @@ internal static class MembershipText
         ?? (core.IsJoining ? "this member waits to be added to the stream" : "no leader is known");
 
     /// <summary>
-    /// Explains what an empty member waits for before the stream is founded: the end of a veto, a node with the data to import, or the
-    /// other founders. Null if it does not wait for that.
+    /// Explains what an empty member waits for before the stream is founded, that is, first created: the end of a veto (a backup folder
+    /// shows that the stream has existed before), a node with the data to import, or the other founders. Null if it does not wait for that.
     /// </summary>
     public static string? WhyNotFounded(RaftCore core, StreamLink link) => link switch
     {

@@ -38,7 +38,8 @@ internal sealed class PeerChannel : MinimalActorRef
     private readonly IPeerConnection _connection;
 
     /// <summary>
-    /// The conditions under which messages may bypass the replicator, which sets them after each message; null while none may.
+    /// What must hold for appends and their replies to bypass the replicator actor: the peer's known formats, sender and process. The
+    /// replicator sets it after each message. Null while everything has to go through its mailbox.
     /// </summary>
     private volatile Bypass? _bypass;
 
@@ -87,7 +88,8 @@ internal sealed class PeerChannel : MinimalActorRef
     private int MaxBypassBytes => Math.Min(FrameBundler.MaxBytes, _environment.MaxFrameBytes / 2);
 
     /// <summary>
-    /// Sets the conditions under which messages may bypass the replicator, or forbids that with null. Called by the replicator.
+    /// Lets appends and their replies bypass the replicator actor as long as these facts about the peer hold, or with null sends everything
+    /// through its mailbox. The replicator calls it after each message.
     /// </summary>
     public void Allow(Bypass? bypass) => _bypass = bypass;
 

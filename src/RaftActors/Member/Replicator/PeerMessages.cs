@@ -48,8 +48,8 @@ internal sealed record AskAboutForwarded(IReadOnlyList<ulong> Tokens, long Inqui
 internal sealed record ForwardedAnswers(NodeId From, IReadOnlyList<(ulong Token, ProposalAnswer Answer)> Answers, long? Inquiry = null)
 {
     /// <summary>
-    /// True if none of these proposals can enter the peer's log any more. False for a reply to an inquiry from release 0.4.0, which would
-    /// still take a proposal that arrives after the inquiry.
+    /// True if none of these proposals can enter the peer's log any more, so that one which is not in the log can safely be sent again.
+    /// False for a reply to an inquiry from release 0.4.0, which would still take a proposal that arrives after the inquiry.
     /// </summary>
     public bool IsFenced { get; init; }
 }
@@ -85,6 +85,7 @@ internal sealed record PeerReachability(NodeId Peer, bool Reachable, bool IsDown
 
 /// <summary>
 /// Tells the node that a frame in a member's name has come from another address than that member's, so it may have moved. The frame's
-/// <c>Incarnation</c>, or for a member that was never met that it <c>NamesStream</c> with the right identity, can prove that.
+/// <c>Incarnation</c>, a number that only that member has, proves who sent it. For a member that was never met, <c>NamesStream</c> does:
+/// the frame carries this stream's identity.
 /// </summary>
 internal sealed record SpeaksFromElsewhere(NodeId Peer, string Address, ulong Incarnation, bool NamesStream);

@@ -15,8 +15,8 @@ namespace RaftActors.Internal.Members.Replicator;
 internal sealed class PeersProposals(TokenWindow seen, int maxFrameBytes, int largeBytes)
 {
     /// <summary>
-    /// The tokens of the peer's proposals that have no answer yet, or whose large answer is still being sent. An inquiry reports any other
-    /// token as lost.
+    /// The tokens (ids) of the peer's proposals that have no answer yet, or whose large answer is still being sent. If the peer asks about
+    /// any other token, it is reported as lost.
     /// </summary>
     private readonly HashSet<ulong> _open = [];
 
@@ -26,10 +26,16 @@ internal sealed class PeersProposals(TokenWindow seen, int maxFrameBytes, int la
     /// <summary>The answers that wait for their frame, in the order in which they were given.</summary>
     private readonly List<(ulong Token, ProposalAnswer Answer)> _answers = [];
 
-    /// <summary>The chain that the peer's ordered proposals currently belong to. It is broken until a frame starts one.</summary>
+    /// <summary>
+    /// The current chain: the sequence of the peer's proposals that must enter the log in their order. Once one of them is returned to the
+    /// peer, the chain is broken, and so the rest are returned too. It is also broken until a frame starts one.
+    /// </summary>
     private ProposalChain _chain = ProposalChain.Broken;
 
-    /// <summary>The last token of the current chain, which the next frame must name as its predecessor.</summary>
+    /// <summary>
+    /// The token (id) of the last proposal in the peer's current ordered sequence. The next frame must name it as its predecessor;
+    /// otherwise a frame in between was lost.
+    /// </summary>
     private ulong _chainEnd;
 
     /// <summary>The answers that have not been sent to the peer yet, with the tokens of their proposals.</summary>
@@ -66,7 +72,10 @@ internal sealed class PeersProposals(TokenWindow seen, int maxFrameBytes, int la
         return true;
     }
 
-    /// <summary>Finds the chain for a new frame whose proposals must keep their order, and makes the frame that chain's end.</summary>
+    /// <summary>
+    /// Finds the chain for a new frame whose proposals must keep their order. A chain is such a sequence of one peer's proposals: once one
+    /// is returned to the peer, so are the rest. A frame that starts or continues a chain becomes its end.
+    /// </summary>
     /// <param name="first">The frame's first token.</param>
     /// <param name="last">The frame's last token.</param>
     /// <param name="link">How far the token of its predecessor is below <paramref name="first"/>; 0 starts a new chain.</param>
@@ -146,8 +155,8 @@ internal sealed class PeersProposals(TokenWindow seen, int maxFrameBytes, int la
     public void Sent(int answers) => _answers.RemoveRange(0, answers);
 
     /// <summary>
-    /// Answers an inquiry: returns <c>OutcomeUnknown</c> for each of these tokens that is not open here. Such a proposal never arrived, was
-    /// answered already, or was lost in a restart.
+    /// Answers the peer's inquiry about overdue proposals: returns <c>OutcomeUnknown</c> for each of these tokens that is not open here.
+    /// Such a proposal never arrived, was answered already, or was lost in a restart.
     /// </summary>
     /// <remarks>
     /// The peer may propose them again, so the tokens are fenced: an ordered frame with one of them that still arrives is dropped.

@@ -27,14 +27,21 @@ internal sealed class ProposalForwarder(
     /// </summary>
     private static readonly TimeSpan LongestTransfer = TimeSpan.FromMinutes(1);
 
-    /// <summary>The term that the peer has to learn before this former leader stops. Zero unless <see cref="Drain"/> was called.</summary>
+    /// <summary>
+    /// The newer term that the peer has to learn before this former leader stops, so that it forwards no more proposals here. Zero unless
+    /// <see cref="Drain"/> was called.
+    /// </summary>
     private Term _drainTerm;
 
-    /// <summary>The number of the latest drain probe, which the peer's reply repeats; 0 before the first.</summary>
+    /// <summary>
+    /// The number of the latest drain probe, which the peer's reply repeats; 0 before the first. A former leader that is about to stop
+    /// sends such a probe to make sure that the peer has all its answers, and forwards no more proposals.
+    /// </summary>
     private ulong _lastProbe;
 
     /// <summary>
-    /// True if a drain probe was sent and no proposal has arrived since. Only then does the reply prove that the peer is drained.
+    /// True if this stopping former leader has sent the peer a drain probe, and no proposal has arrived since. Only then does the reply
+    /// prove that the peer has all its answers, and forwards no more.
     /// </summary>
     private bool _isProbeValid;
 
@@ -90,7 +97,8 @@ internal sealed class ProposalForwarder(
     }
 
     /// <summary>
-    /// Sends all queued answers to the peer, in as few frames as possible. If a drain was waiting for them, its probe follows.
+    /// Sends all queued answers to the peer's proposals, in as few frames as possible. If this former leader is stopping and has waited for
+    /// them, the probe of <see cref="Drain"/> follows, which checks that the peer forwards no more.
     /// </summary>
     public void SendAnswers()
     {
@@ -140,8 +148,8 @@ internal sealed class ProposalForwarder(
     }
 
     /// <summary>
-    /// Checks whether a read index reply answers a drain probe. If it answers the latest, and that is still valid, the node is told that
-    /// the peer is drained.
+    /// Checks whether a read index reply answers a drain probe, which a stopping former leader sends as a read index request. If it answers
+    /// the latest, and no proposal has arrived since, the node is told that the peer forwards no more, so the stop need not wait for it.
     /// </summary>
     /// <returns>False if the reply is for the core. The core's contexts start at a random 63-bit number, far above the probes'.</returns>
     public bool TryHandleProbeReply(ReadIndexReply reply)
@@ -154,7 +162,10 @@ internal sealed class ProposalForwarder(
         return reply.Context <= _lastProbe && _lastProbe > 0;
     }
 
-    /// <summary>Reports the peer as drained if a drain is under way, because the stream no longer runs on the peer's node.</summary>
+    /// <summary>
+    /// Tells the node that a graceful stop need not wait for this peer, because the stream no longer runs on the peer's node. Does nothing
+    /// unless this former leader is waiting for the peer to stop forwarding proposals.
+    /// </summary>
     public void OnPeerStopped()
     {
         if (_drainTerm != Term.Zero)
@@ -273,8 +284,8 @@ internal sealed class ProposalForwarder(
     }
 
     /// <summary>
-    /// Submits a peer's proposal to this member's node. It is answered at once instead if it fails the checks of every proposal, or if it
-    /// is ordered and may have been meant for an earlier process of this member.
+    /// Submits a peer's proposal to this member's node. It is refused at once if it fails the basic checks, such as for its size. A
+    /// proposal that must keep its order gets "outcome unknown" if it may have been meant for an earlier process of this member.
     /// </summary>
     /// <param name="pending">The proposal.</param>
     /// <param name="sentIn">The term in which the peer sent it.</param>

@@ -28,7 +28,10 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
     /// <summary>The key of the timer that runs while frames wait for the peer to acknowledge fragments.</summary>
     private static readonly object FragmentTimerKey = new();
 
-    /// <summary>The message of the fragment timer: the peer has acknowledged no fragment for two election timeouts.</summary>
+    /// <summary>
+    /// The message of the fragment timer: the peer has acknowledged no fragment of a large frame for two election timeouts. The queued
+    /// frames are then dropped, and the core sends again.
+    /// </summary>
     private static readonly object FragmentsTimedOut = new();
 
     /// <summary>The local member's stream: its ids, its settings and its published status.</summary>
@@ -81,8 +84,8 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
     private readonly ILoggingAdapter _log;
 
     /// <summary>
-    /// A random positive number that identifies this run of the actor in its replies to appends. When it changes, the leader knows that
-    /// this member may have restarted. Releases up to 0.2.0 send 0.
+    /// A random positive number that identifies this start of the actor in its replies to appends. When it changes, the leader knows that
+    /// this member may have restarted, perhaps with another release. Releases up to 0.2.0 send 0.
     /// </summary>
     private readonly int _ownRun;
 
@@ -93,19 +96,21 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
     private PeerAbilities _peerAbilities;
 
     /// <summary>
-    /// The sender of the peer's latest valid frame, which was verified to be at the peer's address. Null until a frame arrives, and after
-    /// the connection has broken.
+    /// The sender of the peer's latest valid frame, which was verified to be at the peer's address. Only frames of this sender may bypass
+    /// this actor. Null until a frame arrives, and after the connection has broken.
     /// </summary>
     private IActorRef? _peerSender;
 
     /// <summary>
-    /// The last bypass that was given to the channel. It is reused while its values hold, so that a message does not allocate a new one.
+    /// The facts about the peer under which the channel was last allowed to send and receive appends without this actor. The object is
+    /// reused while they hold, so that a message does not allocate a new one.
     /// </summary>
     private PeerChannel.Bypass? _bypass;
 
     /// <summary>
-    /// The term and the run number in the peer's latest accepted reply to an append. A change is reported to the node as
-    /// <see cref="PeerSeen"/>. After a broken connection the run is -1, so the next reply counts as a change.
+    /// The term and the run number in the peer's latest accepted reply to an append. The run is a random number that changes when the peer
+    /// restarts. A change is reported to the node as <see cref="PeerSeen"/>. After a broken connection the run is -1, so the next reply
+    /// counts as a change.
     /// </summary>
     private (Term Term, int Run) _peerRun;
 
@@ -499,8 +504,8 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
     }
 
     /// <summary>
-    /// Tells the node that a frame in the peer's name has come from another address, so that it can check whether the peer has moved. A
-    /// frame without an incarnation, or of another stream, proves nothing and is not reported.
+    /// Tells the node that a frame in the peer's name has come from another address, so that it can check whether the peer has moved. The
+    /// proof is the frame's incarnation, a number that only that member has. A frame without one, or of another stream, is not reported.
     /// </summary>
     private void ReportOtherAddress(FrameIdentity claimed)
     {
@@ -549,8 +554,8 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
     }
 
     /// <summary>
-    /// Handles the answer of the peer's node that it does not run this stream. A drain need not wait for that peer any longer. The answer
-    /// is logged only if it persists, and at a limited rate.
+    /// Handles the answer of the peer's node that it does not run this stream. A former leader's graceful stop need not wait for that peer
+    /// any longer. The answer is logged only if it persists, and at a limited rate.
     /// </summary>
     private void OnPeerLacksStream()
     {
@@ -569,8 +574,8 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
         ProposalForwarder.Handles(type) || type is PeerFrameType.UserMessage or PeerFrameType.Traces or PeerFrameType.Replica;
 
     /// <summary>
-    /// Decodes a Raft message and passes it to the node, unless it answers the forwarder's drain probe. An accepted reply to an append with
-    /// a new term or run number also tells the node that the peer is new or has restarted.
+    /// Decodes a Raft message and passes it to the node, unless it only answers the probe that a former leader sends before it stops. An
+    /// accepted reply to an append also tells the node if the peer is new in this term, or has restarted, which its run number shows.
     /// </summary>
     /// <returns>What is wrong with the frame; null if it is valid.</returns>
     private string? ReceiveProtocolMessage(in PeerFrameHeader header, ReadOnlyMemory<byte> body)

@@ -48,7 +48,10 @@ internal sealed class Association : AssociationHandle, IHandleEventListener
     /// </summary>
     private volatile Endpoint? _peer;
 
-    /// <summary>True once the peer has sent a request of a client or an operator on this connection.</summary>
+    /// <summary>
+    /// True once the peer has sent a request of a client or an operator on this connection. Akka.Remote may then be made to forget the peer
+    /// when the connection ends.
+    /// </summary>
     private volatile bool _isClient;
 
     /// <summary>
@@ -57,11 +60,15 @@ internal sealed class Association : AssociationHandle, IHandleEventListener
     private volatile Quarantine? _quarantine;
 
     /// <summary>
-    /// Checks that Akka.Remote really reads this connection. It is sent ahead of the first message that goes there; null until then.
+    /// A local test message that checks that Akka.Remote really reads this connection, which is closed if the message does not arrive. It
+    /// is sent ahead of the first message that goes to Akka.Remote; null until then.
     /// </summary>
     private volatile ReadProbe? _probe;
 
-    /// <summary>The peer's process UID as Akka.Remote saw it in the handshake: the real one, or an alias during a quarantine.</summary>
+    /// <summary>
+    /// The peer's process UID as Akka.Remote saw it in the handshake. It is the real one, or an alias if the real one is quarantined,
+    /// because Akka.Remote would refuse that connection, and RaftActors' own messages must still pass.
+    /// </summary>
     private long _shownUid;
 
     /// <summary>
@@ -141,10 +148,15 @@ internal sealed class Association : AssociationHandle, IHandleEventListener
         set => _quarantine = value;
     }
 
-    /// <summary>True if a client or an operator has opened this connection, and Akka.Remote needs to keep no state for that peer.</summary>
+    /// <summary>
+    /// True if a client or an operator has opened this connection, and Akka.Remote needs to keep no state for that peer, because it is no
+    /// member and has exchanged no system messages.
+    /// </summary>
     public bool IsFromClient => IsInbound && _isClient && _peer is { } peer && Table.MayForget(peer);
 
-    /// <summary>The names in the peer's certificate; null unless roles are set.</summary>
+    /// <summary>
+    /// The names in the peer's TLS certificate; null unless roles are configured, which give peers their rights by certificate.
+    /// </summary>
     public string? Certificate => _rights?.Name;
 
     /// <summary>The actor system's table of open connections and direct routes, by peer.</summary>
@@ -268,8 +280,9 @@ internal sealed class Association : AssociationHandle, IHandleEventListener
     }
 
     /// <summary>
-    /// Called every second. Closes the connection if Akka.Remote has not read its probe in time, so that the peer reconnects. A client's
-    /// connection is spared: it may be waiting for a dial back, which the adapter ends itself.
+    /// Called every second. Closes the connection if a local test message that was given to Akka.Remote has not arrived in time, which
+    /// shows that it does not read this connection. The peer then reconnects. A client's connection is spared: it may be waiting for a dial
+    /// back, which the adapter ends itself.
     /// </summary>
     public void CloseIfUnread()
     {

@@ -20,7 +20,9 @@ internal static class PeerBody
     /// <summary>The bytes of an append's body before its batches: token 8, previous term 8, commit index 8, and batch count 4.</summary>
     private const int AppendFieldsSize = 28;
 
-    /// <summary>A flag of an accepted append reply: the follower has too much to apply, and takes no entries for now.</summary>
+    /// <summary>
+    /// A flag of an accepted append reply: the follower takes no entries for now, for example because it has too much to apply.
+    /// </summary>
     private const long FlagBusy = 1;
 
     /// <summary>
@@ -30,17 +32,24 @@ internal static class PeerBody
     private const long FlagTakesUnaddressed = 2;
 
     /// <summary>
-    /// A flag of an accepted append reply: the follower has applied all that is committed, so the idle stream may quiesce.
+    /// A flag of an accepted append reply: the follower has applied all that is committed, so the idle stream may quiesce, that is, stop
+    /// its heartbeats.
     /// </summary>
     private const long FlagMayQuiesce = 4;
 
     /// <summary>A flag of an accepted append reply: the follower can read compressed batches and frames.</summary>
     private const long FlagReadsCompressed = 8;
 
-    /// <summary>A flag of an accepted append reply: the follower's fitness to lead is <see cref="Fitness.Impaired"/>.</summary>
+    /// <summary>
+    /// A flag of an accepted append reply: the follower's fitness to lead is <see cref="Fitness.Impaired"/>, for example because its disk
+    /// is slow. A leader prefers other successors.
+    /// </summary>
     private const long FlagImpaired = 16;
 
-    /// <summary>A flag of an accepted append reply: the follower's state machine has stopped, or the follower is shutting down.</summary>
+    /// <summary>
+    /// A flag of an accepted append reply: the follower's state machine has stopped, or the follower is shutting down, so it should not be
+    /// asked to lead.
+    /// </summary>
     private const long FlagStopped = 32;
 
     /// <summary>A flag of an accepted append reply: the follower is short of disk space.</summary>
@@ -189,7 +198,8 @@ internal static class PeerBody
 
     /// <summary>
     /// Encodes an append reply that, if it is an accepted one, also announces what this member supports: it takes appends without a
-    /// destination, and reads compressed data. <paramref name="run"/> identifies this start of the member; see <see cref="SenderRunOf"/>.
+    /// destination, and reads compressed data. <paramref name="run"/> is a random number that changes when this member restarts, so that
+    /// the leader notices that; see <see cref="SenderRunOf"/>.
     /// </summary>
     public static PeerFrame EncodeWithAbilities(
         AppendEntriesReply reply, StreamId stream, NodeId from, NodeId to, FrameIdentity identity, int run = 0) =>
@@ -514,7 +524,8 @@ internal static class PeerBody
     }
 
     /// <summary>
-    /// Encodes the notice that a forced recovery has taken place. The body is the membership, as <see cref="MembershipCodec"/> writes it.
+    /// Encodes the notice that an operator has forced a recovery, which replaces the membership after the quorum was lost. The body is that
+    /// membership, as <see cref="MembershipCodec"/> writes it.
     /// </summary>
     private static PeerFrame EncodeRecoveryNotice(RecoveryNotice notice, StreamId stream, NodeId from, NodeId to, FrameIdentity identity)
     {
@@ -525,7 +536,10 @@ internal static class PeerBody
         return PeerFrameHeader.Seal(frame);
     }
 
-    /// <summary>Decodes the notice of a forced recovery, whose body is a membership.</summary>
+    /// <summary>
+    /// Decodes the notice that an operator has forced a recovery after the quorum was lost. Its body is the new membership; false if that
+    /// is unreadable.
+    /// </summary>
     private static bool TryDecodeRecoveryNotice(
         in PeerFrameHeader header,
         ReadOnlySpan<byte> body,

@@ -14,32 +14,38 @@ namespace RaftActors.Internal.Members.Node.Deployments;
 internal sealed class CommandForms(INode node, FinalizedCodec codec, Func<bool> trustsPeers)
 {
     /// <summary>
-    /// The rules at the end of the log, under which the current batch of proposals would be applied. <see cref="Begin"/> sets them.
+    /// The stream's rules (such as the command format, the state machine's version and its schema) for which the current batch of proposals
+    /// is converted. They are normally those at the end of the log. <see cref="Begin"/> sets them.
     /// </summary>
     private LogRules _rules = LogRules.None;
 
     /// <summary>
-    /// The form in which the finalized build reads commands under <see cref="_rules"/>; null if this build may write them in its own form.
+    /// The form into which commands are rewritten during a rolling deployment: that of the finalized build, which is the build of the last
+    /// completed deployment. Null if this build may write commands in its own form.
     /// </summary>
     private FinalizedForm? _finalizedForm;
 
-    /// <summary>The cached value of <see cref="TrustsPeers"/>; null until it is first needed in the current batch.</summary>
+    /// <summary>
+    /// Caches, for the current batch of proposals, whether this leader can rely on its followers to have converted the commands that they
+    /// forward. Null until that is first needed.
+    /// </summary>
     private bool? _trustsPeers;
 
     /// <summary>
-    /// True while the log's rules name no format, so that a member may still run release 0.2.0, and commands need that release's format.
+    /// True while the stream's replicated rules name no command format. A member may then still run release 0.2.0, so commands need that
+    /// release's format.
     /// </summary>
     public bool IsLegacy => _rules.Format == 0;
 
     /// <summary>
-    /// True if this leader can rely on its followers to have converted the commands that they forward. It is computed at most once for each
-    /// batch.
+    /// True if this leader can rely on its followers to have converted the commands that they forward into a form that every member reads,
+    /// so that it need not check them again. It is computed at most once for each batch.
     /// </summary>
     private bool TrustsPeers => _trustsPeers ??= trustsPeers();
 
     /// <summary>
-    /// Prepares for a batch of proposals, with the rules at the end of the log. The finalized form is looked up again only if those have
-    /// changed.
+    /// Prepares the conversion of a batch of proposals under these rules, which name the format, version and schema that all members can
+    /// read. The form to convert into is looked up again only if the rules have changed.
     /// </summary>
     public void Begin(LogRules atEnd)
     {
@@ -53,8 +59,9 @@ internal sealed class CommandForms(INode node, FinalizedCodec codec, Func<bool> 
     }
 
     /// <summary>
-    /// Replaces the proposal's command with the form that the finalized build reads, where that is needed. Returns null if the proposal may
-    /// proceed, or the refusal if the command has no such form, cannot be read here, or has become too large.
+    /// Rewrites the proposal's command, where that is needed, into the form that the finalized build reads. That is the build of the last
+    /// completed deployment, which other members may still run. Returns null if the proposal may proceed, or the refusal if the command has
+    /// no such form, cannot be read here, or has become too large.
     /// </summary>
     public ProposalRefused? ToFinalized(PendingProposal proposal)
     {

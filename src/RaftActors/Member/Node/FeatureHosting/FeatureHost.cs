@@ -22,8 +22,8 @@ using RaftActors.Internal.Members.Snapshots;
 namespace RaftActors.Internal.Members.Node.FeatureHosting;
 
 /// <summary>
-/// Connects a node to its <see cref="FeatureCore"/>, the second deterministic core: it passes inputs in, and carries the effects out. Runs
-/// in the node's actor.
+/// Connects a node to its <see cref="FeatureCore"/>, the deterministic core beside Raft's that runs the replicated features, such as
+/// versions, timers, skipped commands and state comparisons. It passes inputs in, and carries the effects out. Runs in the node's actor.
 /// </summary>
 internal sealed class FeatureHost(INode node, NodeEnvironment environment, MachineView machine, FeaturePorts ports)
 {
@@ -39,16 +39,26 @@ internal sealed class FeatureHost(INode node, NodeEnvironment environment, Machi
     /// <summary>The state machine's reports that arrived during recovery. <see cref="Start"/> gives them to the features.</summary>
     private readonly List<IFeatureInput> _beforeStart = [];
 
-    /// <summary>The features' core; null until <see cref="Start"/>.</summary>
+    /// <summary>
+    /// The deterministic core of the replicated features, such as versions, timers and skipped commands; null until <see cref="Start"/>.
+    /// </summary>
     private FeatureCore? _core;
 
-    /// <summary>Publishes this member's build for the finalizer of deployments; null until <see cref="Start"/>.</summary>
+    /// <summary>
+    /// Publishes which build of the application this member runs, for the finalizer, which decides when a rolling deployment is complete.
+    /// Null until <see cref="Start"/>.
+    /// </summary>
     private BuildPublisher? _publisher;
 
-    /// <summary>The commit index at the last <see cref="CommitAdvanced"/>, so that each advance is reported once.</summary>
+    /// <summary>
+    /// The commit index that the features were last told with a <see cref="CommitAdvanced"/>, so that each advance is reported once.
+    /// </summary>
     private LogIndex _reportedCommit;
 
-    /// <summary>The rules for which <see cref="WarnOfOmissionsIfRulesChanged"/> last ran; null before the first time.</summary>
+    /// <summary>
+    /// The stream's rules (version and schema) for which it was last checked whether this build's values lose something when they are
+    /// written for an earlier build. The check runs once for each new set of rules. Null before the first check.
+    /// </summary>
     private LogRules? _checkedRules;
 
     /// <summary>
@@ -63,19 +73,23 @@ internal sealed class FeatureHost(INode node, NodeEnvironment environment, Machi
 
     /// <summary>
     /// True while the log has an uncommitted decision to skip an entry that the state machine was already given. A local result may then
-    /// turn out to be void.
+    /// turn out to be void, so a proposal in doubt is not answered from it meanwhile.
     /// </summary>
     public bool HasLateSkip => Core.Get<Features.Skips.SkippedEntries>().AwaitsCommit;
 
-    /// <summary>The state machine's version in the rules that this member has applied.</summary>
+    /// <summary>
+    /// The state machine version that is in effect for the whole stream, as of the entries that this member has applied. During a rolling
+    /// deployment it may be lower than this build's own.
+    /// </summary>
     public int EffectiveVersion => _rules.Applied.Version;
 
     /// <summary>Decides whether clients' commands may enter the log. Available once the node has started.</summary>
     public CommandAdmission Admission => Core.Admission;
 
     /// <summary>
-    /// The current values of what changes without an input, such as the time. They go to the features with each input. The member counts as
-    /// read-only if an operator has said so, it is stopping, or the disks are full.
+    /// The current values that the features need and that change without an input: the time, the date, whether the member is read-only, and
+    /// whether its state is on disk. They go to the features with each input. The member counts as read-only if an operator has said so, it
+    /// is stopping, or the disks are full.
     /// </summary>
     public Conditions Conditions => new(
         node.Now,
@@ -84,18 +98,22 @@ internal sealed class FeatureHost(INode node, NodeEnvironment environment, Machi
         IsOnDisk: node.Link.Status.IsOnDisk);
 
     /// <summary>
-    /// True while a graceful stop should wait, because a command has thrown and is not decided yet, or a fired timer's command still may
-    /// throw. False before the start.
+    /// True while a graceful stop should wait, because a command has thrown and the members have not decided yet whether to skip it, or a
+    /// fired timer's command still may throw. That decision takes a quorum, and may need this member. False before the start.
     /// </summary>
     public bool AwaitsOutcomes => _core is { AwaitsOutcomes: true };
 
     /// <summary>
-    /// True if the rules at the end of the log raise the version beyond the applied one, to a build that may keep its state on disk.
+    /// True if the log, beyond what this member has applied, raises the state machine's version to a build that may keep its state on disk.
+    /// A member whose build lacks the older in-memory class cannot apply the log before that move, and then fetches the leader's state.
     /// </summary>
     public bool HasMovedToDisk => _rules.AtEnd is { Schema.IsEmpty: false } last && last.Version > _rules.Applied.Version
         && !WrongKindOfStateException.IsBuildInMemory(last.Version, last.Schema);
 
-    /// <summary>The features' core. Throws if the node has not started yet.</summary>
+    /// <summary>
+    /// The deterministic core of the replicated features, such as versions, timers and skipped commands. Throws if the node has not started
+    /// yet.
+    /// </summary>
     private FeatureCore Core => _core ?? throw new InvalidOperationException("The node has not started.");
 
     /// <summary>
@@ -151,7 +169,7 @@ internal sealed class FeatureHost(INode node, NodeEnvironment environment, Machi
 
     /// <summary>
     /// Tells the features that the member is stopping, after it has answered its requests. Returns false while the stop has to wait for the
-    /// member's last checkpoint to be stored or given up.
+    /// last checkpoint to be stored or given up. That is a hash of the state, against which the next start checks its replay.
     /// </summary>
     public bool TryFinish()
     {
@@ -159,7 +177,9 @@ internal sealed class FeatureHost(INode node, NodeEnvironment environment, Machi
         return !Core.Get<Checkpoints>().DelaysStop;
     }
 
-    /// <summary>Gives the features an input, and carries out the resulting effects.</summary>
+    /// <summary>
+    /// Gives an input to the replicated features (versions, timers, skipped commands and others), and carries out the resulting effects.
+    /// </summary>
     public void Step(IFeatureInput input)
     {
         Core.Step(Conditions, input);
@@ -176,7 +196,8 @@ internal sealed class FeatureHost(INode node, NodeEnvironment environment, Machi
     }
 
     /// <summary>
-    /// Tells the features, and the positions of named readers, that a snapshot was loaded, captured or recorded. Other reports are ignored.
+    /// Passes on a report about a snapshot. The features learn that one has replaced the state, or has been recorded. The positions of
+    /// named readers, which are the subscribers that the log is kept for, learn that one was loaded or captured. Other reports are ignored.
     /// </summary>
     public void OnSnapshotReport(ISnapshotReport report)
     {
@@ -219,8 +240,8 @@ internal sealed class FeatureHost(INode node, NodeEnvironment environment, Machi
     }
 
     /// <summary>
-    /// Checks a run of committed entries before it goes to the state machine. Returns the run, with its skipped entries marked if it has
-    /// any, or null while it has to wait.
+    /// Checks a run, which is a range of consecutive committed entries, before it goes to the state machine. Returns the run, with the
+    /// entries marked that the members have decided to skip, or null while the features hold it back.
     /// </summary>
     public ApplyRun? Admit(ApplyRun run)
     {
@@ -253,8 +274,9 @@ internal sealed class FeatureHost(INode node, NodeEnvironment environment, Machi
     }
 
     /// <summary>
-    /// Warns if this build's values lose something when they are written for the finalized build. Runs once for each new set of rules at
-    /// the end of the log, and only for a typed state machine.
+    /// Logs a warning if this build's values lose something when they are written for the finalized build, which is that of the last
+    /// completed deployment. Runs once for each new set of rules (version and schema) at the end of the log, only for a typed state
+    /// machine, and only when a leader is known and the log has reached its term.
     /// </summary>
     private void WarnOfOmissionsIfRulesChanged()
     {

@@ -9,17 +9,21 @@ namespace RaftActors.Internal.Members.Node.Journaling;
 internal sealed class DiskWatch(INode node, JournalWrites writes)
 {
     /// <summary>
-    /// Since when each append from the leader has assumed entries beyond the end of this member's log; null if the latest did not.
+    /// Since when each append from the leader has assumed entries beyond the end of this member's log; null if the latest did not. If that
+    /// lasts, this member has lost entries that it had acknowledged.
     /// </summary>
     private TimeSpan? _behindLeaderSince;
 
     /// <summary>
-    /// The index up to which the leader last assumed this member's log to reach. Meaningful only while <see cref="_behindLeaderSince"/> is
-    /// set.
+    /// The index up to which the leader last assumed this member's log to reach, for the report that this member has lost entries.
+    /// Meaningful only while <see cref="_behindLeaderSince"/> is set.
     /// </summary>
     private LogIndex _expectedByLeader;
 
-    /// <summary>True if the commit index in the leader's latest append was beyond the end of this member's log.</summary>
+    /// <summary>
+    /// True if the commit index in the leader's latest append was beyond the end of this member's log. Together with a full disk, it shows
+    /// that the others continue without this member.
+    /// </summary>
     private bool _lacksCommitted;
 
     /// <summary>

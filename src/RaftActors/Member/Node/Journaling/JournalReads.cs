@@ -13,8 +13,8 @@ namespace RaftActors.Internal.Members.Node.Journaling;
 internal sealed class JournalReads(INode node, IActorRef journal)
 {
     /// <summary>
-    /// After this many failed reads in a row for the state machine, the node fails, so that a restart can find out what is wrong with the
-    /// journal.
+    /// After this many failed journal reads in a row, the node fails, so that a restart can find out what is wrong with the journal. Failed
+    /// reads for the state machine count, and so do all reads whose entries the core rejects.
     /// </summary>
     private const int MaxFailedReads = 5;
 
@@ -42,7 +42,10 @@ internal sealed class JournalReads(INode node, IActorRef journal)
     /// </summary>
     private readonly Dictionary<NodeId, LogIndex> _loggedFailures = [];
 
-    /// <summary>The ticket of the latest read for a client. It counts down from 0.</summary>
+    /// <summary>
+    /// The ticket of the latest journal read for a client: the number by which the journal's answer is matched to its request. It counts
+    /// down from 0, because the core's tickets are positive.
+    /// </summary>
     private long _lastClientTicket;
 
     /// <summary>
@@ -51,10 +54,15 @@ internal sealed class JournalReads(INode node, IActorRef journal)
     /// </summary>
     private long _knownFailedReads;
 
-    /// <summary>How many clients' requests for a single entry are waiting for the journal.</summary>
+    /// <summary>
+    /// How many clients' requests for a single entry are waiting for the journal. Beyond a limit, further ones are refused as overloaded.
+    /// </summary>
     private int _openEntryReads;
 
-    /// <summary>How many reads have failed since the last one whose entries the core accepted. See <see cref="MaxFailedReads"/>.</summary>
+    /// <summary>
+    /// How many of the core's journal reads have failed since the last one whose entries it accepted. A read for a peer counts only if it
+    /// returned wrong entries. At <see cref="MaxFailedReads"/>, the node fails.
+    /// </summary>
     private int _failedReadsInARow;
 
     /// <summary>
@@ -64,7 +72,8 @@ internal sealed class JournalReads(INode node, IActorRef journal)
 
     /// <summary>
     /// Answers a client's request for one committed entry, from memory if possible and otherwise from the journal. If the entry is not
-    /// committed yet, is compacted or lies in a gap of the log, the answer says so.
+    /// committed yet, is compacted, or has an index that a restore or forced recovery has skipped, the answer says so. The request is
+    /// refused as overloaded if too many such reads wait for the journal.
     /// </summary>
     public void Take(PendingEntryRead request)
     {

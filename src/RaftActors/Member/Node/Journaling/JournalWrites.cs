@@ -49,8 +49,8 @@ internal sealed class JournalWrites(INode node, EntryTraces traces)
     }
 
     /// <summary>
-    /// Removes the writes up to this mark, which are on disk now, and reports each one's duration to the average, the disk's speed, the
-    /// metrics and its traces.
+    /// Removes the writes that the journal has confirmed as on disk, which are all up to this mark in the order of writes. Each one's
+    /// duration is reported to the average, the disk's speed, the metrics and its traces.
     /// </summary>
     public void OnDurable(JournalMark mark)
     {

@@ -6,10 +6,12 @@ internal sealed class WriteTime
     /// <summary>After this long without a confirmed write, the average is out of date, and is reported as zero.</summary>
     private static readonly TimeSpan IdleExpiry = TimeSpan.FromSeconds(5);
 
-    /// <summary>The exponential moving average of the durations of all writes so far.</summary>
+    /// <summary>The exponential moving average of the durations of all journal writes so far, by which a slow disk is recognized.</summary>
     private TimeSpan _average;
 
-    /// <summary>When the latest write was confirmed.</summary>
+    /// <summary>
+    /// When the journal confirmed its latest write, on the node's clock. It shows how long the disk has been silent or idle.
+    /// </summary>
     public TimeSpan Last { get; private set; }
 
     /// <summary>Adds a write that began at <paramref name="since"/> and was confirmed <paramref name="now"/> to the average.</summary>

@@ -15,21 +15,30 @@ namespace RaftActors.Internal.Members.Node.Writes;
 /// </summary>
 internal sealed class CommandGate(INode node, FeatureHost features, MachineView machine)
 {
-    /// <summary>Returns when a peer was last heard from. The delegate is cached, so that a flush does not allocate one.</summary>
+    /// <summary>
+    /// Returns when a peer was last heard from, so that silent peers are left out when deciding whether commands need converting. The
+    /// delegate is cached, so that a batch of proposals does not allocate one.
+    /// </summary>
     private readonly Func<NodeId, TimeSpan> _heardAt = peer => node.Link.Status.Peer(peer).HeardAt;
 
     /// <summary>
-    /// True if the last <see cref="Admit"/> or <see cref="Holds"/> has kept proposals queued. The node then has to flush again later.
+    /// True if the last <see cref="Admit"/> or <see cref="Holds"/> has kept proposals queued instead of letting them into the log, as
+    /// during a migration. The node then has to flush, that is, route its queued proposals, again later.
     /// </summary>
     public bool IsHolding { get; private set; }
 
-    /// <summary>True while the state is being migrated. All proposals wait meanwhile, on every member.</summary>
+    /// <summary>
+    /// True while the state is being migrated to a new version of the state machine. All proposals wait meanwhile, on every member.
+    /// </summary>
     public bool AwaitsMigration => features.Admission.AwaitsMigration;
 
     /// <summary>True if the state machine takes typed commands, and not plain bytes.</summary>
     public bool IsTyped => machine.Typed is not null;
 
-    /// <summary>The delegate of <see cref="Convert"/>, cached so that a flush does not allocate one.</summary>
+    /// <summary>
+    /// The delegate of <see cref="Convert"/>, which rewrites a proposal's command so that members of an earlier build can read it. It is
+    /// cached, so that a batch of proposals does not allocate one.
+    /// </summary>
     private Action<PendingProposal> Converter => field ??= Convert;
 
     /// <summary>
@@ -39,7 +48,8 @@ internal sealed class CommandGate(INode node, FeatureHost features, MachineView 
     private CommandForms Forms => field ??= new(node, machine.Codec!, () => features.Admission.TrustsPeers(_heardAt));
 
     /// <summary>
-    /// Begins a flush: decides whether the arrived proposals may proceed, and rewrites their commands if an earlier build has to read them.
+    /// Decides whether the proposals that have arrived may be appended or forwarded now, and rewrites their commands if an earlier build
+    /// has to read them. Called once for each flush of those proposals. While no leader is known, it lets them pass unchanged.
     /// </summary>
     /// <returns>False if they must all stay queued, in order, until the stream's rules are known or a migration has ended.</returns>
     public bool Admit(OpenProposals open)
@@ -70,8 +80,8 @@ internal sealed class CommandGate(INode node, FeatureHost features, MachineView 
     }
 
     /// <summary>
-    /// On the leader: true if a proposal has to stay queued, because it needs the replicated time and that is not known yet, or because it
-    /// awaits the outcome of an earlier command that fails. Sets <see cref="IsHolding"/> to the result.
+    /// On the leader: true if a proposal has to stay queued. Either it needs the replicated time, which the leader cannot give yet, or it
+    /// awaits the decision about an earlier command that has thrown. Sets <see cref="IsHolding"/> to the result.
     /// </summary>
     public bool Holds(PendingProposal proposal)
     {
@@ -79,7 +89,10 @@ internal sealed class CommandGate(INode node, FeatureHost features, MachineView 
         return IsHolding;
     }
 
-    /// <summary>On the leader: adds the replicated time to a command that needs it. Any other entry is returned unchanged.</summary>
+    /// <summary>
+    /// On the leader: adds the replicated time to a command that needs it, so that all members apply the command with the same time. Any
+    /// other entry is returned unchanged.
+    /// </summary>
     public ProposedEntry Stamp(ProposedEntry entry) => features.Admission.Stamp(entry);
 
     /// <summary>
@@ -141,7 +154,7 @@ internal sealed class CommandGate(INode node, FeatureHost features, MachineView 
 
     /// <summary>
     /// Returns the refusal of a command that has thrown repeatedly, and has used up its share of the stream's time for being undone. Null
-    /// if it may be appended.
+    /// if it may be appended; a copy of such a command then counts as its next trial.
     /// </summary>
     private ProposalRefused? WhyNotRepeated(PendingProposal proposal) =>
         features.Admission.WhyNotAgain(proposal.Data) is { } failure ? new ProposalRefused(RefusalCode.CommandFailed, failure) : null;

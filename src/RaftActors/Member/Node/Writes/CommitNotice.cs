@@ -8,27 +8,38 @@ namespace RaftActors.Internal.Members.Node.Writes;
 /// </summary>
 internal sealed class CommitNotice(INode node)
 {
-    /// <summary>The key of the timer that sends <see cref="CommitNoticeDue"/>.</summary>
+    /// <summary>
+    /// The key of the timer that sends <see cref="CommitNoticeDue"/>, at which a leader tells its followers the commit index.
+    /// </summary>
     private static readonly object Key = new();
 
-    /// <summary>How long the notice waits for clients' next proposals, whose append would make it unnecessary.</summary>
+    /// <summary>
+    /// How long a leader waits before it tells its followers a new commit index in a message of its own. Clients' next proposals may arrive
+    /// meanwhile, and their append carries that index anyway.
+    /// </summary>
     private static readonly TimeSpan Delay = TimeSpan.FromMilliseconds(5);
 
     /// <summary>
-    /// If this much time has passed since the previous write, the next is unlikely to come within <see cref="Delay"/>, so the notice is
-    /// sent at once.
+    /// If this much time has passed since the previous write, the next is unlikely to come within <see cref="Delay"/>. The leader then
+    /// tells its followers the commit index at once, and does not wait for an append to carry it.
     /// </summary>
     private static readonly TimeSpan SparseGap = Delay * 4;
 
-    /// <summary>When entries were last applied. The initial value makes the first write count as sparse.</summary>
+    /// <summary>
+    /// When entries were last applied. The time since then shows whether writes are so sparse that followers should be told the commit
+    /// index at once. The initial value makes the first write count as sparse.
+    /// </summary>
     private TimeSpan _appliedAt = -SparseGap;
 
-    /// <summary>True while the timer of a delayed notice runs.</summary>
+    /// <summary>
+    /// True while the timer runs at which this leader will tell its followers the commit index, so that it is not started twice.
+    /// </summary>
     private bool _isScheduled;
 
     /// <summary>
-    /// Makes a leader send the notice after entries were applied: at once if writes are sparse, and otherwise after <see cref="Delay"/>,
-    /// because the clients that were just answered may propose again.
+    /// Makes a leader tell its followers the commit index after entries were applied: at once if writes are sparse, and otherwise after
+    /// <see cref="Delay"/>, because the clients that were just answered may propose again. Does nothing on a follower, or if that notice is
+    /// scheduled already.
     /// </summary>
     public void OnApplied()
     {
@@ -51,8 +62,8 @@ internal sealed class CommitNotice(INode node)
     }
 
     /// <summary>
-    /// Sends a scheduled notice early, because a follower has asked for a read index. The follower answers its client only when it has
-    /// applied that far, and should not wait for the rest of the delay.
+    /// Tells the followers the commit index now if that notice is scheduled, because one of them has asked for a read index. The follower
+    /// answers its client only when it has applied that far, and should not wait for the rest of the delay.
     /// </summary>
     public void OnReadIndexRequest()
     {

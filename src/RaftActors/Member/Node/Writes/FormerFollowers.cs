@@ -10,13 +10,20 @@ namespace RaftActors.Internal.Members.Node.Writes;
 /// </summary>
 internal sealed class FormerFollowers(INode node, MemberChannels channels)
 {
-    /// <summary>The former followers that may still forward proposals to this member, or wait for its answers.</summary>
+    /// <summary>
+    /// The former followers that may still forward proposals to this member, or wait for its answers. A graceful stop waits for them.
+    /// </summary>
     private HashSet<NodeId> _undrained = [];
 
-    /// <summary>The term in which this member last led.</summary>
+    /// <summary>
+    /// The term in which this member last led. A graceful stop waits for the former followers only if there is a newer term to tell them.
+    /// </summary>
     private Term _ledTerm;
 
-    /// <summary>When waiting for the followers ends: <c>election-timeout-max</c> after the leadership was lost.</summary>
+    /// <summary>
+    /// When a graceful stop no longer waits for the former followers to stop forwarding proposals: <c>election-timeout-max</c> after the
+    /// leadership was lost.
+    /// </summary>
     private TimeSpan _giveUpAt;
 
     /// <summary>
@@ -35,8 +42,9 @@ internal sealed class FormerFollowers(INode node, MemberChannels channels)
     public bool OnDrained(NodeId peer) => _undrained.Remove(peer) && _undrained.Count == 0;
 
     /// <summary>
-    /// Has each remaining former follower probed, again on every call, because frames can be lost. Unreachable peers are given up, and so
-    /// are all when the time is up or no newer term exists.
+    /// During a graceful stop, sends each remaining former follower a probe, which tells it the newer term so that it forwards no more
+    /// proposals. Every call repeats the probes, because frames can be lost. Unreachable peers are given up, and so are all when the time
+    /// is up or no newer term exists.
     /// </summary>
     /// <returns>True if there is nobody left to wait for.</returns>
     public bool Drain()

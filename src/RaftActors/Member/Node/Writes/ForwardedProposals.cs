@@ -12,8 +12,8 @@ namespace RaftActors.Internal.Members.Node.Writes;
 internal sealed class ForwardedProposals(INode node, OpenProposals open, MemberChannels channels, ulong firstToken)
 {
     /// <summary>
-    /// How many inquiries must be unanswered before a leader counts as silent. Elapsed time alone proves nothing, because this process may
-    /// have been paused.
+    /// How many inquiries about a forwarded proposal must be unanswered before its leader counts as silent, and the caller may be told that
+    /// the outcome is unknown. Elapsed time alone proves nothing, because this process may have been paused.
     /// </summary>
     private const int InquiriesBeforeGivingUp = 2;
 
@@ -24,41 +24,45 @@ internal sealed class ForwardedProposals(INode node, OpenProposals open, MemberC
     private ulong _lastToken = firstToken ^ ((ulong)node.Link.Self.Value << 32);
 
     /// <summary>
-    /// The number of the latest round of inquiries. A leader's reply repeats it, which shows which proposals the reply covers.
+    /// The number of the latest round of inquiries, which ask leaders whether they still have the forwarded proposals whose answers are
+    /// overdue. A leader's reply repeats it, which shows which proposals the reply covers.
     /// </summary>
     private long _lastInquiry;
 
     /// <summary>
-    /// The term of the current chain. The tracked proposals since the last interruption form a chain, which the leader appends in order.
-    /// Another term interrupts it.
+    /// The term of the current chain: the sequence of forwarded proposals that the leader must append in order. Only tracked proposals,
+    /// which this member can recognize in its log and retry, belong to it. If the core's term differs, the chain is interrupted.
     /// </summary>
     private Term _chainTerm;
 
     /// <summary>
-    /// The token of the last tracked proposal that was sent, which the next frame names as its predecessor. Null if the next frame starts a
-    /// new chain.
+    /// The token (id) of the last proposal that was sent in the current chain, the sequence of proposals that the leader must append in
+    /// order. The next frame names it as its predecessor, so that the leader notices a lost frame. Null if the next frame starts a new
+    /// chain.
     /// </summary>
     private ulong? _chainEnd;
 
     /// <summary>
-    /// True from when a tracked proposal is returned or comes into doubt, or this member loses its leadership, until <see cref="Resume"/>.
+    /// True if the ordered sequence of forwarded proposals is interrupted: the leader has returned one or does not know its outcome, or
+    /// this member has lost its leadership. Later ones then wait, so as not to overtake a retry, until <see cref="Resume"/>.
     /// </summary>
     private bool _isChainBroken;
 
     /// <summary>
-    /// The term in which a leader last returned a proposal instead of taking it; null again once a leader gives a final answer.
+    /// The term in which a leader last returned a forwarded proposal instead of taking it; null again once a leader gives a final answer.
+    /// In that term, retries wait for the timer, so that they do not spin.
     /// </summary>
     private Term? _refusedIn;
 
     /// <summary>
-    /// True if a tracked proposal may have to be sent again, because the term has changed or the leader has not taken it. Later tracked
-    /// proposals have to wait meanwhile, to keep their order.
+    /// True if a tracked proposal, which is one that this member can recognize in its log, may have to be sent again: the term has changed,
+    /// or the leader has not taken it. Later tracked proposals have to wait meanwhile, to keep their order.
     /// </summary>
     public bool IsInterrupted => _isChainBroken || _chainTerm != node.Core.Term;
 
     /// <summary>
-    /// True if the current leader's latest answer was to return a proposal. Retrying at once would only spin, so the retry is left to the
-    /// sweep.
+    /// True if the current leader's latest answer was to return a forwarded proposal without taking it. Retrying at once would only spin,
+    /// so the retry is left to the periodic sweep of open requests.
     /// </summary>
     public bool IsLeaderRefusing => _refusedIn == node.Core.Term;
 
@@ -68,8 +72,8 @@ internal sealed class ForwardedProposals(INode node, OpenProposals open, MemberC
     private IEnumerable<ForwardedToLeader> Untracked => open.Forwarded.Values.Where(static sent => !sent.Proposal.State.IsTracked);
 
     /// <summary>
-    /// Ends an interruption, and starts a new chain of tracked proposals in the current term. Called when no tracked proposal is left that
-    /// later ones could overtake.
+    /// Lets forwarding continue after an interruption, by starting a new chain in the current term. A chain is a sequence of proposals that
+    /// the leader appends in order. Called when no proposal is left that may need a retry, which later ones could overtake.
     /// </summary>
     public void Resume()
     {
@@ -79,9 +83,9 @@ internal sealed class ForwardedProposals(INode node, OpenProposals open, MemberC
     }
 
     /// <summary>
-    /// Forwards all arrived proposals to the leader, and records each under a new token. A frame is limited in size, and mixes neither
-    /// tracked with untracked proposals, nor those of sessions with others. A proposal that must not be forwarded is answered with the
-    /// leader's address.
+    /// Forwards all arrived proposals to the leader, and records each under a new token, which its answer will carry. A frame is limited in
+    /// size. It mixes neither tracked proposals (which this member can recognize in its log) with others, nor those of sessions with
+    /// others. A proposal that must not be forwarded is answered with the leader's address.
     /// </summary>
     public void Send(NodeId leader, IActorRef channel)
     {
@@ -134,7 +138,8 @@ internal sealed class ForwardedProposals(INode node, OpenProposals open, MemberC
     }
 
     /// <summary>
-    /// Passes a leader's answers on to the callers. A tracked proposal whose result the leader does not know stays open, in doubt.
+    /// Passes a leader's answers on to the callers. If the leader does not know the result of a tracked proposal, which is one that this
+    /// member can recognize in its own log, the proposal stays open until that log shows its outcome.
     /// </summary>
     /// <returns>The proposals that the leader has returned. They are in no log, and need another attempt.</returns>
     public List<PendingProposal> OnAnswers(ForwardedAnswers answers)
@@ -182,8 +187,8 @@ internal sealed class ForwardedProposals(INode node, OpenProposals open, MemberC
     }
 
     /// <summary>
-    /// Gives up this former leader's uncommitted proposals. The tracked ones count as forwarded from now on, and later proposals wait until
-    /// their outcome is known.
+    /// Gives up this former leader's uncommitted proposals. The tracked ones, which it can recognize in its log, count as forwarded from
+    /// now on, and later proposals wait until their outcome is known. The others are answered with "outcome unknown".
     /// </summary>
     public void OnLeadershipLost(string reason)
     {
@@ -193,7 +198,7 @@ internal sealed class ForwardedProposals(INode node, OpenProposals open, MemberC
 
     /// <summary>
     /// Limits the wait of the untracked proposals that were forwarded to this peer to two more election timeouts, because its connection
-    /// has broken and it may never answer.
+    /// has broken and it may never answer. Untracked ones cannot be recognized in this member's log, so only that answer could help.
     /// </summary>
     public void OnUnreachable(NodeId peer)
     {
@@ -205,8 +210,9 @@ internal sealed class ForwardedProposals(INode node, OpenProposals open, MemberC
     }
 
     /// <summary>
-    /// Limits the wait of the untracked proposals that were forwarded to an earlier leader to one more election timeout. If that leader is
-    /// unreachable and its successor is known, the wait ends now.
+    /// Limits the wait of the untracked proposals that were forwarded to an earlier leader to one more election timeout. They cannot be
+    /// recognized in this member's log, so only that leader knows their outcome. If it is unreachable and its successor is known, the wait
+    /// ends now.
     /// </summary>
     public void OnNewLeader(NodeId leader)
     {
@@ -220,8 +226,8 @@ internal sealed class ForwardedProposals(INode node, OpenProposals open, MemberC
     }
 
     /// <summary>
-    /// Sends each leader an inquiry about the proposals whose answers are overdue. An untracked proposal whose leader has been silent for
-    /// nearly two election timeouts is answered with <c>OutcomeUnknown</c> instead.
+    /// Asks each leader whether it still has the forwarded proposals whose answers are overdue. If a leader has been silent for nearly two
+    /// election timeouts, the untracked proposals, which this member cannot recognize in its log, are answered with <c>OutcomeUnknown</c>.
     /// </summary>
     public void Sweep()
     {
@@ -279,12 +285,14 @@ internal sealed class ForwardedProposals(INode node, OpenProposals open, MemberC
         };
     }
 
-    /// <summary>Returns a new token, which identifies one attempt of a proposal.</summary>
+    /// <summary>
+    /// Returns a new token: the id of one attempt to forward a proposal, by which the leader's answer and the log entry are recognized.
+    /// </summary>
     private ulong NextToken() => ++_lastToken;
 
     /// <summary>
-    /// True if a proposal may join a frame: it keeps the frame within <c>max-batch-bytes</c>, and is like the frame's other proposals in
-    /// being tracked and in concerning a session. An empty frame takes any proposal.
+    /// True if a proposal may join a frame for the leader: it keeps the frame within <c>max-batch-bytes</c>, and is like the frame's other
+    /// proposals in concerning a session, and in being tracked (recognizable in the log, and ordered). An empty frame takes any proposal.
     /// </summary>
     private bool FitsInFrame(PendingProposal proposal, List<ForwardedProposal> frame, long frameBytes, bool isFrameTracked)
     {
@@ -298,8 +306,9 @@ internal sealed class ForwardedProposals(INode node, OpenProposals open, MemberC
     }
 
     /// <summary>
-    /// Gives a frame of proposals to the leader's channel. A frame of tracked proposals names its predecessor in the chain, as the distance
-    /// from that token to its own first one, or 0 if it starts a chain. So the leader notices a missing frame.
+    /// Gives a frame of proposals to the leader's channel. Tracked proposals must enter the log in order, so such a frame names the last
+    /// one before it, as the distance from that token (id) to its own first one. 0 starts a new sequence. So the leader notices a missing
+    /// frame.
     /// </summary>
     private void SendFrame(IActorRef channel, List<ForwardedProposal> frame, bool isTracked)
     {

@@ -8,41 +8,49 @@ using RaftActors.Internal.Scheduling;
 namespace RaftActors.Internal.Members.Node.Writes;
 
 /// <summary>
-/// Finds out what became of the tracked proposals whose leader has been replaced, or has lost them. This member's log has the answer: a
-/// proposal can enter it only in the term in which it was sent. If its entry is there, the result comes from this member's state machine.
-/// If it is missing when a later term commits, it is proposed again.
+/// Finds out what became of the tracked proposals, which this member can recognize in its log, when their leader has been replaced or has
+/// lost them. That log has the answer: a proposal can enter it only in the term in which it was sent. If its entry is there, the result
+/// comes from this member's state machine. If it is missing when a later term commits, it is proposed again.
 /// </summary>
 /// <remarks>This needs no session, so nothing is stored for it, and a write costs nothing extra while its leader lives.</remarks>
 internal sealed class InDoubtProposals(
     INode node, OpenProposals open, Proposals proposals, Applying applying, FeatureHost features, IActorRef self)
 {
     /// <summary>
-    /// The barrier that is under way, or has ended and is not collected yet; null if there is none. Only one runs at a time.
+    /// The barrier that is under way, or has ended and is not collected yet; null if there is none. A barrier waits until this member has
+    /// applied all that the leader's log held, after which the local log can show the outcome of proposals in doubt.
     /// </summary>
     private LogBarrier? _barrier;
 
-    /// <summary>How many barriers have been started, which is also the number of the latest.</summary>
+    /// <summary>
+    /// How many barriers have been started, which is also the number of the latest. A barrier waits until this member has caught up with
+    /// the leader's log. A proposal in doubt waits for one that began after the doubt arose, and remembers its number.
+    /// </summary>
     private long _barriersBegun;
 
     /// <summary>
-    /// The number of the latest barrier that has succeeded, and the index that this member had applied when it ended. Zero before the
-    /// first.
+    /// The number of the latest barrier that has succeeded, and the index that this member had applied then; zero before the first. The
+    /// member had then caught up with the leader's log, so the proposals in doubt that waited for it, or for an earlier one, can be judged
+    /// by the local log.
     /// </summary>
     private (long Number, LogIndex Applied) _lastPassedBarrier;
 
     /// <summary>
-    /// The earliest time for the next barrier after one has failed, and the term in which that pause holds. In another term, a barrier may
-    /// start at once.
+    /// The earliest time for the next barrier (a wait until this member has caught up with the leader's log) after one has failed, and the
+    /// term in which that pause holds. In another term, a barrier may start at once.
     /// </summary>
     private (Term Term, TimeSpan Time) _noBarrierBefore;
 
     /// <summary>
-    /// The <see cref="ReviewInputs"/> at the end of the last review. While they stay the same, another review would find nothing new. Null
-    /// forces one.
+    /// The term, the leader, the last searched entry and the number of forwarded proposals when the proposals in doubt were last reviewed.
+    /// While these <see cref="ReviewInputs"/> stay the same, another review would find nothing new. Null forces one.
     /// </summary>
     private (Term, NodeId, EntryId, int)? _reviewedAt;
 
-    /// <summary>True if the last review has left a proposal whose outcome is in doubt.</summary>
+    /// <summary>
+    /// True if the last review has left a proposal whose outcome is in doubt, because its leader was replaced or has lost it. Reviews then
+    /// have to continue.
+    /// </summary>
     private bool _hasDoubts;
 
     /// <summary>
@@ -52,8 +60,9 @@ internal sealed class InDoubtProposals(
     public void Invalidate() => _reviewedAt = null;
 
     /// <summary>
-    /// Settles the proposals in doubt as far as the log allows, and starts a barrier for the rest. Once no tracked proposal is left that
-    /// might need a retry, forwarding resumes. Called after each message, and cheap unless something has changed.
+    /// Settles the proposals whose outcome is in doubt as far as this member's log allows. For the rest it starts a barrier, which waits
+    /// until this member has caught up with the leader's log. Once no proposal is left that might need a retry, forwarding resumes. Called
+    /// after each message, and cheap unless something has changed.
     /// </summary>
     /// <returns>True if the proposals that were held back should be retried now.</returns>
     public bool Review()
@@ -88,8 +97,9 @@ internal sealed class InDoubtProposals(
     }
 
     /// <summary>
-    /// Tries to settle each forwarded proposal that is in doubt or whose term has ended, and removes those that are settled or answered.
-    /// Each tracked one that stays in doubt is assigned the next barrier, unless it has one.
+    /// Tries to settle each forwarded proposal that is in doubt or whose term has ended, and removes those that are settled or answered. If
+    /// one stays in doubt and is tracked (recognizable in the log), it is assigned the next barrier, unless it has one. A barrier waits
+    /// until this member has caught up with the leader's log.
     /// </summary>
     /// <returns>
     /// The latest deadline of the proposals that still need a barrier, or <c>MinValue</c> if none does; and whether a tracked proposal is
@@ -182,8 +192,9 @@ internal sealed class InDoubtProposals(
     private bool CanFindOut() => applying.Failure is null && !proposals.IsStopping && MembershipText.WhyItTakesNoPart(node.Core) is null;
 
     /// <summary>
-    /// Starts a <see cref="LogBarrier"/> with this deadline. It does not if one is under way, one has just failed, no leader is known, or
-    /// this member cannot use the result. The barrier's end wakes the node with a flush, after which <see cref="Review"/> runs.
+    /// Starts a <see cref="LogBarrier"/> with this deadline, which waits until this member has caught up with the leader's log, so that
+    /// proposals in doubt can be decided. Does nothing if one is under way, one has just failed, no leader is known, or this member cannot
+    /// use the result. The barrier's end wakes the node with a message, after which <see cref="Review"/> runs.
     /// </summary>
     private void BeginBarrierIfPossible(TimeSpan deadline)
     {
@@ -199,8 +210,8 @@ internal sealed class InDoubtProposals(
     }
 
     /// <summary>
-    /// Takes the result of the barrier if that has ended. A success is recorded for the proposals that waited for it. After a failure, the
-    /// next barrier waits for a heartbeat interval.
+    /// Takes the result of the barrier, the wait until this member has caught up with the leader's log, if that has ended. A success is
+    /// recorded for the proposals in doubt that waited for it. After a failure, the next barrier waits for a heartbeat interval.
     /// </summary>
     private void CollectFinishedBarrier()
     {

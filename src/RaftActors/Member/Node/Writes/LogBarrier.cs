@@ -13,8 +13,8 @@ namespace RaftActors.Internal.Members.Node.Writes;
 internal sealed class LogBarrier(StreamLink link, TimeSpan deadline, Action onOver)
 {
     /// <summary>
-    /// An entry without effect: it closes a session that does not exist. Every release accepts it, also in read-only mode and on a full
-    /// disk.
+    /// The entry that a barrier proposes, only to learn when the leader has applied all before it. It has no effect, because it closes a
+    /// session that does not exist. Every release accepts it, also in read-only mode and on a full disk.
     /// </summary>
     private static readonly byte[] NoOpEntry = SessionControl.Close(ulong.MaxValue).Encode();
 
@@ -30,8 +30,8 @@ internal sealed class LogBarrier(StreamLink link, TimeSpan deadline, Action onOv
     public LogIndex? Applied { get; private set; }
 
     /// <summary>
-    /// Starts a barrier by proposing its entry without effect. <paramref name="onOver"/> is called on any thread when the barrier has
-    /// succeeded or failed.
+    /// Starts a barrier, which waits until this member has applied all that the leader's log holds now. Its first step is to propose an
+    /// entry without effect. <paramref name="onOver"/> is called on any thread when the barrier has succeeded or failed.
     /// </summary>
     public static LogBarrier Begin(StreamLink link, TimeSpan deadline, Action onOver)
     {

@@ -14,13 +14,18 @@ namespace RaftActors.Internal.Members.Node.Writes;
 /// </remarks>
 internal sealed class OpenProposals : IWaitingCallers
 {
-    /// <summary>The proposals that the next flush will append, forward or queue for a leader, oldest first.</summary>
+    /// <summary>
+    /// The proposals that are gathered for the next batch, oldest first. The next flush appends them, forwards them, or queues them until
+    /// there is a leader.
+    /// </summary>
     private readonly Queue<PendingProposal> _arrived = new();
 
     /// <summary>The proposals that wait until a leader is known and takes them. They are in no log.</summary>
     private readonly Queue<PendingProposal> _leaderless = new();
 
-    /// <summary>The proposals that were sent to a leader and have no final answer yet, by token. See <see cref="Forwarded"/>.</summary>
+    /// <summary>
+    /// The proposals that were sent to a leader and have no final answer yet, by token, the id that the answer will carry.
+    /// </summary>
     private readonly Dictionary<ulong, ForwardedToLeader> _forwarded = [];
 
     /// <summary>The batches that this leader has appended and that are not completely committed yet, in log order.</summary>
@@ -32,8 +37,9 @@ internal sealed class OpenProposals : IWaitingCallers
     private readonly Queue<PendingProposal[]> _committed = new();
 
     /// <summary>
-    /// The tracked proposals that this member appended in a term that it no longer leads, by entry. They are in <see cref="_forwarded"/>
-    /// too, but their entries have no token as their key, so the search needs this index.
+    /// The proposals that this member appended in a term that it no longer leads, by the term and index of their entry, so that it
+    /// recognizes them if they are committed after all. They are in <see cref="_forwarded"/> too, but unlike a forwarded proposal's entry,
+    /// theirs carries no token to look up.
     /// </summary>
     private readonly Dictionary<EntryId, ForwardedToLeader> _formerlyOwn = [];
 
@@ -42,7 +48,10 @@ internal sealed class OpenProposals : IWaitingCallers
     /// </summary>
     private PendingProposal[]? _proposing;
 
-    /// <summary>The highest index that was never searched for tracked proposals, because a snapshot took the place of its entry.</summary>
+    /// <summary>
+    /// The highest log index that was never searched for the entries of forwarded proposals, because a snapshot took the place of its
+    /// entry. A proposal that may lie at or below it cannot be proved lost, and so is not retried.
+    /// </summary>
     private LogIndex _unsearchedUpTo;
 
     /// <summary>
@@ -51,22 +60,24 @@ internal sealed class OpenProposals : IWaitingCallers
     /// </summary>
     private bool _hasStalled;
 
-    /// <summary>True if no proposal is held at any stage. Answered proposals count until a sweep has dropped them.</summary>
+    /// <summary>True if no proposal is held at any stage. Answered proposals count until the periodic sweep has dropped them.</summary>
     public bool IsEmpty =>
         _arrived.Count == 0 && _leaderless.Count == 0 && _forwarded.Count == 0 && Batches == 0 && _proposing is null;
 
-    /// <summary>How many proposals wait for the next flush.</summary>
+    /// <summary>How many proposals have gathered for the next batch, and wait to be appended or forwarded.</summary>
     public int Arrived => _arrived.Count;
 
-    /// <summary>The size of the commands of the proposals that wait for the next flush.</summary>
+    /// <summary>
+    /// The size in bytes of the commands that have gathered for the next batch, by which the node sees that the batch is full.
+    /// </summary>
     public long ArrivedBytes { get; private set; }
 
     /// <summary>How many proposals wait for a leader.</summary>
     public int Leaderless => _leaderless.Count;
 
     /// <summary>
-    /// The proposals that were sent to a leader and have no final answer yet, by the token that the answer will carry. A former leader's
-    /// own uncommitted proposals are among them if they are tracked.
+    /// The proposals that were sent to a leader and have no final answer yet, by the token (id) that the answer will carry. A former
+    /// leader's own uncommitted proposals are among them if they are tracked, that is, if it finds out their outcome from its log.
     /// </summary>
     public Dictionary<ulong, ForwardedToLeader> Forwarded => _forwarded;
 
@@ -77,8 +88,8 @@ internal sealed class OpenProposals : IWaitingCallers
     public EntryId Searched { get; private set; }
 
     /// <summary>
-    /// The highest <see cref="PendingProposal.Order"/> of the forwarded tracked proposals that are known to be committed. A lost proposal
-    /// with a lower order must not be retried, because it would be applied out of order.
+    /// The highest arrival number (<see cref="PendingProposal.Order"/>) among the forwarded proposals that must keep their order and are
+    /// known to be committed. A lost proposal that arrived earlier must not be retried, because it would be applied out of order.
     /// </summary>
     public long CommittedOrder { get; set; }
 
@@ -90,7 +101,7 @@ internal sealed class OpenProposals : IWaitingCallers
     /// <summary>How many batches are held, in the log or committed, because one of their proposals may still be unanswered.</summary>
     public int Batches => _inLog.Count + _committed.Count;
 
-    /// <summary>Queues a proposal for the next flush.</summary>
+    /// <summary>Queues a proposal for the next batch, in which it will be appended, forwarded, or made to wait for a leader.</summary>
     public void Add(PendingProposal proposal)
     {
         _arrived.Enqueue(proposal);
@@ -161,7 +172,7 @@ internal sealed class OpenProposals : IWaitingCallers
 
     /// <summary>
     /// Records that the core has appended the proposed batch, starting at the entry <paramref name="first"/>. The log has its own copy of
-    /// the commands now, so only tracked proposals keep theirs, in case they must be sent again.
+    /// the commands now, so the proposals release theirs. Only tracked ones, which are retried if a change of leader loses them, keep it.
     /// </summary>
     public void Accept(EntryId first, TimeSpan now)
     {
@@ -255,8 +266,9 @@ internal sealed class OpenProposals : IWaitingCallers
     }
 
     /// <summary>
-    /// Searches a newly committed range of a batch for the entries of tracked proposals that no leader has answered. One that is found can
-    /// get its result from this member's state machine, even if its leader has failed.
+    /// Searches a newly committed range of a batch for the entries of tracked proposals that no leader has answered. Those are the
+    /// proposals that this member can recognize in its log. One that is found can get its result from this member's state machine, even if
+    /// its leader has failed.
     /// </summary>
     /// <returns>The proposals that were found, by position in the batch; null if none was.</returns>
     public IProposalResult?[]? Search(EntryBatch batch, LogIndex from, LogIndex to)
@@ -285,8 +297,9 @@ internal sealed class OpenProposals : IWaitingCallers
     }
 
     /// <summary>
-    /// True if every entry after <paramref name="after"/> and up to <paramref name="upTo"/> has been searched for tracked proposals. False
-    /// if the search has not come that far, or a snapshot may have replaced some of them.
+    /// True if every entry after <paramref name="after"/> and up to <paramref name="upTo"/> has been searched for this member's forwarded
+    /// proposals, so that one which was not found is certainly not there. False if the search has not come that far, or a snapshot may have
+    /// replaced some of the entries.
     /// </summary>
     public bool HasSearched(LogIndex after, LogIndex upTo) => _unsearchedUpTo <= after && Searched.Index >= upTo;
 
@@ -301,8 +314,9 @@ internal sealed class OpenProposals : IWaitingCallers
     }
 
     /// <summary>
-    /// Gives up the uncommitted batches when this member loses its leadership. Untracked proposals are told that their outcome is unknown.
-    /// Tracked ones move to <see cref="Forwarded"/>, where the log decides their outcome as if another leader had them.
+    /// Gives up the uncommitted batches when this member loses its leadership. Tracked proposals, which it can recognize in its log later,
+    /// move to <see cref="Forwarded"/>, where the log decides their outcome as if another leader had them. The others are told that their
+    /// outcome is unknown.
     /// </summary>
     /// <param name="self">This member, which is recorded as the leader that had them.</param>
     /// <param name="reason">The explanation for the callers whose outcome is unknown.</param>
@@ -336,8 +350,8 @@ internal sealed class OpenProposals : IWaitingCallers
 
     /// <summary>
     /// Answers <c>OutcomeUnknown</c> to the proposals that were appended by <paramref name="time"/> and are still not committed. Their
-    /// entries stay in the log. Tracked proposals, including those that peers have forwarded, keep waiting, because their outcome can still
-    /// be found out.
+    /// entries stay in the log. Tracked proposals, including those that peers have forwarded, keep waiting, because their member can
+    /// recognize them in its log, and so find out their outcome.
     /// </summary>
     public void AnswerInLogSince(TimeSpan time, string reason)
     {
@@ -411,8 +425,9 @@ internal sealed class OpenProposals : IWaitingCallers
     }
 
     /// <summary>
-    /// Moves <see cref="Searched"/> to the end of a committed range. If the range does not follow the previous one, a snapshot has replaced
-    /// the entries between them, and they are recorded as never searched.
+    /// Moves <see cref="Searched"/>, the position up to which the log was searched for forwarded proposals, to the end of a committed
+    /// range. If the range does not follow the previous one, a snapshot has replaced the entries between them, and they are recorded as
+    /// never searched. A new term also ends the search for this member's own entries of earlier terms.
     /// </summary>
     private void AdvanceSearched(EntryBatch batch, LogIndex from, LogIndex to)
     {
@@ -444,9 +459,9 @@ internal sealed class OpenProposals : IWaitingCallers
     }
 
     /// <summary>
-    /// Returns the tracked proposal that a committed entry belongs to; null if there is none. A former leader recognizes its own by the
-    /// entry's term and index, and removes it from that index. A forwarded one has its token as the entry's key, and was sent in the
-    /// entry's term.
+    /// Returns the open proposal of this member that a committed entry belongs to; null if there is none. A former leader recognizes its
+    /// own by the entry's term and index, and removes it from that lookup table. A forwarded one is recognized only if it is tracked: it
+    /// then has its token (id) as the entry's key, and was sent in the entry's term.
     /// </summary>
     private ForwardedToLeader? FindTracked(in LogEntry entry)
     {
@@ -460,8 +475,8 @@ internal sealed class OpenProposals : IWaitingCallers
     }
 
     /// <summary>
-    /// Handles a proposal whose entry this leader may never commit. A tracked one stays open, in doubt, until the log shows its outcome.
-    /// Any other is answered with <paramref name="unknown"/> at once.
+    /// Handles a proposal whose entry this leader may never commit. A tracked one, which this member can recognize in its log, stays open
+    /// until the log shows its outcome. Any other is answered with <paramref name="unknown"/> at once.
     /// </summary>
     private static void MarkInDoubt(PendingProposal proposal, OutcomeUnknown unknown)
     {

@@ -31,8 +31,9 @@ internal sealed class Proposals(
     CommandGate? gate = null)
 {
     /// <summary>
-    /// The ticket of every batch of clients' proposals. The core answers a batch within the same step, so the ticket need not identify it.
-    /// It only distinguishes clients' entries from the node's own, whose ticket is 0.
+    /// The ticket of every batch of clients' proposals: the number that the core repeats when it accepts or refuses the batch. The core
+    /// answers within the same step, so the ticket need not identify the batch. It only distinguishes clients' entries from the node's own,
+    /// whose ticket is 0.
     /// </summary>
     private const long ClientTicket = 1;
 
@@ -63,7 +64,7 @@ internal sealed class Proposals(
     /// </summary>
     private readonly List<ProposedEntry>? _entries = isWatched ? null : [];
 
-    /// <summary>When entries were last committed.</summary>
+    /// <summary>When entries were last committed. If that is long ago, the callers of proposals in the log are not kept waiting.</summary>
     private TimeSpan _committedAt;
 
     /// <summary>
@@ -72,7 +73,7 @@ internal sealed class Proposals(
     /// </summary>
     private long _lastOrder;
 
-    /// <summary>True once a graceful stop has begun. From then on no proposal waits for a leader.</summary>
+    /// <summary>True once a graceful stop has begun. From then on, a proposal that would have to wait for a leader is refused.</summary>
     public bool IsStopping { get; private set; }
 
     /// <summary>
@@ -85,8 +86,9 @@ internal sealed class Proposals(
     public ForwardedProposals Forwarded => forwarded;
 
     /// <summary>
-    /// Queues a new proposal for the next <see cref="Flush"/>, and numbers it. A plain typed command is marked as tracked: this member can
-    /// then recognize its entry in the log, and find out its outcome if the leader fails.
+    /// Queues a new proposal for the next <see cref="Flush"/>, and numbers it. A typed command that may be forwarded, and has no key,
+    /// session or expected term, is marked as tracked: this member can then recognize its entry in the log, and find out its outcome if the
+    /// leader fails.
     /// </summary>
     /// <returns>True if a full batch has gathered, so that the caller should flush at once.</returns>
     public bool Take(PendingProposal proposal)
@@ -352,13 +354,14 @@ internal sealed class Proposals(
 
     /// <summary>
     /// The only term in which a proposal may be appended. One that names none counts as expecting the current term, so that it can share a
-    /// batch with peers' tracked proposals, which name that term.
+    /// batch with the proposals that peers have forwarded for exactly that term.
     /// </summary>
     private Term ExpectedTermOf(PendingProposal proposal) => proposal.ExpectedTerm == Term.Zero ? node.Core.Term : proposal.ExpectedTerm;
 
     /// <summary>
-    /// Moves the arrived tracked proposals into the queue of those that wait for a leader, and leaves the untracked ones. Earlier proposals
-    /// wait for a retry, or may need one, and tracked proposals must not overtake them.
+    /// Moves the arrived tracked proposals into the queue of those that wait for a leader, and leaves the others. Tracked proposals are
+    /// retried after a change of leader, and keep their order. So they must not overtake earlier ones that wait for a retry, or may need
+    /// one.
     /// </summary>
     private void HoldBackTracked()
     {
@@ -421,8 +424,8 @@ internal sealed class Proposals(
         && control.Operation != SessionOperation.Open;
 
     /// <summary>
-    /// Queues a proposal until a leader can take it, or answers <c>NotLeader</c> if it may not wait. An untracked proposal waits for at
-    /// most two election timeouts from when it first had to.
+    /// Queues a proposal until a leader can take it, or answers <c>NotLeader</c> if it may not wait. It waits for at most two election
+    /// timeouts from when it first had to. A tracked one, which this member retries across changes of leader, waits until its own deadline.
     /// </summary>
     private void AwaitLeader(PendingProposal proposal)
     {
@@ -496,8 +499,9 @@ internal sealed class Proposals(
     }
 
     /// <summary>
-    /// Gives up the proposals that have been in the log for nearly two election timeouts, if nothing at all was committed in that time.
-    /// That happens when the followers' disks hang, and the callers should not wait for them.
+    /// Answers "outcome unknown" to the proposals that have been in the log for nearly two election timeouts, if nothing at all was
+    /// committed in that time. That happens when the followers' disks hang, and the callers should not wait for them. Tracked proposals,
+    /// whose outcome the log will still show, keep waiting.
     /// </summary>
     private void AnswerIfNothingCommits()
     {

@@ -11,18 +11,23 @@ internal sealed class SessionTime(INode node, Func<bool>? isMigrating = null)
     /// <summary>The key of the timer that sends <see cref="ClockDue"/>.</summary>
     private static readonly object ClockKey = new();
 
-    /// <summary>The log's time: the latest time in the log, plus what has passed since while this member leads.</summary>
+    /// <summary>
+    /// The clock by which client sessions expire: the latest session time in the log, plus what has passed since while this member leads.
+    /// </summary>
     private readonly SessionClock _clock = new();
 
-    /// <summary>The log time at which the next clock entry is needed, as the state machine has reported; null if none is needed.</summary>
+    /// <summary>
+    /// The session time at which the leader next has to write that time into the log, because a client session may expire then. The state
+    /// machine reports it. Null if no such clock entry is needed.
+    /// </summary>
     private TimeSpan? _nextClockEntryAt;
 
-    /// <summary>True while this member is the leader. Only then does the timer run.</summary>
+    /// <summary>True while this member is the leader. Only then does the timer run that writes the session time into the log.</summary>
     private bool _leads;
 
     /// <summary>
-    /// Handles the state machine's report after it has applied session entries: adopts the log's time, and sets the timer for the next
-    /// clock entry.
+    /// Handles the state machine's report after it has applied session entries: adopts the session time of the log, and sets the timer for
+    /// the next clock entry, which carries that time to all members so that they expire sessions alike.
     /// </summary>
     public void OnSessions(SessionsReport report)
     {
@@ -48,8 +53,9 @@ internal sealed class SessionTime(INode node, Func<bool>? isMigrating = null)
     }
 
     /// <summary>
-    /// Handles the timer's tick: a leader that is not stopping proposes a clock entry if one is due, and the timer is set again. Nobody
-    /// waits for that entry. If it is not committed, a later tick proposes another.
+    /// Handles the timer's tick: a leader that is not stopping proposes a clock entry if one is due, and the timer is set again. That entry
+    /// carries the time by which all members expire client sessions. Nobody waits for it; if it is not committed, a later tick proposes
+    /// another. Time that has passed during a migration is discarded.
     /// </summary>
     public void OnClockDue(bool isStopping)
     {
@@ -109,8 +115,8 @@ internal sealed class SessionTime(INode node, Func<bool>? isMigrating = null)
     }
 
     /// <summary>
-    /// Sets the timer for the next clock entry, but at least one heartbeat interval ahead. Cancels it if this member does not lead, or no
-    /// entry is needed.
+    /// Sets the timer for the next clock entry, which writes the session time into the log so that sessions can expire. The timer is at
+    /// least one heartbeat interval ahead. It is cancelled if this member does not lead, or no entry is needed.
     /// </summary>
     private void ResetTimer()
     {
