@@ -110,13 +110,14 @@ public readonly record struct PeerFrameHeader(
     }
 
     /// <summary>
-    /// Writes this header with all optional fields, needed or not, into an array whose body begins at <see cref="MaxSize"/>. That serves a
-    /// body that was placed before its header was known. Call <see cref="Seal"/> afterwards.
+    /// Writes this header with all optional fields, needed or not, into an array whose body begins at <see cref="MaxSize"/>. It is for a
+    /// body that was encoded before its header was known, and so left space for the longest one. Call <see cref="Seal"/> afterwards.
     /// </summary>
     internal void WriteLongest(byte[] frame) => Write(frame, FlagStream | FlagIdentity, frame.Length - MaxSize);
 
     /// <summary>
-    /// Makes a frame of an array that has its body after <see cref="Length"/> free bytes, by writing this header and the checksum there.
+    /// Turns an array into a finished frame without copying, by writing this header and the checksum to its start. The array must already
+    /// hold the body, after <see cref="Length"/> free bytes.
     /// </summary>
     internal PeerFrame SealAround(byte[] frame)
     {

@@ -51,7 +51,10 @@ public enum PeerFrameType : byte
     /// <summary>Acknowledges a <see cref="Fragment"/>, so that its sender may send the next.</summary>
     FragmentReceived = 15,
 
-    /// <summary>Tells which incarnations of the members its sender knows, and may ask the same.</summary>
+    /// <summary>
+    /// Tells which incarnation ID the sender knows for each member, and may ask the same. A member gets a new such ID whenever it starts
+    /// with an empty journal, so this reveals one that has lost its disk.
+    /// </summary>
     Introduction = 20,
 
     /// <summary>A node heartbeat: it names the members that are alive, quiesced or not, and replaces their own heartbeats.</summary>
@@ -63,7 +66,7 @@ public enum PeerFrameType : byte
     /// <summary>Asks a leader whether it knows proposals that were forwarded to it; it answers with <see cref="ForwardReply"/>.</summary>
     ForwardInquiry = 18,
 
-    /// <summary>Tells which traces proposals or entries belong to.</summary>
+    /// <summary>Carries the distributed tracing contexts of proposals or entries, so that their traces continue on the receiver.</summary>
     Traces = 19,
 
     /// <summary>A forced recovery has taken place: the receiver has to follow it, or is excluded.</summary>

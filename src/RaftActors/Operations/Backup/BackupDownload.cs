@@ -29,7 +29,10 @@ internal sealed class BackupDownload(ActorSystem system, Address node, TimeSpan 
     private readonly string _timeoutMessage =
         string.Create(CultureInfo.InvariantCulture, $"{node} has not answered for {timeout.TotalSeconds:0.#} s during the backup.");
 
-    /// <summary>A producer for <see cref="BackupFile.SaveAsync"/> that waits for the node to answer, and then downloads.</summary>
+    /// <summary>
+    /// Returns a function that waits until the node at an address answers, and then downloads its backup into a pipe: of these streams, or
+    /// of the whole cluster if they are null. <see cref="BackupFile.SaveAsync"/> runs it to save that backup.
+    /// </summary>
     public static Func<PipeWriter, CancellationToken, Task> From(
         AdminChannel channel, string address, string systemName, StreamId[]? streams, TimeSpan timeout, Action<string?>? onCopying) =>
         async (to, token) =>

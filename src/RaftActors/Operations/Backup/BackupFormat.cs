@@ -49,7 +49,8 @@ internal static class BackupFormat
     private const int StreamFieldsSize = 88;
 
     /// <summary>
-    /// The bytes of the fixed fields that describe a stream's catalog: its first and last id, and the length of its name.
+    /// The bytes of the fixed fields with which a stream record names the catalog that created the stream: the first and last stream id
+    /// that this catalog assigns, and the length of its name.
     /// </summary>
     private const int CatalogFieldsSize = 12;
 

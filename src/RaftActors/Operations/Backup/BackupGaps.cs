@@ -15,7 +15,7 @@ internal sealed record BackupGaps(IReadOnlyList<MissingStream> Missing, IReadOnl
         RespectNullableAnnotations = true,
     };
 
-    /// <summary>The gaps of a complete backup: no stream is missing or deleted.</summary>
+    /// <summary>The value for a complete backup, which lists no stream as missing or deleted.</summary>
     public static BackupGaps None { get; } = new([], []);
 
     /// <summary>Decodes the payload of a backup's end record; null if it is invalid. An empty payload means no gaps.</summary>

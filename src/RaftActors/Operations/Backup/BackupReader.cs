@@ -39,8 +39,8 @@ internal sealed class BackupReader(Stream source, string name, IProgress<BackupP
     private long _snapshotBytes;
 
     /// <summary>
-    /// The position and checksum before the current stream's first record, to which a discard record rewinds. Null while there is no
-    /// current stream: before the first, and after one was discarded.
+    /// The position and checksum before the current stream's first record. The reader rewinds to them at a discard record, with which the
+    /// writer cancels a stream that it could not finish. Null while there is no current stream: before the first, and after a discard.
     /// </summary>
     private (long Position, uint Checksum)? _beforeStream;
 

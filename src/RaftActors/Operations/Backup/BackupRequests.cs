@@ -20,7 +20,9 @@ internal sealed class BackupRequests(ActorSystem system, RaftStreams streams)
     /// <summary>The first word of the operator requests that this class serves.</summary>
     public const string Verb = "backup";
 
-    /// <summary>The word with which a reply says that its data ends the backup.</summary>
+    /// <summary>
+    /// The word in the second line of a reply to <c>backup read</c> if its data ends the backup. Other replies say "more".
+    /// </summary>
     public const string Last = "last";
 
     /// <summary>How many downloads this node serves at once. Further ones are refused.</summary>
@@ -81,8 +83,8 @@ internal sealed class BackupRequests(ActorSystem system, RaftStreams streams)
     }
 
     /// <summary>
-    /// Begins a download that collects streams from the whole cluster: all of them, or only the one with this name or id. Unless it may
-    /// have gaps, the download fails if a stream cannot be copied.
+    /// Begins a download that collects streams from the whole cluster: all of them, or only the one with this name or id. If a stream
+    /// cannot be copied, the download fails, unless <c>mayHaveGaps</c> lets the backup list that stream as missing.
     /// </summary>
     private AdminReply OpenCluster(string? only, bool mayHaveGaps) =>
         Open(onCopying => new ClusterBackup(system, streams) { Only = only, MayHaveGaps = mayHaveGaps, OnCopying = onCopying }.WriteAsync);

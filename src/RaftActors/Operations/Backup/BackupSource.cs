@@ -37,6 +37,7 @@ internal sealed class BackupSource(ActorSystem system, NodeEnvironment environme
     /// </summary>
     public Action<string?>? OnCopying { get; init; }
 
+    /// <summary>The time on the node's monotonic clock, for deadlines.</summary>
     private TimeSpan Now => environment.Clock.Now;
 
     /// <summary>
@@ -173,8 +174,9 @@ internal sealed class BackupSource(ActorSystem system, NodeEnvironment environme
     }
 
     /// <summary>
-    /// Describes the copy of a state on disk at an index as the contents of a backup, without entries. The member may have taken snapshots
-    /// and raised its version since the copy began, so those fields of its status are set back.
+    /// For a stream whose state is on disk: returns the contents of its backup, which are the snapshot with the copy of that state at an
+    /// index, and no entries. The member may have taken snapshots or moved to a newer state machine version since the copy began, so those
+    /// fields of its status are set back to the copy's.
     /// </summary>
     private async Task<Contents> OpenCopyAsync(RaftStream stream, SnapshotStorage storage, LogIndex index, CancellationToken cancellation)
     {
@@ -233,7 +235,7 @@ internal sealed class BackupSource(ActorSystem system, NodeEnvironment environme
 
     /// <summary>
     /// Returns the member's newest snapshot, if any, and the entries after it that the backup needs to cover an index. It waits until those
-    /// entries are decided and durable.
+    /// entries are durable and decided, which means that it is settled whether each is applied or skipped.
     /// </summary>
     private async Task<Contents> NewestContentsAsync(
         RaftStream stream, Lazy<SnapshotStorage> storage, LogIndex needed, CancellationToken cancellation)
@@ -251,8 +253,9 @@ internal sealed class BackupSource(ActorSystem system, NodeEnvironment environme
     }
 
     /// <summary>
-    /// Returns an index that covers every acknowledged write, confirmed by a quorum, after leasing the log that readers hold. It retries
-    /// for twice the client timeout, to outlast an election.
+    /// Returns an index that covers every acknowledged write, confirmed by a quorum. First it leases the commands that durable readers have
+    /// not processed yet, so that the member keeps them for the backup. It retries for twice the client timeout, to outlast an election,
+    /// and then throws. On a log-only member, it throws at once.
     /// </summary>
     private async Task<LogIndex> ReadIndexAsync(RaftStream stream, HeldLogExport[] heldLogs, CancellationToken cancellation)
     {

@@ -6,11 +6,15 @@ using RaftActors.Internal.Members;
 
 namespace RaftActors.Internal.Operations.Backup;
 
-/// <summary>Reads a catalog in a backup, and writes the one of a restored cluster.</summary>
+/// <summary>
+/// Reads a catalog in a backup, and builds its state for a restored cluster. A catalog is a stream that creates other streams, its tenants,
+/// and records which nodes run them.
+/// </summary>
 internal static class CatalogBackups
 {
     /// <summary>
-    /// Infers a tenant's catalog from its id and name, for backups of release 0.3.0, which did not record it; null if none fits.
+    /// Infers which catalog created a stream, from its id and its name of the form <c>catalog/tenant</c>; null if none fits. Backups of
+    /// release 0.3.0 did not record that.
     /// </summary>
     public static CatalogKey? GuessCatalog(StreamId id, string name) => Enumerable.Range(0, name.Length)
         .Where(at => name[at] == '/' && !string.IsNullOrWhiteSpace(name[..at]) && id != RaftSettings.IdOf(name))

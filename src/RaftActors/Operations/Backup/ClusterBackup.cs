@@ -12,7 +12,10 @@ namespace RaftActors.Internal.Operations.Backup;
 /// </remarks>
 internal sealed class ClusterBackup
 {
-    /// <summary>How long a backup that runs on a node waits for another node's answer. In a tool, how long it retries streams.</summary>
+    /// <summary>
+    /// How long a backup that runs on a node waits for another node's answer. A backup that runs in an operator's tool uses it as the time
+    /// for which it retries streams that cannot be copied.
+    /// </summary>
     private static readonly TimeSpan NodeTimeout = TimeSpan.FromSeconds(10);
 
     /// <summary>The pause before the streams that could not be copied are tried again. It doubles after each round.</summary>
@@ -21,7 +24,10 @@ internal sealed class ClusterBackup
     /// <summary>The limit of the doubling pause between rounds of retries.</summary>
     private static readonly TimeSpan LongestPause = TimeSpan.FromSeconds(2);
 
-    /// <summary>A copy that fails after this long has waited for a node or a quorum, so the survey of the cluster is repeated.</summary>
+    /// <summary>
+    /// If copying a stream fails only after this long, it has waited for a node or a quorum. The backup then asks the nodes again which
+    /// streams they run.
+    /// </summary>
     private static readonly TimeSpan SlowFailure = TimeSpan.FromSeconds(1);
 
     /// <summary>Knows which nodes run which streams, and fetches a stream from one of them.</summary>
@@ -33,7 +39,8 @@ internal sealed class ClusterBackup
     private readonly TimeSpan _retryTimeout;
 
     /// <summary>
-    /// The catalogs that this node runs, by which their tenants are recognized before a catalog is copied. Empty in a tool.
+    /// The catalogs that this node runs; empty in an operator's tool. They tell which streams a catalog has created (its tenants), so that
+    /// those are copied after their catalog.
     /// </summary>
     private readonly IReadOnlyList<CatalogKey> _localCatalogs;
 
@@ -44,13 +51,14 @@ internal sealed class ClusterBackup
     private readonly SortedDictionary<StreamId, WantedStream> _wanted = [];
 
     /// <summary>
-    /// The catalogs that have been copied. From then on, their copies say which tenants are wanted, and the survey does not.
+    /// The catalogs that have been copied into the backup. The streams that such a copy lists are the ones to back up, whatever the nodes
+    /// run by now, so that the catalog and its streams agree in the file.
     /// </summary>
     private readonly Dictionary<CatalogKey, WantedStream> _copiedCatalogs = [];
 
     /// <summary>
-    /// The sets of voters, as text, whose quorum was waited for in vain. Hundreds of streams may share one, and waiting for each would take
-    /// hours.
+    /// The sets of voters, as text such as "1,2,3", for whose quorum a copy has waited in vain. Other streams with the same voters are not
+    /// tried while they seem to lack a quorum too: hundreds may share one set, and waiting for each would take hours.
     /// </summary>
     private readonly HashSet<string> _withoutQuorum = new(StringComparer.Ordinal);
 
@@ -152,7 +160,10 @@ internal sealed class ClusterBackup
     /// <summary>The wanted streams that have this outcome so far, in the order of their ids.</summary>
     private IEnumerable<WantedStream> StreamsWith(Outcome outcome) => _wanted.Values.Where(s => s.Outcome == outcome);
 
-    /// <summary>Adds a stream to the wanted ones, unless the backup is of one other stream. That stream's catalog is wanted too.</summary>
+    /// <summary>
+    /// Adds a stream to those that belong in the backup, unless it is there already. If <see cref="Only"/> names one stream, just that
+    /// stream and its catalog are added.
+    /// </summary>
     private void AddIfWanted(WantedStream stream)
     {
         if (Only is null || Only == stream.Id.ToString() || $"{Only}/".StartsWith($"{stream.Name}/", StringComparison.Ordinal))
@@ -218,8 +229,9 @@ internal sealed class ClusterBackup
     }
 
     /// <summary>
-    /// After a catalog has been copied, makes the tenants that its copy lists the wanted ones, in place of those surveyed, and surveys any
-    /// new nodes that it names. Does nothing without a listing.
+    /// After a catalog has been copied, makes the streams that this copy lists (its tenants) the ones to back up, in place of those that
+    /// the nodes reported. If it names new nodes, the survey is repeated. Does nothing if <c>listing</c> is null, as for an ordinary
+    /// stream.
     /// </summary>
     private async Task AddTenantsAsync(WantedStream catalog, CatalogListing? listing, CancellationToken cancellation)
     {

@@ -18,7 +18,9 @@ namespace RaftActors.Internal.Operations.Backup;
 /// <param name="timeout">How long a node may be silent.</param>
 internal sealed class ClusterSurvey(ActorSystem system, RaftStreams? local, Address first, TimeSpan timeout)
 {
-    /// <summary>The nodes that have been logged as left out of the backup, so that each is logged once.</summary>
+    /// <summary>
+    /// The nodes that did not answer or belong to another cluster, and have been logged as left out, so that each is logged once.
+    /// </summary>
     private readonly HashSet<NodeId> _silent = [];
 
     /// <summary>The known addresses of the cluster's nodes, which the next survey asks.</summary>

@@ -15,8 +15,9 @@ namespace RaftActors.Internal.Operations.Backup;
 internal sealed class CommittedLog(ActorSystem system, string plugin, string persistenceId, LogIndex first, LogIndex last) : IDisposable
 {
     /// <summary>
-    /// The journal events that replaced earlier entries, each with the first index that it replaced; found by the first pass. Both numbers
-    /// ascend, because a truncation that reaches further back takes the place of earlier ones.
+    /// The journal events in which a later leader overwrote entries, each with its sequence number and the first index that it replaced.
+    /// The first pass finds them, so that the second leaves out the replaced entries. Both numbers ascend, because a truncation that
+    /// reaches further back takes the place of earlier ones.
     /// </summary>
     private readonly List<(long SequenceNr, LogIndex From)> _truncations = [];
 

@@ -87,7 +87,7 @@ internal static class NodeRestore
 
     /// <summary>
     /// Checks that the node's storage holds no other data, and returns the streams to write: all, except those that an interrupted run of
-    /// the same restore has already released.
+    /// the same restore has already completed. It throws if one of the streams already runs in this actor system.
     /// </summary>
     /// <exception cref="BackupException">The storage holds other data.</exception>
     private static async Task<Dictionary<StreamId, StreamRestore>> FindStreamsToWriteAsync(

@@ -14,7 +14,8 @@ internal sealed class RestorePlan
     private readonly Dictionary<StreamId, HeldStream> _chosen = [];
 
     /// <summary>
-    /// The streams that a file or a catalog reports as missing. Another file may still hold them, which <see cref="Missing"/> allows for.
+    /// The streams that a backup file reports as missing, or that a catalog lists without a copy. Another file may still hold one, so
+    /// <see cref="Missing"/> is this collection without the streams that were found.
     /// </summary>
     private readonly SortedDictionary<StreamId, MissingStream> _missing = [];
 
@@ -96,8 +97,8 @@ internal sealed class RestorePlan
         Missing.Count == 0 ? null : BackupException.Incomplete(Missing, Streams, "The other streams are intact.");
 
     /// <summary>
-    /// Chooses the newest copy of each stream. Among copies with one identity, the last term and index decide. Dates decide only between
-    /// identities, that is across a restore.
+    /// Chooses the newest copy of each stream among those in the backup files. Normally the last term and index decide. A restore gives a
+    /// stream a new identity and another log, so between copies with different identities the dates of the backups decide.
     /// </summary>
     private static HeldStream[] NewestOfEach(IEnumerable<HeldStream> copies) =>
     [
@@ -107,8 +108,9 @@ internal sealed class RestorePlan
     ];
 
     /// <summary>
-    /// Adds a catalog and its tenants to the plan, and removes their copies from <paramref name="rest"/>. Its listing loses the tenants
-    /// that are deleted or missing, and gains those that were created after it was copied.
+    /// Adds a catalog and the streams that it has created (its tenants) to the plan, and removes their copies from <paramref name="rest"/>,
+    /// the copies not handled yet. The catalog's listing loses the tenants that are deleted or missing, and gains those that were created
+    /// after it was copied.
     /// </summary>
     private void AddCatalog(HeldStream catalog, List<HeldStream> rest, HashSet<StreamId> deleted)
     {

@@ -12,7 +12,10 @@ namespace RaftActors.Internal.Operations.Backup;
 /// </summary>
 internal sealed class RestoredCatalog
 {
-    /// <summary>The catalog's new snapshot: the runtime's prefix, and the state that places its tenants on the new nodes.</summary>
+    /// <summary>
+    /// The bytes of the catalog's new snapshot: the runtime's own data, such as client sessions, followed by the catalog's state, which
+    /// places its streams on the new nodes.
+    /// </summary>
     private readonly byte[] _snapshot;
 
     /// <summary>Places the catalog's tenants on the new nodes, and builds the snapshot and the stream record with that placement.</summary>
@@ -45,7 +48,10 @@ internal sealed class RestoredCatalog
         };
     }
 
-    /// <summary>The stream record of the rebuilt catalog. Its backup id is a hash of those of the catalog and its tenants.</summary>
+    /// <summary>
+    /// The stream record that describes the rebuilt catalog. Its backup id is a hash of those of the catalog and its streams, so that nodes
+    /// which were given different files get different identities, and refuse each other.
+    /// </summary>
     public StreamBackup Backup { get; }
 
     /// <summary>The voters on which each of the catalog's tenants is placed in the new cluster.</summary>

@@ -61,6 +61,7 @@ internal sealed class SnapshotPins
     {
         private readonly TaskCompletionSource _released = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
+        /// <summary>The persistence id of the snapshots that must not be deleted while this pin exists.</summary>
         public string PersistenceId => persistenceId;
 
         /// <summary>Completes when the pin is disposed, which lets the deferred deletions proceed.</summary>

@@ -12,7 +12,10 @@ using RaftActors.Internal.Operations.Bootstrap;
 
 namespace RaftActors.Internal.Operations.Backup;
 
-/// <summary>Writes one stream of a backup into the storage of a new member. Entries keep their ids; a new epoch follows them.</summary>
+/// <summary>
+/// Writes one stream of a backup into the storage of a new member. Entries keep their terms and indexes. The member continues with a term
+/// and indexes far above them (a new epoch), so that it reuses none of the history that was lost.
+/// </summary>
 /// <remarks>
 /// Until the last write, the journal's founding record names <see cref="Unfinished"/> as its owner. A member refuses another node's
 /// journal, so an interrupted restore cannot be taken for a stream with less data, and the next restore knows that it may erase it.
@@ -24,7 +27,9 @@ internal sealed class StreamRestore(
     /// <summary>How many bytes of entries are collected before they are written to the journal.</summary>
     private const int WriteBytes = 1 << 20;
 
-    /// <summary>The random incarnation ID of the new member; never 0.</summary>
+    /// <summary>
+    /// The random incarnation ID of the new member, by which its peers tell this disk from any other with the same node id; never 0.
+    /// </summary>
     private readonly ulong _incarnation = BinaryPrimitives.ReadUInt64LittleEndian(RandomNumberGenerator.GetBytes(sizeof(ulong))) | 1;
 
     /// <summary>Joins the backup's small batches into larger ones, so that the journal gets fewer events.</summary>
@@ -72,11 +77,13 @@ internal sealed class StreamRestore(
     /// </summary>
     private NodeId Unfinished => new(node.Value == uint.MaxValue ? uint.MaxValue - 1 : uint.MaxValue);
 
+    /// <summary>The id under which the new member's events are stored in the node's journal.</summary>
     private string PersistenceId => PersistenceIds.Of(backup.Id, node);
 
     /// <summary>
-    /// The term and identity with which the restored member starts. The term begins a new epoch, and is the same on all nodes, so that none
-    /// deposes a leader. The first candidate then leaps to the term of its own date.
+    /// The term and stream identity with which the restored member starts. The term is derived from the backup's date, which puts it far
+    /// above the backup's terms (a new epoch). It is the same on all nodes, so that none deposes a leader. The first candidate then jumps
+    /// to the term of its own date.
     /// </summary>
     private TermState RestoredTermState =>
         new(Epochs.Begin(backup.TakenAt, backup.Term, backup.LastIndex), NodeId.None) { Identity = membership.Identity };
@@ -221,14 +228,15 @@ internal sealed class StreamRestore(
     }
 
     /// <summary>
-    /// The journal's founding record with the new cluster's members. Its owner is <see cref="Unfinished"/> until the restore is complete.
+    /// Creates the journal's founding record, which says which node owns the journal and with which members the stream began. The owner is
+    /// the placeholder <see cref="Unfinished"/> until the restore is complete, which keeps the member from starting.
     /// </summary>
     private Founding FoundingOf(NodeId owner) =>
         new(owner, new(membership.Members, default, membership.Quorum), IsExact: true, Joins: false);
 
     /// <summary>
     /// Copies a batch out of the reader's buffer. An entry with the old cluster's membership or identity, which is always alone in its
-    /// batch, becomes a no-op with the new identity.
+    /// batch, becomes a no-op with the new identity. That keeps the restored member from adopting the old members when it replays its log.
     /// </summary>
     private EntryBatch WithoutOldCluster(EntryBatch batch)
     {

@@ -17,14 +17,18 @@ internal sealed class StreamScan(StreamBackup backup)
     private const int StateStartSize = 64;
 
     /// <summary>
-    /// A snapshot whose runtime prefix is larger is not a catalog's, because a catalog has no timers, idempotency keys or readers.
+    /// The most bytes of the runtime's own data that may precede the state in a catalog's snapshot. A snapshot with more is not a
+    /// catalog's, because a catalog has no timers, idempotency keys or readers, so the scan stops collecting it.
     /// </summary>
     private const int MaxPrefixBytes = 1 << 20;
 
     /// <summary>The entries after the snapshot that look like a catalog's commands, which are replayed at the stream's end.</summary>
     private readonly List<(LogIndex Index, byte[] Data)> _commands = [];
 
-    /// <summary>The log rules, such as skip decisions, among the entries of a possible catalog.</summary>
+    /// <summary>
+    /// The log rules, such as decisions to skip an entry, that were found in the entries while the stream may be a catalog. The replay of
+    /// the catalog needs them to leave out the skipped commands.
+    /// </summary>
     private readonly List<LogRules> _rules = [];
 
     /// <summary>The stream's snapshot so far, collected only while the stream may be a catalog.</summary>

@@ -3,7 +3,7 @@ using RaftActors.Internal.Diagnostics;
 
 namespace RaftActors.Internal.Operations.Backup;
 
-/// <summary>A replica that a backup may copy its stream from.</summary>
+/// <summary>A replica whose node has answered a backup's survey of the cluster, so that the backup may copy the stream from it.</summary>
 /// <param name="Report">Its status.</param>
 /// <param name="Address">Where its node answered; null for this node.</param>
 internal sealed record SurveyedReplica(MemberReport Report, Address? Address)
@@ -17,6 +17,7 @@ internal sealed record SurveyedReplica(MemberReport Report, Address? Address)
     /// <summary>The ids of the stream's voters as text, by which streams with the same voters are recognized.</summary>
     public string Voters => string.Join(',', Report.Membership.Voters ?? []);
 
+    /// <summary>True if the replica is a log-only member, which refuses to be backed up.</summary>
     public bool IsLogOnly => Report.Membership.KindOf(Report.NodeId) == MemberKind.LogOnly;
 
     /// <summary>

@@ -1,8 +1,9 @@
 namespace RaftActors.Internal.Operations.BackupFolder;
 
 /// <summary>
-/// What a backup folder holds of a stream: all entries of a range, and the newest whole backup within it. It is stored as JSON, so the
-/// names of its properties are part of the format.
+/// What a backup folder holds of a stream: a range of entries without a gap, and the newest whole backup (a copy of the stream's complete
+/// state) within it. A restore loads that backup and replays the later entries. It is stored as JSON, so the names of its properties are
+/// part of the format.
 /// </summary>
 /// <param name="Start">The index before the first entry.</param>
 /// <param name="End">The index of the last entry.</param>
@@ -13,7 +14,9 @@ internal sealed record Chain(long Start, long End, Chain.WholeBackup? Whole, lon
     /// <summary>True if the two ranges of entries overlap or adjoin, so that their union has no gap.</summary>
     public bool Touches(Chain other) => Start <= other.End && other.Start <= End;
 
-    /// <summary>Returns the union with a chain that <see cref="Touches"/> this one, with the newer of their whole backups.</summary>
+    /// <summary>
+    /// Joins this range of saved entries with one that overlaps or adjoins it. The result keeps the newer of their whole backups.
+    /// </summary>
     public Chain Merge(Chain other)
     {
         Chain withNewerWhole = RankOf(other).CompareTo(RankOf(this)) > 0 ? other : this;

@@ -8,7 +8,9 @@ namespace RaftActors.Internal.Operations.BackupFolder;
 /// <remarks>Every method that lists a folder blocks, and finds nothing in one that does not exist.</remarks>
 internal static partial class FolderLayout
 {
-    /// <summary>The name of the subfolder in which a node keeps its whole backups.</summary>
+    /// <summary>
+    /// The name of the subfolder in which a node keeps its whole backups, each of which is the complete state of one stream.
+    /// </summary>
     public const string Wholes = "whole";
 
     /// <summary>The format of the UTC times in the names of files and folders.</summary>
@@ -17,7 +19,10 @@ internal static partial class FolderLayout
     /// <summary>A unique name for a new folder of a node.</summary>
     public static string NewNode(NodeId node) => $"node-{node}-{RandomSuffix()}";
 
-    /// <summary>A unique name for the folder of a new series of log files, from its counter and its start in Unix milliseconds.</summary>
+    /// <summary>
+    /// A unique name for the folder of a new series of consecutively numbered log files, from the series' counter within its node's folder
+    /// and its start in Unix milliseconds.
+    /// </summary>
     public static string NewSeries(int counter, long time) =>
         FormattableString.Invariant($"log-{counter:D6}-{Format(time)}-{RandomSuffix()}");
 
@@ -31,10 +36,16 @@ internal static partial class FolderLayout
     /// <summary>A unique temporary name for a file that is still being written.</summary>
     public static string NewPartial() => $".{RandomSuffix()}.partial";
 
-    /// <summary>A unique name for the file with which a restore that begins at this time suspends the retention.</summary>
+    /// <summary>
+    /// A unique name for a hold file. A restore that begins at this time, in Unix milliseconds, creates that file to keep the nodes from
+    /// deleting expired backups while it reads them.
+    /// </summary>
     public static string NewHold(long time) => $"restore-{Format(time)}-{RandomSuffix()}.hold";
 
-    /// <summary>A unique name for the file with which a node records that it was restored to this moment.</summary>
+    /// <summary>
+    /// A unique name for the file with which a node records that it was restored to this moment, in Unix milliseconds. That receipt keeps
+    /// the node from repeating the restore after it has lost its disk.
+    /// </summary>
     public static string NewReceipt(long moment) => $"restored-{Format(moment)}-{RandomSuffix()}.json";
 
     /// <summary>
@@ -111,7 +122,10 @@ internal static partial class FolderLayout
         where time is not null
         select (Path.Combine(root, name.Value), time.Value);
 
-    /// <summary>The files with which nodes have noted that they were restored to a moment.</summary>
+    /// <summary>
+    /// Lists the paths of the receipts for a moment in Unix milliseconds: the files with which nodes have recorded that they were restored
+    /// to that moment.
+    /// </summary>
     public static IEnumerable<string> ReceiptsIn(string root, long moment) =>
         Find(root, ReceiptName()).Where(name => Time(name, 1) == moment).Select(name => Path.Combine(root, name.Value));
 
@@ -168,11 +182,15 @@ internal static partial class FolderLayout
     [GeneratedRegex(@"^\.[0-9a-f]{8}\.partial$", RegexOptions.None, Timeout.Infinite)]
     private static partial Regex PartialName();
 
-    /// <summary>Matches the name of a running restore's hold file, and captures when the restore began.</summary>
+    /// <summary>
+    /// Matches the name of a hold file, with which a running restore keeps backups from expiring, and captures when it began.
+    /// </summary>
     [GeneratedRegex(@"^restore-([0-9TZ]{19})-[0-9a-f]{8}\.hold$", RegexOptions.None, Timeout.Infinite)]
     private static partial Regex HoldName();
 
-    /// <summary>Matches the name of a restore's receipt, and captures the moment that was restored.</summary>
+    /// <summary>
+    /// Matches the name of a receipt, the file with which a node records a completed restore, and captures the restored moment.
+    /// </summary>
     [GeneratedRegex(@"^restored-([0-9TZ]{19})-[0-9a-f]{8}\.json$", RegexOptions.None, Timeout.Infinite)]
     private static partial Regex ReceiptName();
 }

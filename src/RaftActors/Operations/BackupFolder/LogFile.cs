@@ -54,7 +54,10 @@ internal static class LogFile
         return bytes;
     }
 
-    /// <summary>Encodes and compresses consecutive entries, with the marks that date them, as one run of a log file.</summary>
+    /// <summary>
+    /// Encodes and compresses consecutive entries of one stream, with the marks that say when they were committed. The result is a run, the
+    /// unit in which a log file of the backup folder stores entries.
+    /// </summary>
     /// <returns>The run's description for the header, and its bytes.</returns>
     public static (StreamRow.Run Run, byte[] Bytes) Encode(List<CommitMark> marks, List<EntryBatch> batches)
     {
@@ -139,7 +142,8 @@ internal static class LogFile
     }
 
     /// <summary>
-    /// Verifies the checksums of a log file's runs one by one, and yields the length of each, so that the caller sets the pace. It blocks.
+    /// Verifies the checksums of a log file's runs (its compressed blocks of entries) one by one, and yields the bytes of each, so that the
+    /// caller sets the pace. It blocks.
     /// </summary>
     /// <exception cref="InvalidDataException">One has a wrong checksum.</exception>
     public static IEnumerable<int> CheckRuns(string path, StoredHeader stored)
@@ -155,7 +159,10 @@ internal static class LogFile
         }
     }
 
-    /// <summary>Reads, verifies and decodes the run at an offset of a log file: its commit marks and its entries.</summary>
+    /// <summary>
+    /// Reads, verifies and decodes one run, the compressed block of entries at an offset of a log file. It returns the entries, and the
+    /// marks that say when they were committed.
+    /// </summary>
     /// <exception cref="BackupException">It names the file if that is missing or damaged.</exception>
     public static async Task<(List<CommitMark> Marks, List<EntryBatch> Batches)> ReadRunAsync(
         string path, long offset, StreamRow.Run run, CancellationToken cancellation)

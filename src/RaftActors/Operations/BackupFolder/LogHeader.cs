@@ -21,10 +21,15 @@ internal sealed record LogHeader
     /// </summary>
     public required string[] Peers { get; init; }
 
-    /// <summary>The rows of all the node's streams in the first file of a series, and of those that have changed in later files.</summary>
+    /// <summary>
+    /// The rows, each of which says what the folder holds of one stream. The first file of a series has one for each of the node's streams,
+    /// and later files have only those that have changed.
+    /// </summary>
     public required StreamRow[] Streams { get; init; }
 
-    /// <summary>The streams that the node has stopped since the previous file; null for none.</summary>
+    /// <summary>
+    /// The streams that the node has stopped since its previous log file, whose earlier rows therefore no longer hold; null for none.
+    /// </summary>
     public StreamKey[]? Stopped { get; init; }
 
     /// <summary>

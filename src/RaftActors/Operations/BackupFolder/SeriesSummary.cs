@@ -14,7 +14,9 @@ internal static class SeriesSummary
     /// <summary>The Zstandard level of a summary.</summary>
     private const int CompressionLevel = 3;
 
-    /// <summary>The path of the summary file in a series' folder.</summary>
+    /// <summary>
+    /// The path of the summary of a series of log files, which repeats all their headers, given the folder of that series.
+    /// </summary>
     public static string PathIn(string series) => Path.Combine(series, "headers.json.zst");
 
     /// <summary>Reads the headers of a series' log files, and returns the bytes of their summary. Unreadable files are left out.</summary>

@@ -6,7 +6,9 @@ namespace RaftActors.Internal.Operations.BackupFolder;
 /// <param name="Length">The length of the file.</param>
 internal sealed record StoredHeader(LogHeader Header, long RunsAt, long Length)
 {
-    /// <summary>Lists the runs of entries in the order of the file, each with its stream and its offset in bytes.</summary>
+    /// <summary>
+    /// Lists the log file's runs (its compressed blocks of entries) in order, each with its stream and its offset in bytes.
+    /// </summary>
     public IEnumerable<(StreamKey Stream, StreamRow.Run Run, long Offset)> Runs()
     {
         long offset = RunsAt;

@@ -44,33 +44,42 @@ internal sealed record StreamRow
     public long Durable { get; init; }
 
     /// <summary>
-    /// The term of the leader that the writing member is up to date with; otherwise 0. Nodes recognize their cluster by it, and only a row
-    /// with a term can confirm that nothing else has been committed.
+    /// The term of the leader that the writing member is up to date with; otherwise 0. Nodes recognize the folders of their own cluster by
+    /// it. Only from a row with a term may a restore conclude that nothing was committed after the saved entries.
     /// </summary>
     public long Term { get; init; }
 
-    /// <summary>How many milliseconds after its leader the writing member may learn of a commit; 0 unless it is a follower.</summary>
+    /// <summary>
+    /// How many milliseconds after its leader the writing member may learn of a commit; 0 unless it is a follower. A restore subtracts it
+    /// from the file's time, to learn until when the saved entries are certainly complete.
+    /// </summary>
     public int Slack { get; init; }
 
     /// <summary>
-    /// Set if the member has committed entries after the chain's end: they were committed after this time in Unix milliseconds, or at an
-    /// unknown time if it is 0. Null if the chain has all its entries.
+    /// Set if the member has committed entries that the folder does not hold yet: they were committed after this time in Unix milliseconds,
+    /// or at an unknown time if it is 0. Null if the folder has all its entries.
     /// </summary>
     public long? BehindSince { get; init; }
 
-    /// <summary>True if the node has claimed the stream's next whole backup, so that the other nodes do not take it too.</summary>
+    /// <summary>
+    /// True if the node is taking the stream's next whole backup (a copy of its complete state), or is about to, so that the other nodes do
+    /// not take it too.
+    /// </summary>
     public bool IsCopying { get; init; }
 
-    /// <summary>The runs of the stream's entries that this file holds; null for none.</summary>
+    /// <summary>Describes the compressed blocks of the stream's entries (runs) that this log file holds, in order; null for none.</summary>
     public Run[]? Runs { get; init; }
 
     /// <summary>
-    /// The entries up to the chain's end that the log has decided to skip; null for none. A restore skips them even if it ends before the
-    /// decision.
+    /// The saved entries that the stream has decided to skip instead of applying them; null for none. A restore skips them even if it ends
+    /// before the later entry that holds the decision.
     /// </summary>
     public Skip[]? Skips { get; init; }
 
-    /// <summary>The migrations among the entries in this file; null for none.</summary>
+    /// <summary>
+    /// The entries in this log file that migrate the state to a new schema or version; null for none. A restore learns from them which
+    /// migrations it undoes, without reading the entries.
+    /// </summary>
     public Migration[]? Migrations { get; init; }
 
     /// <summary>Returns the row without its runs, skips and migrations, which concern only its own file.</summary>

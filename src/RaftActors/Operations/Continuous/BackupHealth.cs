@@ -10,7 +10,8 @@ namespace RaftActors.Internal.Operations.Continuous;
 internal sealed class BackupHealth(string folder, RaftClock clock, ILoggingAdapter log)
 {
     /// <summary>
-    /// The most recent data that may be lost together with all disks. Backups that lag further are reported as a problem.
+    /// How far the backups may lag behind, and so how many seconds of writes may be lost together with all disks. A longer lag, or a folder
+    /// that does not answer for longer, is reported as a problem.
     /// </summary>
     private static readonly TimeSpan MaxAge = TimeSpan.FromSeconds(10);
 

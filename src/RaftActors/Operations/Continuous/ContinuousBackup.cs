@@ -29,14 +29,18 @@ internal sealed class ContinuousBackup
     /// <summary>The pause between two rounds of the backup loop, unless a backlog of entries waits or the folder fails.</summary>
     private static readonly TimeSpan Tick = TimeSpan.FromMilliseconds(500);
 
-    /// <summary>How often the node reads what the others have saved while no entries are due, and retries a folder that fails.</summary>
+    /// <summary>
+    /// How often the node reads from the backup folder what the other nodes have saved, while it has nothing to save itself. It is also the
+    /// pause before a folder that has failed is tried again.
+    /// </summary>
     private static readonly TimeSpan FolderReadInterval = TimeSpan.FromSeconds(3);
 
     /// <summary>An idle node writes a file this often, so that a restore can tell an idle stream from files that are missing.</summary>
     private static readonly TimeSpan IdleInterval = TimeSpan.FromMinutes(1);
 
     /// <summary>
-    /// A node that has claimed a whole backup writes a log file this often, to show the others that its claim still holds.
+    /// A node that has announced that it takes a whole backup (a stream's complete state) writes a log file this often. That shows the
+    /// other nodes that it is still alive, so that they do not take the same backup.
     /// </summary>
     private static readonly TimeSpan CopyingInterval = TimeSpan.FromSeconds(10);
 
@@ -44,7 +48,8 @@ internal sealed class ContinuousBackup
     private static readonly TimeSpan LeaderlessInterval = TimeSpan.FromSeconds(5);
 
     /// <summary>
-    /// How long the first log file waits for the declared streams to start. The node recognizes its own folder by their incarnations.
+    /// How long after its start a node waits for its declared streams before it writes its first log file. It needs their incarnation IDs,
+    /// which identify its disk, to recognize the subfolder that it wrote before the restart.
     /// </summary>
     private static readonly TimeSpan StartTimeout = TimeSpan.FromSeconds(30);
 
@@ -58,10 +63,14 @@ internal sealed class ContinuousBackup
     private readonly ILoggingAdapter _log;
     private readonly BackupHealth _health;
 
-    /// <summary>What the nodes of the cluster have saved, according to their latest log files.</summary>
+    /// <summary>
+    /// What the nodes of the cluster have saved, according to their latest log files. This node need not save that again.
+    /// </summary>
     private readonly FolderView _view;
 
-    /// <summary>Takes the whole backups that this node has claimed, in the background.</summary>
+    /// <summary>
+    /// Takes this node's whole backups in the background: copies of a stream's complete state, from which restores start.
+    /// </summary>
     private readonly WholeBackups _wholes;
 
     /// <summary>The streams that this node should run but does not, and which its log files keep listing.</summary>
@@ -77,7 +86,8 @@ internal sealed class ContinuousBackup
     private readonly (long Date, TimeSpan Now) _started;
 
     /// <summary>
-    /// The bytes in the <see cref="BackupTail"/>s of all streams. The tails share this counter to observe one memory limit.
+    /// The total bytes of the committed entries that all streams keep in memory until they are saved. Every <see cref="BackupTail"/> of the
+    /// node updates this counter, so that they share one memory limit.
     /// </summary>
     private readonly StrongBox<long> _tailBytes = new();
 
@@ -91,7 +101,8 @@ internal sealed class ContinuousBackup
     private readonly List<StreamBackups> _streams = [];
 
     /// <summary>
-    /// The paths of the whole backups whose existence has been checked during the current series, so that each is checked once.
+    /// The paths of the whole backups whose files have been checked for existence. It is cleared whenever a new series (a folder of log
+    /// files) begins, so that each file is checked once in a series, and not in every round.
     /// </summary>
     private readonly HashSet<string> _checkedWholes = [];
 
@@ -119,15 +130,20 @@ internal sealed class ContinuousBackup
     private TimeSpan _folderReadAt;
 
     /// <summary>
-    /// Set when a restore has placed a new hold in the folder, until the next log file shows it that this cluster still runs.
+    /// Set when a restore has placed a new hold file in the backup folder, and cleared when this node has written its next log file. It
+    /// makes the node write that file at once, by which the restore sees that this cluster still runs.
     /// </summary>
     private bool _mustAnswerHold;
 
-    /// <summary>Set when a round has thrown, until a log file has been written again.</summary>
+    /// <summary>
+    /// True from a round that has thrown until a log file has been written again. Meanwhile the loop retries more slowly, and starts no
+    /// whole backups or audits.
+    /// </summary>
     private bool _hasFailed;
 
     /// <summary>
-    /// True if the latest failed round found the disk full or low on space. Files then expire although none can be added.
+    /// True if the latest failed round found the disk full or low on space. Expired backup files are then still deleted, to free space,
+    /// whereas any other failure suspends their deletion.
     /// </summary>
     private bool _isDiskFull;
 
@@ -149,7 +165,10 @@ internal sealed class ContinuousBackup
         _loop = Task.Run(RunAsync);
     }
 
-    /// <inheritdoc cref="FolderView.Foreign"/>
+    /// <summary>
+    /// The names of the node folders in the backup folder that are not known to be this cluster's, such as those of the cluster that it was
+    /// restored from. This cluster's retention does not delete their files.
+    /// </summary>
     public string[] ForeignFolders => _view.Foreign;
 
     /// <summary>The time on the node's monotonic clock, for intervals.</summary>
@@ -362,7 +381,10 @@ internal sealed class ContinuousBackup
         return bytes >= Math.Min(maxBytes, MaxStreamBytes);
     }
 
-    /// <summary>Builds the header of the next log file from the rows of the running streams, and those of the dormant ones.</summary>
+    /// <summary>
+    /// Builds the header of the next log file, with a row for each of the given streams. It adds the rows of the dormant streams, which
+    /// should run here but do not, so that they are not taken for deleted. The writer fills in the file's number.
+    /// </summary>
     private LogHeader NewHeader(long time, IEnumerable<StreamRow> rows, bool beginsSeries) => new()
     {
         Number = 0,
@@ -375,8 +397,8 @@ internal sealed class ContinuousBackup
     };
 
     /// <summary>
-    /// Reads the other nodes' new log files, checks for lost files, and brings each stream's chain up to date with the folder. It blocks,
-    /// so it runs on a thread of its own.
+    /// Reads the other nodes' new log files, checks for lost files, and tells each stream which of its entries the folder already holds. It
+    /// blocks, so it runs on a thread of its own.
     /// </summary>
     /// <returns>The writer for this node's folder.</returns>
     private SeriesWriter ReadFolder(List<StreamBackups> streams, TimeSpan now, bool isFinal)

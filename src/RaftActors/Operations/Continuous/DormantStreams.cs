@@ -8,19 +8,25 @@ namespace RaftActors.Internal.Operations.Continuous;
 /// </summary>
 internal sealed class DormantStreams(RaftStreams node)
 {
-    /// <summary>The row to list for each dormant stream, by stream id.</summary>
+    /// <summary>
+    /// By stream id: the row with which the node's log files keep listing each stream that should run here but does not, so that it is not
+    /// taken for deleted.
+    /// </summary>
     private readonly Dictionary<uint, StreamRow> _rows = [];
 
-    /// <summary>The ids of the streams that have become dormant since the last log file, which the next file has to list.</summary>
+    /// <summary>
+    /// The ids of the streams that were added since the last log file, as not running although they should. The next file has to list their
+    /// rows.
+    /// </summary>
     private readonly HashSet<uint> _unwritten = [];
 
     /// <summary>The keys that the node has stopped listing since the last log file, which the next file reports as stopped.</summary>
     private readonly HashSet<StreamKey> _stopped = [];
 
-    /// <summary>The keys of the dormant streams, whose backups the retention must keep.</summary>
+    /// <summary>The keys of the streams that should run here but do not, whose backups must not be deleted as unused.</summary>
     public IEnumerable<StreamKey> Keys => _rows.Values.Select(row => row.Key);
 
-    /// <inheritdoc cref="LogHeader.Stopped"/>
+    /// <summary>The streams that the next log file reports as stopped, because the node no longer lists them.</summary>
     public IEnumerable<StreamKey> Stopped => _stopped;
 
     /// <summary>Keeps listing a stream that does not run now, with a row that promises nothing: no term, and no whole backup.</summary>
@@ -60,7 +66,8 @@ internal sealed class DormantStreams(RaftStreams node)
     }
 
     /// <summary>
-    /// The rows of dormant streams for the next log file: all if it begins a series, and otherwise those not yet written.
+    /// Returns the rows that the next log file needs for the streams that should run here but do not: all of them if the file begins a
+    /// series, and otherwise those not yet written.
     /// </summary>
     /// <param name="beginsSeries">True if the file is the first of a series.</param>
     public IEnumerable<StreamRow> NextRows(bool beginsSeries) => _rows.Values.Where(row => beginsSeries || _unwritten.Contains(row.Key.Id));

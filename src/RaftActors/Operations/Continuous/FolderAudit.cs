@@ -21,7 +21,10 @@ internal sealed class FolderAudit : IDisposable
     /// <summary>The files that this pass checks: the whole backups, and then the log files. They are listed as the pass proceeds.</summary>
     private readonly IEnumerator<AuditedFile> _files;
 
-    /// <summary>The progress through the current file: each move checks one more part, and yields its bytes. Null between files.</summary>
+    /// <summary>
+    /// The progress through the file that is being verified: each move checks one more part, and yields its size in bytes. Null between
+    /// files.
+    /// </summary>
     private IEnumerator<int>? _reading;
 
     /// <summary>Prepares a pass. No file is read before the first <see cref="Step"/>.</summary>

@@ -18,13 +18,18 @@ internal sealed class FolderAudits(BackupSettings settings, RaftClock clock, ILo
     /// <summary>The pause between two steps of an audit, each of which reads a few megabytes.</summary>
     private static readonly TimeSpan StepInterval = TimeSpan.FromSeconds(1);
 
-    /// <summary>The longest time between the node's start and its first audit.</summary>
+    /// <summary>
+    /// How long after the node's start it first rereads its backup files to find damage. A shorter series interval takes its place.
+    /// </summary>
     private static readonly TimeSpan StartDelay = TimeSpan.FromMinutes(1);
 
     /// <summary>The files known to be damaged, by path. One is removed when it is gone, or a complete pass no longer reports it.</summary>
     private readonly SortedDictionary<string, FolderAudit.Damage> _damaged = new(StringComparer.Ordinal);
 
-    /// <summary>The paths of the damaged files that the current pass has reported so far.</summary>
+    /// <summary>
+    /// The paths of the damaged files that the current pass over the backup files has reported so far. At its end, damage that it has not
+    /// found again is forgotten.
+    /// </summary>
     private readonly HashSet<string> _foundInPass = [];
 
     /// <summary>The step that runs on its own thread, until its result has been processed; null between steps.</summary>
@@ -96,8 +101,8 @@ internal sealed class FolderAudits(BackupSettings settings, RaftClock clock, ILo
     public void End() => _ = (_step ?? Task.CompletedTask).ContinueWith(_ => _pass?.Dispose(), TaskScheduler.Default);
 
     /// <summary>
-    /// Logs newly found damage, makes the affected streams distrust their whole backups up to that file's time, and schedules the next
-    /// step.
+    /// Handles the result of one audit step: logs newly found damage, and schedules the next step or pass. The affected streams stop
+    /// relying on their whole backups up to the damaged file's time, and so take new ones.
     /// </summary>
     private void OnStepEnded(StepResult result, List<StreamBackups> streams)
     {

@@ -22,11 +22,15 @@ internal sealed class FolderMemo(string? stateDirectory, string folder)
     /// </summary>
     private bool _hasFound;
 
-    /// <summary>True once this process has written a log file to the folder.</summary>
+    /// <summary>
+    /// True once this process has written a log file to the folder. Only then can it tell a folder that was emptied from a missing mount,
+    /// by the size of the file system.
+    /// </summary>
     private bool _hasWritten;
 
     /// <summary>
-    /// The total size of the folder's file system at the last <see cref="OnWritten"/>, by which it is recognized; null if unknown.
+    /// The total size in bytes of the backup folder's file system at the last <see cref="OnWritten"/>; null if unknown. If the folder is
+    /// later found empty on a file system of another size, its mount is taken to be missing.
     /// </summary>
     private long? _diskBytes;
 

@@ -16,7 +16,10 @@ internal sealed class FolderView(string root, long started)
     /// <summary>The names of the node folders that are known to belong to this cluster.</summary>
     private readonly SortedSet<string> _ours = new(StringComparer.Ordinal);
 
-    /// <summary>The paths of the restores' hold files that the last <see cref="HasNewHold"/> has seen.</summary>
+    /// <summary>
+    /// The paths of the hold files that the last <see cref="HasNewHold"/> has seen. Each running restore creates one, so a path that is not
+    /// among these means that a restore has begun.
+    /// </summary>
     private string[] _holds = [];
 
     /// <summary>
@@ -72,7 +75,9 @@ internal sealed class FolderView(string root, long started)
     public bool HasSuccessorOf(WholeFile whole) => Cluster.SelectMany(node => FolderLayout.WholesIn(Path.Combine(root, node.Name)))
         .Any(other => other.Key == whole.Key && (other.Index, other.Time).CompareTo((whole.Index, whole.Time)) > 0);
 
-    /// <summary>The chain that each node folder, of any cluster, reports for a stream; null for a folder that does not list it.</summary>
+    /// <summary>
+    /// The range of saved entries that each node folder, of any cluster, reports for a stream; null for a folder that does not list it.
+    /// </summary>
     public IEnumerable<Chain?> ChainsOf(StreamKey key) => _nodes.Values.Select(node => node.Rows.GetValueOrDefault(key)?.Chain);
 
     /// <summary>

@@ -9,12 +9,14 @@ namespace RaftActors.Internal.Operations.Continuous;
 internal static partial class LoggedMigrations
 {
     /// <summary>
-    /// How many bytes of SQL before a <see cref="LiteralValues"/> are matched against <see cref="HistoryRow"/>, for the column names.
+    /// How many bytes of SQL before the text <c>VALUES ('</c> are examined to recognize an insert into EF Core's migration history. They
+    /// have to include the names of its columns.
     /// </summary>
     private const int BytesBefore = 64;
 
     /// <summary>
-    /// How many bytes of SQL from a <see cref="LiteralValues"/> on are matched against <see cref="HistoryRow"/>, for the migration's ID.
+    /// How many bytes of SQL from the text <c>VALUES ('</c> on are examined to recognize an insert into EF Core's migration history. They
+    /// have to include the migration's ID.
     /// </summary>
     private const int BytesAfter = 256;
 
@@ -25,7 +27,8 @@ internal static partial class LoggedMigrations
     private static ReadOnlySpan<byte> LiteralValues => "VALUES ('"u8;
 
     /// <summary>
-    /// Finds the migrations in a batch: those of EF Core in a stream of SQL, and otherwise a raise of the state machine version.
+    /// Finds the entries of a batch that migrate the state: in a stream of SQL, those that apply a migration of EF Core, and in any other
+    /// stream, one that raises the state machine version.
     /// </summary>
     /// <param name="batch">The entries.</param>
     /// <param name="hasSql">True if the stream's commands hold SQL in UTF-8.</param>

@@ -20,8 +20,9 @@ internal sealed class LostDataCheck(RaftStreams node, StreamDefinition member, s
     private static readonly TimeSpan FolderTimeout = TimeSpan.FromSeconds(5);
 
     /// <summary>
-    /// The rows of the declared streams in each node's backups; an empty array for a node whose files are damaged. They are read
-    /// successfully only once, so that a mount which fails later does not lift a veto.
+    /// For each node folder in the backup folder: the rows of the streams that it lists, without tenants of catalogs; an empty array if its
+    /// files are damaged. Null before the first check. A successful read is kept, so that a mount which fails later cannot make the backups
+    /// look absent, and let the member found an empty stream.
     /// </summary>
     private Task<StreamRow[][]>? _backups;
 
@@ -87,8 +88,8 @@ internal sealed class LostDataCheck(RaftStreams node, StreamDefinition member, s
     }
 
     /// <summary>
-    /// True if some node's backups list a stream that is declared here, and the journal holds none of their streams. Unreadable backups
-    /// count the same way if the journal holds no known stream at all.
+    /// True if this node has lost its data: some node's backups list a stream that is declared here, and this node's journal holds none of
+    /// the streams that those backups list. Unreadable backups count the same way if the journal holds no known stream at all.
     /// </summary>
     private async Task<bool> LacksAnyOfAsync(StreamRow[][] backups)
     {

@@ -2,10 +2,15 @@ using RaftActors.Internal.Operations.BackupFolder;
 
 namespace RaftActors.Internal.Operations.Continuous;
 
-/// <summary>Follows the log files of one node, and keeps its latest row for each stream.</summary>
+/// <summary>
+/// Follows the log files that one node writes to the backup folder, and keeps that node's latest row for each stream. A row says which of
+/// the stream's entries are saved, so other nodes learn from it what they need not save.
+/// </summary>
 internal sealed class NodeRows(string folder, NodeId node)
 {
-    /// <summary>The name of the series that the latest file was read from; null before the first.</summary>
+    /// <summary>
+    /// The name of the series (a folder of numbered log files) that the latest file was read from; null before the first.
+    /// </summary>
     private string? _series;
 
     /// <summary>The number of the next log file to read in <see cref="_series"/>.</summary>
@@ -14,6 +19,7 @@ internal sealed class NodeRows(string folder, NodeId node)
     /// <summary>The name of the node's folder within the backup folder.</summary>
     public string Name { get; } = Path.GetFileName(folder);
 
+    /// <summary>The node that writes this folder.</summary>
     public NodeId Node => node;
 
     /// <summary>The header of the node's latest log file; null if none could be read.</summary>

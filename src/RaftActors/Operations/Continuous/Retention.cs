@@ -17,7 +17,10 @@ namespace RaftActors.Internal.Operations.Continuous;
 internal sealed class Retention(
     BackupSettings settings, string[] nodes, string[] members, HashSet<StreamKey> running, HashSet<string> intact)
 {
-    /// <summary>A restore's hold file that is older than this is deleted, because that restore must have been killed.</summary>
+    /// <summary>
+    /// A running restore keeps backups from expiring with a hold file. One that is older than this is deleted, because its restore must
+    /// have been killed.
+    /// </summary>
     private static readonly TimeSpan MaxHold = TimeSpan.FromDays(1);
 
     /// <summary>Deletes the expired whole backups and log files, and then the empty folders of former members. It blocks.</summary>
@@ -52,7 +55,8 @@ internal sealed class Retention(
     private static LogHeader? HeaderOf(string series, int number) => LogFile.TryReadHeader(series, number)?.Header;
 
     /// <summary>
-    /// The streams that the first log files of these series list; null if a series has files, but its first is unreadable.
+    /// Returns the streams that existed when these series of log files began, as the first file of each lists them. Null if that is not
+    /// known, because a series has files, but its first is missing or damaged.
     /// </summary>
     private static HashSet<StreamKey>? StreamsListedIn(IEnumerable<string> series)
     {

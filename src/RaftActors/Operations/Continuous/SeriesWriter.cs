@@ -10,7 +10,10 @@ namespace RaftActors.Internal.Operations.Continuous;
 /// <param name="resources">The node's own disks.</param>
 internal sealed class SeriesWriter(BackupSettings settings, string name, NodeResources resources)
 {
-    /// <summary>The most log files in one series. It is limited because a node that starts reads the newest series of every node.</summary>
+    /// <summary>
+    /// The most log files in one series, which is a folder whose first file lists all streams. It is limited because a node that starts
+    /// reads the whole newest series of every node.
+    /// </summary>
     private const int MaxFiles = 512;
 
     /// <summary>
@@ -30,7 +33,10 @@ internal sealed class SeriesWriter(BackupSettings settings, string name, NodeRes
     /// </summary>
     private LogHeader.Series? _previous;
 
-    /// <summary>The counter in the name of the latest series; null until the first write has read it from the folder.</summary>
+    /// <summary>
+    /// The counter in the name of the latest folder of log files (series), such as 7 in <c>log-000007-...</c>; the next gets one more. Null
+    /// until the first write has read it from the node's folder.
+    /// </summary>
     private int? _seriesCounter;
 
     /// <summary>True if the latest series may get another file. False at first, and after a failed write or a lost file.</summary>

@@ -47,7 +47,10 @@ internal sealed class StreamBackups(
     /// </summary>
     private static readonly TimeSpan LocksDelay = TimeSpan.FromSeconds(62);
 
-    /// <summary>How long a follower waits for the leader to claim a needed whole backup, before it takes that backup itself.</summary>
+    /// <summary>
+    /// How long a follower waits for the leader to announce a needed whole backup (a copy of the stream's complete state), before it takes
+    /// that backup itself.
+    /// </summary>
     private static readonly TimeSpan FollowerWholeDelay = TimeSpan.FromSeconds(6);
 
     /// <summary>
@@ -65,7 +68,8 @@ internal sealed class StreamBackups(
     private BackupPosition _position;
 
     /// <summary>
-    /// The row that this node last wrote for the stream, without its entries; null if it has written none for this chain's key.
+    /// The description of the stream that this node last wrote to a log file, without its entries; null if it has written none for the
+    /// current key. An unchanged row is not written again within a series of files.
     /// </summary>
     private StreamRow? _lastRow;
 
@@ -76,8 +80,8 @@ internal sealed class StreamBackups(
     private Chain? _chain;
 
     /// <summary>
-    /// Whole backups taken before this date, in Unix milliseconds, no longer count, because files were found missing or damaged. 0 while
-    /// nothing was lost.
+    /// Whole backups taken before this date, in Unix milliseconds, no longer count, because files that a restore from them needs were found
+    /// missing or damaged. That makes the stream take a new one. 0 while nothing was lost.
     /// </summary>
     private long _trustedSince;
 
@@ -94,24 +98,33 @@ internal sealed class StreamBackups(
     private LogIndex _committedAtElection;
 
     /// <summary>
-    /// True once <see cref="UpdateChain"/> has compared this member with the folder, since the start or <see cref="ForgetChain"/>.
+    /// True once <see cref="UpdateChain"/> has compared this member's log with the backup folder, since the start or
+    /// <see cref="ForgetChain"/>. Only before that is the member checked for having started from an old copy of its disk.
     /// </summary>
     private bool _hasReadFolder;
 
-    /// <summary>True if the member has stopped with unsaved entries that cannot be appended to any chain, so they are given up.</summary>
+    /// <summary>
+    /// True if the member has stopped with unsaved entries that do not continue any range of entries in the backup folder. They are given
+    /// up, so that the backup loop can drop the stream.
+    /// </summary>
     private bool _cannotSaveRest;
 
-    /// <summary>Since when, on the node's clock, the stream has needed a new whole backup; null while it needs none.</summary>
+    /// <summary>
+    /// Since when, on the node's clock, the stream has needed a new whole backup; null while it needs none. A follower counts from here how
+    /// long it has left that backup to the leader.
+    /// </summary>
     private TimeSpan? _needsWholeSince;
 
     /// <summary>
-    /// Since when, on the node's clock, the chain has had no whole backup and so cannot be restored; null while it has one.
+    /// Since when, on the node's clock, the saved entries have had no whole backup (a copy of the complete state) to start from, so that
+    /// they cannot be restored; null while they have one.
     /// </summary>
     private TimeSpan? _lacksWholeSince;
 
     /// <summary>After a failed whole backup, this node does not claim another one before this time on its clock.</summary>
     private TimeSpan _retryWholeAt;
 
+    /// <summary>The member on this node whose entries are backed up.</summary>
     public RaftStream Stream => stream;
 
     /// <summary>
@@ -119,7 +132,10 @@ internal sealed class StreamBackups(
     /// </summary>
     public StreamKey Key { get; private set; }
 
-    /// <summary>The leader's term while the member runs and is up to date with that leader; otherwise 0.</summary>
+    /// <summary>
+    /// The leader's term while the member runs and is up to date with that leader; otherwise 0. Only with a term may the member take a
+    /// whole backup, or confirm that the folder has everything that was committed.
+    /// </summary>
     public long Term { get; private set; }
 
     /// <summary>True if the member was the stream's leader at the last <see cref="RefreshPosition"/>.</summary>
@@ -137,22 +153,28 @@ internal sealed class StreamBackups(
     /// <summary>Why the last whole backup failed, for the health report; null if it did not, or if none is needed any more.</summary>
     public string? WholeFailure { get; private set; }
 
-    /// <summary>The file of the chain's newest whole backup; null if there is none, or if the chain starts from the empty state.</summary>
+    /// <summary>
+    /// The file of the newest whole backup (a copy of the complete state) that the saved entries build on. Null if there is none, as when
+    /// the folder has the log from its first entry on and needs none.
+    /// </summary>
     public WholeFile? Whole =>
         _chain?.Whole is { File: { } file } root ? new(Path.Combine(settings.Folder, file), Key, root.Index, root.Time) : null;
 
     /// <summary>True if the member has stopped and nothing more of it can be saved, so the backup loop may drop it.</summary>
     public bool IsFinished => stream.Link.Gate.Ended && (_tail.WaitingSince is null || _cannotSaveRest);
 
-    /// <summary>True once the member has a chain of saved entries to append to, and so gets rows in this node's log files.</summary>
+    /// <summary>
+    /// True once the member has found or begun a range of saved entries in the backup folder (a chain) to append to. Only then do this
+    /// node's log files describe the stream.
+    /// </summary>
     public bool HasChain => _chain is not null;
 
     /// <summary>The row that this node last wrote to a log file for the stream, without its entries; null if it has written none.</summary>
     public StreamRow? LastRow => _lastRow;
 
     /// <summary>
-    /// True if other nodes or a restore should learn of a change before the next regular log file: the chain is new or starts elsewhere, it
-    /// has gained or lost its whole backup, or this node has claimed or released the next whole backup.
+    /// True if other nodes or a restore should learn of a change before the next regular log file: the range of saved entries is new or
+    /// starts elsewhere, it has gained or lost its whole backup, or this node has claimed or released the next whole backup.
     /// </summary>
     public bool HasUrgentChange
     {
@@ -179,7 +201,10 @@ internal sealed class StreamBackups(
     /// </summary>
     public TimeSpan? UnsavedSince => _lacksWholeSince ?? (_chain is null && Term == 0 ? null : _tail.WaitingSince + ExtraDelay);
 
-    /// <summary>True while the chain has no whole backup, so that none of its entries can be restored.</summary>
+    /// <summary>
+    /// True while the saved entries have no whole backup (a copy of the complete state) to start from, so that none of them can be
+    /// restored.
+    /// </summary>
     public bool LacksWhole => _lacksWholeSince is not null;
 
     /// <summary>
@@ -188,11 +213,15 @@ internal sealed class StreamBackups(
     private bool IsLockStream => stream.Id == CopyStreams.Locks;
 
     /// <summary>
-    /// How much longer than usual entries may wait: <see cref="LocksDelay"/> for a running lock stream that has saved entries before.
+    /// How much longer than usual entries may wait before they are saved. It is <see cref="LocksDelay"/> for the stream of the distributed
+    /// locks while that runs and has saved entries before, because a restore ends all leases anyway. Otherwise it is zero.
     /// </summary>
     private TimeSpan ExtraDelay => IsLockStream && _chain is { End: > 0 } && !stream.Link.Gate.Ended ? LocksDelay : TimeSpan.Zero;
 
-    /// <summary>True if the entries can be read from index 1 on, from a log that was never compacted or from the tail.</summary>
+    /// <summary>
+    /// True if the entries can be read from index 1 on, from a log that was never compacted or from the unsaved entries in memory. The
+    /// backups can then begin with the empty state, and need no whole backup first.
+    /// </summary>
     private bool HasLogFromStart => (!_position.HasSnapshot && _position.Base == LogIndex.Zero) || IsInTail(0);
 
     /// <summary>Reads the position that the member's actor has published last, and starts afresh if the stream's key has changed.</summary>
@@ -263,7 +292,9 @@ internal sealed class StreamBackups(
     /// </summary>
     public void DistrustWholesBefore(long date) => _trustedSince = Math.Max(_trustedSince, date);
 
-    /// <summary>Stops relying on the chain's whole backup, whose file is gone, and on all older ones.</summary>
+    /// <summary>
+    /// Stops relying on the stream's newest whole backup, whose file is gone, and on all older ones, so that a new one is taken.
+    /// </summary>
     public void DistrustCurrentWhole() => DistrustWholesBefore(_chain!.Whole!.Time + 1);
 
     /// <summary>
@@ -296,8 +327,9 @@ internal sealed class StreamBackups(
     }
 
     /// <summary>
-    /// Brings the stream's chain up to date with what all nodes have saved, begins a new chain if this member cannot continue any, and
-    /// decides whether this node takes the next whole backup.
+    /// Brings the stream's chain, the range of its entries that the folder holds without a gap, up to date with what all nodes have saved.
+    /// It begins a new chain if entries are due and this member cannot continue any, and decides whether this node takes the next whole
+    /// backup.
     /// </summary>
     /// <param name="cluster">The latest rows in the folders of this cluster's nodes.</param>
     /// <param name="now">The time on the node's clock.</param>
@@ -328,8 +360,8 @@ internal sealed class StreamBackups(
     }
 
     /// <summary>
-    /// Makes a whole backup that this node has completed the base of the chain. The backup is ignored if the stream's key has changed
-    /// meanwhile, or if it ends before the chain starts.
+    /// Records that this node has completed a whole backup, which restores of the later entries now start from, and releases its claim. The
+    /// backup is ignored if the stream's key has changed meanwhile, or if it ends before the range of saved entries starts.
     /// </summary>
     public void OnWholeTaken(StreamKey key, Chain.WholeBackup whole)
     {
@@ -403,7 +435,10 @@ internal sealed class StreamBackups(
         };
     }
 
-    /// <summary>Advances the chain once the log file with this row is durable, and frees the saved entries in the tail.</summary>
+    /// <summary>
+    /// Records that the log file with this row is durable: the saved entries now end where the row says, and their copies in memory are
+    /// freed.
+    /// </summary>
     public void OnWritten(StreamRow row)
     {
         _lastRow = row.WithoutEntries();
@@ -411,17 +446,19 @@ internal sealed class StreamBackups(
         _tail.OnSaved(new LogIndex(row.Chain.End));
     }
 
-    /// <summary>Frees all entries in the member's tail, when the backup loop drops the stream.</summary>
+    /// <summary>Frees all entries that the member keeps in memory for the backup, when the backup loop drops the stream.</summary>
     public void End() => _tail.OnSaved(new LogIndex(long.MaxValue));
 
+    /// <summary>The key under which the folder keeps this stream's entries at a position. It changes with a forced recovery.</summary>
     private StreamKey KeyOf(BackupPosition position) => new(stream.Id.Value, position.Identity.Value, position.Generation.Value);
 
-    /// <summary>True if the in-memory tail has the entry that follows this index.</summary>
+    /// <summary>True if the entry after this index is among the committed entries that the member keeps in memory for the backup.</summary>
     private bool IsInTail(long after) => _tail.Read(new LogIndex(after), 1).Batches.Count > 0;
 
     /// <summary>
-    /// Chooses the chain that this stream's next entries are appended to: the current one, else one that a node has saved, else a new one
-    /// once entries are due. If none of these is possible, the current chain stays, which may be null.
+    /// Chooses the chain (a range of saved entries without a gap) that this stream's next entries are appended to: the current one, else
+    /// one that a node has saved. If neither can be continued, it begins a new one, provided that entries are due and the member is up to
+    /// date with a leader, or has stopped with its whole log. Otherwise the current chain stays, which may be null.
     /// </summary>
     private Chain? ChooseChain(Chain[] saved, bool isDue, long date)
     {
@@ -440,15 +477,15 @@ internal sealed class StreamBackups(
     }
 
     /// <summary>
-    /// True if this member can extend the chain without a gap: the chain already has all its entries, or the next entry is in the tail, or
-    /// in the log of a member that still runs.
+    /// True if this member can extend a range of saved entries without a gap: the range already has all its entries, or the next entry is
+    /// still in memory, or in the log of a member that still runs.
     /// </summary>
     private bool MayContinue(Chain chain) => chain.End >= _position.Last.Value || IsInTail(chain.End)
         || (chain.End >= _position.Base.Value && !stream.Link.Gate.Ended);
 
     /// <summary>
-    /// Extends a chain by all saved chains that overlap or adjoin it, directly or through others. These are sorted by their ends, so one
-    /// pass upwards and one downwards find them all.
+    /// Extends a range of saved entries by all ranges in <c>saved</c> that overlap or adjoin it, directly or through others. These are
+    /// sorted by their ends, so one pass upwards and one downwards find them all. Whole backups that no longer count are dropped.
     /// </summary>
     private Chain MergeTouching(Chain chain, Chain[] saved)
     {
@@ -464,12 +501,16 @@ internal sealed class StreamBackups(
         return chain;
     }
 
-    /// <summary>Removes the whole backup from a chain if it was taken before files were found missing or damaged.</summary>
+    /// <summary>
+    /// Returns a range of saved entries without its whole backup if that predates files which were found missing or damaged, so that a new
+    /// one is taken. Otherwise it returns the range unchanged.
+    /// </summary>
     private Chain WithoutDistrustedWhole(Chain chain) => chain.Whole?.Time < _trustedSince ? chain with { Whole = null } : chain;
 
     /// <summary>
     /// Claims the next whole backup for this node if the stream needs one and no other node has claimed it. A follower first gives the
-    /// leader time to do so. A claim that has become needless is released.
+    /// leader time to do so. A claim that has become needless is released. A member that is not up to date with a leader, or is pausing
+    /// after a failed attempt, claims nothing.
     /// </summary>
     private void ClaimWholeIfNeeded(NodeRows[] cluster, TimeSpan now, long date)
     {
@@ -515,8 +556,9 @@ internal sealed class StreamBackups(
     }
 
     /// <summary>
-    /// Describes the member and its chain for a log file. A row that has a term and is not behind promises a restore that nothing after the
-    /// chain has been committed, so a follower that cannot be sure of that leaves the term out.
+    /// Builds the row that describes the member and its saved entries in a log file's header. A row that has a term and is not behind
+    /// promises a restore that nothing after those entries has been committed, so a follower that cannot be sure of that leaves the term
+    /// out.
     /// </summary>
     private StreamRow RowWithoutEntries(Chain chain, TimeSpan now)
     {
@@ -545,8 +587,9 @@ internal sealed class StreamBackups(
     }
 
     /// <summary>
-    /// Begins a new chain. With the log from its first entry on, the chain starts from the empty state and needs no whole backup. Otherwise
-    /// it starts at the member's last entry, and cannot be restored until it has one.
+    /// Begins a new chain, the range of entries that the folder holds without a gap. With the log from its first entry on, the chain starts
+    /// from the empty state and needs no whole backup. Otherwise it starts after the member's last entry, and cannot be restored until it
+    /// has one.
     /// </summary>
     /// <param name="broken">The furthest chain in the folder, which cannot be continued; its gap is logged. Null if there is none.</param>
     /// <param name="date">The date, in Unix milliseconds.</param>

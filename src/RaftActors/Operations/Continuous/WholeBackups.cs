@@ -9,8 +9,8 @@ using ZstdSharp.Unsafe;
 namespace RaftActors.Internal.Operations.Continuous;
 
 /// <summary>
-/// Takes the whole backups that this node has claimed for its streams, in the background of the loop that saves their entries. Only that
-/// loop calls it.
+/// Takes the whole backups that this node has claimed for its streams: copies of a stream's complete state, from which a restore replays
+/// the later entries. They run in the background of the loop that saves those entries, and only that loop calls this class.
 /// </summary>
 internal sealed class WholeBackups(RaftStreams node)
 {

@@ -3,19 +3,21 @@ using RaftActors.Internal.Operations.Backup;
 namespace RaftActors.Internal.Operations.PointInTime;
 
 /// <summary>
-/// Asks the catalogs of a history when they deleted the tenants that have gaps. A node that was down lists such a tenant long after its
-/// last entry, but no restore needs it then.
+/// Finds out when catalogs deleted those of their streams (tenants) whose backups seem to have gaps. A node that was down lists such a
+/// tenant long after its last entry, which looks like lost entries, but no restore to a time after the deletion needs it.
 /// </summary>
 internal sealed class DeletedTenants(History history, CancellationToken cancellation)
 {
     /// <summary>
-    /// Caches what each catalog lists at an index, because a search asks for many moments and each answer needs a replay.
+    /// Caches the streams that each catalog lists at a log index, because the search for a deletion asks for many moments, and each answer
+    /// needs a replay of the catalog.
     /// </summary>
     private readonly Dictionary<(Timeline Catalog, long Index), CatalogListing?> _listings = [];
 
     /// <summary>
-    /// Finds when each deleted tenant that has a gap was deleted, by a binary search over the states of its catalog, and adds that time to
-    /// <see cref="History.Deletions"/>.
+    /// For each stream of a catalog whose backups seem to have a gap and that has been deleted, finds the time of the deletion by a binary
+    /// search over the catalog's states. It adds that time to <see cref="History.Deletions"/>, so that later times are not reported as
+    /// gaps.
     /// </summary>
     public async Task FindAsync()
     {

@@ -6,7 +6,8 @@ namespace RaftActors.Internal.Operations.PointInTime;
 internal static class FolderCheck
 {
     /// <summary>
-    /// Verifies all runs and whole backups, as <c>backup --verify</c> does, and excludes the unusable files from the histories.
+    /// Reads and verifies all saved entries and whole backups, as <c>backup --verify</c> does, and checks that no file is missing. The
+    /// unusable files are excluded from the index's histories.
     /// </summary>
     /// <returns>One sentence for each problem; none if the folder is intact.</returns>
     public static async Task<List<string>> RunAsync(FolderIndex index, Action<string?>? onProgress, CancellationToken cancellation)

@@ -10,12 +10,14 @@ namespace RaftActors.Internal.Operations.PointInTime;
 internal sealed class FolderIndex
 {
     /// <summary>
-    /// How many milliseconds the old cluster may keep writing after a restored one has started, and still count as replaced by it.
+    /// How many milliseconds the old cluster may keep writing backups after a restored one has started, and still count as replaced by it.
+    /// The two overlap when the nodes are restored one after the other.
     /// </summary>
     private const long MaxRollingRestore = 15 * 60_000;
 
     /// <summary>
-    /// Groups the node folders into clusters, of which each becomes a history. Folders without a readable row are left out.
+    /// Groups the node folders by the cluster that wrote them, and makes a history (the backups of one cluster) of each group. Folders in
+    /// which no log file describes a stream are left out.
     /// </summary>
     private FolderIndex(List<NodeFiles> nodes)
     {
@@ -78,7 +80,7 @@ internal sealed class FolderIndex
     }
 
     /// <summary>
-    /// Chooses the history that a restore uses: the one that the target names, or else the only one that fits its moment.
+    /// Chooses which cluster's backups (history) a restore uses: those that the target names, or else the only ones that fit its moment.
     /// </summary>
     /// <exception cref="BackupException">There is none of that name, or several could be meant.</exception>
     public History Choose(RestoreTarget target)
@@ -156,8 +158,9 @@ internal sealed class FolderIndex
     }
 
     /// <summary>
-    /// The histories that a target may mean. For the newest state, these are the latest one and all that it has not replaced. For a moment,
-    /// they are the latest one that had started by then, and the earlier ones that had not ended.
+    /// The histories (each the backups of one cluster) that a target may mean. A target that names one means that one, and a target with an
+    /// index may mean any. For the newest state, they are the latest one and all that it has not replaced. For a moment, they are the
+    /// latest one that had started by then, and the earlier ones that had not ended.
     /// </summary>
     private History[] CandidatesFor(RestoreTarget target)
     {

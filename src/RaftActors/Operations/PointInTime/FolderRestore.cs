@@ -6,21 +6,33 @@ namespace RaftActors.Internal.Operations.PointInTime;
 /// <summary>Prepares a restore from backup folders, and keeps their retention from deleting what it reads until it is disposed.</summary>
 internal sealed class FolderRestore : IAsyncDisposable
 {
-    /// <summary>How many milliseconds committed entries may take to reach the folder. A moment that far back no longer changes.</summary>
+    /// <summary>
+    /// How many milliseconds committed entries may take to reach the folder. The moment that is suggested for restoring a running cluster
+    /// lies this far before the end of its backups, where the state no longer changes.
+    /// </summary>
     private const long MaxSaveDelay = 10_000;
 
     /// <summary>Keeps the nodes' retention from deleting files until the restore is disposed.</summary>
     private readonly RetentionHold _hold;
 
-    /// <summary>Text for error messages that names the chosen history and lists the others; empty if the folder has only one.</summary>
+    /// <summary>
+    /// Text for error messages that names the cluster whose backups were chosen, and lists the other clusters with backups in the folder;
+    /// empty if there are none.
+    /// </summary>
     private string _otherHistories = "";
 
-    /// <summary>A sentence for <see cref="WhyGaps"/> with the nearest times that can be restored; empty if the point has no gaps.</summary>
+    /// <summary>
+    /// A sentence for <see cref="WhyGaps"/> with the nearest times that can be restored; empty if all streams can be restored to the
+    /// requested one.
+    /// </summary>
     private string _nearestTimes = "";
 
     private FolderRestore(RetentionHold hold) => _hold = hold;
 
-    /// <summary>Where each stream is cut for this restore, and which streams have a gap there. Set by <see cref="OpenAsync"/>.</summary>
+    /// <summary>
+    /// The entry up to which each stream is restored, and the streams whose backups do not reach the requested moment. Set by
+    /// <see cref="OpenAsync"/>.
+    /// </summary>
     public RestorePoint Point { get; private set; } = null!;
 
     /// <summary>The state at <see cref="Point"/>, presented as one backup file. All its data has been read and verified once.</summary>
@@ -47,7 +59,10 @@ internal sealed class FolderRestore : IAsyncDisposable
         }
     }
 
-    /// <summary>The migrations that were committed after the cuts, and which this restore therefore undoes.</summary>
+    /// <summary>
+    /// The migrations of schemas or state machine versions that were committed after the restored state, and which this restore therefore
+    /// undoes. The restored nodes record them, so that the same build does not simply repeat them.
+    /// </summary>
     public UndoneMigration[] Undone =>
     [
         .. (from cut in Point.Cuts
@@ -163,8 +178,9 @@ internal sealed class FolderRestore : IAsyncDisposable
     }
 
     /// <summary>
-    /// How long a running cluster may take to write its next log file: the time to answer the hold, or without a hold the rest of an idle
-    /// node's interval. Zero if it has been silent for longer than that interval.
+    /// How long to wait for a log file that shows that the old cluster still runs. A running node writes one within seconds when it sees
+    /// this restore's hold file. If none could be created, the wait is the rest of an idle node's interval between files. Zero if the
+    /// cluster has been silent for longer than that interval.
     /// </summary>
     /// <param name="silence">The milliseconds since the history's newest file.</param>
     private TimeSpan TimeToNextFile(long silence)

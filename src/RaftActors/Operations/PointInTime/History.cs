@@ -7,7 +7,8 @@ namespace RaftActors.Internal.Operations.PointInTime;
 internal sealed class History
 {
     /// <summary>
-    /// Within this many milliseconds after a cluster's first log file, its files list all streams that it was already running.
+    /// Within this many milliseconds after a cluster's first log file, its files list all streams that it was already running. A stream
+    /// that appears so early is therefore taken to be older than the backups, and not newly created.
     /// </summary>
     private const long InitialListingTime = 10_000;
 
@@ -17,10 +18,14 @@ internal sealed class History
     /// </summary>
     private const long MaxWholeLead = 15_000;
 
-    /// <summary>The paths of the missing or damaged files that <see cref="TryExclude"/> has left out of the timelines.</summary>
+    /// <summary>
+    /// The paths of the missing or damaged backup files that <see cref="TryExclude"/> was given. A restore plans without them.
+    /// </summary>
     private readonly HashSet<string> _unusable = new(StringComparer.Ordinal);
 
-    /// <summary>Builds the timelines of all streams from the folders of one cluster's nodes, whose headers have been read.</summary>
+    /// <summary>
+    /// Joins the folders of one cluster's nodes, whose headers have been read, into timelines: what the backups hold of each stream.
+    /// </summary>
     public History(NodeFiles[] nodes)
     {
         Nodes = [.. nodes.OrderBy(static node => node.Started).ThenBy(static node => node.Name, StringComparer.Ordinal)];
@@ -59,16 +64,17 @@ internal sealed class History
     public bool IsRestored => Nodes.Any(static node => node.Terms.Any(static seen => Epochs.IsAfterLeap(new Term(seen.Term))));
 
     /// <summary>
-    /// The timelines of each stream, in the order of the streams' ids. A stream has several, oldest first, after a forced recovery or if it
-    /// was founded again.
+    /// For each stream, in the order of their ids: its timelines, each of which is what the backups hold of one continuous log. A stream
+    /// has several, oldest first, after a forced recovery or if it was founded again.
     /// </summary>
     public Timeline[][] Streams { get; private set; }
 
-    /// <summary>The timelines of all streams as one sequence.</summary>
+    /// <summary>The timelines of all streams as one sequence. Each is what the backups hold of one continuous log of a stream.</summary>
     public IEnumerable<Timeline> Timelines => Streams.SelectMany(static stream => stream);
 
     /// <summary>
-    /// When tenants were deleted from their catalogs, as far as <see cref="DeletedTenants"/> has found out. Their gaps end at that time.
+    /// When streams were deleted from their catalogs, in Unix milliseconds, as far as <see cref="DeletedTenants"/> has found out. That the
+    /// backups lack such a stream after this time does not count as a gap.
     /// </summary>
     public Dictionary<StreamId, long> Deletions { get; } = [];
 
@@ -102,7 +108,10 @@ internal sealed class History
         return isRecovered.Contains(true);
     }
 
-    /// <summary>Rebuilds the timelines without these damaged or missing files. Returns false if all were excluded already.</summary>
+    /// <summary>
+    /// Leaves these damaged or missing files out, and computes again what the other files can restore. Returns false, and does nothing, if
+    /// all were excluded already.
+    /// </summary>
     public bool TryExclude(params string[] paths)
     {
         int excludedBefore = _unusable.Count;
@@ -177,7 +186,8 @@ internal sealed class History
     private long DeletionOf(Timeline timeline) => Deletions.GetValueOrDefault(timeline.Id, long.MaxValue);
 
     /// <summary>
-    /// The first moment that a stream's last timeline need not cover: when the stream was removed, or just after the history.
+    /// The time from which a stream's newest timeline need not be restorable, so that the search for gaps ends there: when the stream was
+    /// removed, or else just after the end of the backups.
     /// </summary>
     private long EndOfLast(Timeline timeline) => timeline.IsRemoved ? timeline.LastListed : End + 1;
 

@@ -5,7 +5,9 @@ using RaftActors.Internal.Client.Published;
 
 namespace RaftActors.Internal.Operations.PointInTime;
 
-/// <summary>A command in a backup folder, for an operator who looks for the wrong one.</summary>
+/// <summary>
+/// A command that was read from a backup folder. Operators list these to find a harmful one, and restore to just before it.
+/// </summary>
 /// <param name="Stream">Its stream.</param>
 /// <param name="Index">Its entry.</param>
 /// <param name="Time">A restore to this time or a later one includes it.</param>

@@ -62,8 +62,8 @@ internal sealed class NearestTimes(History history, RestoreTarget target, Cancel
         periods.Where(p => p.Until < moment).Max(static p => (long?)p.Until);
 
     /// <summary>
-    /// The next later time to try: the first after a moment at which a restorable period begins, or at which the folder first has something
-    /// of each stream that the last trial lacked. Null if there is none.
+    /// Chooses the next later time to try for a restore: the earliest start of a restorable period after <c>moment</c>. A period counts
+    /// only from when the folder has something of each stream that the last trial, <c>point</c>, lacked. Null if there is no such time.
     /// </summary>
     private long? StartAfter(long moment, RestorePoint? point, List<(long From, long Until)> periods)
     {

@@ -8,21 +8,34 @@ namespace RaftActors.Internal.Operations.PointInTime;
 /// </summary>
 internal sealed class NodeFiles(string folder)
 {
-    /// <summary>For each series that has been read, by its name: the number after that of its last log file.</summary>
+    /// <summary>
+    /// For each series (a folder of numbered log files) that has been read, by its name: the number after that of its last file. It shows
+    /// whether files are missing at a series' end, and where to continue when a running node has added some.
+    /// </summary>
     private readonly Dictionary<string, int> _nextFileOf = new(StringComparer.Ordinal);
 
     /// <summary>
-    /// The ranges of file numbers, without <c>To</c>, that are missing from a series, each with the time of the file that follows.
+    /// The ranges of log files that are missing from a series (a folder of numbered files), from number <c>From</c> up to but excluding
+    /// <c>To</c>. <c>NextAt</c> is the time of the file that follows, which tells whether they may just have expired.
     /// </summary>
     private readonly List<(string Series, int From, int To, long NextAt)> _missing = [];
 
-    /// <summary>While the files are read in order: the streams whose latest row still holds.</summary>
+    /// <summary>
+    /// While the log files are read in order: the streams that the node was listing as of the last one. A file repeats only what has
+    /// changed, so the latest description (row) of each of these streams still holds.
+    /// </summary>
     private readonly HashSet<StreamKey> _listed = [];
 
-    /// <summary>While the files are read in order: the time of the last one that could be read.</summary>
+    /// <summary>
+    /// While the log files are read in order: when the last readable one was written, in Unix milliseconds. The streams' latest rows are
+    /// known to have held until then.
+    /// </summary>
     private long _previousTime;
 
-    /// <summary>While the files are read in order: true if a file was missing or damaged since the last one that could be read.</summary>
+    /// <summary>
+    /// While the log files are read in order: true if one was missing or damaged since the last readable one. It may have replaced the
+    /// streams' latest rows, so those are not trusted beyond that last readable file.
+    /// </summary>
     private bool _isAfterHole;
 
     /// <summary>The name of the node's folder, such as <c>node-1-0a1b2c3d</c>.</summary>
@@ -35,9 +48,10 @@ internal sealed class NodeFiles(string folder)
     public Dictionary<StreamKey, StreamFiles> Streams { get; } = [];
 
     /// <summary>
-    /// Pairs of a stream and a term that only nodes of the same cluster share, by which folders are grouped into histories. These are the
-    /// terms of the stream's leaders, and the term of the epoch that its indexes belong to. A stream that was never restored has 0 for the
-    /// latter, because no other cluster has its identity.
+    /// Pairs of a stream and a number that only nodes of the same cluster share, by which node folders are grouped into clusters. The
+    /// numbers are the terms of the stream's leaders, and its last saved indexes divided by 65,536. After a restore or a forced recovery,
+    /// indexes jump to the new term times 65,536, so that quotient is this term plus one for every 65,536 entries since. A stream that has
+    /// had neither gets 0 instead, because no other cluster has its identity.
     /// </summary>
     public HashSet<(StreamKey Stream, long Term)> Terms { get; } = [];
 
@@ -188,8 +202,9 @@ internal sealed class NodeFiles(string folder)
     }
 
     /// <summary>
-    /// Adds to <see cref="Terms"/> what a row shows of its cluster: its leader's term, and the term that began the epoch of its last index,
-    /// or 0 if the stream was never restored.
+    /// Adds to <see cref="Terms"/> the numbers by which a row identifies its cluster. One is its leader's term, if it has one. The other is
+    /// 0 for a stream that has had no restore or forced recovery. Those make the term leap and the indexes jump to that term times 65,536,
+    /// and then it is the last saved index divided by 65,536. It is left out while the term has leapt but the log has not.
     /// </summary>
     private void AddTerms(StreamRow row)
     {
@@ -225,7 +240,8 @@ internal sealed class NodeFiles(string folder)
     }
 
     /// <summary>
-    /// Records that the rows of these streams held until the previous log file, because the next replaces them or none follows.
+    /// Records that the latest descriptions (rows) of these streams held until the previous log file, and no longer, because the next file
+    /// replaces them or none follows. Streams that the node was not listing are ignored.
     /// </summary>
     private void EndRows(StreamKey[] keys)
     {

@@ -4,21 +4,28 @@ using RaftActors.Internal.Operations.Backup;
 
 namespace RaftActors.Internal.Operations.PointInTime;
 
-/// <summary>The state of a cluster at one moment of its history: where each stream is cut, and which have a gap there.</summary>
+/// <summary>
+/// Plans a restore of a cluster's backups to one moment: the entry at which each stream ends (its cut), and the streams whose backups do
+/// not reach that moment (the gaps).
+/// </summary>
 internal sealed class RestorePoint(History history, RestoreTarget target)
 {
     /// <summary>
-    /// How many milliseconds a new tenant may take to reach the folder. If its catalog has listed it for less, its absence is no gap.
+    /// How many milliseconds a stream that a catalog has just created may take to reach the backup folder. If the catalog has listed it for
+    /// less, and the folder has nothing of it, the restore leaves it out instead of reporting it as lost.
     /// </summary>
     private const long MaxCreationTime = 15_000;
 
     /// <summary>
-    /// The tenants that a catalog lists, but that are not wanted or too new. The backup reports them as deleted, so that the restored
-    /// catalog does not list them.
+    /// The streams that a catalog lists, but that the restore leaves out: it is of one other stream, or they were just being created. The
+    /// backup reports them as deleted, so that the restored catalog does not list them.
     /// </summary>
     private readonly List<StreamId> _leftOut = [];
 
-    /// <summary>The streams among <see cref="Gaps"/> that have no earlier state either, which the backup reports as missing.</summary>
+    /// <summary>
+    /// The streams that cannot be restored to the moment, and have no earlier state in the folder either. The backup that
+    /// <see cref="WriteAsync"/> produces reports them as missing.
+    /// </summary>
     private readonly List<MissingStream> _missing = [];
 
     /// <summary>The backups of the cluster that is restored.</summary>
@@ -28,8 +35,8 @@ internal sealed class RestorePoint(History history, RestoreTarget target)
     public RestoreTarget Target => target;
 
     /// <summary>
-    /// The time at which the streams are cut, in Unix milliseconds. For the newest state it is the history's end, and for a target with an
-    /// index it becomes that entry's commit time.
+    /// The time to which the streams are restored, in Unix milliseconds. For the newest state it is the end of the backups, and for a
+    /// target with an index it becomes that entry's commit time.
     /// </summary>
     public long Moment { get; private set; } = target.Until ?? history.End;
 
@@ -43,8 +50,9 @@ internal sealed class RestorePoint(History history, RestoreTarget target)
     public List<MissingStream> Gaps { get; } = [];
 
     /// <summary>
-    /// The names of the tenants that were just being created at the moment and had not reached the folder. They are left out, and do not
-    /// count as gaps.
+    /// The names of the streams that a catalog was just creating at the moment. They are left out, and do not count as gaps. Either their
+    /// first entry was committed after the moment, or it is missing or not exactly dated. In the latter cases they may have acknowledged
+    /// writes, so the catalog counts as complete only up to an earlier time.
     /// </summary>
     public List<string> TooNew { get; } = [];
 
@@ -54,7 +62,8 @@ internal sealed class RestorePoint(History history, RestoreTarget target)
     public bool IsTrial { get; init; }
 
     /// <summary>
-    /// True if only <see cref="Gaps"/> is wanted. The entries of a cut are then read only for catalogs, and the point cannot be written.
+    /// True if the caller only wants to know which streams cannot be restored (<see cref="Gaps"/>). The entries to restore are then read
+    /// only for catalogs, which is faster, and the point cannot be written as a backup.
     /// </summary>
     public bool IsForGapsOnly { get; init; }
 
@@ -62,8 +71,8 @@ internal sealed class RestorePoint(History history, RestoreTarget target)
     private bool IsNewest => target is { Until: null, Index: null };
 
     /// <summary>
-    /// Fills <see cref="Cuts"/> and <see cref="Gaps"/>. Catalogs are cut first, because their state at the moment says which tenants belong
-    /// to the restore.
+    /// Determines the entry up to which each stream is restored (<see cref="Cuts"/>), and the streams whose backups do not reach the moment
+    /// (<see cref="Gaps"/>). Catalogs come first, because their state at the moment says which of their streams belong to the restore.
     /// </summary>
     /// <exception cref="BackupException">It names a file that cannot be used, or the target is not in the history.</exception>
     public async Task FindAsync(Action<string?>? onProgress, CancellationToken cancellation)
@@ -130,7 +139,9 @@ internal sealed class RestorePoint(History history, RestoreTarget target)
     public Task<string> NearestAsync(CancellationToken cancellation) =>
         IsTrial ? Task.FromResult("") : new NearestTimes(history, target, cancellation).DescribeAsync(this);
 
-    /// <summary>Writes all cuts as one backup, whose end record lists the streams that are missing or left out.</summary>
+    /// <summary>
+    /// Writes the state of all streams at the moment as one ordinary backup, whose end record lists those that are missing or left out.
+    /// </summary>
     public async Task WriteAsync(PipeWriter to, CancellationToken cancellation)
     {
         BackupWriter writer = new(to, cancellation);
@@ -143,7 +154,8 @@ internal sealed class RestorePoint(History history, RestoreTarget target)
     }
 
     /// <summary>
-    /// The needed streams that had begun by the moment, with tenants last. A cut at an index replaces the streams of that name.
+    /// Lists the streams to restore: those that the target needs and that had begun by the moment, with the tenants of catalogs last. If
+    /// the target has an index, <c>atIndex</c> is the stream that has this entry, and replaces all others of its name.
     /// </summary>
     private IEnumerable<Timeline> StreamsToCut(StreamCut? atIndex)
     {
@@ -173,8 +185,8 @@ internal sealed class RestorePoint(History history, RestoreTarget target)
     }
 
     /// <summary>
-    /// True if it is a gap when this stream cannot be restored to the moment. That is not so for a stream that had been removed by then,
-    /// nor for a tenant that its catalog does not list yet.
+    /// True if the restore is incomplete without this stream's state at the moment. That is not so for a stream that had been removed by
+    /// then, nor for a stream of a catalog whose <c>listing</c> does not have it yet.
     /// </summary>
     private bool IsRequired(Timeline stream, CatalogListing? listing)
     {
@@ -187,8 +199,8 @@ internal sealed class RestorePoint(History history, RestoreTarget target)
     }
 
     /// <summary>
-    /// Cuts a stream at its latest state up to the moment; null if it has none. If the stream is required and that state may lack entries
-    /// from before the moment, it is added to <see cref="Gaps"/>.
+    /// Finds a stream's latest state in the backups up to the moment; null if it has none. A required stream is added to <see cref="Gaps"/>
+    /// if it has none, or if that state may lack entries from before the moment.
     /// </summary>
     private async Task<StreamCut?> CutAtMomentAsync(Timeline stream, bool isRequired, CancellationToken cancellation)
     {
@@ -214,8 +226,9 @@ internal sealed class RestorePoint(History history, RestoreTarget target)
     }
 
     /// <summary>
-    /// True if a segment has the stream's state at the moment. For the newest state, it must end with the last entry that was saved, and
-    /// may have been confirmed up to one idle interval earlier.
+    /// True if a segment, a range of saved entries without a hole, is known to have everything that the stream committed up to the moment.
+    /// For the newest state, it must end with the last entry that was ever saved, and the nodes' confirmation that nothing followed may be
+    /// as old as the time between an idle node's log files.
     /// </summary>
     private bool ReachesMoment(Timeline stream, Segment segment)
     {
@@ -271,8 +284,9 @@ internal sealed class RestorePoint(History history, RestoreTarget target)
     }
 
     /// <summary>
-    /// Handles the tenants that a catalog lists and that have no cut. Those that are not wanted, or were just being created, are left out
-    /// of the restored catalog. Any other is a gap.
+    /// Handles the streams that a catalog lists at the moment, but for which no state was found. Those that are not wanted, or were just
+    /// being created, are left out of the restored catalog. Any other is added to <see cref="Gaps"/>. If a new one may already have
+    /// acknowledged writes, the catalog counts as complete only up to an earlier time.
     /// </summary>
     private async Task CheckTenantsAsync(CatalogListing listing, CancellationToken cancellation)
     {

@@ -4,14 +4,14 @@ using RaftActors.Internal.Operations.BackupFolder;
 namespace RaftActors.Internal.Operations.PointInTime;
 
 /// <summary>
-/// A range of a stream's entries within one stored run: those after index <c>After</c>, up to and including <c>Last</c>. The runs that
-/// different nodes have saved may overlap, so a restore uses only a slice of some.
+/// A part of a run, which is a block of one stream's consecutive entries in a backup log file: the entries after index <c>After</c>, up to
+/// and including <c>Last</c>. The runs that different nodes have saved may overlap, so a restore uses only a slice of some.
 /// </summary>
 internal readonly record struct RunSlice(StoredRun Stored, long After, long Last)
 {
     /// <summary>
-    /// Chooses slices that hold each entry of the runs exactly once, in the order of the log. Where runs overlap, the one with the most
-    /// exact commit times is used.
+    /// Chooses parts of these runs (blocks of consecutive entries that the nodes have saved) so that each entry is in exactly one, in the
+    /// order of the log. Where runs overlap, the one with the most exact commit times is used.
     /// </summary>
     public static List<RunSlice> Cover(IEnumerable<StoredRun> runs)
     {
@@ -52,7 +52,10 @@ internal readonly record struct RunSlice(StoredRun Stored, long After, long Last
         return slices;
     }
 
-    /// <summary>Narrows the commit marks of the whole run to this slice. The last mark is cut to end with the slice.</summary>
+    /// <summary>
+    /// Takes the marks that say when the entries of the whole stored run were committed, and returns those for this slice's entries. The
+    /// last mark's index is lowered to the slice's end.
+    /// </summary>
     public IEnumerable<CommitMark> SliceMarks(List<CommitMark> marks)
     {
         long after = After;
@@ -68,7 +71,8 @@ internal readonly record struct RunSlice(StoredRun Stored, long After, long Last
     }
 
     /// <summary>
-    /// Narrows the batches of the whole run to this slice. A slice that ends within an index gap of the log ends before that gap.
+    /// Takes the batches of the whole stored run, and returns only this slice's entries. If the slice ends among indexes that the log has
+    /// jumped over, as after a restore, the result ends before that jump.
     /// </summary>
     public IEnumerable<EntryBatch> SliceBatches(List<EntryBatch> batches)
     {

@@ -34,12 +34,14 @@ internal sealed class Segment(long after)
     public long From => after == 0 ? Slices[0].Stored.Run.FirstTime : Wholes.Min(static whole => whole.Time);
 
     /// <summary>
-    /// The time up to which the nodes' rows confirm that nothing was committed after the segment's last entry; 0 if none does.
+    /// The time in Unix milliseconds up to which the nodes' log files confirm that nothing was committed after the segment's last entry; 0
+    /// if none does. An idle stream can be restored up to then, although its last entry is older.
     /// </summary>
     public long Confirmed { get; set; }
 
     /// <summary>
-    /// The last moment that the segment can restore. <see cref="Timeline"/> sets it from the last commit and from the nodes' rows.
+    /// The last moment that this range of saved entries can restore, in Unix milliseconds. <see cref="Timeline"/> sets it from the last
+    /// commit, and from how long the nodes' log files show that nothing followed.
     /// </summary>
     public long Until { get; set; }
 

@@ -8,7 +8,10 @@ namespace RaftActors.Internal.Operations.PointInTime;
 /// </summary>
 internal sealed record StoredRun(string Path, long Offset, StreamRow.Run Run)
 {
-    /// <inheritdoc cref="LogFile.ReadRunAsync"/>
+    /// <summary>
+    /// Reads and verifies this block of entries from its log file, and returns them with the marks that say when they were committed. It
+    /// throws a <c>BackupException</c> that names the file if that is missing or damaged.
+    /// </summary>
     public Task<(List<CommitMark> Marks, List<EntryBatch> Batches)> ReadAsync(CancellationToken cancellation) =>
         LogFile.ReadRunAsync(Path, Offset, Run, cancellation);
 }

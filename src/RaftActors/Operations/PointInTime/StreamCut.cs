@@ -16,16 +16,19 @@ namespace RaftActors.Internal.Operations.PointInTime;
 internal sealed class StreamCut
 {
     /// <summary>
-    /// The whole backup that the cut starts from; null if it starts from the empty state and has the log from its first entry.
+    /// The copy of the stream's complete state that the restore loads before it replays the later entries; null if it replays the log from
+    /// its first entry.
     /// </summary>
     private readonly WholeFile? _whole;
 
-    /// <summary>Where the entries after the whole backup are stored, up to the cut's index.</summary>
+    /// <summary>
+    /// Where the entries to replay are stored in the log files: those after the whole backup, up to the last one to restore.
+    /// </summary>
     private readonly RunSlice[] _slices;
 
     /// <summary>
-    /// Entries that are appended to the cut, to repeat the decisions to skip its entries that the log made only after it. Set by
-    /// <see cref="DescribeAsync"/>.
+    /// Extra entries that are written after the restored ones. They repeat decisions to skip restored entries that the original log made
+    /// only later, so that the restored stream does not apply those. Set by <see cref="DescribeAsync"/>.
     /// </summary>
     private List<EntryBatch> _skipDecisions = [];
 
@@ -48,21 +51,30 @@ internal sealed class StreamCut
         ];
     }
 
-    /// <summary>The stream that is cut.</summary>
+    /// <summary>What the backups hold of the stream that is restored.</summary>
     public Timeline Timeline { get; }
 
-    /// <summary>The index of the cut's last entry, without the skip decisions that are appended to it.</summary>
+    /// <summary>
+    /// The index of the last entry of the original log that is restored. Repeated decisions to skip entries may follow it.
+    /// </summary>
     public long Index { get; }
 
-    /// <summary>The cut has every entry that was committed up to this time, in Unix milliseconds; 0 if no such time is known.</summary>
+    /// <summary>
+    /// The restored state has every entry that was committed up to this time, in Unix milliseconds; 0 if no such time is known. Operators
+    /// are told if it is earlier than the moment that they asked for.
+    /// </summary>
     public long CompleteUntil { get; private set; }
 
     /// <summary>
-    /// The stream record that describes the cut in a backup. It throws until <see cref="DescribeAsync"/> has computed it.
+    /// The stream record with which this state is written as a backup: its last entry, its size and its id. It throws until
+    /// <see cref="DescribeAsync"/> has computed it.
     /// </summary>
     public StreamBackup Backup { get => field ?? throw new InvalidOperationException("The cut has not been measured."); private set; }
 
-    /// <summary>Reads the cut's entries to compute <see cref="Backup"/>, and the skip decisions that have to be appended.</summary>
+    /// <summary>
+    /// Reads the entries to restore, and computes <see cref="Backup"/>, the record that describes this state in a backup. It also creates
+    /// the entries that repeat the original log's later decisions to skip some of them.
+    /// </summary>
     /// <param name="request">
     /// What the restore was asked for. It goes into the backup's id, so that nodes restored to different moments refuse each other.
     /// </param>
@@ -127,7 +139,8 @@ internal sealed class StreamCut
     }
 
     /// <summary>
-    /// Writes the cut as one stream of a backup: the whole backup's entries, the later entries, and the whole backup's snapshot.
+    /// Writes this state as one stream of a backup: the whole backup's entries, the later entries, and the whole backup's snapshot. Call it
+    /// after <see cref="DescribeAsync"/>.
     /// </summary>
     /// <exception cref="BackupException">It names a file that cannot be used.</exception>
     public async Task WriteAsync(BackupWriter writer, CancellationToken cancellation)
@@ -163,7 +176,8 @@ internal sealed class StreamCut
     }
 
     /// <summary>
-    /// Replays the cut of a catalog, and returns what it lists then; null for any other stream. Call it after <see cref="DescribeAsync"/>.
+    /// If the stream is a catalog, replays it up to the last restored entry, and returns the streams and nodes that it lists then; null for
+    /// any other stream. Call it after <see cref="DescribeAsync"/>.
     /// </summary>
     public async Task<CatalogListing?> ListAsync(CancellationToken cancellation)
     {
@@ -181,7 +195,7 @@ internal sealed class StreamCut
         await writer.EndAsync().ConfigureAwait(false);
     }
 
-    /// <summary>Reads the cut's entries after its whole backup from the log files, in order.</summary>
+    /// <summary>Reads the entries that a restore replays after the whole backup from the log files, in order.</summary>
     public async IAsyncEnumerable<EntryBatch> ReadAsync([EnumeratorCancellation] CancellationToken cancellation)
     {
         foreach (RunSlice slice in _slices)
@@ -195,9 +209,9 @@ internal sealed class StreamCut
     }
 
     /// <summary>
-    /// Creates log entries that decide to skip these entries of the cut, as the original log did after the cut. They follow an index gap,
-    /// as a new epoch does: the next indexes belong to entries that are lost, and a reader that has such a position must not be able to
-    /// continue from it.
+    /// Creates log entries that decide to skip these restored entries, as the original log did only after the restored state. Their term
+    /// and indexes jump far ahead, as after any restore: the next indexes belong to entries that are lost, and a reader that has such a
+    /// position must not be able to continue from it.
     /// </summary>
     private IEnumerable<EntryBatch> CreateSkipDecisions(long[] entries, EntryId last)
     {

@@ -8,6 +8,7 @@ namespace RaftActors.Internal.Operations.PointInTime;
 /// </summary>
 internal sealed class StreamFiles(NodeFiles node, StreamKey key)
 {
+    /// <summary>The folder of the node that wrote these files.</summary>
     public NodeFiles Node => node;
 
     public StreamKey Key => key;
@@ -22,12 +23,13 @@ internal sealed class StreamFiles(NodeFiles node, StreamKey key)
     public long LastListed { get; private set; }
 
     /// <summary>
-    /// Set if log files after the latest row and before this time are missing or damaged: they may have had entries that no row mentions. 0
-    /// if there are none, or a later row has been read.
+    /// Set if the node's log files after its latest description (row) of the stream, and before this time in Unix milliseconds, are missing
+    /// or damaged. They may have had more entries, so the saved ones do not count as the newest. 0 if there are no such files, or a later
+    /// row has been read.
     /// </summary>
     public long UnreadableUntil { get; private set; }
 
-    /// <summary>The runs of the stream's entries in this node's log files, in the order of the files.</summary>
+    /// <summary>The blocks of the stream's consecutive entries (runs) in this node's log files, in the order of the files.</summary>
     public List<StoredRun> Runs { get; } = [];
 
     /// <summary>The stream's whole backups in this node's folder.</summary>
@@ -40,21 +42,25 @@ internal sealed class StreamFiles(NodeFiles node, StreamKey key)
     public List<StreamRow.Migration> Migrations { get; } = [];
 
     /// <summary>
-    /// What each row says about the end of its chain: no entry after <c>Index</c> was committed up to <c>Time</c>, which is 0 if that is
-    /// not known. <c>IsBehind</c> is true if the member already had later entries.
+    /// One item for each of the stream's rows in the node's log files: the saved entries ended at <c>Index</c>, and no later one was
+    /// committed up to <c>Time</c>, which is 0 if that is not known. <c>IsBehind</c> is true if the member already had later entries. A
+    /// restore learns from these until when the saved entries are complete.
     /// </summary>
     public List<(long Index, long Time, bool IsBehind)> Ends { get; } = [];
 
     /// <summary>
-    /// The whole backups that rows rely on, each with the chain's end and the time of the latest such row. A verification checks that they
-    /// still exist.
+    /// The whole backups that the node's log files name as the base of the saved entries. Each has the last saved index and the time of the
+    /// latest file that relied on it. A verification checks that the backup and those entries still exist.
     /// </summary>
     public Dictionary<Chain.WholeBackup, (long End, long Time)> ReferencedWholes { get; } = [];
 
     /// <summary>The versions of SQLite that the member has had, each with the entries that it may have applied, oldest first.</summary>
     public List<(string Version, long After, long Last)> SqliteVersions { get; } = [];
 
-    /// <summary>Makes a row from the log file of this time the stream's latest, and collects its skips, migrations and chain end.</summary>
+    /// <summary>
+    /// Takes in the stream's description (row) from the node's next log file, written at this time. It becomes the latest one, and its
+    /// skipped entries, migrations and last saved index are collected.
+    /// </summary>
     public void AddRow(StreamRow row, long time)
     {
         AddSqliteVersion(row);
@@ -73,8 +79,9 @@ internal sealed class StreamFiles(NodeFiles node, StreamKey key)
     public void MarkUnreadable(long until) => UnreadableUntil = Math.Max(UnreadableUntil, until);
 
     /// <summary>
-    /// Records that the latest row still held when a log file was written at this time. If its member was up to date and had saved
-    /// everything, nothing else had been committed by then, less the member's slack.
+    /// Records that the node's latest description (row) of the stream still held when it wrote a log file at this time. If the member was
+    /// up to date and had saved everything, nothing else had been committed by then, less the delay with which a follower learns of
+    /// commits. After an unreadable file, only <see cref="LastListed"/> advances.
     /// </summary>
     public void ConfirmRowAt(long time)
     {

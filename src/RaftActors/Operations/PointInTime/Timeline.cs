@@ -15,14 +15,18 @@ internal sealed class Timeline
     public const long MaxSilence = 75_000;
 
     /// <summary>
-    /// For each index at which a row's chain ends: the latest time up to which no later entry was committed; 0 if not known.
+    /// For each index that a node has reported as its last saved one: the latest time, in Unix milliseconds, up to which no later entry was
+    /// committed; 0 if not known. A restore to any moment until then needs no later entry.
     /// </summary>
     private readonly Dictionary<long, long> _confirmedUntil = [];
 
     /// <summary>The SQLite versions of all members, each with the range of entries that it may have applied.</summary>
     private readonly (string Version, long After, long Last)[] _sqliteVersions;
 
-    /// <summary>Joins the runs and whole backups of all nodes into segments, and determines until when each can be restored.</summary>
+    /// <summary>
+    /// Joins the entries and whole backups that all nodes have saved of one stream into segments, which are ranges without a hole, and
+    /// determines until when each can be restored.
+    /// </summary>
     /// <param name="files">What each node has of the stream. At least one has a row.</param>
     /// <param name="unusable">The paths of missing or damaged files, which are left out.</param>
     public Timeline(StreamFiles[] files, HashSet<string> unusable)
@@ -57,7 +61,9 @@ internal sealed class Timeline
             .Concat(files.Select(static f => f.FirstListed)).Min();
     }
 
-    /// <summary>The stream's latest row, from the node that has listed it last.</summary>
+    /// <summary>
+    /// The latest description of the stream in a log file's header, with its name and catalog, from the node that listed it last.
+    /// </summary>
     public StreamRow Row { get; }
 
     public StreamId Id => new(Row.Key.Id);
@@ -88,15 +94,19 @@ internal sealed class Timeline
     public List<Segment> Segments { get; } = [];
 
     /// <summary>
-    /// True if the stream's first leader has saved its first entry with the exact time, so it had no state before <see cref="Begin"/>.
+    /// True if the stream's first leader has saved its first entry with the exact commit time. That proves that the stream had no state
+    /// before <see cref="Begin"/>, so a restore to an earlier moment loses nothing by leaving it out.
     /// </summary>
     public bool HasFirstEntry => Segments is [{ After: 0, Slices: [{ Stored.Run.Slack: 0 }, ..] }, ..];
 
-    /// <summary>The segments that have a state to start from: a whole backup, or the empty state before the first entry.</summary>
+    /// <summary>
+    /// The ranges of saved entries that have a state to start from: a whole backup, or the empty state before the first entry.
+    /// </summary>
     public IEnumerable<Segment> Restorable => Segments.Where(static segment => segment.FirstRestorableIndex is not null);
 
     /// <summary>
-    /// The indexes of the entries that the log skips, each with the failure that it has thrown; null if an operator has decided.
+    /// The indexes of the entries that the stream skips instead of applying them. The value is the failure that applying the entry caused,
+    /// or null if an operator decided to skip it.
     /// </summary>
     public Dictionary<long, string?> Skips { get; }
 
@@ -118,7 +128,9 @@ internal sealed class Timeline
         return index == 0 ? null : (new StreamCut(this, segment, index, complete), segment);
     }
 
-    /// <summary>The time up to which rows confirm that no entry after this index was committed; 0 if no row does.</summary>
+    /// <summary>
+    /// The time in Unix milliseconds up to which the nodes' log files confirm that no entry after this index was committed; 0 if none does.
+    /// </summary>
     public long ConfirmedAt(long index) => _confirmedUntil.Where(end => end.Key <= index).Max(static end => (long?)end.Value) ?? 0;
 
     /// <summary>The versions of SQLite with which members have applied these entries, with commas; null if no row names one.</summary>

@@ -10,8 +10,8 @@ namespace RaftActors.Internal.Operations.PointInTime;
 internal sealed class WriterWatch
 {
     /// <summary>
-    /// How long a running cluster may need to answer a hold and save what it had committed: nodes read the folder every three seconds, and
-    /// followers save entries after six.
+    /// How long a running cluster may need to notice a restore's hold file, write a log file in answer, and save what it had committed:
+    /// nodes read the folder every three seconds, and followers save entries after six.
     /// </summary>
     public static readonly TimeSpan AnswerTime = TimeSpan.FromSeconds(8);
 

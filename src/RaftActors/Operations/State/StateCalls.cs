@@ -14,30 +14,55 @@ namespace RaftActors.Internal.Operations.State;
 /// </remarks>
 internal sealed class StateCalls(RaftStreams streams)
 {
+    /// <summary>The first word of the operator requests that read or change a stream's state, which this class serves.</summary>
     public const string Verb = "state";
 
-    /// <summary>A call is dropped after this time without a request. Release 0.5.0 drops it also if it was frozen itself.</summary>
+    /// <summary>
+    /// An operator's call is dropped once its sender has been silent for this long. A node of release 0.5.0 also counts the time for which
+    /// its own process was frozen.
+    /// </summary>
     public static readonly TimeSpan IdleTimeout = TimeSpan.FromSeconds(10);
 
+    /// <summary>How many operators' calls this node serves at once. Further ones are refused.</summary>
     private const int MaxOpen = 16;
+
+    /// <summary>The most data that an operator may upload for one call. A call that exceeds it is refused and closed.</summary>
     private const int MaxRequestBytes = 64 << 20;
 
-    // Within the default frame of the asking side.
+    /// <summary>The most bytes of an answer in one reply, so that the reply fits into the default frame of the asking side.</summary>
     private const int PieceBytes = 120_000;
+
+    /// <summary>The bytes of a frame that are reserved for a reply's own fields, beside its piece of the answer.</summary>
     private const int ReplyBytes = 4096;
+
+    /// <summary>
+    /// The most characters of the operator's name, and of an outcome's text such as an SQL error. Longer ones are cut off.
+    /// </summary>
     private const int MaxText = 600;
 
+    /// <summary>The reply without content: an uploaded piece was taken, or the call is still running and has to be polled again.</summary>
     private static readonly AdminReply Accepted = new(true, []);
+
+    /// <summary>
+    /// The refusal for a call that this node does not know (any more), or for an uploaded piece that does not continue it.
+    /// </summary>
     private static readonly AdminReply Dropped = new(false, ["it has restarted, or has dropped the request because its sender was silent"]);
 
+    /// <summary>The operators' calls in progress, by the ids that their senders have chosen.</summary>
     private readonly OpenRequests<OpenStateRequest> _open = new(streams.ActorSystem.Scheduler, MaxOpen, IdleTimeout);
 
-    /// <summary>Explains a refusal. That of an earlier release is not quoted, because it repeats the request with its data.</summary>
+    /// <summary>
+    /// Turns a node's refusal of a <c>state</c> request into a message for the operator. If the node's release does not know the request,
+    /// its refusal is not quoted, because that repeats the request with its data.
+    /// </summary>
     public static string Explain(string node, AdminReply refusal) => AdminWords.IsNotKnown(refusal)
         ? $"{node} runs RaftActors 0.4.0 or earlier. Upgrade all nodes."
         : $"{node} refused: {string.Join(' ', refusal.Lines)}";
 
-    /// <summary>Only the supervisor calls it, so the words of one call arrive one after the other.</summary>
+    /// <summary>
+    /// Answers one <c>state</c> request, given its words after the verb: says where a stream runs, or uploads data for a call, starts it,
+    /// fetches its answer, or ends it. Only the supervisor calls it, so the requests of one call arrive one after the other.
+    /// </summary>
     public Task<AdminReply> RunAsync(string[] words, Address? sender) => words switch
     {
         ["where", .. var stream] => Task.FromResult(StreamPlace.Describe(streams, string.Join(' ', stream))),
@@ -50,6 +75,10 @@ internal sealed class StateCalls(RaftStreams streams)
         _ => AdminWords.Malformed,
     };
 
+    /// <summary>
+    /// Appends an uploaded piece to a call's data. The piece at offset 0 opens the call. It refuses if too many calls are open, the call is
+    /// unknown or has started, the offset is not the end of the data, or the data would become too large.
+    /// </summary>
     private AdminReply Put(string id, string offset, byte[] piece)
     {
         if (offset == "0" && (_open.Find(id) ?? _open.Open(id, () => new OpenStateRequest())) is null)
@@ -72,6 +101,10 @@ internal sealed class StateCalls(RaftStreams streams)
         return Accepted;
     }
 
+    /// <summary>
+    /// Starts the read or change that the JSON describes, with the call's uploaded data, and replies like a first poll for its answer. A
+    /// repeated request does not start it again, and an invalid one is refused.
+    /// </summary>
     private Task<AdminReply> Start(string id, OpenStateRequest call, string json, Address? sender)
     {
         if (JsonSerializer.Deserialize<StateRequest>(json) is not { Stream: not null, Key: not null, Who: not null } request
@@ -87,6 +120,10 @@ internal sealed class StateCalls(RaftStreams streams)
         static string Plain(string text) => string.Concat(text.Take(MaxText).Select(c => char.IsControl(c) ? ' ' : c));
     }
 
+    /// <summary>
+    /// Waits briefly for a started call, and replies with its outcome and the piece of its answer from offset <c>at</c>. The reply is empty
+    /// while the call still runs. The last piece closes the call.
+    /// </summary>
     private async Task<AdminReply> GetAsync(string id, OpenStateRequest call, int at)
     {
         Task waited = call.Outcome!.WaitAsync(LongRequest.MaxWait, CancellationToken.None);
