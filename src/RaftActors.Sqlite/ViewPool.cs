@@ -30,14 +30,20 @@ internal sealed class ViewPool(
     /// <summary>How many idle client views the pool keeps for reuse: two for each processor, within 8 to 64.</summary>
     private static readonly int MaxIdle = Math.Clamp(2 * Environment.ProcessorCount, 8, 64);
 
-    /// <summary>Guards the idle views, the open reads, and the state of the gap.</summary>
+    /// <summary>
+    /// Guards the idle views, the open reads, and the state of the gap (the pause of new reads that lets the WAL restart).
+    /// </summary>
     private readonly Lock _gate = new();
 
-    /// <summary>The client views that are not in use and pin no state, the one that was returned last at the end.</summary>
+    /// <summary>
+    /// The clients' read connections that are open but not in use, and so hold no read transaction. They are kept for reuse, the one that
+    /// was returned last at the end.
+    /// </summary>
     private readonly List<ClientView> _idle = [];
 
     /// <summary>
-    /// The reads that pin a state of the database, by their session. While there are any, they may keep the WAL from restarting.
+    /// The open read transactions, by the session of their connection. Each pins a state of the database, and so may keep SQLite's WAL from
+    /// restarting at its beginning.
     /// </summary>
     private readonly Dictionary<Session, OpenRead> _open = [];
 
@@ -48,25 +54,33 @@ internal sealed class ViewPool(
     private (long Since, TimeSpan Limit) _gap;
 
     /// <summary>
-    /// The stage of the WAL's growth after the last batch; see <see cref="Stages"/>. A gap is tried only when it has risen.
+    /// The WAL's length after the last batch, in sixteenths of <see cref="StoreOptions.FramesUnderClients"/>. New reads are paused to let
+    /// the WAL restart only when this number has risen, and so not after every batch.
     /// </summary>
     private long _stage;
 
-    /// <summary>True while a background thread checkpoints the WAL during a gap, so that no second one is started.</summary>
+    /// <summary>
+    /// True while a background thread checkpoints the WAL during a gap (a pause of new reads), so that no second one is started.
+    /// </summary>
     private bool _isCheckpointing;
 
-    /// <summary>True while the writer has a batch open. A gap is then left for the writer to end after that batch.</summary>
+    /// <summary>
+    /// True while the writer has a batch of entries open. A gap (a pause of new reads that lets the WAL restart) is then not ended by the
+    /// background checkpoint, but by the writer after that batch.
+    /// </summary>
     private volatile bool _isInBatch;
 
     /// <summary>The path of the database's main file.</summary>
     public string File => file;
 
-    /// <summary>The limits and other constants of the store, which drafts need too.</summary>
+    /// <summary>
+    /// The limits and other constants of the store. Drafts, the private copies on which clients' transactions run, read them here.
+    /// </summary>
     public StoreOptions Options => options;
 
     /// <summary>
-    /// True if the WAL is well past the length at which it restarts when no reader holds it. A draft then gives up its state at each
-    /// commit.
+    /// True if the WAL is well past the length at which it restarts when no reader holds it. A draft (the private copy on which a client's
+    /// transactions run) then gives up the state that it pins at each commit, so that the WAL can restart.
     /// </summary>
     public bool IsRestartOverdue => checkpointer.IsRestartOverdue;
 
@@ -76,11 +90,14 @@ internal sealed class ViewPool(
     private bool IsInGap => Stopwatch.GetElapsedTime(_gap.Since) < _gap.Limit;
 
     /// <summary>
-    /// Rents a client view, idle or new, which pins the committed state until it is returned. Returns null if the database is closed, or
-    /// during a gap, in which new reads have to wait.
+    /// Rents a client's read connection, idle or new, which pins the committed state until it is returned. Returns null if the database is
+    /// closed, or during a gap, in which new reads have to wait so that the WAL can restart.
     /// </summary>
     /// <param name="signature">The <see cref="OwnFunctions.Signature"/> of the functions that its queries call.</param>
-    /// <param name="isForDraft">True if the caller is going to begin a draft, and so should get a view that has kept one.</param>
+    /// <param name="isForDraft">
+    /// True if the caller is going to run a transaction on a draft (a private, writable copy of the state), and so should get a view that
+    /// has kept one.
+    /// </param>
     public ClientView? TryRent(string signature = "", bool isForDraft = false)
     {
         ClientView? view;
@@ -138,8 +155,9 @@ internal sealed class ViewPool(
     }
 
     /// <summary>
-    /// True if a long query of the state machine may begin now. False while it has to wait so that the WAL can restart: during a gap, until
-    /// a due checkpoint has run, or while only reads are open that prolong a chain of overlapping ones. Only the writer calls it.
+    /// True if a long query of the state machine may begin now. False while it has to wait so that the WAL can restart: during a gap (a
+    /// pause of new reads), until a due checkpoint has run, or while all open reads began beside another one when the WAL was long already.
+    /// Only the writer calls it.
     /// </summary>
     public bool IsReadyForQuery()
     {
@@ -162,8 +180,8 @@ internal sealed class ViewPool(
 
     /// <summary>
     /// Opens a read connection that pins the committed state for a long query of the state machine. The query may be running already, so
-    /// this does not wait for a gap. The connection is not kept afterwards, because a node with a thousand tenants could not afford one for
-    /// each.
+    /// this does not wait for the end of a gap (a pause of new reads). The connection is not kept afterwards, because a node with a
+    /// thousand tenants could not afford one for each.
     /// </summary>
     /// <param name="owner">The state machine's connection; null for that of any instance.</param>
     /// <param name="query">The query.</param>
@@ -184,8 +202,8 @@ internal sealed class ViewPool(
     }
 
     /// <summary>
-    /// Called when the view with this session is returned or closed, and no longer pins the WAL. During a gap, the last such read starts
-    /// the checkpoint.
+    /// Called when the view with this session is returned or closed, and no longer pins the WAL. If new reads are paused for a checkpoint,
+    /// the last open read to end starts that checkpoint.
     /// </summary>
     public void OnReadEnded(Session session)
     {
@@ -196,12 +214,16 @@ internal sealed class ViewPool(
         }
     }
 
-    /// <summary>Called by the writer when it opens a batch, so that a gap lasts until that batch has ended.</summary>
+    /// <summary>
+    /// Called by the writer when it opens a batch of entries, so that a gap (a pause of new reads that lets the WAL restart) is not ended
+    /// by the background checkpoint before that batch has ended.
+    /// </summary>
     public void OnBatchBegun() => _isInBatch = true;
 
     /// <summary>
-    /// Called by the writer after each batch, to keep the WAL short. It begins a gap if the WAL has grown to a new stage, and ends one that
-    /// has done its work. After the last stage it closes the clients' reads that have been open for too long.
+    /// Called by the writer after each batch, to keep the WAL short. It begins a gap (a pause of new reads that lets the WAL restart) if
+    /// the WAL has grown by another stage, a sixteenth of its limit, and ends a gap that has done its work. Once the WAL has reached that
+    /// limit, it closes the clients' reads that have been open for too long.
     /// </summary>
     public void OnBatchEnded()
     {
@@ -244,15 +266,15 @@ internal sealed class ViewPool(
     }
 
     /// <summary>
-    /// True if a gap of this length can help: reads are open, none of them is already older than that, and the disk has space for a
-    /// checkpoint. The caller holds the gate.
+    /// True if pausing new reads for this long can let the WAL restart: reads are open, none of them is already older than that, and the
+    /// disk has space for a checkpoint. The caller holds the gate.
     /// </summary>
     private bool IsGapWorthTrying(TimeSpan limit) =>
         _open.Count > 0 && _open.Values.Max(static read => read.Age) < limit && checkpointer.HasSpace();
 
     /// <summary>
-    /// Records a read that begins now, and whether it overlaps another while the WAL is long. The client is null for a long query. The
-    /// caller holds the gate.
+    /// Records a read that begins now, and whether it overlaps another while the WAL is long, since a series of such reads keeps the WAL
+    /// from restarting. The client is null for a long query. The caller holds the gate.
     /// </summary>
     private void NoteOpen(Session session, ClientView? client)
     {
@@ -261,15 +283,16 @@ internal sealed class ViewPool(
     }
 
     /// <summary>
-    /// Returns the clients' views that have been open for at least this long. Those under the write lock are left out, because they do not
-    /// let the WAL grow. The caller holds the gate.
+    /// Returns the clients' views that have been open for at least this long, which are closed so that the WAL can restart. Those whose
+    /// client holds the write lock are left out, because the WAL hardly grows meanwhile. The caller holds the gate.
     /// </summary>
     private ClientView[] ClientsOlderThan(TimeSpan limit) =>
         [.. _open.Values.Where(read => read.Client is { IsUnderLock: false } && read.Age >= limit).Select(static read => read.Client!)];
 
     /// <summary>
-    /// During a gap, once no read is open, checkpoints the WAL on a thread of its own, and then ends the gap. The writer ends a gap only
-    /// after a batch, and none may come if every write follows a read. The caller holds the gate.
+    /// During a gap (a pause of new reads), once no read is open, checkpoints the WAL on a thread of its own, and then ends the gap unless
+    /// the writer is in a batch. The writer ends a gap only after a batch, and none may come if every write follows a read. Does nothing if
+    /// such a checkpoint runs already, or the database closes. The caller holds the gate.
     /// </summary>
     private void CheckpointIfDrained()
     {
@@ -296,8 +319,9 @@ internal sealed class ViewPool(
     }
 
     /// <summary>
-    /// Removes and returns an idle view with this signature of functions; null if there is none. A transaction prefers one that has kept a
-    /// draft. Queries leave those alone, or each view would get a draft of its own in time.
+    /// Removes and returns an idle view on which the SQL functions with this signature are registered; null if there is none. A transaction
+    /// prefers a view that has kept a draft (a private, writable copy of the state), which is costly to open. Queries leave those alone, or
+    /// each view would get a draft of its own in time.
     /// </summary>
     private ClientView? TakeIdle(string signature, bool isForDraft)
     {
@@ -318,8 +342,8 @@ internal sealed class ViewPool(
     }
 
     /// <summary>
-    /// Returns the index of the most recently returned idle view that has this signature of functions, and has a draft or none as asked; -1
-    /// if there is none.
+    /// Returns the index of the most recently returned idle view that has the SQL functions with this signature, and has kept a draft (a
+    /// private, writable copy of the state) or none, as asked; -1 if there is none.
     /// </summary>
     private int IndexOfIdle(string signature, bool hasDraft)
     {

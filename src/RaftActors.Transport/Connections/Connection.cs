@@ -49,8 +49,8 @@ internal sealed class Connection : AssociationHandle, IServiceProvider
     private volatile bool _isLeaving;
 
     /// <summary>
-    /// True once the adapter has found that the peer is a member. The connection may then use the reserve of dedicated threads, so that
-    /// consensus does not depend on the thread pool.
+    /// True once the transport adapter above this connection has found that the peer is a member of the cluster. The connection may then
+    /// use the reserve of dedicated threads, so that consensus does not depend on the thread pool.
     /// </summary>
     private volatile bool _isPreferred;
 
@@ -229,7 +229,10 @@ internal sealed class Connection : AssociationHandle, IServiceProvider
         }
     }
 
-    /// <summary>Closes the socket at once, and tells the listener. Only the first call has an effect.</summary>
+    /// <summary>
+    /// Closes the socket at once, without sending the queued frames, logs an unexpected error, and tells the listener. Only the first call
+    /// has an effect.
+    /// </summary>
     /// <param name="cause">The error that broke the connection; null if either side closed it.</param>
     private void End(Exception? cause)
     {

@@ -39,7 +39,7 @@ internal sealed class FrameReader(int maximumFrameSize, bool bigEndian, Action<B
     /// </summary>
     private byte[]? _large;
 
-    /// <summary>The number of bytes of <see cref="_large"/> that have been received so far.</summary>
+    /// <summary>How many bytes of the large message that is being received into <see cref="_large"/> have arrived so far.</summary>
     private int _largeFilled;
 
     /// <summary>The memory into which the caller receives the next bytes, before it calls <see cref="Add"/>. It is never empty.</summary>

@@ -31,6 +31,7 @@ internal sealed class PlainChannel : ByteChannel
         socket.Blocking = false;
     }
 
+    /// <summary>The connected socket, in non-blocking mode. This channel owns it, and closes it.</summary>
     public Socket Socket { get; }
 
     /// <summary>True if bytes are queued that the socket had no space for. The sender then has to flush them.</summary>

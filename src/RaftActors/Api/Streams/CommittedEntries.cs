@@ -12,10 +12,14 @@ public sealed class CommittedEntries : IEnumerable<CommittedEntry>
     /// <summary>The batch of log entries that these entries are a part of.</summary>
     private readonly EntryBatch _batch;
 
-    /// <summary>The first index of the batch that belongs to this call.</summary>
+    /// <summary>
+    /// The log index at which these entries begin. One call of the state machine's <c>Apply</c> may get only a part of a batch.
+    /// </summary>
     private readonly LogIndex _from;
 
-    /// <summary>The last index of the batch that belongs to this call.</summary>
+    /// <summary>
+    /// The last log index that these entries may have. One call of the state machine's <c>Apply</c> may get only a part of a batch.
+    /// </summary>
     private readonly LogIndex _to;
 
     /// <summary>
@@ -23,7 +27,10 @@ public sealed class CommittedEntries : IEnumerable<CommittedEntry>
     /// </summary>
     private readonly IProposalResult?[]? _waiters;
 
-    /// <summary>The log index that the first slot of <see cref="_waiters"/> belongs to.</summary>
+    /// <summary>
+    /// The log index that the first slot of <see cref="_waiters"/> belongs to. An entry's distance from it is the slot of the proposal that
+    /// gets the entry's reply.
+    /// </summary>
     private readonly LogIndex _firstWaiter;
 
     /// <summary>
@@ -87,10 +94,15 @@ public sealed class CommittedEntries : IEnumerable<CommittedEntry>
     /// </summary>
     public int EffectiveVersion { get; internal set; }
 
-    /// <summary>The index of the entry at which a typed state machine threw; null if it has not.</summary>
+    /// <summary>
+    /// The index of the entry at which a typed state machine threw; null if it has not. It tells the runtime which command to blame for the
+    /// failure.
+    /// </summary>
     internal LogIndex? FailedAt { get; set; }
 
-    /// <summary>The first entry that the state machine has reported as not applied; null if it has not rolled back.</summary>
+    /// <summary>
+    /// The index from which on the state machine has reported this call's entries as not applied; null if it has not rolled back.
+    /// </summary>
     internal LogIndex? RolledBackFrom { get; private set; }
 
     /// <summary>The error that the state machine gave with its rollback; null if it has not rolled back.</summary>
@@ -182,7 +194,10 @@ public sealed class CommittedEntries : IEnumerable<CommittedEntry>
 
     IEnumerator IEnumerable.GetEnumerator() => GetEnumerator();
 
-    /// <summary>Answers one entry in place of the state machine, and returns the other entries; null if none is left.</summary>
+    /// <summary>
+    /// Leaves out an entry that is to be skipped: gives it <paramref name="reply"/> in place of the state machine's, and returns the other
+    /// entries. Returns null if none is left, and this instance if it has no entry at that index.
+    /// </summary>
     internal CommittedEntries? Without(LogIndex index, ReadOnlyMemory<byte> reply)
     {
         foreach (CommittedEntry entry in this)
@@ -199,7 +214,10 @@ public sealed class CommittedEntries : IEnumerable<CommittedEntry>
         return this;
     }
 
-    /// <summary>Returns the bytes of the command at this index; null if that is not one of these entries. Thread-safe.</summary>
+    /// <summary>
+    /// Returns the bytes of the command at this index; null if that is not one of these entries. Thread-safe. The runtime uses it to get at
+    /// the command of a call that hangs.
+    /// </summary>
     internal ReadOnlyMemory<byte>? DataOf(LogIndex index) =>
         index >= _from && index <= _to && !IsSkipped(index) && _batch[index] is { Kind: EntryKind.Normal } entry
             ? entry.Data
@@ -237,6 +255,10 @@ public sealed class CommittedEntries : IEnumerable<CommittedEntry>
         /// </summary>
         private EntryBatch.Enumerator _batch;
 
+        /// <summary>
+        /// Starts before the first entry. With <paramref name="isTracked"/>, it records each entry that it reaches, so that a hang or a
+        /// crash can be traced to that entry.
+        /// </summary>
         internal Enumerator(CommittedEntries entries, bool isTracked)
         {
             _entries = entries;

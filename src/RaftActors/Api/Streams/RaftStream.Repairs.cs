@@ -8,7 +8,10 @@ namespace RaftActors;
 // Repairs of state machines that have stopped or diverged.
 public sealed partial class RaftStream
 {
-    /// <summary>The deadline of the rebuild of a state on disk, which continues after its caller's timeout.</summary>
+    /// <summary>
+    /// The time limit for replacing a member's state on disk with a fresh copy, as from the leader's snapshot. It is long, because such a
+    /// rebuild continues after its caller's timeout.
+    /// </summary>
     private static readonly TimeSpan LongestRebuild = TimeSpan.FromDays(1);
 
     /// <inheritdoc/>
@@ -32,8 +35,9 @@ public sealed partial class RaftStream
         RepairAsync(new SkipRequest(index, confirmation), _link.Settings.ClientTimeout + (2 * _link.Settings.ElectionTimeoutMax), default);
 
     /// <summary>
-    /// Rebuilds a state on disk, and waits at most <paramref name="wait"/> for that. The rebuild itself continues, because a copy that was
-    /// ended by a timeout would start from the beginning, and a large one would never finish.
+    /// Rebuilds a state on disk, which replaces it with a fresh copy, as from the leader's snapshot, and answers "unknown" if that takes
+    /// longer than <paramref name="wait"/>. The rebuild itself continues, because a copy that was ended by a timeout would start from the
+    /// beginning, and a large one would never finish.
     /// </summary>
     private async Task<RepairAnswer> RebuildStoreAsync(TimeSpan wait, CancellationToken cancellationToken)
     {

@@ -149,7 +149,8 @@ public sealed partial class RaftStream : IStreamOperator
 
     /// <summary>
     /// Sends a status request to the stream's actors, and returns it, so that the caller can await its task.
-    /// <paramref name="computesHash"/> asks for the state hash, and <paramref name="wantsDigest"/> for the digest that members compare.
+    /// <paramref name="computesHash"/> asks for the state hash, and <paramref name="wantsDigest"/> for the digest of the state that members
+    /// compare to detect a divergence. The request is admitted even if the stream is overloaded.
     /// </summary>
     internal PendingStatus RequestStatus(bool computesHash, bool wantsDigest = false)
     {
@@ -303,8 +304,9 @@ public sealed partial class RaftStream : IStreamOperator
         AskAsync(new PendingPause(peer, duration), _link.Settings.ClientTimeout, cancellationToken);
 
     /// <summary>
-    /// Makes this member start an election now, without waiting for a timeout. Does nothing on the leader, or on a member that may not
-    /// lead.
+    /// Makes this member start an election now, without waiting for a timeout. Does nothing if the member leads or campaigns already, may
+    /// not lead, or a leader's read lease may rely on it. Voters that still hear a leader refuse their votes: to replace a live leader, use
+    /// <c>TransferLeadershipAsync</c>.
     /// </summary>
     /// <param name="cancellationToken">Stops waiting.</param>
     public Task TriggerElectionAsync(CancellationToken cancellationToken = default) =>
@@ -382,8 +384,8 @@ public sealed partial class RaftStream : IStreamOperator
 #pragma warning restore CS1998
 
     /// <summary>
-    /// Sends a request to the stream's actors with a deadline of <paramref name="limit"/> from now, and returns its answer. The token only
-    /// ends the wait.
+    /// Sends an administrative request, such as a membership change, to the stream's actors with a deadline of <paramref name="limit"/>
+    /// from now, and returns its answer. The token only ends the wait.
     /// </summary>
     internal Task<TAnswer> AskAsync<TAnswer>(PendingRequest<TAnswer> request, TimeSpan limit, CancellationToken cancellationToken)
     {

@@ -111,7 +111,8 @@ public partial class RaftStream<TCommand, TResult>
         RecordReaderAsync(reader, CommandEnvelope.Released, cancellationToken);
 
     /// <summary>
-    /// Records in the log how far a named reader has read, which keeps the later entries from compaction, or that it is released.
+    /// Proposes an entry that records up to which log index a named reader has read, so that all members keep the later entries from
+    /// compaction. The position <c>CommandEnvelope.Released</c> removes the reader instead.
     /// </summary>
     private async Task RecordReaderAsync(string reader, long position, CancellationToken cancellationToken)
     {

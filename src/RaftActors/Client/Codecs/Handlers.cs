@@ -14,8 +14,8 @@ internal static class Handlers
         HandlerFor(machine.GetType(), command.GetType(), isQuery: false).Invoke(machine, command, id, version);
 
     /// <summary>
-    /// Calls the command's handler with the context, if it is an <see cref="ITimedApply{T, R}"/>. Otherwise it calls nothing, and returns
-    /// false.
+    /// Calls the command's handler if it is an <see cref="ITimedApply{T, R}"/>, the kind that takes a context with the entry's time and a
+    /// way to emit events, and returns true. Otherwise it calls nothing, and returns false.
     /// </summary>
     public static bool TryApplyTimed(object machine, object command, IApplyContext context, out object? result)
     {
@@ -24,12 +24,18 @@ internal static class Handlers
         return handler is not null;
     }
 
-    /// <summary>True if a class of state machine needs an <see cref="IApplyContext"/> for any of its commands.</summary>
+    /// <summary>
+    /// True if a class of state machine needs an <see cref="IApplyContext"/>, which gives a handler the entry's time and a way to emit
+    /// events, for any of its commands.
+    /// </summary>
     public static bool IsTimed(Type machine) => IsTimedThroughout(machine)
         || (Implements(machine, typeof(IStateMachine<>))
             && (Implements(machine, typeof(ITimedApply<,>)) || Implements(machine, typeof(ITimedApply<>))));
 
-    /// <summary>True if a state machine that has timed handlers needs an <see cref="IApplyContext"/> for this type of command.</summary>
+    /// <summary>
+    /// True if the handler of this type of command takes an <see cref="IApplyContext"/>, which gives it the entry's time and a way to emit
+    /// events. Call it only for a state machine that has such handlers.
+    /// </summary>
     public static bool IsTimed(Type machine, Type command) =>
         IsTimedThroughout(machine) || HandlerFor(machine, command, isQuery: false).Timed is not null;
 
@@ -37,7 +43,10 @@ internal static class Handlers
     public static object? Answer(object machine, object query) =>
         HandlerFor(machine.GetType(), query.GetType(), isQuery: true).Invoke(machine, query, default, 0);
 
-    /// <summary>Lists the types of the commands, results, queries and answers that a state machine's handlers declare.</summary>
+    /// <summary>
+    /// Lists the types of the commands, results, queries and answers that a state machine's handlers declare. They are checked at the
+    /// start, so that a type that cannot be stored is found early.
+    /// </summary>
     public static IEnumerable<Type> ContractsOf(Type machine) =>
         HandlerInterfaces(machine, false).Concat(HandlerInterfaces(machine, true)).SelectMany(i => i.GenericTypeArguments);
 
@@ -48,8 +57,8 @@ internal static class Handlers
         HandlerInterfaces(machine, isQuery).Select(i => i.GenericTypeArguments);
 
     /// <summary>
-    /// Lists the event types that a state machine may emit: those in the assemblies that it or its commands lead to. Only timed handlers
-    /// can emit any.
+    /// Lists the event types that a state machine may emit: those in the assemblies that it or its commands lead to. The list is empty
+    /// unless a handler takes an <see cref="IApplyContext"/>, through which events are emitted.
     /// </summary>
     /// <remarks><see cref="IRaftEvent"/> itself stands for generic event types, which a schema then finds as its subtypes.</remarks>
     public static IEnumerable<Type> EventsOf(Type machine, Type commands)
@@ -86,7 +95,10 @@ internal static class Handlers
         }
     }
 
-    /// <summary>True if <see cref="CheckComplete"/> cannot list the commands, because they are generic or may be of any type.</summary>
+    /// <summary>
+    /// True if a state machine's command types cannot all be listed at the start, because they are generic or may be of any type.
+    /// <see cref="CheckComplete"/> then proves too little, and each command has to be checked for a handler when it is proposed.
+    /// </summary>
     public static bool HasUnlistedCommands(Type machine) => ShapeAnalysis.ArgumentOf(machine, typeof(IStateMachine<>)) is { } commands
         && (ApplicationTypes.IsFramework(commands.Assembly) || ApplicationTypes.HasGenericSubtypes(commands));
 
@@ -104,7 +116,10 @@ internal static class Handlers
         }
     }
 
-    /// <summary>True if a state machine has one timed <c>Apply</c> method for all commands, instead of a handler for each.</summary>
+    /// <summary>
+    /// True if a state machine has one <c>Apply</c> method that takes an <see cref="IApplyContext"/> and gets all commands, instead of a
+    /// handler for each.
+    /// </summary>
     private static bool IsTimedThroughout(Type machine) => Implements(machine, typeof(ITimedStateMachine<,>));
 
     /// <summary>True if a class implements this generic interface, with any type arguments.</summary>

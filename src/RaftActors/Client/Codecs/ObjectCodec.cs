@@ -14,7 +14,7 @@ namespace RaftActors.Internal.Client.Codecs;
 /// </summary>
 internal sealed class ObjectCodec(ExtendedActorSystem system)
 {
-    /// <summary>The first byte of a query for a page of a subscription.</summary>
+    /// <summary>The first byte of an encoded query by which a subscriber asks for its next page of applied commands.</summary>
     public const byte PageQuery = 9;
 
     /// <summary>The first byte of a reply that says that the state machine rejected the request. The reason follows as UTF-8.</summary>
@@ -37,7 +37,10 @@ internal sealed class ObjectCodec(ExtendedActorSystem system)
     /// </summary>
     private const byte Overload = 7;
 
-    /// <summary>A query that the runtime answers with the finalized <see cref="Schema"/>, which is empty if none is recorded.</summary>
+    /// <summary>
+    /// The encoded query for the stream's finalized <see cref="Schema"/>: the recorded description of the types that all members can read.
+    /// The runtime answers it without the application's code, and with an empty result if none is recorded.
+    /// </summary>
     public static ReadOnlyMemory<byte> SchemaQuery { get; } = new byte[] { 8 };
 
     /// <summary>The actor system whose serializers and actor references the values use.</summary>
@@ -124,7 +127,7 @@ internal sealed class ObjectCodec(ExtendedActorSystem system)
 
     /// <summary>
     /// Serializes a command for the log, with the state machine version that it requires. A command with an idempotency key is wrapped in
-    /// an envelope with that key.
+    /// an envelope with that key. <paramref name="declared"/> describes the stream's command type; a command of another type throws.
     /// </summary>
     /// <exception cref="RaftSerializationException">The command would not arrive unchanged.</exception>
     public byte[] EncodeCommand(object command, Shape declared)
@@ -197,7 +200,10 @@ internal sealed class ObjectCodec(ExtendedActorSystem system)
         }
     }
 
-    /// <summary>Deserializes a value of the declared shape; null if it was null.</summary>
+    /// <summary>
+    /// Deserializes a command, query or reply; null if it was null. <paramref name="declared"/> describes the type that it was declared
+    /// with.
+    /// </summary>
     public object? Decode(ReadOnlyMemory<byte> bytes, Shape declared, ValueUse use) => Values.Decode(bytes, declared, use);
 
     /// <summary>Deserializes a value that must be an instance of the declared type. Null or any other type throws.</summary>

@@ -19,42 +19,56 @@ internal sealed class BackupTail(StrongBox<long> nodeBytes)
     /// <summary>The estimated bytes of memory that a batch takes beside its encoded entries.</summary>
     private const int BatchOverhead = 128;
 
-    /// <summary>With more commit marks than this, neighbouring ones are merged, which bounds the memory while the folder hangs.</summary>
+    /// <summary>
+    /// The most commit marks (records of when a range of entries was committed) that are kept apart. With more, neighbouring ones are
+    /// merged, which bounds the memory while the backup folder hangs.
+    /// </summary>
     private const int MaxMarks = 16_384;
 
     /// <summary>
-    /// How long unsaved entries keep the log from being compacted. A folder that fails for longer no longer holds the log.
+    /// How long entries that the backup folder lacks keep the log from being compacted. If the folder fails for longer, the log is
+    /// compacted all the same.
     /// </summary>
     private static readonly TimeSpan MaxHold = TimeSpan.FromMinutes(15);
 
     private readonly Lock _lock = new();
 
     /// <summary>
-    /// The unsaved batches in log order, each with the range of its entries that one commit has covered. Batches that exceeded the memory
-    /// limit are absent.
+    /// The committed batches that the backup folder lacks, in log order. Each comes with the range of its entries that one commit has
+    /// covered: after <c>After</c>, up to <c>Last</c>. Batches that exceeded the memory limit are absent.
     /// </summary>
     private readonly List<(EntryBatch Batch, LogIndex After, LogIndex Last)> _batches = [];
 
     /// <summary>
-    /// The commit times of the unsaved entries in log order, each with the time on the node's clock at which it was added.
+    /// When the entries that the backup folder lacks were committed, in log order, for restores to a point in time. <c>NotedAt</c> is when
+    /// a mark was added, on the node's clock, and tells how long its entries have waited.
     /// </summary>
     private readonly List<(CommitMark Mark, TimeSpan NotedAt)> _marks = [];
 
-    /// <summary>The entries that a committed decision skips, each with the index of that decision, until the decision is saved.</summary>
+    /// <summary>
+    /// The failed commands that a later log entry, the decision, tells all members to skip, each with the index of that decision. They are
+    /// kept until the backup folder has the decision.
+    /// </summary>
     private readonly List<(LogIndex Decision, SkippedEntry Entry)> _skips = [];
 
-    /// <summary>The position that the node's actor has published last; null until the member has started.</summary>
+    /// <summary>
+    /// The member's log position and role, as the node's actor has published them last; null until the member has started.
+    /// </summary>
     private BackupPosition? _position;
 
     /// <summary>
-    /// The newest mark whose entries are saved, with an unknown slack. It dates those entries if they have to be saved again.
+    /// The commit time of the newest entries that the backup folder has, as an upper bound only: its slack, which says how much earlier
+    /// they may have been committed, is unknown. It dates those entries if they have to be saved again.
     /// </summary>
     private CommitMark _lastSavedMark = new(0, 0, CommitMark.Unknown);
 
-    /// <summary>The index up to which the folder needs no more entries, as the backup loop has last reported.</summary>
+    /// <summary>The log index up to which the backup folder needs no more entries, as the backup loop has last reported.</summary>
     private LogIndex _saved;
 
-    /// <summary>The last committed index that has been offered to the tail, whether or not its batch was kept.</summary>
+    /// <summary>
+    /// The last committed index that has been offered to the tail, whether or not its batch was kept. It keeps entries from being added
+    /// twice.
+    /// </summary>
     private LogIndex _added;
 
     /// <summary>The member's log position and role, as its actor has published them last; null until the member has started.</summary>
@@ -70,15 +84,21 @@ internal sealed class BackupTail(StrongBox<long> nodeBytes)
     }
 
     /// <summary>
-    /// The last index of the log that the member started with, by which the backup recognizes an old copy of its disk. Set before the first
-    /// <see cref="Position"/>.
+    /// The last index of the log that the member started with. If the backup folder shows that this member had more before, it runs on an
+    /// old copy of its disk. Set before the first <see cref="Position"/>; null until then.
     /// </summary>
     public LogIndex? Recovered { get; set; }
 
-    /// <summary>The commit index of the latest published <see cref="CommitMark"/>. All entries up to it have a commit time.</summary>
+    /// <summary>
+    /// The commit index up to which the node's actor has recorded when entries were committed. The next <see cref="CommitMark"/> dates the
+    /// entries after it.
+    /// </summary>
     public LogIndex Marked { get; private set; }
 
-    /// <summary>When the oldest entry that the folder lacks was committed, on the node's clock; null if it lacks none.</summary>
+    /// <summary>
+    /// When this member learned of the commit of the oldest entry that the backup folder lacks, on the node's clock; null if it lacks none.
+    /// It decides when the next write to the folder is due.
+    /// </summary>
     public TimeSpan? WaitingSince
     {
         get
@@ -91,8 +111,8 @@ internal sealed class BackupTail(StrongBox<long> nodeBytes)
     }
 
     /// <summary>
-    /// The index after which the log must not be compacted, because the folder lacks those entries; null once they have waited longer than
-    /// <see cref="MaxHold"/>.
+    /// The index after which the log must not be compacted, because the backup folder lacks those entries; null once they have waited
+    /// longer than <see cref="MaxHold"/>.
     /// </summary>
     public LogIndex? HoldAt(TimeSpan now)
     {
@@ -102,7 +122,10 @@ internal sealed class BackupTail(StrongBox<long> nodeBytes)
         }
     }
 
-    /// <summary>Whether the folder and this tail together have the entries of a range.</summary>
+    /// <summary>
+    /// True if the backup folder and this tail together have the entries after <paramref name="after"/> up to <paramref name="last"/>, so
+    /// that the log may drop them without leaving a hole in the backup.
+    /// </summary>
     public bool Covers(LogIndex after, LogIndex last)
     {
         lock (_lock)
@@ -129,8 +152,8 @@ internal sealed class BackupTail(StrongBox<long> nodeBytes)
     }
 
     /// <summary>
-    /// Keeps references to newly committed batches until they are saved, as far as the node's memory limit allows, and notes the skip
-    /// decisions among them.
+    /// Keeps references to newly committed batches until the backup folder has them, as far as the node's memory limit allows. It also
+    /// notes the entries among them that tell members to skip a failed command.
     /// </summary>
     public void Add(Effect.Commit commit)
     {
@@ -162,8 +185,8 @@ internal sealed class BackupTail(StrongBox<long> nodeBytes)
     }
 
     /// <summary>
-    /// Returns the consecutive batches after an index, up to about this size, and the last committed index in them. The first batch may
-    /// begin earlier, and the last may end later.
+    /// Returns the next batches to write to the backup folder: the consecutive ones after an index, up to about this size, and the last
+    /// committed index in them. The first batch may begin earlier, and the last may end later.
     /// </summary>
     public (List<EntryBatch> Batches, LogIndex Last) Read(LogIndex after, long maxBytes)
     {
@@ -192,7 +215,8 @@ internal sealed class BackupTail(StrongBox<long> nodeBytes)
     }
 
     /// <summary>
-    /// The commit marks that date the entries after one index up to another. The last mark is cut to end with that range.
+    /// Returns the marks that say when the entries after <paramref name="after"/> up to <paramref name="last"/> were committed, which the
+    /// backup stores with them. The last mark is shortened to end with that range.
     /// </summary>
     public List<CommitMark> MarksOf(long after, long last)
     {
@@ -212,7 +236,10 @@ internal sealed class BackupTail(StrongBox<long> nodeBytes)
         return marks;
     }
 
-    /// <summary>The entries up to an index that are skipped by a decision which is not saved yet.</summary>
+    /// <summary>
+    /// Returns the failed commands up to an index that a later log entry tells members to skip, while the backup folder lacks that later
+    /// entry.
+    /// </summary>
     public SkippedEntry[] SkipsUpTo(LogIndex last)
     {
         lock (_lock)
@@ -222,7 +249,8 @@ internal sealed class BackupTail(StrongBox<long> nodeBytes)
     }
 
     /// <summary>
-    /// Records that the folder needs no entries up to this index any more, and frees their batches, marks and skip decisions.
+    /// Records that the backup folder needs no entries up to this index any more, and frees their batches, commit times and records of
+    /// skipped commands.
     /// </summary>
     public void OnSaved(LogIndex index)
     {
@@ -247,7 +275,8 @@ internal sealed class BackupTail(StrongBox<long> nodeBytes)
     private static long SizeOf(EntryBatch batch) => batch.Encoded.Length + BatchOverhead;
 
     /// <summary>
-    /// Remembers the entries that the decision at this index skips, for <see cref="SkipsUpTo"/>. The caller holds the lock.
+    /// Remembers the failed commands that the log entry at <paramref name="decision"/> tells members to skip, for <see cref="SkipsUpTo"/>.
+    /// The caller holds the lock.
     /// </summary>
     private void AddSkips(LogIndex decision, LogRules rules) =>
         _skips.AddRange(rules.Skipped.Select(entry => (decision, new SkippedEntry(entry, rules.Failure))));
@@ -273,8 +302,9 @@ internal sealed class BackupTail(StrongBox<long> nodeBytes)
     }
 
     /// <summary>
-    /// Appends a commit mark, or extends the last one if it has the same time and slack. A mark for entries that another node has already
-    /// saved only replaces <see cref="_lastSavedMark"/>. The caller holds the lock.
+    /// Records when newly committed entries were committed: appends the mark, or extends the last one if it has the same time and
+    /// precision. A mark for entries that another node has already backed up only replaces <see cref="_lastSavedMark"/>. The caller holds
+    /// the lock.
     /// </summary>
     private void AddMark(CommitMark mark, TimeSpan now)
     {
@@ -297,7 +327,8 @@ internal sealed class BackupTail(StrongBox<long> nodeBytes)
     }
 
     /// <summary>
-    /// Merges marks that were added at most so many ticks apart, so that a folder that hangs costs precision instead of memory.
+    /// Merges the records of commit times that were added at most so many ticks apart, so that a backup folder that hangs costs precision
+    /// of those times instead of memory. The caller holds the lock.
     /// </summary>
     private void Coarsen(long ticks)
     {

@@ -9,12 +9,15 @@ internal sealed class PeerMemory(long maxQueueBytes)
     private volatile Heartbeat? _alive;
     private volatile bool _readsNodeHeartbeats;
 
-    /// <summary>The ticks of <see cref="HeardAt"/>, as a number for volatile access.</summary>
+    /// <summary>
+    /// When something last arrived from the peer, in ticks of this node's clock. It backs <see cref="HeardAt"/> as a number, for volatile
+    /// access.
+    /// </summary>
     private long _heardAt;
 
     /// <summary>
-    /// The latest heartbeat of the peer's node that has vouched for the peer, if that node also sends such heartbeats while the stream is
-    /// active; null before the first.
+    /// The latest sign that the peer runs, and in which term, from a heartbeat that its node sends for all its streams together. It stands
+    /// in for the stream's own heartbeats. Null before the first, and if that node sends none while the stream is active.
     /// </summary>
     public Heartbeat? Alive
     {
@@ -22,24 +25,29 @@ internal sealed class PeerMemory(long maxQueueBytes)
         set => _alive = value;
     }
 
-    /// <summary>True once the peer has shown that it is newer than release 0.1.0, and so understands heartbeats between nodes.</summary>
+    /// <summary>
+    /// True once the peer has shown that it is newer than release 0.1.0, and so understands the heartbeats that a node sends for all its
+    /// streams together. It is reset when the peer may have been replaced by another process.
+    /// </summary>
     public bool ReadsNodeHeartbeats
     {
         get => _readsNodeHeartbeats;
         set => _readsNodeHeartbeats = value;
     }
 
-    /// <summary>When something last arrived from the peer at its expected address, on this node's clock.</summary>
+    /// <summary>
+    /// When something last arrived from the peer at its expected address, on this node's clock. It tells whether the peer is reachable.
+    /// </summary>
     public TimeSpan HeardAt
     {
         get => TimeSpan.FromTicks(Volatile.Read(ref _heardAt));
         set => Volatile.Write(ref _heardAt, value.Ticks);
     }
 
-    /// <summary>The tokens of the proposals that the peer has forwarded, to recognize duplicates.</summary>
+    /// <summary>The tokens (sequence numbers) of the proposals that the peer has forwarded, to recognize duplicates.</summary>
     public TokenWindow Proposals { get; } = new();
 
-    /// <summary>The tokens of the messages that the peer's application has sent, to recognize duplicates.</summary>
+    /// <summary>The tokens (sequence numbers) of the messages that the peer's application has sent, to recognize duplicates.</summary>
     public TokenWindow Messages { get; } = new();
 
     /// <summary>Limits the bytes of the application's messages to the peer that the transport has not taken yet.</summary>
@@ -58,7 +66,7 @@ internal sealed class PeerMemory(long maxQueueBytes)
     /// </summary>
     public void RenewIncoming() => Incoming = new ByteBudget(maxQueueBytes);
 
-    /// <summary>A heartbeat of the peer's node that has vouched for the peer.</summary>
+    /// <summary>A heartbeat of the peer's node which has said that the peer runs.</summary>
     /// <param name="Term">The peer's term.</param>
     /// <param name="At">When it arrived, less the pauses of this process until then.</param>
     internal sealed record Heartbeat(Term Term, TimeSpan At);

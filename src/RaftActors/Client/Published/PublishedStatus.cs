@@ -16,28 +16,42 @@ internal sealed class PublishedStatus(StreamContext stream)
     private volatile KnownLeader? _leader;
     private RaftTuning _tuning = RaftTuning.None;
 
-    /// <summary>1 while the member <see cref="IsReadOnly"/>, otherwise 0. It is a number so that it can be exchanged atomically.</summary>
+    /// <summary>
+    /// 1 while the member is in read-only mode and refuses writes as leader, otherwise 0. It is a number so that it can be exchanged
+    /// atomically.
+    /// </summary>
     private int _readOnly;
 
-    /// <summary>The UTC ticks of <see cref="LastPeerActivity"/>; 0 for null.</summary>
+    /// <summary>
+    /// When this stream last received something from a peer, in UTC ticks; 0 if it never has. Backs <see cref="LastPeerActivity"/>.
+    /// </summary>
     private long _lastPeerActivity;
 
-    /// <summary>The value of <see cref="AppliedIndex"/>, as a number for volatile access.</summary>
+    /// <summary>The last applied log index, as a number for volatile access. Backs <see cref="AppliedIndex"/>.</summary>
     private long _applied;
 
-    /// <summary>The ticks of <see cref="SilentSince"/>; -1 for null.</summary>
+    /// <summary>
+    /// When the node's actor last reviewed its health, in ticks; an old value shows that it is stuck. -1 while the stream is quiesced.
+    /// Backs <see cref="SilentSince"/>.
+    /// </summary>
     private long _silentSince = -1;
 
-    /// <summary>The ticks of <see cref="CommandThrewAt"/>; -1 for null.</summary>
+    /// <summary>When a command's handler last threw, in ticks; -1 if none has. Backs <see cref="CommandThrewAt"/>.</summary>
     private long _commandThrewAt = -1;
 
-    /// <summary>The ticks of <see cref="FragmentAt"/>; -1 for null.</summary>
+    /// <summary>
+    /// When a fragment of a large message last came from a peer or was acknowledged, in ticks; -1 if none has. Backs
+    /// <see cref="FragmentAt"/>.
+    /// </summary>
     private long _fragmentAt = -1;
 
-    /// <summary>The ticks of <see cref="RewindsUntil"/>; -1 for null.</summary>
+    /// <summary>
+    /// When the latest long rebuild of the state, which undoes a failed command, has ended, in ticks; -1 if there was none, and the maximum
+    /// while one runs. Backs <see cref="RewindsUntil"/>.
+    /// </summary>
     private long _rewindsUntil = -1;
 
-    /// <summary>The value of <see cref="FirstLedTerm"/>; 0 for null.</summary>
+    /// <summary>The first term in which this member has led since its start; 0 if it has not. Backs <see cref="FirstLedTerm"/>.</summary>
     private long _firstLedTerm;
 
     /// <summary>
@@ -69,10 +83,16 @@ internal sealed class PublishedStatus(StreamContext stream)
         set => Volatile.Write(ref _silentSince, value?.Ticks ?? -1);
     }
 
-    /// <summary>True once a typed command has been applied in this process without an exception or a rejection, also in a replay.</summary>
+    /// <summary>
+    /// True once a typed command has been applied in this process without an exception or a rejection, also in a replay. While it is false,
+    /// commands that throw suggest that the whole build is broken.
+    /// </summary>
     public bool HasAppliedCommand { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
 
-    /// <summary>The state machine version of the applied entries. It is set before a read sees the state after its raise.</summary>
+    /// <summary>
+    /// The state machine version of the applied entries. When an entry raises the version, this is set before any read sees the state after
+    /// that entry.
+    /// </summary>
     public int EffectiveVersion { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
 
     /// <summary>
@@ -84,7 +104,10 @@ internal sealed class PublishedStatus(StreamContext stream)
     /// <inheritdoc cref="StreamStatus.BackedUpIndex"/>
     public long BackedUpIndex { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
 
-    /// <summary>Why this node's code waits instead of migrating the database; null if it does not.</summary>
+    /// <summary>
+    /// Why this node's code waits instead of migrating the database: its build would repeat a migration that was undone. The member's
+    /// health reports it. Null if it does not wait.
+    /// </summary>
     public string? HeldMigration { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
 
     /// <summary>
@@ -102,7 +125,10 @@ internal sealed class PublishedStatus(StreamContext stream)
     /// </summary>
     public bool IsStopRepairable { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
 
-    /// <summary>True if this process has opened a store that another version of SQLite had written.</summary>
+    /// <summary>
+    /// True if this process has opened a store that another version of SQLite had written. The continuous backup then replaces a full
+    /// backup that is older than the change.
+    /// </summary>
     public bool HasChangedSqlite { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
 
     /// <summary>
@@ -117,7 +143,10 @@ internal sealed class PublishedStatus(StreamContext stream)
     /// </summary>
     public bool HasReleasedNode { get; set; }
 
-    /// <summary>When the handler of a typed command last threw, on the member's clock; null if none has.</summary>
+    /// <summary>
+    /// When the handler of a typed command last threw, on the member's clock; null if none has. A recent time, while no command has
+    /// succeeded, suggests that the whole build is broken.
+    /// </summary>
     public TimeSpan? CommandThrewAt
     {
         get => Volatile.Read(ref _commandThrewAt) is >= 0 and var ticks ? new TimeSpan(ticks) : null;
@@ -125,8 +154,9 @@ internal sealed class PublishedStatus(StreamContext stream)
     }
 
     /// <summary>
-    /// When the latest long rewind of the state, which undoes a command, has ended: <see cref="TimeSpan.MaxValue"/> while one runs, and
-    /// null if there was none. Requests that waited behind it get more time.
+    /// When the latest long rewind has ended, in which the member rebuilds its state to undo a failed command:
+    /// <see cref="TimeSpan.MaxValue"/> while one runs, and null if there was none. Requests with the default timeout that waited behind it
+    /// get more time.
     /// </summary>
     public TimeSpan? RewindsUntil
     {
@@ -134,7 +164,10 @@ internal sealed class PublishedStatus(StreamContext stream)
         set => Volatile.Write(ref _rewindsUntil, value?.Ticks ?? -1);
     }
 
-    /// <summary>The first term in which this member has led since its stream was started; null if there is none.</summary>
+    /// <summary>
+    /// The first term in which this member has led since its stream was started; null if there is none. A proposal that was forwarded in
+    /// that term or a later one cannot have gone to an earlier process of this member.
+    /// </summary>
     public Term? FirstLedTerm
     {
         get => Volatile.Read(ref _firstLedTerm) is > 0 and var term ? new Term(term) : null;
@@ -163,7 +196,8 @@ internal sealed class PublishedStatus(StreamContext stream)
     public bool AwaitsRollout { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
 
     /// <summary>
-    /// Why the stream must not be founded as a new one. Null unless the member is empty, and this node or a listed one vetoes the founding.
+    /// Why the stream must not be founded as a new, empty one: a backup folder shows that the cluster may have lost its data. Null unless
+    /// the member is empty, and this node or a listed one has such a folder.
     /// </summary>
     public FoundingVeto? Veto { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
 
@@ -190,7 +224,8 @@ internal sealed class PublishedStatus(StreamContext stream)
     public LeaderTerm Leading { get; } = new(stream);
 
     /// <summary>
-    /// The incarnation and generation with which this member identifies itself in its frames. The node's actor sets it before it sends
+    /// What this member's messages to peers carry beside its ID: its incarnation, an ID that it generates when it starts with an empty
+    /// journal, and its generation, the history of the stream that a forced recovery replaces. The node's actor sets it before it sends
     /// anything.
     /// </summary>
     public FrameIdentity Identity { get; set; }

@@ -1,8 +1,8 @@
 namespace RaftActors.Internal.Client.Published;
 
 /// <summary>
-/// Remembers a bounded number of the tokens that a peer has sent last, to recognize duplicates. It is thread-safe, because an actor that is
-/// stopping may still be at work when its successor starts.
+/// Remembers a bounded number of the tokens (sequence numbers of proposals or messages) that a peer has sent last, to recognize duplicates.
+/// It is thread-safe, because an actor that is stopping may still be at work when its successor starts.
 /// </summary>
 /// <remarks>
 /// A node has a window for each stream and peer, so it must stay small when it is full. Tokens are mostly consecutive, and take a bit each.
@@ -10,7 +10,8 @@ namespace RaftActors.Internal.Client.Published;
 internal sealed class TokenWindow
 {
     /// <summary>
-    /// The number of tokens in one generation. The window remembers at least this many of the newest, and at most twice as many.
+    /// How many tokens each of the window's two sets holds. The window remembers at least this many of the newest, and at most twice as
+    /// many.
     /// </summary>
     public const int Capacity = 16_384;
 
@@ -19,26 +20,32 @@ internal sealed class TokenWindow
     private readonly Lock _lock = new();
 
     /// <summary>
-    /// The current generation of seen tokens, as a sparse bitmap: 64 tokens in each word, by the word's number. When it is full, it becomes
-    /// <see cref="_older"/>.
+    /// The tokens (a peer's sequence numbers) that were seen most recently, as a sparse bitmap: 64 tokens in each word, by the word's
+    /// number. When it is full, it becomes <see cref="_older"/>.
     /// </summary>
     private Dictionary<ulong, ulong> _newer = [];
 
     /// <summary>
-    /// The previous generation of seen tokens; null until the first one was full. It is cleared and reused when <see cref="_newer"/> is
-    /// full again.
+    /// The tokens (a peer's sequence numbers) that were seen before those in <see cref="_newer"/>, as a bitmap of the same form; null until
+    /// that was full once. They are forgotten when it is full again, which bounds the memory.
     /// </summary>
     private Dictionary<ulong, ulong>? _older;
 
-    /// <summary>How many tokens <see cref="_newer"/> holds.</summary>
+    /// <summary>
+    /// How many tokens <see cref="_newer"/> holds. At <c>Capacity</c>, it replaces the older set, whose tokens are forgotten.
+    /// </summary>
     private int _tokensInNewer;
 
-    /// <summary>The highest token that was given to <see cref="Pass"/>; null before the first.</summary>
+    /// <summary>
+    /// The last token of the newest accepted frame of proposals that must keep their order; null before the first. Such a frame that begins
+    /// at or below it is a duplicate or was overtaken, and is dropped.
+    /// </summary>
     private ulong? _floor;
 
     /// <summary>
-    /// True if the token is at or below the floor that <see cref="Pass"/> has set. A peer counts its tokens up from a random number, so one
-    /// far below the floor is from another start of that peer, and is not passed.
+    /// True if the token is at or below the floor that <see cref="Pass"/> has set, so that its proposal is a duplicate or was overtaken by
+    /// a later one. A peer counts its tokens up from a random number, so one far below the floor is from another start of that peer, and is
+    /// not passed.
     /// </summary>
     public bool IsPassed(ulong token)
     {
@@ -49,7 +56,8 @@ internal sealed class TokenWindow
     }
 
     /// <summary>
-    /// Raises the floor to this token, so that it and the earlier ones count as passed. Unlike the window, the floor never forgets.
+    /// Raises the floor to this token, so that ordered proposals with it or an earlier one are dropped from now on. Does nothing if the
+    /// token is passed already. Unlike the window, the floor never forgets.
     /// </summary>
     public void Pass(ulong token)
     {

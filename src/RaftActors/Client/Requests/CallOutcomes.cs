@@ -17,12 +17,15 @@ internal sealed class CallOutcomes(RaftClock clock)
     private readonly FailureStreak _staleReads = new(clock);
 
     /// <summary>
-    /// The callers' failures that <see cref="NeedsProbe"/> has found, until a probe or a read that needs the quorum succeeds; otherwise
-    /// null.
+    /// The callers' failures that <see cref="NeedsProbe"/> has found, while it is unknown whether the outage is over. Probes (the health
+    /// check's own reads) are sent while it is set. Null again once a probe or a read that needs the quorum succeeds.
     /// </summary>
     private volatile FailureStreak.Failures? _unresolved;
 
-    /// <summary>The ticks of <see cref="ProbedAt"/>, as a number so that any thread can read and write it atomically.</summary>
+    /// <summary>
+    /// When a read last proved that the quorum serves again, in ticks; the minimum if none has. It backs <see cref="ProbedAt"/> as a
+    /// number, so that any thread can read and write it atomically.
+    /// </summary>
     private long _probedAt = long.MinValue;
 
     /// <summary>The failures of writes since the last successful one.</summary>
@@ -32,12 +35,14 @@ internal sealed class CallOutcomes(RaftClock clock)
     public FailureStreak Probes { get; } = new(clock);
 
     /// <summary>
-    /// The queries that a member has refused for good. Only a probe tells a client whether the query or the member is at fault.
+    /// The queries that a member has refused for good. Only a probe, the health check's own read, tells a client whether the query or the
+    /// member is at fault.
     /// </summary>
     public FailureStreak Refusals { get; } = new(clock);
 
     /// <summary>
-    /// When a probe, or a read after failures, last proved that the quorum serves. Failures before that need no further probe.
+    /// When a probe (the health check's own read), or a read after failures, last proved that the quorum serves. Failures before that need
+    /// no further probe.
     /// </summary>
     private TimeSpan ProbedAt => new(Volatile.Read(ref _probedAt));
 
@@ -64,8 +69,8 @@ internal sealed class CallOutcomes(RaftClock clock)
     }
 
     /// <summary>
-    /// Records a successful call, which ends the streak of its kind. A probe, or a quorum read after failures, also proves that the stream
-    /// serves again, so probing stops.
+    /// Records a successful call, which ends the streak of failures of its kind. A probe (the health check's own read), or a quorum read
+    /// after failures, also proves that the stream serves again, so probing stops.
     /// </summary>
     public void OnServed(FailureStreak streak)
     {
@@ -81,7 +86,8 @@ internal sealed class CallOutcomes(RaftClock clock)
     }
 
     /// <summary>
-    /// Returns true if the owner should send a probe: from a caller's failure until a probe or a read that needs the quorum has succeeded.
+    /// Returns true if the owner should send a probe, a read that tests whether the stream serves again: from a caller's failure until a
+    /// probe or a read that needs the quorum has succeeded.
     /// </summary>
     public bool NeedsProbe()
     {
@@ -97,8 +103,8 @@ internal sealed class CallOutcomes(RaftClock clock)
     }
 
     /// <summary>
-    /// Returns the health check's message if callers have failed and probes have only failed or waited since, for longer than the check's
-    /// limit; otherwise null.
+    /// Returns the health check's message if callers have failed and probes (the health check's own reads) have only failed or waited
+    /// since, for longer than the check's limit; otherwise null.
     /// </summary>
     public string? WhyUnreachable(StallCheck check)
     {
@@ -155,8 +161,8 @@ internal sealed class CallOutcomes(RaftClock clock)
     };
 
     /// <summary>
-    /// Returns the streak's recent failures if any came after the last successful probe, with their start no earlier than that probe;
-    /// otherwise null.
+    /// Returns the streak's recent failures if any came after the last successful probe (the health check's own read), with their start no
+    /// earlier than that probe; otherwise null.
     /// </summary>
     private FailureStreak.Failures? FailuresSinceProbe(FailureStreak streak)
     {

@@ -33,7 +33,7 @@ internal sealed class CallbackWatch(StreamContext member, RaftClock clock, DiskS
     /// <summary>The kind of the current call; null while the state machine is idle.</summary>
     private MachineCallKind? _kind;
 
-    /// <summary>When the current call began.</summary>
+    /// <summary>When the state machine's current call began, on the member's clock. Its duration tells whether it hangs.</summary>
     private TimeSpan _since;
 
     /// <summary>The entries that the current call applies; null for any other call.</summary>
@@ -47,6 +47,7 @@ internal sealed class CallbackWatch(StreamContext member, RaftClock clock, DiskS
 
     /// <summary>
     /// The deadline of the first request that the current message's callbacks have made to their own stream; null if they have made none.
+    /// If they still run after it, they have probably blocked on that request, which cannot be answered until they return.
     /// </summary>
     private TimeSpan? _ownRequestDeadline;
 
@@ -54,7 +55,8 @@ internal sealed class CallbackWatch(StreamContext member, RaftClock clock, DiskS
     private bool _isAwaiting;
 
     /// <summary>
-    /// Describes the current call if it is expected to take long; otherwise null. See <see cref="MachineCall.LongWork"/>.
+    /// The name of the current call's work if it may take long by its nature, such as "migration" or "large write", so that the member's
+    /// health does not take it for a hung command; otherwise null.
     /// </summary>
     private volatile string? _longWork;
 
@@ -62,8 +64,8 @@ internal sealed class CallbackWatch(StreamContext member, RaftClock clock, DiskS
     private volatile bool _isAbandoned;
 
     /// <summary>
-    /// The last long work in the current message; null if there was none. The store then has to commit what that has written, which takes
-    /// long too.
+    /// The name of the last command in the current mailbox message that may take long by its nature, such as "migration"; null if there was
+    /// none. The store's commit of what that command wrote takes long too, so it gets the same name, and is not taken for a hung call.
     /// </summary>
     private string? _longWorkToStore;
 
@@ -120,8 +122,9 @@ internal sealed class CallbackWatch(StreamContext member, RaftClock clock, DiskS
         || (error is not null && ComesFromWaiting(error.InnerException));
 
     /// <summary>
-    /// Records the type of the command or query that is about to be handled on this thread, and restarts the call's timer. Returns the
-    /// request unchanged.
+    /// Records the type of the command or query that is about to be handled on this thread, and restarts the call's timer. So a call that
+    /// hangs can be reported with its type. It records nothing unless a watched state machine is in a command or query on this thread, and
+    /// returns the request unchanged.
     /// </summary>
     /// <param name="request">The command or query.</param>
     /// <param name="longWork">See <see cref="MachineCall.LongWork"/>.</param>
@@ -137,7 +140,10 @@ internal sealed class CallbackWatch(StreamContext member, RaftClock clock, DiskS
         return request!;
     }
 
-    /// <summary>Tells the measurement of the disk's speed that the command on this thread stores a part of a large write.</summary>
+    /// <summary>
+    /// Tells the measurement of the disk's speed that the command on this thread stores a part of a large write. Such a write keeps the
+    /// disk busy, which must not be taken for a slow disk.
+    /// </summary>
     public static void OnLargeWrite(int bytes) => _current?.NoteLargeWrite(bytes);
 
     /// <summary>Begins to watch a message of the mailbox on this thread, as a call of this kind. <see cref="Leave"/> ends it.</summary>
@@ -164,14 +170,20 @@ internal sealed class CallbackWatch(StreamContext member, RaftClock clock, DiskS
         }
     }
 
-    /// <summary>Records that the query of this read begins now.</summary>
+    /// <summary>
+    /// Records that the state machine begins this read's query now, so that a report of a long call can tell whether its caller still
+    /// waits.
+    /// </summary>
     public void Begin(PendingRead read)
     {
         Begin(MachineCallKind.Query);
         _read = read;
     }
 
-    /// <summary>Records a call of this kind until the result is disposed. The rest of the message then counts as a callback.</summary>
+    /// <summary>
+    /// Records that the state machine is in a call of this kind until the result is disposed, so that a hang is reported under that kind.
+    /// The rest of the mailbox's message then counts as a callback.
+    /// </summary>
     public Scope During(MachineCallKind kind, CommittedEntries? entries = null)
     {
         Begin(kind, entries);
@@ -210,8 +222,9 @@ internal sealed class CallbackWatch(StreamContext member, RaftClock clock, DiskS
     }
 
     /// <summary>
-    /// Abandons the current call if it hangs, and returns the call that is abandoned, now or earlier; otherwise null. A call that only
-    /// awaits is left alone, because it does not hold up the last calls.
+    /// Gives up on the state machine's current call if it hangs, so that a member that stops or restarts need not wait for it. Returns the
+    /// call that is abandoned, now or earlier; otherwise null. A call that only awaits is left alone, because it does not hold up the state
+    /// machine's final callbacks.
     /// </summary>
     public MachineCall? AbandonIfHung()
     {
@@ -246,7 +259,10 @@ internal sealed class CallbackWatch(StreamContext member, RaftClock clock, DiskS
         }
     }
 
-    /// <summary>Passes a large write, with the current time, to the measurement of the disk's speed.</summary>
+    /// <summary>
+    /// Passes a large write, with the current time, to the measurement of the disk's speed, so that a busy disk is not taken for a slow
+    /// one.
+    /// </summary>
     private void NoteLargeWrite(int bytes) => disk.OnLargeWrite(clock.Now, bytes);
 
     /// <summary>The duration of a call that <see cref="During"/> has begun. Disposing it throws if that call was abandoned.</summary>

@@ -9,7 +9,10 @@ namespace RaftActors.Internal.Client.Requests;
 /// </summary>
 internal sealed class ClientAnswers(ClientRequest[] requests, int from, int end, ClientThreads threads) : IGuest
 {
-    /// <summary>How long each continuation of a large batch may take, on average, before the batch counts as slow.</summary>
+    /// <summary>
+    /// How long each continuation of a large batch may take, on average, before the batch counts as slow. Slow continuations are kept off
+    /// the consensus threads.
+    /// </summary>
     private static readonly TimeSpan AllowancePerClient = TimeSpan.FromMicroseconds(10);
 
     /// <summary>The position of the next request to deliver. Several threads may take from it at once.</summary>
@@ -18,7 +21,7 @@ internal sealed class ClientAnswers(ClientRequest[] requests, int from, int end,
     /// <summary>Where the scheduler records how long the continuations of this stream's clients take.</summary>
     public Pace Pace => threads.Pace;
 
-    /// <summary>How long the remaining continuations may take together before this run counts as slow.</summary>
+    /// <summary>How long the remaining continuations may take together and still count as fast enough for a consensus thread.</summary>
     public TimeSpan Allowance => (end - _next) * AllowancePerClient;
 
     /// <summary>

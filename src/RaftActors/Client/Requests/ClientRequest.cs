@@ -8,7 +8,10 @@ namespace RaftActors.Internal.Client.Requests;
 /// </summary>
 internal abstract class ClientRequest
 {
-    /// <summary>How far a deadline that has passed is moved at a time, while the request has a reason to wait longer.</summary>
+    /// <summary>
+    /// How far a deadline that has passed is moved at a time, while the request has a reason to wait longer, such as a large transfer that
+    /// makes progress.
+    /// </summary>
     protected static readonly TimeSpan DeadlineExtension = TimeSpan.FromMilliseconds(200);
 
     /// <summary>How long past its deadline a request may wait while the member undoes another client's failed command.</summary>
@@ -26,7 +29,8 @@ internal abstract class ClientRequest
     private CallOutcomes? _outcomes;
 
     /// <summary>
-    /// The original deadline while <see cref="ShortenDeadline"/> has made <see cref="Deadline"/> earlier; otherwise null.
+    /// The deadline that the client asked for, saved while the member has made <see cref="Deadline"/> earlier because a leader is missing
+    /// or silent; otherwise null. <see cref="RestoreDeadline"/> puts it back.
     /// </summary>
     private TimeSpan? _clientDeadline;
 
@@ -34,8 +38,8 @@ internal abstract class ClientRequest
     public TimeSpan Deadline { get; set; }
 
     /// <summary>
-    /// The latest time to which the deadline may be extended while the member undoes another client's command. Zero if the client has
-    /// passed its own timeout, which is not extended for that.
+    /// The latest time to which the deadline may be extended while the member rebuilds its state to undo another client's failed command.
+    /// Zero if the client has passed its own timeout, which is not extended for that.
     /// </summary>
     public TimeSpan UndoDeadline { get; set; }
 
@@ -57,7 +61,7 @@ internal abstract class ClientRequest
 
     /// <summary>
     /// Extends a deadline that has passed while the member rebuilt its state after a failed command, or worked off its queue afterwards.
-    /// Returns true if it was extended.
+    /// Returns true if it was extended. A timeout that the client has passed itself, or a shortened deadline, is never extended.
     /// </summary>
     public bool TryWaitForUndo(StreamLink link, TimeSpan now)
     {
@@ -155,7 +159,10 @@ internal abstract class ClientRequest
     /// <summary>Records that this gate counts the request as open, so that the count is released when it is answered.</summary>
     internal virtual void CountedBy(RequestGate gate) => _countingGate = gate;
 
-    /// <summary>Registers the request with the member's health statistics, so that its success or failure counts there.</summary>
+    /// <summary>
+    /// Registers the request with the member's health statistics, so that its success or failure counts there. Does nothing without
+    /// statistics, or for a kind of request that counts in none.
+    /// </summary>
     internal void WatchedBy(CallOutcomes? outcomes)
     {
         if (outcomes is not null && StreakIn(outcomes) is { } streak)
@@ -170,7 +177,8 @@ internal abstract class ClientRequest
     }
 
     /// <summary>
-    /// Answers a request that was still in the mailbox of a <c>NodeActor</c> when that stopped, with the reason that the gate knows.
+    /// Answers a request that was still in the mailbox of a <c>NodeActor</c> when that stopped, with the reason for that stop, which the
+    /// request gate has recorded.
     /// </summary>
     internal void AbandonUnserved()
     {

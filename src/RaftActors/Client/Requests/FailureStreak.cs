@@ -21,7 +21,10 @@ internal sealed class FailureStreak(RaftClock clock)
     /// <summary>A call that has waited this long without an answer counts like a failure in <see cref="RecentOrWaiting"/>.</summary>
     private static readonly TimeSpan NormalWait = TimeSpan.FromSeconds(1);
 
-    /// <summary>The ticks of <see cref="WaitingSince"/>, or <see cref="Never"/>.</summary>
+    /// <summary>
+    /// When the first call after the last answer began, in ticks; <see cref="Never"/> if none has begun since. It shows for how long calls
+    /// have waited without any answer.
+    /// </summary>
     private long _waitingSince = Never;
 
     private volatile Failures? _failures;

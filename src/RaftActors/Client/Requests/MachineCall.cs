@@ -25,6 +25,9 @@ internal readonly record struct MachineCall(MachineCallKind Kind, TimeSpan Durat
     /// <summary>True if the call is a query whose answer nobody waits for any more.</summary>
     public bool IsCallerGone => Read is { IsCallerGone: true };
 
+    /// <summary>
+    /// True if the call has run for so long that it is logged, and that a member that stops or restarts no longer waits for it.
+    /// </summary>
     public bool IsHung => Duration >= HungAfter;
 
     /// <summary>The type of the command or query in parentheses, to append to a message; empty if it is not known.</summary>

@@ -17,14 +17,21 @@ internal abstract class PendingProposal(ReadOnlyMemory<byte> data, ulong key, Te
     /// <summary>The proposal's phase, such as waiting, forwarded or in the log. It is a mutable struct, and must not be copied.</summary>
     private ProposalState _state;
 
-    /// <summary>True once the state machine's thread has claimed the answer, because the entry was applied on this member.</summary>
+    /// <summary>
+    /// True once the state machine's thread has claimed the answer, because the entry was applied on this member. Only then may the
+    /// client's continuation run inline, or a pooled proposal be reused.
+    /// </summary>
     private volatile bool _isApplied;
 
-    /// <summary>True from when <see cref="Commit"/> defers the delivery of the result until <see cref="DeliverLater"/> makes it.</summary>
+    /// <summary>
+    /// True while the result is decided but held back, so that the continuations of a batch's clients can run together: from
+    /// <see cref="Commit"/> until <see cref="DeliverLater"/>.
+    /// </summary>
     private bool _isDeliveryDeferred;
 
     /// <summary>
-    /// True from when <see cref="DeliverLater"/> delivers the result. The client's continuation may then run on that thread.
+    /// True from when <see cref="DeliverLater"/> delivers a result that was held back to go out with the others of its batch. That thread
+    /// is meant for clients' code, so the client's continuation may then run on it.
     /// </summary>
     private bool _isDeliveredLater;
 
@@ -99,11 +106,15 @@ internal abstract class PendingProposal(ReadOnlyMemory<byte> data, ulong key, Te
     protected bool MayContinueInline => _isApplied && (ContinuesInline || _isDeliveredLater);
 
     /// <summary>
-    /// True if the client has asked that its continuation runs on the state machine's thread, before the next entry is applied.
+    /// True if the client has asked that its continuation runs on the state machine's thread, right after its entry's batch is applied and
+    /// before the state machine continues.
     /// </summary>
     public bool ContinuesInline { get; protected set; }
 
-    /// <summary>The proposal's position in the order of arrival at this member.</summary>
+    /// <summary>
+    /// The proposal's position in the order of arrival at this member. A lost proposal is not retried once one with a higher number is
+    /// committed, because it would be applied out of order.
+    /// </summary>
     public long Order { get; set; }
 
     /// <summary>Cancels the proposal, from any thread. True if it is withdrawn; false if it may be in a log.</summary>
@@ -114,8 +125,8 @@ internal abstract class PendingProposal(ReadOnlyMemory<byte> data, ulong key, Te
     }
 
     /// <summary>
-    /// Answers the client with "cancelled" if its cancellation has taken effect, and returns whether it has. A late cancellation takes
-    /// effect when a leader returns the proposal.
+    /// Answers the client with "cancelled" if its cancellation has taken effect, and returns whether it has. A cancellation after the
+    /// proposal was forwarded takes effect only if the leader sends it back without appending it.
     /// </summary>
     public bool AnswerIfWithdrawn()
     {
@@ -130,7 +141,8 @@ internal abstract class PendingProposal(ReadOnlyMemory<byte> data, ulong key, Te
 
     /// <summary>
     /// Extends a deadline that has passed while the member exchanges fragments of large messages, which may hold this entry or its result.
-    /// Another attempt would only queue up behind them. Returns true if it was extended.
+    /// Another attempt would only queue up behind them. Returns true if it was extended, which it is only for a retrying client's attempt
+    /// that may be in a log, and at most until that client stops waiting.
     /// </summary>
     public bool TryProlong(StreamLink link, TimeSpan now)
     {
@@ -160,7 +172,10 @@ internal abstract class PendingProposal(ReadOnlyMemory<byte> data, ulong key, Te
     /// <summary>Stores the state machine's reply, which the client gets when the proposal is answered as committed.</summary>
     public virtual void SetResult(ReadOnlyMemory<byte> result, int reuseCount) => _result = result;
 
-    /// <summary>Answers that the entry is committed and applied, with the state machine's reply.</summary>
+    /// <summary>
+    /// Answers that the entry is committed and applied, with the state machine's reply. Does nothing if the proposal has an answer already,
+    /// such as a timeout.
+    /// </summary>
     /// <remarks>With <paramref name="isDeferred"/>, it counts as answered now, and <see cref="DeliverLater"/> tells the client.</remarks>
     public void Commit(LogIndex index, Term term, bool isDeferred = false)
     {
@@ -329,7 +344,10 @@ internal abstract class CopiedProposal() : PendingProposal(default, 0, Term.Zero
         }
     }
 
-    /// <summary>Sets the content of a new proposal. Copies the bytes, unless they already are a copy that nobody else holds.</summary>
+    /// <summary>
+    /// Sets the content of a new proposal. Copies the bytes, so that the client may reuse its buffer, unless <paramref name="isCopy"/> says
+    /// that nobody else holds them.
+    /// </summary>
     public void Begin(ReadOnlyMemory<byte> data, ProposeOptions options, bool isCopy = false)
     {
         if (!isCopy)
@@ -429,7 +447,8 @@ internal sealed class PeerProposal(
     public override ActivityContext Trace => trace;
 
     /// <summary>
-    /// Links the proposal to the peer's others that must enter the log in their order; null if its order does not matter.
+    /// Links the proposal to the peer's others that must enter the log in their order; null if its order does not matter. If the leader
+    /// sends one of them back for another attempt, it sends the later ones back too.
     /// </summary>
     public ProposalChain? Chain { get; init; }
 

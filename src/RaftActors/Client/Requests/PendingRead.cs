@@ -19,7 +19,10 @@ internal abstract class PendingRead(ReadOnlyMemory<byte> request, bool isBarrier
     /// <summary>The value of <see cref="_stage"/> if the deadline passed before the query started, so that it must not start.</summary>
     private const int Expired = 2;
 
-    /// <summary>How often <see cref="OnStillRunning"/> is called while the query runs.</summary>
+    /// <summary>
+    /// How often a client is told, through <see cref="OnStillRunning"/>, that its query still runs, so that it keeps waiting instead of
+    /// asking another member.
+    /// </summary>
     private static readonly TimeSpan NoticeInterval = TimeSpan.FromMilliseconds(200);
 
     /// <summary>
@@ -33,7 +36,9 @@ internal abstract class PendingRead(ReadOnlyMemory<byte> request, bool isBarrier
     /// </summary>
     private int _stage;
 
-    /// <summary>The earliest time for the next call of <see cref="OnStillRunning"/>.</summary>
+    /// <summary>
+    /// The earliest time at which the client is told again, through <see cref="OnStillRunning"/>, that its query still runs.
+    /// </summary>
     private TimeSpan _nextNoticeAt;
 
     /// <summary>The answer to a read whose caller has stopped waiting.</summary>
@@ -51,15 +56,21 @@ internal abstract class PendingRead(ReadOnlyMemory<byte> request, bool isBarrier
     /// <summary>How up to date the state has to be before the read is answered.</summary>
     public ReadConsistency Consistency { get; } = consistency;
 
-    /// <summary>The leader that was known when the read last failed to be confirmed. A final failure names it to the client.</summary>
+    /// <summary>
+    /// The leader that was known when this member last failed to get a read index for the read. A final failure names it to the client.
+    /// </summary>
     public NodeId LastLeader { get; set; }
 
     /// <summary>
-    /// Why the read is waiting, or why its last confirmation failed. The client is told this if it times out before its query starts.
+    /// Why the read is waiting, or why the last attempt to get its read index failed. The client is told this if it times out before its
+    /// query starts.
     /// </summary>
     public string? LastReason { get; set; }
 
-    /// <summary>True once a confirmation of the read has failed, so that it waits for another try with a shortened deadline.</summary>
+    /// <summary>
+    /// True once an attempt to get the read's read index has failed, as during an election. The read then waits for another attempt, with a
+    /// deadline that is shortened once so that its client learns of an outage early.
+    /// </summary>
     public bool IsStalled { get; set; }
 
     /// <summary>

@@ -46,7 +46,10 @@ internal sealed class PooledProposal(ProposalPool pool)
     /// </summary>
     private int _doneFlags;
 
-    /// <summary>How often this instance has been reset for another proposal. A reply that carries an older count is ignored.</summary>
+    /// <summary>
+    /// How often this instance has been reset for another proposal. A late reply of the state machine that carries an older count is
+    /// ignored.
+    /// </summary>
     private int _reuseCount;
 
     /// <summary>The proposal's answer. The client awaits either this or <see cref="Outcome"/>, exactly once.</summary>

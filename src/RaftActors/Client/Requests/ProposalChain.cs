@@ -8,12 +8,21 @@ internal sealed class ProposalChain
 {
     private volatile bool _isBroken;
 
-    /// <summary>A chain that is broken from the start, for proposals whose predecessor has not arrived.</summary>
+    /// <summary>
+    /// The shared chain for forwarded proposals whose predecessor has not reached the leader. It is broken from the start, so they are sent
+    /// back for another attempt instead of being appended out of order.
+    /// </summary>
     public static ProposalChain Broken { get; } = new() { _isBroken = true };
 
-    /// <summary>True if a proposal of the chain was returned, so that its successors must not be appended either.</summary>
+    /// <summary>
+    /// True if the leader has sent one of these ordered proposals back to the peer for another attempt, so that the later ones must not be
+    /// appended either.
+    /// </summary>
     public bool IsBroken => _isBroken;
 
-    /// <summary>Records that a proposal of the chain was returned to the peer. Thread-safe.</summary>
+    /// <summary>
+    /// Records that the leader has sent one of these ordered proposals back to the peer, so that the later ones are not appended before it.
+    /// Thread-safe.
+    /// </summary>
     public void Break() => _isBroken = true;
 }

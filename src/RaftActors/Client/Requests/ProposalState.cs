@@ -41,8 +41,8 @@ internal struct ProposalState
     private volatile bool _isCancelRequested;
 
     /// <summary>
-    /// The answer that has put the outcome in doubt, which the caller gets if the doubt is never resolved. Null unless
-    /// <see cref="HasDoubt"/>.
+    /// The answer, such as "outcome unknown", by which the proposal's leader said that it cannot tell the outcome. The caller gets it if
+    /// this member cannot find out from its own log. Null unless <see cref="HasDoubt"/>.
     /// </summary>
     private ProposalAnswer? _doubt;
 
@@ -51,7 +51,7 @@ internal struct ProposalState
 
     /// <summary>
     /// True if this member can recognize the entry in its log, and so find out the outcome when a leader fails. Set when the proposal
-    /// arrives.
+    /// arrives: for a typed command that may be forwarded, and has no key, session or expected term.
     /// </summary>
     public bool IsTracked { get; set; }
 
@@ -64,7 +64,10 @@ internal struct ProposalState
     /// <summary>True if the proposal's leader could not tell its outcome, and this member has not settled it yet.</summary>
     public readonly bool HasDoubt => _phase is InDoubt or Fenced or FoundInDoubt;
 
-    /// <summary>True if this member has found the entry among its committed ones, but the result is not confirmed yet.</summary>
+    /// <summary>
+    /// True if this member has found the entry among its committed ones, but its result is not final yet, because the entry may still be
+    /// skipped as a failed command.
+    /// </summary>
     public readonly bool IsFound => _phase is Found or FoundInDoubt;
 
     /// <summary>
@@ -73,7 +76,10 @@ internal struct ProposalState
     private readonly bool IsUnsettled => _phase is Forwarded or Found || HasDoubt;
 
     /// <summary>True if a leader's answer means that the proposal is in no log, and that another attempt may succeed.</summary>
-    /// <remarks>An untracked proposal may name its caller's own term, and its caller is told of a failed stream.</remarks>
+    /// <remarks>
+    /// A changed term or a failed stream counts only for a tracked proposal, one that this member can recognize in its log. An untracked
+    /// one may expect a term that its caller has chosen, and its caller is told of a failed stream.
+    /// </remarks>
     public static bool IsReturned(ProposalAnswer answer, bool isTracked) =>
         answer is NotLeader or ProposalRefused { Code: RefusalCode.Stopping }
         || (isTracked && answer is ProposalRefused { Code: RefusalCode.StreamFailed or RefusalCode.TermChanged });
@@ -111,7 +117,9 @@ internal struct ProposalState
         Interlocked.CompareExchange(ref _phase, Withdrawn, Waiting);
     }
 
-    /// <summary>Notes that the proposal has to wait for a leader.</summary>
+    /// <summary>
+    /// Records when the proposal first had to wait for a leader; later calls keep that time. It throws if the proposal may be in a log.
+    /// </summary>
     public void Stall(TimeSpan now)
     {
         Require(!MayBeInLog);
@@ -137,8 +145,9 @@ internal struct ProposalState
     }
 
     /// <summary>
-    /// Puts the proposal in doubt, because this member may never commit the entry that it has appended. Returns false if the proposal is
-    /// untracked, so that its caller has to be told that the outcome is unknown.
+    /// Puts the proposal in doubt, because this member, as leader, may never commit the entry that it has appended. Its log will show the
+    /// outcome later. Returns false if the proposal is untracked (its entry cannot be recognized in the log), so that its caller has to be
+    /// told now that the outcome is unknown.
     /// </summary>
     public bool TryDoubt(OutcomeUnknown reason)
     {
@@ -155,7 +164,11 @@ internal struct ProposalState
         _phase = HasDoubt ? FoundInDoubt : Found;
     }
 
-    /// <summary>Takes the answer of the leader that the proposal was forwarded to.</summary>
+    /// <summary>
+    /// Handles the answer of the leader that the proposal was forwarded to. If that leader cannot tell the outcome, a tracked proposal (one
+    /// that this member can recognize in its log) is put in doubt. <paramref name="isFenced"/> is true if that leader will not append it
+    /// any more.
+    /// </summary>
     /// <returns>True if the caller gets that answer. Otherwise the proposal is in doubt, or has returned for another attempt.</returns>
     public bool OnLeaderAnswer(ProposalAnswer answer, bool isFenced)
     {
@@ -188,7 +201,12 @@ internal struct ProposalState
         return MayBeInLog;
     }
 
-    /// <summary>Decides the proposal from this member's log, because it is in doubt or its term has ended.</summary>
+    /// <summary>
+    /// Decides from this member's log what became of a proposal whose leader cannot tell, or whose term has ended. One that is certainly
+    /// lost waits for another attempt. One whose entry was found gets the local state machine's result, once a barrier (a later write
+    /// without effect, and a linearizable read) has ruled out that the entry is skipped. Only a tracked proposal can be recognized in the
+    /// log.
+    /// </summary>
     /// <returns>The caller's answer. Null if the proposal is still undecided, or has returned for another attempt.</returns>
     public ProposalAnswer? Settle(in LogEvidence log, bool concernsSession)
     {

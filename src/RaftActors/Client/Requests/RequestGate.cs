@@ -11,21 +11,30 @@ namespace RaftActors.Internal.Client.Requests;
 /// </summary>
 internal sealed class RequestGate(StreamContext context)
 {
-    /// <summary>The source of <see cref="Finished"/>. It is never disposed: it has no timer, and callers may hold its token.</summary>
+    /// <summary>
+    /// The source of <see cref="Finished"/>, cancelled when the stream stops or has failed for good. It is never disposed: it has no timer,
+    /// and callers may hold its token.
+    /// </summary>
     private readonly CancellationTokenSource _finished = new();
 
-    /// <summary>The <c>NodeActor</c> that opened the gate last, whether it still runs or not; null before the first.</summary>
+    /// <summary>
+    /// The <c>NodeActor</c> that last announced that it takes clients' requests, with whether it still does; null before the first.
+    /// </summary>
     private volatile NodeRun? _nodeRun;
 
     /// <summary>Why the stream's own actor has stopped; null while it runs.</summary>
     private volatile StreamEnd? _end;
 
     /// <summary>
-    /// Backs <see cref="AwaitsResources"/>: set by a failure for lack of resources, and cleared when a node opens the gate again.
+    /// True while the member has failed for lack of a resource, such as disk space, and will retry by itself. It is cleared when a
+    /// <c>NodeActor</c> opens the gate again. Backs <see cref="AwaitsResources"/>.
     /// </summary>
     private volatile bool _awaitsResources;
 
-    /// <summary>The first reason that <see cref="Finish"/> was given; null before.</summary>
+    /// <summary>
+    /// Why no request can succeed any more, such as "has been stopped on this node"; null until <see cref="Finish"/>. The first reason is
+    /// kept.
+    /// </summary>
     private string? _whyFinished;
 
     /// <summary>The number of counted requests that have no answer yet, which <c>max-open-requests</c> limits.</summary>
@@ -52,7 +61,7 @@ internal sealed class RequestGate(StreamContext context)
     /// <summary>The number of counted requests that have no answer yet.</summary>
     public int OpenRequests => Volatile.Read(ref _openRequests);
 
-    /// <summary>The actor that takes the frames of each peer; null while no <c>NodeActor</c> runs.</summary>
+    /// <summary>For each peer, the local actor that exchanges messages with it; null while no <c>NodeActor</c> runs.</summary>
     public FrozenDictionary<NodeId, IActorRef>? Channels => _nodeRun is { Closed: false } run ? run.Channels : null;
 
     /// <summary>The reason and code for refusing a request when the <c>NodeActor</c> has stopped without giving a reason.</summary>
@@ -71,7 +80,7 @@ internal sealed class RequestGate(StreamContext context)
     /// <summary>True if the member has failed for lack of a resource, such as disk space, and will retry by itself.</summary>
     public bool AwaitsResources => _awaitsResources;
 
-    /// <summary>True if a <c>NodeActor</c> has opened the gate, now or earlier.</summary>
+    /// <summary>True if a <c>NodeActor</c> of this member has become ready to take requests, now or earlier.</summary>
     public bool HasRun => _nodeRun is not null;
 
     /// <summary>
@@ -114,7 +123,7 @@ internal sealed class RequestGate(StreamContext context)
     /// <summary>
     /// Records that this <c>NodeActor</c> accepts no more requests, and why. It calls this before its mailbox is emptied, so every request
     /// is answered, either by the mailbox or by a sender that sees the closed gate. The first reason is kept, because a node that has
-    /// failed also stops.
+    /// failed also stops. Does nothing for an actor that is not the one that opened the gate last.
     /// </summary>
     public void Close(IActorRef node, string reason, RefusalCode code)
     {
@@ -134,7 +143,8 @@ internal sealed class RequestGate(StreamContext context)
     }
 
     /// <summary>
-    /// Cancels <see cref="Finished"/>, whose callbacks run on the thread pool, and records why. The first reason is kept.
+    /// Announces that no request can succeed any more: cancels <see cref="Finished"/>, whose callbacks run on the thread pool, and records
+    /// why. The first reason is kept.
     /// </summary>
     /// <param name="failure">The reason of the stream's failure; null for an ordinary stop.</param>
     public void Finish(string? failure)
@@ -230,7 +240,7 @@ internal sealed class RequestGate(StreamContext context)
         /// <summary>The <c>NodeActor</c> of this incarnation.</summary>
         public IActorRef Node { get; } = node;
 
-        /// <summary>The actor that takes the frames of each peer during this incarnation.</summary>
+        /// <summary>For each peer, the local actor that exchanges messages with it while this <c>NodeActor</c> runs.</summary>
         public FrozenDictionary<NodeId, IActorRef> Channels { get; } = channels;
 
         /// <summary>The text with which requests are refused once this node has closed the gate.</summary>

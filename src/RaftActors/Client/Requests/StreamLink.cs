@@ -29,8 +29,9 @@ internal sealed class StreamLink : StreamContext
     public BackupTail? BackupTail { get; init; }
 
     /// <summary>
-    /// A function that finds out whether this node vetoes founding the stream as a new, empty one; its result is null if not. It neither
-    /// blocks nor fails. The property is null for a member that never vetoes.
+    /// A function that finds out whether this node vetoes founding the stream as a new, empty one, because its backup folder shows that the
+    /// cluster may have lost its data; its result is null if not. It neither blocks nor fails. The property is null for a member that never
+    /// vetoes.
     /// </summary>
     public Func<Task<FoundingVeto?>>? FindVeto { get; init; }
 
@@ -49,8 +50,8 @@ internal sealed class StreamLink : StreamContext
     public Action? OnLeaderless { get; init; }
 
     /// <summary>
-    /// How much disk space is left for this member's writes. A catalog always sees enough: its entries are few and small, and deleting a
-    /// stream to free space needs them.
+    /// How much disk space is left for this member's writes. A catalog, the stream that records which other streams exist, always sees
+    /// enough: its entries are few and small, and deleting a stream to free space needs them.
     /// </summary>
     public DiskSpace DiskSpace
     {

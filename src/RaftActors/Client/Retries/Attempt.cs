@@ -30,18 +30,20 @@ internal sealed class Attempt(RetryableCall call, Address? member, TimeSpan time
     public TimeSpan RunTimeout { get; init; }
 
     /// <summary>
-    /// How often the member has reported that the query is still running, which it does about five times a second. The sender counts them.
+    /// How often the member has reported that the query is still running, which it does about five times a second. A count above zero shows
+    /// that the query has started there.
     /// </summary>
     public int Notices { get; set; }
 
     /// <summary>
-    /// True once the sender has handed the attempt to a connection on which the member had answered before, so that it may have arrived.
+    /// True once the sender has handed the attempt to a connection on which the member had answered before, so that it may have arrived. It
+    /// stays false for a member in this process.
     /// </summary>
     public bool HasLeft { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
 
     /// <summary>
-    /// True if the member has been running the query for about a second. If it then fails, the member has understood it, and asking another
-    /// would be too costly.
+    /// True if the member has reported five times, and so for about a second, that the query is running. If the query then fails for good,
+    /// the member has understood it, and asking another would be too costly.
     /// </summary>
     public bool HasRunLong => Notices >= 5;
 

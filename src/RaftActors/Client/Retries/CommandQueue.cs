@@ -11,10 +11,15 @@ internal sealed class CommandQueue(int maxPipelined)
     /// <summary>The commands that wait for a session with room, in the order of their arrival.</summary>
     private readonly LinkedList<RetryableCall> _waiting = [];
 
-    /// <summary>The sessions that take commands, oldest first, each with its commands in flight.</summary>
+    /// <summary>
+    /// The client's sessions that take new commands, oldest first, each with the commands that were sent in it and have no outcome yet.
+    /// </summary>
     private readonly List<Pipeline> _pipelines = [];
 
-    /// <summary>The number that the next new command gets as its position in the order of arrival.</summary>
+    /// <summary>
+    /// The number that the next new command gets as its position in the order of arrival. A command that has to wait for a session again
+    /// keeps its place by it.
+    /// </summary>
     private long _nextTicket;
 
     /// <summary>The oldest session that takes commands; null if there is none yet, or none any more.</summary>
@@ -29,7 +34,7 @@ internal sealed class CommandQueue(int maxPipelined)
     /// <summary>The newest waiting command; null if none waits.</summary>
     public RetryableCall? LastWaiting => _waiting.Last?.Value;
 
-    /// <summary>The number of commands in flight in all sessions that are not retired.</summary>
+    /// <summary>The number of commands that were sent and have no outcome yet, in all sessions that still take commands.</summary>
     private int InFlight
     {
         get
@@ -58,8 +63,8 @@ internal sealed class CommandQueue(int maxPipelined)
     }
 
     /// <summary>
-    /// Starts to use a session, whose next command gets <paramref name="nextSerial"/>. Commands that are in flight in a retired session do
-    /// not count against it.
+    /// Starts to use a session, whose next command gets <paramref name="nextSerial"/>. Commands that are in flight in a session that is no
+    /// longer used do not count against it.
     /// </summary>
     public void Begin(SessionGrant session, ulong nextSerial, TimeSpan now) =>
         _pipelines.Add(new Pipeline(session) { NextSerial = nextSerial, UsedAt = now });

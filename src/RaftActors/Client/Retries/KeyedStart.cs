@@ -9,13 +9,21 @@ internal sealed class KeyedStart
     /// <summary>The most commands that get an idempotency key in one <see cref="Period"/>. Further ones wait for a session.</summary>
     public const int MaxKeys = 16;
 
-    /// <summary>The length of the time window in which at most <see cref="MaxKeys"/> commands get an idempotency key.</summary>
+    /// <summary>
+    /// The length of the time window in which at most <see cref="MaxKeys"/> commands get an idempotency key instead of waiting for a
+    /// session.
+    /// </summary>
     public static readonly TimeSpan Period = TimeSpan.FromMinutes(1);
 
-    /// <summary>When the current period ends. The first command after that begins a new one.</summary>
+    /// <summary>
+    /// When the current period ends, within which only a limited number of commands get an idempotency key. The first command after that
+    /// begins a new period.
+    /// </summary>
     private TimeSpan _periodEnd = TimeSpan.MinValue;
 
-    /// <summary>How many commands have got an idempotency key in the current period.</summary>
+    /// <summary>
+    /// How many commands have got an idempotency key, instead of waiting for a session, in the current period of one minute.
+    /// </summary>
     private int _keys;
 
     /// <summary>

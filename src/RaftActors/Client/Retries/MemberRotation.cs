@@ -15,7 +15,8 @@ internal sealed class MemberRotation
     private const int MaxLearned = 8;
 
     /// <summary>
-    /// How long remote members are asked to forward writes after one has named a leader that has never answered this client.
+    /// How long remote members are asked to forward writes after one has named a leader that has never answered this client. The client
+    /// probably cannot reach that leader itself.
     /// </summary>
     private static readonly TimeSpan ForwardFor = TimeSpan.FromMinutes(1);
 
@@ -25,7 +26,10 @@ internal sealed class MemberRotation
     /// </summary>
     private static readonly TimeSpan AvoidLocalFor = TimeSpan.FromSeconds(10);
 
-    /// <summary>For each address that was tried since the list of members was set: whether it has answered at least once.</summary>
+    /// <summary>
+    /// For each address that was tried since the list of members was set: whether it has answered at least once. A redirect is not followed
+    /// to an address that was tried and has never answered.
+    /// </summary>
     private readonly Dictionary<Address, bool> _hasEverAnswered = [];
 
     /// <summary>For each address whose connection was lost: until when the transport drops messages to it.</summary>
@@ -37,7 +41,7 @@ internal sealed class MemberRotation
     /// <summary>The addresses that take turns: first the configured ones, then those that were learned from redirects.</summary>
     private List<Address> _members = [];
 
-    /// <summary>The member that is asked unless the local one is: the presumed leader, or the one whose turn it is.</summary>
+    /// <summary>The member that is asked whenever the local one is not: the presumed leader, or the next in the round robin.</summary>
     private Address _current;
 
     /// <summary>
@@ -48,7 +52,10 @@ internal sealed class MemberRotation
     /// <summary>True if one of the configured members runs in the client's own actor system.</summary>
     private bool _hasLocal;
 
-    /// <summary>How many addresses at the start of <see cref="_members"/> are configured, and not learned.</summary>
+    /// <summary>
+    /// How many addresses at the start of <see cref="_members"/> are configured, and not learned from a redirect to a leader. Only the
+    /// learned ones after them are dropped when there are too many.
+    /// </summary>
     private int _configuredCount;
 
     /// <summary>The position in <see cref="_members"/> of the round robin, which advances when a member fails.</summary>
@@ -57,7 +64,9 @@ internal sealed class MemberRotation
     /// <summary>Until when remote members are asked to forward writes, because this client cannot reach the leader itself.</summary>
     private TimeSpan _forwardUntil;
 
-    /// <summary>Until when the local member is passed over, because it has failed a call.</summary>
+    /// <summary>
+    /// Until when the member in the client's own process, which is otherwise asked first, is passed over because it has failed a call.
+    /// </summary>
     private TimeSpan _avoidLocalUntil;
 
     /// <summary>Creates the rotation over the configured members.</summary>

@@ -67,8 +67,8 @@ internal sealed class RetryEngine(RetryPolicy policy, MemberRotation? members)
     private RetryableCall? _sessionOpening;
 
     /// <summary>
-    /// Why the latest attempt to open a session was refused; null once there is a session. Commands that time out while they wait are given
-    /// this reason.
+    /// Why the latest attempt to open a session was refused; null before any refusal, and once there is a session. Commands that time out
+    /// while they wait are given this reason.
     /// </summary>
     private ProposalAnswer? _whyNoSession;
 
@@ -148,7 +148,7 @@ internal sealed class RetryEngine(RetryPolicy policy, MemberRotation? members)
 
     /// <summary>
     /// Handles the end of an attempt: a result ends the call, and a failure ends or retries it. A late result still counts, even if its
-    /// attempt was reported as unanswered before.
+    /// attempt was reported as unanswered before. Any other answer to an attempt that is no longer the current one is ignored.
     /// </summary>
     /// <param name="attempt">The attempt.</param>
     /// <param name="answer">The member's answer; null if none came.</param>
@@ -296,7 +296,8 @@ internal sealed class RetryEngine(RetryPolicy policy, MemberRotation? members)
             : answer ?? earlier;
 
     /// <summary>
-    /// True if a member may be running this query's handler: the current attempt was sent to it, or an earlier one there gave no result.
+    /// True if a member may be running this query's handler: the current attempt was sent to it, or an earlier one there gave no result. If
+    /// that member's connection is lost, the query may have killed it.
     /// </summary>
     private static bool MayRunOn(Address member, RetryableCall call) => call.Unfinished?.ContainsKey(member) == true
         || (call is { RunsHandler: true, Attempt: { HasLeft: true } attempt } && member.Equals(attempt.Member));
@@ -414,7 +415,7 @@ internal sealed class RetryEngine(RetryPolicy policy, MemberRotation? members)
 
     /// <summary>
     /// Chooses the member for a call's next attempt: one that has not refused it, the local one if it is too large for the network, or the
-    /// usual choice. Null if the engine is pinned.
+    /// usual choice. Null if the engine is pinned to the local member.
     /// </summary>
     private Address? ChooseMember(RetryableCall call, TimeSpan now)
     {
@@ -427,8 +428,9 @@ internal sealed class RetryEngine(RetryPolicy policy, MemberRotation? members)
     }
 
     /// <summary>
-    /// Decides what follows an attempt that brought no result. A command whose key may be the problem waits for a session instead. A final
-    /// refusal, or a query that has run long, ends the call. Anything else is retried.
+    /// Decides what follows an attempt that brought no result. A command whose idempotency key may be the problem waits for a session
+    /// instead, if it was certainly not applied. The call ends after a final refusal, and if it is a query that has run until its deadline,
+    /// has failed for good after running long, or was refused by enough members. Anything else is retried.
     /// </summary>
     private void OnFailure(Attempt attempt, object? answer, bool isMemberGone, TimeSpan now)
     {
@@ -486,7 +488,8 @@ internal sealed class RetryEngine(RetryPolicy policy, MemberRotation? members)
 
     /// <summary>
     /// True if a refusal with this code ends the call instead of being retried. A member that stops or has failed says nothing about the
-    /// others, or about itself after a restart. Closing a session is not retried after any refusal.
+    /// others, or about itself after a restart. Read-only mode is waited out, unless the caller holds an explicit session and no earlier
+    /// attempt of its command may have been applied. Closing a session is not retried after any refusal.
     /// </summary>
     private bool IsFinal(RetryableCall call, RefusalCode code) => call.Request is CloseSession || code switch
     {
@@ -528,7 +531,7 @@ internal sealed class RetryEngine(RetryPolicy policy, MemberRotation? members)
     /// <summary>
     /// Tracks the members that refuse a read for good, and returns the refusal that ends the read; null if it is to be retried. One member
     /// may be alone in refusing: it may have diverged, or run a build without that query. So the read fails only when a second member
-    /// agrees, and all others have been asked.
+    /// agrees, and all others have been asked. An engine that is pinned to the local member always gets null.
     /// </summary>
     private ReadFailed? FinalRefusal(Attempt attempt, object? answer)
     {

@@ -49,8 +49,8 @@ internal class RetryableCall(CallKind kind, ReadOnlyMemory<byte> data = default)
     public bool IsRepeatedOnTimeout { get; init; }
 
     /// <summary>
-    /// True for a query that the application's code answers. That code can kill a member's process, so such a query is not sent to one
-    /// member after another.
+    /// True for a query that the application's code answers. That code can kill a member's process, so such a query fails once two members
+    /// have lost their connection while they had it.
     /// </summary>
     public bool RunsHandler { get; init; }
 
@@ -65,10 +65,15 @@ internal class RetryableCall(CallKind kind, ReadOnlyMemory<byte> data = default)
     /// </summary>
     public ActivityContext Span { get; init; }
 
-    /// <summary>True if the call has proved too large for a remote member, so that it stays with the local one, if there is any.</summary>
+    /// <summary>
+    /// True if the call has proved too large for a remote member, so that it stays with the member in this process, if there is any.
+    /// </summary>
     public bool NeedsLocal { get; set; }
 
-    /// <summary>True if the sender can give this command an idempotency key, so that it need not wait for a session.</summary>
+    /// <summary>
+    /// True if the sender can give this command an idempotency key, by which members recognize its repetitions, so that it need not wait
+    /// for a session to be opened.
+    /// </summary>
     public bool MayUseKey { get; set; }
 
     /// <summary>True if all attempts of this command carry one idempotency key, instead of a session's serial.</summary>
@@ -88,7 +93,10 @@ internal class RetryableCall(CallKind kind, ReadOnlyMemory<byte> data = default)
     /// </summary>
     public IRemoteQuery? Remote { get; set; }
 
-    /// <summary>When the latest attempt began.</summary>
+    /// <summary>
+    /// When the latest attempt began. It tells how much of its timeout a failed attempt has used, and whether it began before the latest
+    /// election.
+    /// </summary>
     public TimeSpan SentAt { get; set; }
 
     /// <summary>
@@ -115,7 +123,10 @@ internal class RetryableCall(CallKind kind, ReadOnlyMemory<byte> data = default)
     /// </summary>
     public int Hops { get; set; }
 
-    /// <summary>The number of consecutive attempts that got no answer.</summary>
+    /// <summary>
+    /// The number of consecutive attempts that got no answer. Once every member has been silent in turn, they are taken to be slow, and the
+    /// attempts get more time.
+    /// </summary>
     public int Silences { get; set; }
 
     /// <summary>
@@ -126,7 +137,8 @@ internal class RetryableCall(CallKind kind, ReadOnlyMemory<byte> data = default)
 
     /// <summary>
     /// For a query that <see cref="RunsHandler"/>: the members that may have started it and have given no result, each with whether its
-    /// connection was lost afterwards. Null while there is none.
+    /// connection was lost afterwards. Null while there is none. The query fails after two such losses, because it may be killing the
+    /// members.
     /// </summary>
     public Dictionary<Address, bool>? Unfinished { get; set; }
 

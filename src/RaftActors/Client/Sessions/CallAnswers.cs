@@ -19,14 +19,17 @@ internal sealed class CallAnswers : IExtension
     /// <summary>Remembers whether the callers' continuations have been fast enough to run on a consensus thread.</summary>
     private readonly Pace _pace = new(TimeProvider.System);
 
-    /// <summary>The group that is scheduled but has not started, so that further answers can join it; null if there is none.</summary>
+    /// <summary>
+    /// The work item for delivering answers that is scheduled but has not started, so that further answers can join it; null if there is
+    /// none.
+    /// </summary>
     private Group? _openGroup;
 
     public static CallAnswers Of(ActorSystem system) => system.WithExtension<CallAnswers, Provider>();
 
     /// <summary>
-    /// Queues a call's final answer for delivery. The first answer of a group schedules that group: on this thread if it is a consensus
-    /// thread and callers have been fast, and otherwise on the thread pool.
+    /// Queues a call's final answer for delivery. Answers that are queued before their delivery starts form a group, which its first answer
+    /// schedules: on this thread if it is a consensus thread and callers have been fast, and otherwise on the thread pool.
     /// </summary>
     public void Add(RetryableCall call, object answer)
     {
@@ -65,6 +68,9 @@ internal sealed class CallAnswers : IExtension
         /// <summary>The calls of this group with their final answers. None is added once the group has started.</summary>
         public List<(RetryableCall Call, object Answer)> Answers { get; } = [];
 
+        /// <summary>
+        /// Where the scheduler records how long the callers' continuations take, which decides whether they may run on a consensus thread.
+        /// </summary>
         public Pace Pace => owner._pace;
 
         /// <summary>How long the whole group may take on a consensus thread and still count as fast.</summary>

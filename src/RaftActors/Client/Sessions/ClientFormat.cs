@@ -9,11 +9,14 @@ namespace RaftActors.Internal.Client.Sessions;
 internal sealed class ClientFormat(ObjectCodec codec, Type commands)
 {
     /// <summary>
-    /// This build's schema for each pair of a request's declared and actual type, cached because deriving it needs reflection.
+    /// This build's description of the types in a request, for each pair of its declared and actual type. It serves to encode the request
+    /// again under an earlier build's names, and is cached because deriving it needs reflection.
     /// </summary>
     private static readonly ConcurrentDictionary<(Type Declared, Type Actual), BuildSchema> Schemas = new();
 
-    /// <summary>Describes the declared base type of commands, relative to which each command is encoded.</summary>
+    /// <summary>
+    /// Describes how the stream's base type of commands is serialized. Each command is encoded as a value of that declared type.
+    /// </summary>
     private readonly Shape _commands = Shape.Of(commands);
 
     /// <summary>Tracks whether the members still need the format of release 0.2.0, and converts commands to it.</summary>
@@ -25,9 +28,10 @@ internal sealed class ClientFormat(ObjectCodec codec, Type commands)
     public byte[] EncodeCommand(object command) => codec.EncodeCommand(command, _commands);
 
     /// <summary>
-    /// Repeats a refused request under the type names of the member's finalized build, and a query after that in the format of release
-    /// 0.2.0. Returns the last answer. The member is asked for its schema each time, so that this client caches nothing that a deployment
-    /// or a rollback could outdate.
+    /// Repeats a request that a member may have been unable to read, and returns the last answer. It is encoded again under the type names
+    /// of the finalized build, whose schema the stream has recorded. A query that is still refused is then tried in the format of release
+    /// 0.2.0, unless the members are known to read the current one. The member is asked for the schema each time, so that this client
+    /// caches nothing that a deployment or a rollback could outdate.
     /// </summary>
     public async Task<object> AskAgainAsync(
         ReadOnlyMemory<byte> request, object answer, Func<ReadOnlyMemory<byte>, Task<object>> repeat, Func<Query, Task<object>> ask)
@@ -63,8 +67,8 @@ internal sealed class ClientFormat(ObjectCodec codec, Type commands)
     }
 
     /// <summary>
-    /// Encodes a request again under the names in the member's <paramref name="schema"/>. Returns null if the request has that form
-    /// already.
+    /// Encodes a request again under the type and member names in the <paramref name="schema"/> that the member has sent, so that an
+    /// earlier build can read it. Returns null if the request has that form already.
     /// </summary>
     private byte[]? FinalizedFormOf(ReadOnlyMemory<byte> request, Shape declared, ReadCompleted? schema)
     {

@@ -12,18 +12,25 @@ namespace RaftActors.Internal.Client.Sessions;
 /// </summary>
 internal sealed class ClientHealth(RaftClock clock)
 {
-    /// <summary>How long one probe may take. Probes that have failed for at least this long count as an outage.</summary>
+    /// <summary>
+    /// How long one probe, a read that tests whether the stream serves again, may take. Probes that have failed for at least this long
+    /// count as an outage.
+    /// </summary>
     private static readonly TimeSpan ProbeTimeout = TimeSpan.FromSeconds(3);
 
-    /// <summary>The pause after each probe before the next.</summary>
+    /// <summary>The pause between two probes, the reads that test after a failure whether the stream serves again.</summary>
     private static readonly TimeSpan ProbePause = TimeSpan.FromSeconds(1);
 
+    /// <summary>The streaks of failed writes, reads and probes, from which the health check's message is derived.</summary>
     private readonly CallOutcomes _outcomes = new(clock);
 
-    /// <summary>The latest probe, kept to tell its attempts from the callers' reads; null before the first.</summary>
+    /// <summary>
+    /// The latest probe (a read that tests whether the stream serves again), kept to tell its attempts from the callers' reads; null before
+    /// the first.
+    /// </summary>
     private volatile RetryableCall? _probe;
 
-    /// <summary>True once the client has stopped for good, which ends the probing.</summary>
+    /// <summary>True once the client has stopped for good, which ends the health check's own reads.</summary>
     private volatile bool _hasEnded;
 
     /// <summary>
@@ -31,7 +38,10 @@ internal sealed class ClientHealth(RaftClock clock)
     /// </summary>
     private long _recoveredAt;
 
-    /// <summary>True while <see cref="ProbeAsync"/> runs. It is set atomically, so that there is only one such loop.</summary>
+    /// <summary>
+    /// True while <see cref="ProbeAsync"/> runs, the loop that tests after a failure whether the stream serves again. It is set atomically,
+    /// so that there is only one such loop.
+    /// </summary>
     private bool _isProbing;
 
     /// <summary>Records that an attempt has begun to wait for its answer. A long poll is left out, since it waits on purpose.</summary>
@@ -70,7 +80,7 @@ internal sealed class ClientHealth(RaftClock clock)
         }
     }
 
-    /// <summary>Ends the probing, because the client has stopped for good.</summary>
+    /// <summary>Ends the probing (the health check's own reads after a failure), because the client has stopped for good.</summary>
     public void End() => _hasEnded = true;
 
     /// <summary>

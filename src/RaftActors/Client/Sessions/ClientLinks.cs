@@ -39,12 +39,14 @@ internal sealed class ClientLinks : UntypedActor, IWithTimers
     private readonly Dictionary<Address, NodeLink> _links = [];
 
     /// <summary>
-    /// The attempts that were sent in a batch and are neither answered nor cancelled, by token. Overdue ones stay, for a late answer.
+    /// The attempts that were sent in a batch and are neither answered nor cancelled, by the token (a number) that their answer will carry.
+    /// Overdue ones stay, for a late answer.
     /// </summary>
     private readonly Dictionary<long, RemoteAttempt> _inFlight = [];
 
     /// <summary>
-    /// The attempts that are not sent yet, because the <see cref="CapabilityProbe"/> has not found out which requests their node reads.
+    /// The attempts that are not sent yet, because the <see cref="CapabilityProbe"/> has not found out which form of requests their node's
+    /// release reads: single messages, batches, or batches with fragments.
     /// </summary>
     private readonly List<RemoteAttempt> _awaitingProbe = [];
 
@@ -120,8 +122,8 @@ internal sealed class ClientLinks : UntypedActor, IWithTimers
     }
 
     /// <summary>
-    /// Offers an <see cref="ActorIdentity"/> to each link's probe. If that completes a probe, the attempts that waited for its node are
-    /// sent.
+    /// Passes the answer to an <c>Identify</c> to the probe that has asked it. Probes find out which form of requests a node's release
+    /// reads, by whether certain actors exist there. The attempts that waited for that node are then sent, if the probe has its result.
     /// </summary>
     private void OnProbeAnswer(long question, bool isPresent)
     {
@@ -223,8 +225,8 @@ internal sealed class ClientLinks : UntypedActor, IWithTimers
     }
 
     /// <summary>
-    /// Passes the attempts that waited for this node's probe to <see cref="Send"/> again. Those that were replaced or are no longer wanted
-    /// are dropped.
+    /// Passes the attempts that waited for the probe of which requests this node reads to <see cref="Send"/> again. Those that were
+    /// replaced or are no longer wanted are dropped.
     /// </summary>
     private void SendAwaitingProbe(Address node)
     {
@@ -367,8 +369,8 @@ internal sealed class ClientLinks : UntypedActor, IWithTimers
     }
 
     /// <summary>
-    /// Handles all attempts whose deadline has passed, and sets the timer for the next deadline. Those that still wait for a probe end
-    /// without an answer.
+    /// Handles all attempts whose deadline has passed, and sets the timer for the next deadline. Those that are unsent, because it is still
+    /// unknown which requests their node reads, end without an answer.
     /// </summary>
     private void EndOverdue()
     {

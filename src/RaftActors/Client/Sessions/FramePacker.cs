@@ -11,7 +11,7 @@ internal sealed class FramePacker<T>(int room, Action<List<T>> send)
     /// <summary>The items that wait for the next frame.</summary>
     private readonly List<T> _items = [];
 
-    /// <summary>The total encoded size of the items that wait for the next frame.</summary>
+    /// <summary>The total encoded size, in bytes, of the items that wait for the next frame.</summary>
     private int _bytes;
 
     /// <summary>

@@ -25,7 +25,9 @@ internal sealed class NodeLink
     /// <summary>The <see cref="ClientLinks"/> actor. It is the sender of each batch, and so receives the answers.</summary>
     private readonly IActorRef _self;
 
-    /// <summary>Gives an attempt the next token and records it as in flight. Returns the token.</summary>
+    /// <summary>
+    /// Gives an attempt the next token, the number by which its answer is matched, and records it as in flight. Returns the token.
+    /// </summary>
     private readonly Func<RemoteAttempt, long> _assignToken;
 
     /// <summary>Collects the attempts of the next batch, and calls <see cref="SendBatch"/> when it is full or flushed.</summary>
@@ -71,7 +73,10 @@ internal sealed class NodeLink
     /// <summary>The largest payload that fits into one Akka.Remote frame, and so the limit for a node that reads no fragments.</summary>
     public int MaxFrameBytes { get; }
 
-    /// <summary>True if the node is known to support fragments, cancellations and long-running queries.</summary>
+    /// <summary>
+    /// True if the node's release is known to support the extensions of the client protocol: fragments, cancellations and long-running
+    /// queries.
+    /// </summary>
     private bool HasExtensions => Probe.Reads == NodeReads.Extensions;
 
     /// <summary>
@@ -112,7 +117,8 @@ internal sealed class NodeLink
     public void Acknowledge() => Notify(BatchedKind.FragmentReceived, Id);
 
     /// <summary>
-    /// Sends a cancellation or an acknowledgement at once, in a batch of its own. A node without the extensions gets no cancellations.
+    /// Sends a cancellation or an acknowledgement at once, in a batch of its own. A cancellation is not sent unless the node's release is
+    /// known to support it.
     /// </summary>
     private void Notify(BatchedKind kind, long token)
     {
@@ -124,8 +130,8 @@ internal sealed class NodeLink
     }
 
     /// <summary>
-    /// Returns the attempt's request as this node can read it: with the link's id if it has the extensions, and otherwise without a run
-    /// timeout.
+    /// Returns the attempt's request as this node's release can read it: with the link's id if it supports fragments and long-running
+    /// queries, and otherwise without the longer timeout for a query that has started.
     /// </summary>
     private BatchedRequest ForWire(RemoteAttempt attempt) =>
         HasExtensions ? attempt.Request with { Link = Id } : attempt.Request with { RunTimeout = TimeSpan.Zero };

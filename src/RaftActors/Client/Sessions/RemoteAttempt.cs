@@ -9,7 +9,8 @@ namespace RaftActors.Internal.Client.Sessions;
 
 /// <summary>
 /// An attempt on a member in another process. It travels in a batch of the <see cref="ClientLinks"/>, or as a message of its own, which
-/// every release reads. If a member of an earlier build cannot read the request, it is repeated under the type names that this build knows.
+/// every release reads. If a member of an earlier build cannot read the request, it is repeated under the type names that the earlier build
+/// knows.
 /// </summary>
 internal sealed class RemoteAttempt(StreamCaller caller, Gathered<RemoteAttempt> links, Attempt attempt, in BatchedRequest request)
     : IRemoteQuery
@@ -123,7 +124,7 @@ internal sealed class RemoteAttempt(StreamCaller caller, Gathered<RemoteAttempt>
 
     /// <summary>
     /// Ends this attempt with the member's answer, or with null if none came. A refusal that may mean "unreadable format" first leads to a
-    /// repetition in an earlier format.
+    /// repetition in the format of an earlier build or release, and only its answer goes to the retry engine.
     /// </summary>
     public void End(object? answer)
     {

@@ -80,6 +80,7 @@ internal abstract class RetryActor(RetryHandle? handle) : UntypedActor, IWithTim
         }
     }
 
+    /// <summary>The actor for a client that retries its calls on one member in this process, and never turns to another.</summary>
     private sealed class Pinned(RaftStream stream, RetryHandle handle) : RetryActor(handle)
     {
         /// <summary>The runner that retries calls on the one local member.</summary>

@@ -11,6 +11,7 @@ internal sealed class RetryHandle
     /// <summary>The refusal that all requests get once the actor has stopped or could not start; null until then.</summary>
     private volatile ProposalRefused? _refusal;
 
+    /// <summary>The <see cref="RetryActor"/> that gets the requests; <c>Nobody</c> until it is started, and if it could not be.</summary>
     public IActorRef Actor { get; set; } = ActorRefs.Nobody;
 
     /// <summary>Starts an actor below <c>/user</c>. While the actor system terminates, the handle refuses everything instead.</summary>
@@ -31,7 +32,7 @@ internal sealed class RetryHandle
 
     /// <summary>
     /// Sends a request to the actor, or fails it at once if the actor has stopped. The check is repeated after sending, so that no request
-    /// is left unanswered in a stopped mailbox.
+    /// is left unanswered in a stopped mailbox. A request that has its answer already, as after a cancellation, is not sent.
     /// </summary>
     public void Send(ClientRequest request)
     {

@@ -36,7 +36,10 @@ internal abstract class RetryRunner(RetryEngine engine, RaftClock clock)
     /// </summary>
     private (RetryableCall? Call, object? Answer) _inlineOutcome;
 
-    /// <summary>True while <see cref="DrainEngine"/> runs its loop, so that a nested call of that method returns at once.</summary>
+    /// <summary>
+    /// True while <see cref="DrainEngine"/> sends the engine's queued attempts and delivers its outcomes. A member may answer during a
+    /// send, and the nested call of that method then returns at once.
+    /// </summary>
     private bool _isDraining;
 
     /// <summary>
@@ -79,7 +82,7 @@ internal abstract class RetryRunner(RetryEngine engine, RaftClock clock)
 
     /// <summary>
     /// Tells the engine that an attempt has ended, so that it finishes or retries the call. <paramref name="answer"/> is null if the member
-    /// gave none in time.
+    /// gave none in time. It is ignored while the runner is ending its calls.
     /// </summary>
     public void Report(Attempt attempt, object? answer)
     {
@@ -271,6 +274,7 @@ internal abstract class RetryRunner(RetryEngine engine, RaftClock clock)
     {
         public override bool CanDeferDelivery => attempt.Call.CanDeferDelivery;
 
+        /// <summary>The trace span of the caller's call, which is not the current one on the thread that sends a retry.</summary>
         protected override ActivityContext Caller => attempt.Call.Span;
 
         /// <summary>

@@ -30,7 +30,7 @@ internal sealed class StreamCaller(Type commands, StreamClientOptions options, O
 
     /// <summary>
     /// Added to <c>retry-gate-closed-for</c>, the time for which an unreachable member is avoided. Akka.Remote reports a lost connection a
-    /// little before it closes its gate.
+    /// little before it begins to drop the messages to that address for that time.
     /// </summary>
     private static readonly TimeSpan GateDelay = TimeSpan.FromMilliseconds(200);
 
@@ -53,7 +53,10 @@ internal sealed class StreamCaller(Type commands, StreamClientOptions options, O
     /// <summary>The streams of this node. Null until an attempt is addressed to this node and the extension is found there.</summary>
     private RaftStreams? _streams;
 
-    /// <summary>What the local member knew about its leader at the last <see cref="NoteLocalLeader"/>, kept to detect a change.</summary>
+    /// <summary>
+    /// What the local member knew about its leader at the last <see cref="NoteLocalLeader"/>, kept to detect a change. After a new leader
+    /// is elected, the client prefers the local member again.
+    /// </summary>
     private KnownLeader? _localLeader;
 
     /// <summary>
@@ -79,8 +82,9 @@ internal sealed class StreamCaller(Type commands, StreamClientOptions options, O
     public Func<Exception?>? WhyGone { get; init; }
 
     /// <summary>
-    /// A function that says whether every possible leader accepts a <see cref="CommandEnvelope.Dated"/> command. If so, a command can be
-    /// deduplicated by an idempotency key instead of waiting for a session. Null means never.
+    /// A function that says whether every possible leader runs a release that accepts a command with an idempotency key and the date of its
+    /// first attempt (<see cref="CommandEnvelope.Dated"/>). If so, a command can be deduplicated by an idempotency key instead of waiting
+    /// for a session. Null means never.
     /// </summary>
     public Func<bool>? MayUseKeys { get; init; }
 
@@ -205,8 +209,9 @@ internal sealed class StreamCaller(Type commands, StreamClientOptions options, O
     }
 
     /// <summary>
-    /// Prepares a new call and gives it to the engine. Before a write, the sessions are retired if what they told about the members'
-    /// command format is stale. A command is marked if it may use an idempotency key instead of a session.
+    /// Prepares a new call and gives it to the engine. While the members need the command format of an old release, the sessions are
+    /// replaced now and then before a write, because opening one tells whether the members have been upgraded. A command is marked if it
+    /// may use an idempotency key instead of a session.
     /// </summary>
     protected override void OnSubmit(RetryableCall call, TimeSpan now)
     {
